@@ -38,6 +38,8 @@ export function ScrubDialog({ pool, damaged = false }: { pool: string; damaged?:
     other: { label: "Another host", description: "USER@HOST:POOL, through ssh." },
   });
   const [trust, trustInput] = useFlag();
+  const [discard, discardInput] = useFlag();
+  const discardChanges = discard && repair && !every;
   const from = repair && !every ? source : "";
   const trustSource = trust && from !== "";
   async function schedule() {
@@ -59,6 +61,7 @@ export function ScrubDialog({ pool, damaged = false }: { pool: string; damaged?:
           damaged,
           from: from || undefined,
           trustSource,
+          discardChanges,
         },
       }),
     );
@@ -92,6 +95,7 @@ export function ScrubDialog({ pool, damaged = false }: { pool: string; damaged?:
         damaged && "--damaged",
         option("--from", from),
         trustSource && "--trust-source",
+        discardChanges && "--discard-changes",
       )}
       run={every ? schedule : scrub}
     >
@@ -104,6 +108,14 @@ export function ScrubDialog({ pool, damaged = false }: { pool: string; damaged?:
       />
       <Checkbox label="Repair damage from replicas" name="repair" {...repairInput} />
       {repair && !every && sourceField}
+      {repair && !every && (
+        <Checkbox
+          label="Also undo what another program wrote to a snapshot"
+          description="The disks that it backs lose those writes. Their VMs must be off."
+          name="discardChanges"
+          {...discardInput}
+        />
+      )}
       {from && (
         <Checkbox
           label="Overwrite every replica that differs from it"
@@ -119,6 +131,42 @@ export function ScrubDialog({ pool, damaged = false }: { pool: string; damaged?:
           {...everyInput}
         />
       )}
+    </ActionDialog>
+  );
+}
+
+function AcceptDialog({ pool }: { pool: string }) {
+  const [disk, diskInput] = useText();
+  async function accept() {
+    const { accepted, remaining, warnings } = await result(
+      longApi.POST("/pools/{pool}/accepted-damage", {
+        params: { path: { pool } },
+        body: { disk: disk || undefined },
+      }),
+    );
+    return {
+      text: `${count(accepted.length, "file")} got new checksums, ${remaining.length} still damaged.`,
+      failed: remaining.length > 0,
+      warnings,
+    };
+  }
+  return (
+    <ActionDialog
+      title={`Keep the changes in ${pool}`}
+      submitLabel="Keep"
+      command={command("scrub", disk ? `${pool}/${disk}` : pool, "--accept")}
+      run={accept}
+    >
+      <Note tone="bad" title="Changed and damaged data get new checksums">
+        Neither can be repaired afterwards. Replicas and backups get them with the next snapshot.
+      </Note>
+      <TextInput
+        label="Only this disk"
+        description="Leave it empty for the whole pool."
+        data-autofocus
+        name="disk"
+        {...diskInput}
+      />
     </ActionDialog>
   );
 }
@@ -142,12 +190,18 @@ function PoolRow({ status }: { status: Schemas["ScrubStatus"] }) {
         </div>
         {damage.map((file) => (
           <Note key={file.file} tone="bad" title={message(file.problem)}>
+            {file.modified && <div>Another program has changed this file.</div>}
             {file.affected.map((each) => (
               <div key={each.subject}>{affected(each)}</div>
             ))}
           </Note>
         ))}
       </div>
+      {damage.some((file) => file.modified) && (
+        <ActionButton needs="admin" dialog={<AcceptDialog pool={pool} />}>
+          Keep changes
+        </ActionButton>
+      )}
       {damage.length > 0 && (
         <ActionButton needs="admin" dialog={<ScrubDialog pool={pool} damaged />}>
           Repair

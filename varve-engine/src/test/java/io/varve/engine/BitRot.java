@@ -13,6 +13,7 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.attribute.FileTime;
 import java.util.Map;
 import java.util.UUID;
 
@@ -36,11 +37,13 @@ final class BitRot {
   }
 
   static void flip(Path file, long position, int bits) throws IOException {
+    FileTime modified = Files.getLastModifiedTime(file);
     try (FileStorage storage = LayerFiles.unfrozen(file, LockMode.NONE)) {
       ByteBuffer one = ByteBuffer.allocate(1);
       storage.read(position, one);
       storage.write(position, one.put(0, (byte) (one.get(0) ^ bits)).clear());
     }
+    Files.setLastModifiedTime(file, modified);
   }
 
   /// The table offset that an 8-byte field or entry of a qcow2 file holds.

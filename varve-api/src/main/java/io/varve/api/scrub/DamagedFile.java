@@ -3,10 +3,19 @@ package io.varve.api.scrub;
 
 import io.varve.api.Doc;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 @Doc("A file that does not match its checksums.")
 public record DamagedFile(
-    String file, String problem, @Doc("All that reads the damaged data.") List<Affected> affected) {
+    String file,
+    String problem,
+    @Doc("All that reads the damaged data.") List<Affected> affected,
+    @Doc("It looks like a change by another program, and not like bit rot.") boolean modified,
+    @Doc("The commands that repair or accept it.") @Nullable String cure) {
+  public DamagedFile(String file, String problem, List<Affected> affected) {
+    this(file, problem, affected, false, null);
+  }
+
   @Doc("A snapshot, disk or VM state that is affected by damage.")
   public record Affected(
       String subject,

@@ -15,7 +15,23 @@ public record Scrub(
     @Doc("Repair from here: POOL, HOST:POOL or repo::NAME. Default: every recorded replica.")
         @Nullable String from,
     @AdminOnly @Doc("Also overwrite replicas that match their checksums but differ from `from`.")
-        boolean trustSource) {
+        boolean trustSource,
+    @AdminOnly
+        @Doc(
+            "Also undo what another program has written to a frozen layer. Needs `pool` and"
+                + " `repair`.")
+        boolean discardChanges) {
+  public Scrub(
+      @Nullable String pool,
+      @Nullable String disk,
+      @Nullable String rate,
+      boolean damaged,
+      boolean repair,
+      @Nullable String from,
+      boolean trustSource) {
+    this(pool, disk, rate, damaged, repair, from, trustSource, false);
+  }
+
   public Scrub(
       @Nullable String pool,
       @Nullable String disk,

@@ -34,6 +34,10 @@ import picocli.CommandLine.Parameters;
       "Checksums are computed after a snapshot: by 'varve serve', 'varve upkeep'"
           + " or the first scrub. Active layers, compute snapshots and external storage have none.",
       "",
+      "A snapshot that another program has changed is not repaired unasked: keep the change with"
+          + " --accept, or undo it with --repair --discard-changes. A repair keeps what it"
+          + " overwrites in the pool's set-aside directory.",
+      "",
       "Exit code 0: everything matches. 1: something is damaged, or could not be checked.",
     },
     footerHeading = "%nExamples:%n",
@@ -65,6 +69,11 @@ final class ScrubAction extends Action {
       description = "also overwrite replicas that match their checksums but differ from DEST")
   boolean trustSource;
 
+  @Option(
+      names = "--discard-changes",
+      description = "also undo what another program, such as qemu-img commit, wrote to a snapshot")
+  boolean discardChanges;
+
   @Option(names = "--damaged", description = "read only what is known to be damaged")
   boolean damaged;
 
@@ -86,7 +95,9 @@ final class ScrubAction extends Action {
       description = "show coverage, schedule and known damage; read no data")
   boolean status;
 
-  @Option(names = "--accept", description = "keep known damage as it is, and give it new checksums")
+  @Option(
+      names = "--accept",
+      description = "keep known damage or changes, and give them new checksums")
   boolean accept;
 
   @Override
@@ -94,7 +105,7 @@ final class ScrubAction extends Action {
     String[] words = target == null ? new String[0] : target.split("/", 2);
     String pool = words.length > 0 ? words[0] : null;
     String disk = words.length > 1 ? words[1] : null;
-    boolean reads = from != null || damaged || trustSource;
+    boolean reads = from != null || damaged || trustSource || discardChanges;
     if (status) {
       requireAlone(
           "--status", reads || repair || accept || rate != null || every != null || disk != null);
@@ -114,7 +125,7 @@ final class ScrubAction extends Action {
           session,
           session.call(
               ScrubOperations.SCRUB,
-              new Scrub(pool, disk, rate, damaged, repair, from, trustSource)));
+              new Scrub(pool, disk, rate, damaged, repair, from, trustSource, discardChanges)));
     }
   }
 
@@ -165,7 +176,12 @@ final class ScrubAction extends Action {
   private static void damage(
       Session session, String pool, List<DamagedFile> damage, List<String> lines) {
     damage.forEach(file -> describe(session, "!", file, lines));
-    if (!damage.isEmpty()) {
+    damage.stream()
+        .filter(DamagedFile::modified)
+        .map(DamagedFile::cure)
+        .distinct()
+        .forEach(cure -> lines.add("  cure: " + cure));
+    if (!damage.stream().allMatch(DamagedFile::modified)) {
       lines.add(
           "  cure: repair it from a replica: varve scrub %s --repair --damaged".formatted(pool));
       lines.add("        or keep the data as it is: varve scrub %s --accept".formatted(pool));
@@ -173,7 +189,8 @@ final class ScrubAction extends Action {
   }
 
   private static void describe(Session session, String mark, DamagedFile file, List<String> lines) {
-    lines.add("  %s %s: %s".formatted(mark, file.file(), file.problem()));
+    String cause = file.modified() ? "another program has changed it; " : "";
+    lines.add("  %s %s: %s%s".formatted(mark, file.file(), cause, file.problem()));
     for (DamagedFile.Affected each : file.affected()) {
       String ranges =
           each.ranges().stream()
@@ -224,7 +241,8 @@ final class ScrubAction extends Action {
 
   private static void accept(Session session, String pool, @Nullable String disk)
       throws IOException {
-    if (!session.confirmed("keep the damaged data as it is; it cannot be repaired afterwards")) {
+    if (!session.confirmed(
+        "keep the damaged or changed data as it is; it cannot be repaired afterwards")) {
       return;
     }
     AcceptedDamage result = session.call(ScrubOperations.ACCEPT, new AcceptDamage(pool, disk));

@@ -3,12 +3,20 @@ package io.varve.engine.integrity;
 
 import java.nio.file.Path;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 /// One damaged file.
 ///
 /// @param problem what is wrong with it, as a phrase
 /// @param affected everything that reads the damaged data
-public record Damage(Path file, String problem, List<Affected> affected) {
+/// @param modified it looks like the work of another program, and not like bit rot
+/// @param disk the name of the disk that the file belongs to, if any
+public record Damage(
+    Path file, String problem, List<Affected> affected, boolean modified, @Nullable String disk) {
+  public Damage(Path file, String problem, List<Affected> affected) {
+    this(file, problem, affected, false, null);
+  }
+
   /// @param subject the address of a snapshot or disk, or `VM NAME@SNAPSHOT`
   /// @param ranges guest offsets; empty if the data itself is not known to be wrong
   public record Affected(String subject, List<Range> ranges) {}
@@ -25,7 +33,27 @@ public record Damage(Path file, String problem, List<Affected> affected) {
             .formatted(problem, String.join(", ", names), more > 0 ? " and " + more + " more" : "");
   }
 
-  /// The fix for any damage in a pool.
+  /// The cause and the [#summary].
+  ///
+  /// @param subject names the file
+  public String describe(String subject) {
+    return subject + (modified ? " was changed by another program: " : " is damaged: ") + summary();
+  }
+
+  /// The fix for this file. That for a change names its disk, so that it accepts no bit rot
+  /// elsewhere.
+  public String fix(String pool) {
+    if (!modified) {
+      return cure(pool);
+    }
+    String target = disk == null ? pool : pool + "/" + disk;
+    return ("Keep the change, and replicate it: varve scrub %s --accept. Or stop the VMs that use"
+            + " it, and undo it from a replica: varve scrub %s --repair --damaged"
+            + " --discard-changes.")
+        .formatted(target, target);
+  }
+
+  /// The fix for bit rot in a pool.
   public static String cure(String pool) {
     return ("Repair it from a replica: varve scrub %s --repair --damaged. Or keep the data as it"
             + " is: varve scrub %s --accept.")

@@ -20,17 +20,19 @@ public interface Integrity {
     return ((Provider) engine).integrity();
   }
 
-  /// Computes the checksums that are missing. It blocks no other operation, and reads nothing if
-  /// none are missing.
+  /// Verifies the layers whose size or modification time has changed, and computes the checksums
+  /// that are missing. It blocks no other operation, and reads nothing if there are neither.
   ScrubResult update(ScrubSpec spec);
 
   /// Verifies the existing checksums, records the damage, and computes the missing checksums.
   ScrubResult scrub(ScrubSpec spec);
 
-  /// Replaces the checksums of everything with recorded damage by those of its present data.
+  /// Replaces the checksums of everything with recorded damage by those of its present data. Later
+  /// transfers include the blocks that have changed.
   RepairResult accept(ScrubSpec spec);
 
-  /// Repairs the layers with recorded damage. It writes only data that matches its checksum.
+  /// Repairs the layers with recorded damage. It writes only data that matches its checksum, and
+  /// keeps what it overwrites in the pool's `set-aside` directory.
   RepairResult repair(ScrubSpec spec, RepairSource source);
 
   /// Records as damaged each block of a snapshot that differs from its original, so that [#repair]
@@ -41,6 +43,9 @@ public interface Integrity {
   ///
   /// @param checksum the CRC32C of the original
   void adopt(String pool, UUID state, String file, long checksum);
+
+  /// True if [#accept] has approved a change to this snapshot's data.
+  boolean hasAcceptedChange(String pool, UUID snapshot);
 
   /// Returns the recorded checksum status of a pool. Opens images only if there is damage.
   IntegrityStatus status(String pool);

@@ -7,7 +7,9 @@ import io.varve.image.chain.Chain;
 import io.varve.image.chain.ChainExtent;
 import io.varve.image.sparse.SparseChain;
 import java.io.IOException;
+import java.util.ArrayDeque;
 import java.util.Comparator;
+import java.util.Deque;
 import java.util.List;
 import java.util.PriorityQueue;
 import org.jspecify.annotations.Nullable;
@@ -27,6 +29,10 @@ public final class DiffOp {
   private final SparseChain toExtents;
   private final boolean oneFile;
   private final RangeJoiner out;
+  private final Deque<Range> forced;
+
+  /// Everything before this offset is reported.
+  private long done;
 
   private DiffOp(Sides sides, RangeSink sink) {
     this.from = sides.from;
@@ -35,7 +41,11 @@ public final class DiffOp {
     this.toExtents = new SparseChain(to);
     this.oneFile = sides.oneFile;
     this.out = new RangeJoiner(sink);
+    this.forced = new ArrayDeque<>(sides.forced);
   }
+
+  /// Guest offsets; `end` is exclusive.
+  public record Range(long start, long end) {}
 
   /// Two states of a disk.
   ///
@@ -45,7 +55,23 @@ public final class DiffOp {
   /// @param toAbove likewise; all of its layers if they share none
   /// @param oneFile the top layers are two states of one file: snapshots inside it, or the active
   ///   state, so that equal host offsets mean equal bytes
-  public record Sides(@Nullable Chain from, int fromAbove, Chain to, int toAbove, boolean oneFile) {
+  /// @param forced reported even if both states are equal there, for a receiver whose copy of
+  ///   `from` differs; ascending and disjoint
+  public record Sides(
+      @Nullable Chain from,
+      int fromAbove,
+      Chain to,
+      int toAbove,
+      boolean oneFile,
+      List<Range> forced) {
+    public Sides(@Nullable Chain from, int fromAbove, Chain to, int toAbove, boolean oneFile) {
+      this(from, fromAbove, to, toAbove, oneFile, List.of());
+    }
+
+    public Sides withForced(List<Range> ranges) {
+      return new Sides(from, fromAbove, to, toAbove, oneFile, List.copyOf(ranges));
+    }
+
     /// The difference between an empty disk and `to`.
     public static Sides whole(Chain to) {
       return new Sides(null, 0, to, to.depth(), false);
@@ -88,14 +114,29 @@ public final class DiffOp {
     for (HeldCursor next = cursors.poll(); next != null; next = cursors.poll()) {
       long end = Math.min(next.end(), limit);
       if (end > at) {
-        classify(Math.max(at, next.start()), end);
+        report(Math.max(at, next.start()), end);
         at = end;
       }
       if (next.seek(Math.max(at, next.end()))) {
         cursors.add(next);
       }
     }
-    classify(limit, to.size());
+    report(limit, to.size());
+  }
+
+  /// Reports the differences in a range, and the forced ranges that begin before its end.
+  private void report(long start, long end) throws IOException {
+    while (!forced.isEmpty() && forced.element().start < end) {
+      Range range = forced.remove();
+      classify(Math.max(start, done), range.start);
+      done = Math.min(range.end, to.size());
+      for (long at = range.start; at < done; ) {
+        ChainExtent now = toExtents.where(at, done - at);
+        out.range(at, now.length(), now.readsAsZero());
+        at = now.end();
+      }
+    }
+    classify(Math.max(start, done), end);
   }
 
   private static long smallest(Chain chain, int layers) throws IOException {

@@ -396,6 +396,11 @@ public final class Qcow2Layer implements WritableLayer {
     }
   }
 
+  /// Durably clears the evidence that [#isWorkedWith] reports.
+  public void reseal() throws IOException {
+    changeHeader(HeaderArea::resealed);
+  }
+
   /// Removes Varve's header extension durably.
   public void removeIdentity() throws IOException {
     changeHeader(area -> area.without(VarveIdentity.MAGIC));

@@ -2,14 +2,17 @@
 package io.varve.ops.copy;
 
 import io.varve.engine.VarveException;
+import io.varve.engine.integrity.Damage;
+import io.varve.engine.integrity.Integrity;
 import io.varve.engine.replica.DamagedReads;
+import io.varve.engine.replica.ReplicaSnapshot;
 import io.varve.image.words.ShellWord;
 import io.varve.ops.peer.Destination;
 
 /// The command that repairs a difference between a pool and its replicas.
 ///
 /// @param host the name of this host
-record RepairAdvice(String pool, Destination to, String host) {
+record RepairAdvice(Integrity integrity, String pool, Destination to, String host) {
   /// Decides by the checksums of each side.
   ///
   /// @param source verifies that side, and fails if it is damaged
@@ -22,6 +25,24 @@ record RepairAdvice(String pool, Destination to, String host) {
         : "no checksum shows which side is wrong. If the source is right, "
             + onReceiver()
             + " --trust-source";
+  }
+
+  /// Like [#of], for the data of a snapshot of the source, which another program may have changed.
+  String ofSnapshot(ReplicaSnapshot own, String disk, Runnable source, Runnable replica) {
+    String advice = of(source, replica);
+    if (!advice.equals(forSource())) {
+      return advice.equals(forReplica()) || !integrity.hasAcceptedChange(pool, own.id())
+          ? advice
+          : "a change to it was accepted, and the replica keeps its earlier content; newer"
+              + " snapshots have the change";
+    }
+    String subject = disk + "@" + own.name();
+    return integrity.status(pool).damage().stream()
+        .filter(Damage::modified)
+        .filter(each -> each.affected().stream().anyMatch(one -> one.subject().equals(subject)))
+        .map(each -> "another program has changed the source. " + each.fix(pool))
+        .findFirst()
+        .orElse(advice);
   }
 
   String forSource() {

@@ -8,6 +8,7 @@ import io.varve.engine.CancelledException;
 import io.varve.engine.Copies;
 import io.varve.engine.DiskAddress;
 import io.varve.engine.VarveException;
+import io.varve.engine.integrity.Integrity;
 import io.varve.engine.model.CopyView;
 import io.varve.engine.model.DiskView;
 import io.varve.engine.replica.DamagedReads;
@@ -178,7 +179,9 @@ final class ReplicaVerification {
     Supplier<String> cure =
         () ->
             advice(disk, to)
-                .of(
+                .ofSnapshot(
+                    pair.own,
+                    disk,
                     () -> verifyContent(here, disk, pair.own.id()),
                     () -> verifyContent(there, pair.replica.name(), pair.copy));
     try (SnapshotContent own = here.open(disk, pair.own.id());
@@ -249,7 +252,7 @@ final class ReplicaVerification {
   }
 
   private RepairAdvice advice(String disk, Destination to) {
-    return new RepairAdvice(Addresses.pool(disk), to, host);
+    return new RepairAdvice(Integrity.of(context.varve()), Addresses.pool(disk), to, host);
   }
 
   private static String join(CompletableFuture<String> digest) {

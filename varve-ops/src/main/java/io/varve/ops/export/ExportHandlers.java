@@ -21,6 +21,7 @@ import io.varve.ops.Handler;
 import io.varve.ops.Handlers;
 import io.varve.ops.OperationContext;
 import io.varve.ops.auth.Authorization;
+import io.varve.ops.scrub.SnapshotDamage;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
@@ -116,6 +117,12 @@ public final class ExportHandlers {
         ExportConfig.isPattern(request.disk())
             ? request.disk()
             : host.find(DiskAddress.parse(request.disk())).address().toString();
+    if (disk.contains("@") && !ExportConfig.isPattern(disk)) {
+      new SnapshotDamage(context.varve(), DiskAddress.parse(disk))
+          .in(0, Long.MAX_VALUE)
+          .ifPresent(e ->
+              context.warn("clients read it as it is: %s. %s".formatted(e.reason(), e.cure())));
+    }
     if (vm == null && !request.vhost()) {
       return result(server.attach(disk), null, null, Change.NONE);
     }

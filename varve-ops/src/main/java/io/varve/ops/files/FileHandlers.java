@@ -176,6 +176,8 @@ public final class FileHandlers {
               files.volumes(),
               files.journal(),
               files.warnings()));
+    } finally {
+      window.requireNoDamage();
     }
   }
 }

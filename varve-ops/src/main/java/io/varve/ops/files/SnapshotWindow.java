@@ -11,6 +11,7 @@ import io.varve.nbd.Exports;
 import io.varve.nbd.NbdServer;
 import io.varve.nbd.ServerOptions;
 import io.varve.nbd.part.PartOfDisk;
+import io.varve.ops.scrub.SnapshotDamage;
 import java.io.Closeable;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -34,9 +35,12 @@ public final class SnapshotWindow implements Closeable {
   }
 
   public static SnapshotWindow open(Varve varve, DiskAddress snapshot) throws IOException {
+    SnapshotDamage damage = new SnapshotDamage(varve, snapshot);
     HeldDisk held = DiskHost.of(varve).open(snapshot);
     return new SnapshotWindow(
-        ChainExport.shared(held.chain(), true), held.chain().size(), held::close);
+        new IntactExport(ChainExport.shared(held.chain(), true), damage),
+        held.chain().size(),
+        held::close);
   }
 
   public long size() {
@@ -59,6 +63,13 @@ public final class SnapshotWindow implements Closeable {
   public void requireNoError() throws IOException {
     if (overlay != null) {
       overlay.requireNoError();
+    }
+  }
+
+  /// Throws if a client has tried to read a block that is recorded as damaged.
+  void requireNoDamage() {
+    if (readOnly instanceof IntactExport export) {
+      export.requireNoFailure();
     }
   }
 

@@ -2,7 +2,9 @@
 package io.varve.ops.scrub;
 
 import io.varve.engine.Varve;
+import io.varve.engine.integrity.Damage;
 import io.varve.engine.integrity.Integrity;
+import io.varve.engine.integrity.ScrubResult;
 import io.varve.engine.integrity.ScrubSchedule;
 import io.varve.engine.integrity.ScrubSpec;
 import io.varve.engine.model.Count;
@@ -32,7 +34,8 @@ public final class BackgroundChecksums {
         .toList();
   }
 
-  /// Computes a pool's missing checksums at the rate of its scrub schedule. Returns the failures.
+  /// Verifies a pool's changed files and computes its missing checksums, at the rate of its scrub
+  /// schedule. Returns the failures.
   public static List<String> update(Varve varve, String pool) {
     Integrity integrity = Integrity.of(varve);
     return integrity.update(spec(pool, integrity.status(pool).schedule())).failed();
@@ -48,8 +51,14 @@ public final class BackgroundChecksums {
   public static void upkeep(OperationContext context, String pool, Consumer<UpkeepEvent> events) {
     ScrubSchedule schedule = Integrity.of(context.varve()).status(pool).schedule();
     if (schedule == null) {
-      update(context.varve(), pool)
+      ScrubResult result = Integrity.of(context.varve()).update(spec(pool, null));
+      result
+          .failed()
           .forEach(text -> events.accept(event(UpkeepEvent.Kind.FAILED, pool, text, "")));
+      for (Damage damage : result.damage()) {
+        String text = damage.describe(damage.file().toString());
+        events.accept(event(UpkeepEvent.Kind.FAILED, pool, text, damage.fix(pool)));
+      }
       return;
     }
     PoolScrubber.Outcome outcome =

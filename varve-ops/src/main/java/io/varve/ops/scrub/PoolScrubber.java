@@ -62,9 +62,7 @@ final class PoolScrubber {
     for (Damage damage : after.remaining()) {
       failures.add(
           new Failure(
-              spec.pool(),
-              "%s is damaged: %s".formatted(damage.file(), damage.summary()),
-              Damage.cure(spec.pool())));
+              spec.pool(), damage.describe(damage.file().toString()), damage.fix(spec.pool())));
     }
     failed.forEach(text -> failures.add(new Failure(spec.pool(), text, "")));
     return new Outcome(
@@ -74,8 +72,8 @@ final class PoolScrubber {
             added,
             found.readBytes(),
             Stream.concat(failed.stream(), postponed.stream()).toList(),
-            files(after.repaired()),
-            files(after.remaining())),
+            files(spec.pool(), after.repaired()),
+            files(spec.pool(), after.remaining())),
         after.repaired(),
         postponed,
         failures);
@@ -101,13 +99,15 @@ final class PoolScrubber {
         .toList();
   }
 
-  static List<DamagedFile> files(List<Damage> damage) {
+  static List<DamagedFile> files(String pool, List<Damage> damage) {
     return damage.stream()
         .map(each ->
             new DamagedFile(
                 each.file().toString(),
                 each.problem(),
-                each.affected().stream().map(PoolScrubber::affected).toList()))
+                each.affected().stream().map(PoolScrubber::affected).toList(),
+                each.modified(),
+                each.fix(pool)))
         .toList();
   }
 

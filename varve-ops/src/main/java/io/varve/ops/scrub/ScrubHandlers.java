@@ -66,6 +66,10 @@ public final class ScrubHandlers {
     if (request.from() != null && !request.repair()) {
       throw ApiException.usage("`from` needs `repair`", "add `repair`");
     }
+    if (request.discardChanges() && (!request.repair() || request.pool() == null)) {
+      throw ApiException.usage(
+          "`discardChanges` needs `pool` and `repair`", "name the pool, and add `repair`");
+    }
     if (request.trustSource() && (request.from() == null || request.pool() == null)) {
       throw ApiException.usage(
           "`trustSource` needs `pool` and `from`",
@@ -81,7 +85,8 @@ public final class ScrubHandlers {
           ScrubSpec.of(pool)
               .withDisk(request.disk())
               .withRate(rate)
-              .withDamagedOnly(request.damaged());
+              .withDamagedOnly(request.damaged())
+              .withDiscardChanges(request.discardChanges() || request.trustSource());
       try {
         PoolScrubber.Outcome outcome =
             new PoolScrubber(context, spec).run(request.repair(), from, request.trustSource());
@@ -121,7 +126,7 @@ public final class ScrubHandlers {
         schedule == null ? null : TimeSpan.text(schedule.every()),
         schedule == null ? null : schedule.bytesPerSecond(),
         schedule != null && schedule.repair(),
-        PoolScrubber.files(status.damage()));
+        PoolScrubber.files(pool, status.damage()));
   }
 
   private static AcceptedDamage accept(AcceptDamage request, OperationContext context) {
@@ -129,7 +134,8 @@ public final class ScrubHandlers {
         Integrity.of(context.varve()).accept(ScrubSpec.of(request.pool()).withDisk(request.disk()));
     result.obstacles().forEach(context::warn);
     return new AcceptedDamage(
-        PoolScrubber.files(result.repaired()), PoolScrubber.files(result.remaining()));
+        PoolScrubber.files(request.pool(), result.repaired()),
+        PoolScrubber.files(request.pool(), result.remaining()));
   }
 
   public static ScrubStatus schedule(SetScrubSchedule request, OperationContext context) {

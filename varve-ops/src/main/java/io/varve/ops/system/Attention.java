@@ -132,11 +132,13 @@ final class Attention {
           AttentionKind.DAMAGE,
           SubjectKind.POOL,
           pool,
-          "a file is damaged: " + damage.summary(),
-          Fixes.request(
-              Damage.cure(pool),
-              ScrubOperations.SCRUB,
-              Map.of("pool", pool, "repair", "true", "damaged", "true")));
+          damage.describe("a file"),
+          damage.modified()
+              ? Fixes.manual(damage.fix(pool))
+              : Fixes.request(
+                  Damage.cure(pool),
+                  ScrubOperations.SCRUB,
+                  Map.of("pool", pool, "repair", "true", "damaged", "true")));
     }
   }
 

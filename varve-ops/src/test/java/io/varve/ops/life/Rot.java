@@ -9,6 +9,7 @@ import java.io.IOException;
 import java.io.RandomAccessFile;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.attribute.FileTime;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
@@ -52,6 +53,7 @@ record Rot(Path file, long offset) {
   }
 
   void flip() throws IOException {
+    FileTime modified = Files.getLastModifiedTime(file);
     boolean frozen = !Files.getPosixFilePermissions(file).toString().contains("OWNER_WRITE");
     assertThat(file.toFile().setWritable(true)).isTrue();
     try (RandomAccessFile open = new RandomAccessFile(file.toFile(), "rw")) {
@@ -61,5 +63,6 @@ record Rot(Path file, long offset) {
       open.write(value ^ 1);
     }
     assertThat(file.toFile().setWritable(!frozen)).isTrue();
+    Files.setLastModifiedTime(file, modified);
   }
 }

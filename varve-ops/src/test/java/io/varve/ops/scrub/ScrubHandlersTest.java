@@ -28,12 +28,14 @@ import io.varve.engine.replica.ReplicaReader;
 import io.varve.engine.replica.Replicas;
 import io.varve.engine.replica.SnapshotContent;
 import io.varve.ops.OpsBed;
+import io.varve.ops.files.SnapshotWindow;
 import io.varve.ops.json.ApiJson;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.attribute.FileTime;
 import java.time.Duration;
 import java.time.Instant;
 import org.junit.jupiter.api.AfterEach;
@@ -68,11 +70,13 @@ class ScrubHandlersTest {
   }
 
   private static void damage(Path file) throws IOException {
+    FileTime modified = Files.getLastModifiedTime(file);
     byte[] bytes = Files.readAllBytes(file);
     bytes[new String(bytes, StandardCharsets.ISO_8859_1).indexOf("\7".repeat(512))] = 8;
     assertThat(file.toFile().setWritable(true)).isTrue();
     Files.write(file, bytes);
     assertThat(file.toFile().setWritable(false)).isTrue();
+    Files.setLastModifiedTime(file, modified);
   }
 
   private void send(String to) {
@@ -140,6 +144,16 @@ class ScrubHandlersTest {
       content.read(1 << 16, ByteBuffer.allocate(512));
       assertThatThrownBy(() -> content.read(0, ByteBuffer.allocate(512)))
           .isInstanceOf(DamagedException.class);
+    }
+  }
+
+  @Test
+  void aFileRestoreDoesNotReadKnownDamage() throws IOException {
+    assertThat(scrub(false).ok()).isFalse();
+    try (SnapshotWindow window = SnapshotWindow.open(bed.varve(), SHOP.at("good"))) {
+      window.read(1 << 16, ByteBuffer.allocate(512));
+      assertThatThrownBy(() -> window.read(0, ByteBuffer.allocate(512)))
+          .hasMessageContaining("main/shop@good is damaged");
     }
   }
 

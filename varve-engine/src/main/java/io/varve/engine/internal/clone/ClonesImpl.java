@@ -16,6 +16,7 @@ import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.catalog.SnapshotRow;
 import io.varve.engine.internal.disk.CopySource;
 import io.varve.engine.internal.disk.MakeDisk;
+import io.varve.engine.internal.integrity.KnownDamage;
 import io.varve.engine.internal.job.OperationRunner;
 import io.varve.engine.internal.machine.VmConnector;
 import io.varve.engine.internal.merge.FlattenJob;
@@ -30,6 +31,7 @@ import io.varve.engine.internal.pool.Problems;
 import io.varve.engine.internal.snapshot.DiskMoments;
 import io.varve.engine.internal.snapshot.storage.DiskSnapshots;
 import io.varve.engine.internal.space.DiskViews;
+import io.varve.engine.internal.space.RangeSet;
 import io.varve.engine.internal.tree.Family;
 import io.varve.engine.internal.tree.FreeNames;
 import io.varve.engine.internal.tree.Layers;
@@ -183,6 +185,7 @@ public final class ClonesImpl implements Clones {
         Resolver.Found found = resolver.disk(source);
         PoolSite target = targetPool == null ? found.site() : resolver.pool(targetPool);
         Policy.require(context, target, Verb.FULL_CLONE);
+        new KnownDamage(context).requireNone(found, moment.address(), RangeSet.ALL);
         return full(from, source, found, newName, target, id);
       }
     });

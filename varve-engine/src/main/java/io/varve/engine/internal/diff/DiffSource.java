@@ -6,11 +6,13 @@ import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
 import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.catalog.SnapshotRow;
+import io.varve.engine.internal.integrity.AcceptedChange;
 import io.varve.engine.internal.integrity.KnownDamage;
 import io.varve.engine.internal.job.OperationRunner;
 import io.varve.engine.internal.open.Sources;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.Problems;
+import io.varve.engine.internal.space.RangeSet;
 import io.varve.engine.internal.tree.ComputeSnapshots;
 import io.varve.engine.internal.tree.Layers;
 import io.varve.engine.internal.tree.Resolver;
@@ -23,6 +25,7 @@ import java.util.List;
 import java.util.Optional;
 import java.util.UUID;
 import java.util.function.UnaryOperator;
+import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
 /// Two states of a disk, open for reading.
@@ -72,7 +75,9 @@ public record DiffSource(@Nullable State from, State to, DiffOp.Sides sides)
           new DiffSource(
               older,
               newer,
-              older == null ? DiffOp.Sides.whole(newer.opened.chain()) : sides(older, newer)));
+              older == null
+                  ? DiffOp.Sides.whole(newer.opened.chain())
+                  : sides(older, newer).withForced(accepted(context, older))));
     } catch (RuntimeException e) {
       closeAfter(to, e);
       if (from != null) {
@@ -155,6 +160,18 @@ public record DiffSource(@Nullable State from, State to, DiffOp.Sides sides)
       }
       return chain;
     });
+  }
+
+  /// The ranges in which other copies of a snapshot may differ from it.
+  private static List<DiffOp.Range> accepted(Context context, State base) {
+    RangeSet ranges =
+        Optional.ofNullable(base.id)
+            .flatMap(id -> AcceptedChange.of(context, base.found.site(), id))
+            .map(AcceptedChange::ranges)
+            .orElse(RangeSet.NONE);
+    return IntStream.range(0, ranges.count())
+        .mapToObj(i -> new DiffOp.Range(ranges.start(i), ranges.end(i)))
+        .toList();
   }
 
   private static DiffOp.Sides sides(State from, State to) {

@@ -79,7 +79,7 @@ public final class DiffsImpl implements Diffs {
           DiffSender.send(
               source.sides(),
               header(source, spec),
-              spec.byContent(),
+              spec.byContent() && source.sides().forced().isEmpty(),
               out,
               context.progress("send"),
               context.progress("checksum"));

@@ -9,6 +9,7 @@ import io.varve.engine.InvalidRequestException;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.StoreException;
 import io.varve.engine.VarveException;
+import io.varve.engine.internal.integrity.KnownDamage;
 import io.varve.engine.internal.job.OperationRunner;
 import io.varve.engine.internal.open.Sources;
 import io.varve.engine.internal.pool.ChainIndexes;
@@ -18,6 +19,7 @@ import io.varve.engine.internal.pool.LayerFiles;
 import io.varve.engine.internal.pool.PoolSite;
 import io.varve.engine.internal.pool.Problems;
 import io.varve.engine.internal.snapshot.DiskMoments;
+import io.varve.engine.internal.space.RangeSet;
 import io.varve.engine.internal.tree.Layers;
 import io.varve.engine.internal.tree.Resolver;
 import io.varve.engine.model.DiskIo;
@@ -105,6 +107,12 @@ public final class DataImpl implements DiskData {
     try (DiskMoment moment = moment(source);
         Session session = session(moment.address(), false)) {
       session.requireInside(offset, length);
+      Problems.guard(() -> {
+        new KnownDamage(context)
+            .requireNone(
+                resolver.disk(source), moment.address(), RangeSet.of(offset, offset + length));
+        return true;
+      });
       byte[] piece = new byte[(int) Math.min(PIECE, Math.max(1, length))];
       for (long done = 0; done < length; ) {
         int step = (int) Math.min(piece.length, length - done);

@@ -8,12 +8,14 @@ import io.varve.engine.NotFoundException;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
 import io.varve.engine.catalog.PoolRow;
+import io.varve.engine.internal.integrity.KnownDamage;
 import io.varve.engine.internal.job.OperationRunner;
 import io.varve.engine.internal.open.Sources;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.PoolSite;
 import io.varve.engine.internal.snapshot.DiskMoments;
 import io.varve.engine.internal.space.DiskViews;
+import io.varve.engine.internal.space.RangeSet;
 import io.varve.engine.internal.tree.Resolver;
 import io.varve.engine.model.CloneOutcome;
 import io.varve.engine.model.ExportSpec;
@@ -134,6 +136,7 @@ public final class ImageFiles {
     requireReplaceable(absolute, spec.replace());
     try (DiskMoment moment = moments.of(source);
         Sources.Opened from = open(moment.address())) {
+      new KnownDamage(context).requireNone(resolver.disk(source), moment.address(), RangeSet.ALL);
       CopySource.Copied copied = write(from.chain(), absolute, spec);
       Resolver.Found found = resolver.disk(source);
       String snapshot = source.snapshot() == null ? "" : found.address() + "@" + source.snapshot();

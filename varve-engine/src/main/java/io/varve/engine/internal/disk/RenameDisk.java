@@ -3,6 +3,7 @@ package io.varve.engine.internal.disk;
 
 import io.varve.engine.catalog.DiskRow;
 import io.varve.engine.catalog.LayerRow;
+import io.varve.engine.internal.journal.FileStamps;
 import io.varve.engine.internal.journal.Journal;
 import io.varve.engine.internal.journal.StepListOperation;
 import io.varve.engine.internal.journal.Steps;
@@ -118,6 +119,7 @@ public final class RenameDisk extends StepListOperation<RenameDisk.Renamed> {
         layer.role() == NodeRole.ACTIVE
             ? null
             : new ChainIndexes(context).before(site, layer.family(), List.of(layer.id()));
+    FileStamps.Change stamp = new FileStamps(context, site).before(List.of(layer.id()));
     try {
       LayerFiles.relabel(file, layer.id(), own -> own.withDisk(own.diskId(), name));
     } catch (ImageInUseException e) {
@@ -129,6 +131,7 @@ public final class RenameDisk extends StepListOperation<RenameDisk.Renamed> {
     if (change != null) {
       change.touched(layer.id());
     }
+    stamp.renew();
     return true;
   }
 

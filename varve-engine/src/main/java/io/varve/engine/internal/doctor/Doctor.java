@@ -216,7 +216,11 @@ public final class Doctor {
       }
     }
     for (Damage damage : new KnownDamage(context).all(site)) {
-      found.report(Kind.CHECKSUM, damage.file(), damage.summary(), Damage.cure(pool));
+      found.report(
+          Kind.CHECKSUM,
+          damage.file(),
+          damage.modified() ? damage.describe("it") : damage.summary(),
+          damage.fix(pool));
     }
   }
 

@@ -9,8 +9,8 @@ import java.io.IOException;
 import java.util.List;
 
 /// Finds writes to frozen layers, which a QEMU that runs as root can make despite their mode. Image
-/// locks reveal a current writer, and the header's seal a past one. Modification times are not
-/// used, because copying a pool changes them.
+/// locks reveal a current writer, and the header's seal a past one. A write that leaves the seal
+/// intact, such as `qemu-img commit`, is found by the checksums.
 final class FrozenWrites {
   private final PoolSite site;
   private final Findings findings;
@@ -43,7 +43,8 @@ final class FrozenWrites {
           "it is "
               + describe(layer, disk)
               + ", and another program has opened it for writing since it was frozen",
-          "Restore the file from a backup, or verify the data of the disks that it backs."
+          "Compare it with its checksums: varve scrub %s. If it has none, restore the file from a backup, or verify the data of the disks that it backs."
+                  .formatted(site.row().name())
               + rescue(layer, disk));
     }
   }

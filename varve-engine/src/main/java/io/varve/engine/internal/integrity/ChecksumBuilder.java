@@ -4,6 +4,7 @@ package io.varve.engine.internal.integrity;
 import io.varve.engine.catalog.CatalogTx;
 import io.varve.engine.catalog.JobRow;
 import io.varve.engine.catalog.LayerRow;
+import io.varve.engine.internal.journal.FileStamps;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.LayerFiles;
 import io.varve.engine.internal.pool.PoolLocks;
@@ -91,9 +92,10 @@ final class ChecksumBuilder {
     ChecksumFiles files = new ChecksumFiles(site);
     if (Files.exists(files.file(id))) {
       // The row was lost, or a crash prevented its creation.
-      return publish(layer, null, _ -> true);
+      return publish(layer, null, null, _ -> true);
     }
     List<JobRow> before = context.read(tx -> otherJobs(tx, layer, job));
+    FileStamps.Stamp stamp = new FileStamps(context, site).actual(id);
     Computed computed;
     try (LayerReader reader = new LayerReader(site, family, LockMode.NONE)) {
       LayerFiles.requireLayer(reader.layer(layer), id);
@@ -122,6 +124,7 @@ final class ChecksumBuilder {
     return publish(
         layer,
         computed.checksums,
+        stamp,
         tx ->
             isUndisturbed(
                 before,
@@ -167,8 +170,12 @@ final class ChecksumBuilder {
   }
 
   /// @param checksums null if the file exists
+  /// @param stamp of the file that they were computed from
   private @Nullable String publish(
-      LayerRow layer, @Nullable BlockChecksums checksums, Predicate<CatalogTx> valid)
+      LayerRow layer,
+      @Nullable BlockChecksums checksums,
+      FileStamps.@Nullable Stamp stamp,
+      Predicate<CatalogTx> valid)
       throws IOException {
     try (PoolLocks.Held held = context.locks().exclusive(site, layer.family())) {
       LayerRow now = context.read(tx -> tx.layer(layer.id())).orElse(null);
@@ -186,9 +193,14 @@ final class ChecksumBuilder {
       }
       ChecksumRow row =
           checksums == null
-              ? new ChecksumRow(now.id(), now.role() == NodeRole.RETIRED, 0, RangeSet.NONE, null)
-              : new ChecksumRow(now.id(), false, context.now(), RangeSet.NONE, null);
-      context.write(tx -> ChecksumRow.ROWS.in(tx, now.pool()).put(row));
+              ? new ChecksumRow(now.id(), now.role() == NodeRole.RETIRED, 0)
+              : new ChecksumRow(now.id(), false, context.now());
+      context.write(tx -> {
+        ChecksumRow.ROWS.in(tx, now.pool()).put(row);
+        if (stamp != null) {
+          new FileStamps(context, site).put(tx, stamp);
+        }
+      });
       return null;
     }
   }

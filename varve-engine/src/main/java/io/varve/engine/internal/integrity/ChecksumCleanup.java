@@ -2,6 +2,7 @@
 package io.varve.engine.internal.integrity;
 
 import io.varve.engine.catalog.LayerRow;
+import io.varve.engine.internal.journal.FileStamps;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.Fence;
 import io.varve.engine.internal.pool.LayerFiles;
@@ -51,7 +52,12 @@ final class ChecksumCleanup {
         combine(fence, layer, orphans);
       }
     }
-    context.write(tx -> orphans.forEach(ChecksumRow.ROWS.in(tx, site.row().id())::delete));
+    context.write(tx -> {
+      for (UUID id : orphans) {
+        ChecksumRow.ROWS.in(tx, site.row().id()).delete(id);
+        new FileStamps(context, site).delete(tx, id);
+      }
+    });
     for (UUID id : orphans) {
       fence.delete(new ChecksumFiles(site).file(id));
     }

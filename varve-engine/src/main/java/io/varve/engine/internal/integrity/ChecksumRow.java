@@ -6,9 +6,7 @@ import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.internal.pool.PoolSite;
 import io.varve.engine.internal.row.RowType;
 import io.varve.engine.internal.space.RangeSet;
-import java.util.ArrayList;
 import java.util.HashMap;
-import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.UUID;
@@ -21,10 +19,14 @@ import org.jspecify.annotations.Nullable;
 ///   children hold a part of
 /// @param damaged guest ranges that did not match
 /// @param problem damage to the layer's qcow2 metadata or to its checksum file
+/// @param modified the damage looks like the work of another program; see [OutsideChanges]
 record ChecksumRow(
-    UUID layer, boolean altered, long verifiedMillis, RangeSet damaged, @Nullable String problem) {
-  private static final int MAX_RANGES = 256;
-
+    UUID layer,
+    boolean altered,
+    long verifiedMillis,
+    RangeSet damaged,
+    @Nullable String problem,
+    boolean modified) {
   static final RowType<ChecksumRow> ROWS =
       RowType.of(
           "checksum",
@@ -33,11 +35,22 @@ record ChecksumRow(
               out.id(row.layer)
                   .flag(row.altered)
                   .number(row.verifiedMillis)
-                  .texts(edges(row.damaged))
-                  .text(row.problem),
+                  .texts(StoredRanges.edges(row.damaged))
+                  .text(row.problem)
+                  .flag(row.modified),
           in ->
               new ChecksumRow(
-                  in.id(), in.flag(), in.number(), ranges(in.texts()), in.textOrNull()));
+                  in.id(),
+                  in.flag(),
+                  in.number(),
+                  StoredRanges.of(in.texts()),
+                  in.textOrNull(),
+                  Boolean.parseBoolean(in.textOrNull())));
+
+  /// A row without damage.
+  ChecksumRow(UUID layer, boolean altered, long verifiedMillis) {
+    this(layer, altered, verifiedMillis, RangeSet.NONE, null, false);
+  }
 
   /// The rows of a pool, by layer.
   static Map<UUID, ChecksumRow> all(CatalogTx tx, PoolSite site) {
@@ -60,36 +73,21 @@ record ChecksumRow(
   }
 
   ChecksumRow asAltered() {
-    return new ChecksumRow(layer, true, verifiedMillis, damaged, problem);
+    return new ChecksumRow(layer, true, verifiedMillis, damaged, problem, modified);
   }
 
   ChecksumRow withVerified(long millis) {
-    return new ChecksumRow(layer, altered, millis, damaged, problem);
+    return new ChecksumRow(layer, altered, millis, damaged, problem, modified);
   }
 
   /// Widens the ranges if there are too many for a row.
   ChecksumRow withDamage(RangeSet ranges, @Nullable String found) {
-    RangeSet stored = ranges;
-    for (long unit = 2L * Blocks.SIZE; stored.count() > MAX_RANGES; unit *= 2) {
-      stored = stored.roundedOut(unit);
-    }
-    return new ChecksumRow(layer, altered, verifiedMillis, stored, found);
+    boolean remains = found != null || !ranges.isEmpty();
+    return new ChecksumRow(
+        layer, altered, verifiedMillis, StoredRanges.widened(ranges), found, modified && remains);
   }
 
-  private static List<String> edges(RangeSet ranges) {
-    List<String> edges = new ArrayList<>();
-    for (int i = 0; i < ranges.count(); i++) {
-      edges.add(Long.toString(ranges.start(i)));
-      edges.add(Long.toString(ranges.end(i)));
-    }
-    return edges;
-  }
-
-  private static RangeSet ranges(List<String> edges) {
-    RangeSet.Builder ranges = new RangeSet.Builder();
-    for (int i = 0; i + 1 < edges.size(); i += 2) {
-      ranges.add(Long.parseLong(edges.get(i)), Long.parseLong(edges.get(i + 1)));
-    }
-    return ranges.build();
+  ChecksumRow asModified() {
+    return new ChecksumRow(layer, altered, verifiedMillis, damaged, problem, true);
   }
 }

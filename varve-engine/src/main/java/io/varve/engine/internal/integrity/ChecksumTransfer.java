@@ -2,6 +2,7 @@
 package io.varve.engine.internal.integrity;
 
 import io.varve.engine.catalog.LayerRow;
+import io.varve.engine.internal.journal.FileStamps;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.Fence;
 import io.varve.engine.internal.pool.PoolSite;
@@ -22,6 +23,9 @@ public final class ChecksumTransfer {
     PoolSite to = target.site();
     Map<UUID, ChecksumRow> rows = context.read(tx -> ChecksumRow.all(tx, from));
     List<ChecksumRow> moved = new ArrayList<>();
+    FileStamps before = new FileStamps(context, from);
+    FileStamps after = new FileStamps(context, to);
+    List<FileStamps.Stamp> stamps = new ArrayList<>();
     for (LayerRow layer : layers) {
       ChecksumRow row = rows.get(layer.id());
       try {
@@ -32,10 +36,15 @@ public final class ChecksumTransfer {
       }
       if (row != null) {
         moved.add(row);
+        // A hard link still matches the stamp. A copy does not, and is verified once.
+        before.recorded(layer.id()).ifPresent(stamps::add);
       }
     }
     if (!moved.isEmpty()) {
-      context.write(tx -> moved.forEach(ChecksumRow.ROWS.in(tx, to.row().id())::put));
+      context.write(tx -> {
+        moved.forEach(ChecksumRow.ROWS.in(tx, to.row().id())::put);
+        stamps.forEach(stamp -> after.put(tx, stamp));
+      });
     }
     new StateFileChecksums(context, from).copyTo(to);
   }

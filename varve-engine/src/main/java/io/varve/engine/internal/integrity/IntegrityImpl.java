@@ -81,6 +81,11 @@ public final class IntegrityImpl implements Integrity {
   }
 
   @Override
+  public boolean hasAcceptedChange(String pool, UUID snapshot) {
+    return AcceptedChange.of(context, resolver.pool(pool), snapshot).isPresent();
+  }
+
+  @Override
   public IntegrityStatus status(String pool) {
     return Problems.guard(() -> ScrubPass.status(context, site(pool)));
   }

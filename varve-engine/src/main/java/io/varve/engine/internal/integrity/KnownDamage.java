@@ -2,6 +2,7 @@
 package io.varve.engine.internal.integrity;
 
 import io.varve.engine.DamagedException;
+import io.varve.engine.DiskAddress;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.catalog.DiskRow;
 import io.varve.engine.catalog.LayerRow;
@@ -12,6 +13,7 @@ import io.varve.engine.internal.pool.LayerFiles;
 import io.varve.engine.internal.pool.PoolSite;
 import io.varve.engine.internal.space.RangeSet;
 import io.varve.engine.internal.tree.Family;
+import io.varve.engine.internal.tree.Resolver;
 import io.varve.engine.model.Count;
 import io.varve.engine.model.NodeRole;
 import io.varve.image.qcow2.Qcow2Layer;
@@ -108,12 +110,34 @@ public final class KnownDamage {
     }
   }
 
+  /// Refuses to copy a range of a disk or of a snapshot if it includes known damage, which the copy
+  /// would turn into good data.
+  ///
+  /// @throws DamagedException if it does
+  public void requireNone(Resolver.Found disk, DiskAddress source, RangeSet ranges)
+      throws IOException {
+    String name = source.snapshot();
+    UUID top =
+        name == null
+            ? disk.disk().activeLayer()
+            : context
+                .read(tx -> tx.snapshot(disk.disk().id(), name))
+                .map(SnapshotRow::layer)
+                .orElse(disk.disk().activeLayer());
+    requireRecordedSize(disk.site(), top);
+    requireNone(disk.site(), top, ranges);
+  }
+
   /// Refuses to send the difference between two layers if it includes damaged data.
   ///
   /// @param base null if all of `top` is sent
   /// @throws DamagedException if it does
   public void requireNone(PoolSite site, UUID top, @Nullable UUID base) throws IOException {
     requireRecordedSize(site, top);
+    requireUnmodified(site, top);
+    if (base != null) {
+      requireUnmodified(site, base);
+    }
     if (in(site, top).isEmpty()) {
       return;
     }
@@ -142,6 +166,19 @@ public final class KnownDamage {
     requireNone(site, top, sent);
   }
 
+  /// Refuses a chain with a layer that another program has changed. A difference would lack that
+  /// change, although the disk has it.
+  void requireUnmodified(PoolSite site, UUID top) throws IOException {
+    for (Map.Entry<LayerRow, ChecksumRow> each : layers(site).entrySet()) {
+      LayerRow layer = each.getKey();
+      if (each.getValue().modified()
+          && new LayerVerifier(context).familyOf(layer.id()).branch(layer.id()).contains(top)
+          && !describe(site, layer, each.getValue()).affected().isEmpty()) {
+        throw refusal(site, layer);
+      }
+    }
+  }
+
   /// A header with too large a size damages no block, but the replica would keep that size.
   private void requireRecordedSize(PoolSite site, UUID top) throws IOException {
     for (LayerRow layer : layers(site).keySet()) {
@@ -159,11 +196,13 @@ public final class KnownDamage {
 
   DamagedException refusal(PoolSite site, LayerRow layer) throws IOException {
     ChecksumRow row = context.read(tx -> ChecksumRow.of(tx, layer)).orElse(null);
+    Damage damage = row == null ? null : describe(site, layer, row);
     return new DamagedException(
         ProblemCode.CORRUPT_IMAGE,
-        "layer %s is damaged%s"
-            .formatted(layer.id(), row == null ? "" : ": " + describe(site, layer, row).summary()),
-        Damage.cure(site.row().name()));
+        damage == null
+            ? "layer %s is damaged".formatted(layer.id())
+            : damage.describe("layer " + layer.id()),
+        damage == null ? Damage.cure(site.row().name()) : damage.fix(site.row().name()));
   }
 
   private Damage describe(PoolSite site, LayerRow layer, ChecksumRow row) throws IOException {
@@ -184,10 +223,13 @@ public final class KnownDamage {
         Count.of(blocks, "block")
             + (blocks == 1 ? " does not match its checksum" : " do not match their checksums");
     String problem = row.problem();
+    DiskRow disk = family.disk(layer.disk());
     return new Damage(
         site.file(layer),
         problem == null ? mismatch : blocks == 0 ? problem : problem + ", and " + mismatch,
-        affected);
+        affected,
+        row.modified(),
+        disk == null ? null : disk.name());
   }
 
   private String name(PoolSite site, Family family, LayerRow layer) {

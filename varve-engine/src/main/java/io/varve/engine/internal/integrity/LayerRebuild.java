@@ -46,11 +46,10 @@ import java.util.UUID;
 import java.util.stream.Stream;
 
 /// Replaces a layer's file by a new one that shows what the checksums describe. The old file stays
-/// until one rename replaces it, so an interruption changes nothing.
+/// until one rename replaces it, so an interruption changes nothing, and is then set aside.
 ///
 /// An unreadable file makes all later snapshots unreadable. So it is replaced even if blocks are
-/// lost, provided that only snapshots read them. They remain recorded as damaged, and the old file
-/// is set aside.
+/// lost, provided that only snapshots read them. They remain recorded as damaged.
 ///
 /// No other program may have the layer open: it would keep reading the old file, unseen by merges.
 final class LayerRebuild {
@@ -212,7 +211,7 @@ final class LayerRebuild {
         .orElseGet(() -> own.asRetired(layer.frozenMillis()));
   }
 
-  private void publish(Fence fence, boolean keepOld) throws IOException {
+  private void publish(Fence fence, boolean incomplete) throws IOException {
     reader.close();
     try (PoolLocks.Held _ = context.locks().exclusive(site, layer.family());
         PoolLocks.Held sessions = context.locks().trySessions(site, layer.family(), true)) {
@@ -225,13 +224,16 @@ final class LayerRebuild {
             ProblemCode.CONFLICT, "another operation changed it meanwhile", "Try again.");
       }
       context.write(this::restartMerges);
-      if (keepOld && Files.exists(file)) {
+      if (Files.exists(file)) {
         context
             .config()
             .progress()
             .warning(
-                "%s was rebuilt without the blocks that no replica has; the old file is kept as %s"
-                    .formatted(file, new SetAside(site).keep(fence, file)));
+                "%s was rebuilt%s; the old file is kept as %s"
+                    .formatted(
+                        file,
+                        incomplete ? " without the blocks that no replica has" : "",
+                        new SetAside(site).keep(fence, file)));
       }
       fence.publish(file);
       Directories.flush(site.folder());

@@ -1,15 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.integrity;
 
+import io.varve.engine.BusyException;
 import io.varve.engine.CancelledException;
 import io.varve.engine.DamagedException;
 import io.varve.engine.ProblemCode;
+import io.varve.engine.RefusedException;
 import io.varve.engine.VarveException;
 import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.integrity.Damage;
 import io.varve.engine.integrity.RepairResult;
 import io.varve.engine.integrity.RepairSource;
 import io.varve.engine.integrity.ScrubSpec;
+import io.varve.engine.internal.journal.FileStamps;
 import io.varve.engine.internal.machine.DiskWriters;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.LayerFiles;
@@ -24,6 +27,7 @@ import io.varve.image.LayerExtent;
 import io.varve.image.qcow2.Qcow2Layer;
 import io.varve.image.storage.FileStorage;
 import io.varve.image.storage.LockMode;
+import io.varve.image.storage.OtherReaders;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
@@ -33,12 +37,15 @@ import java.util.List;
 ///
 /// If the layer's metadata is sound, the right bytes are written over the wrong ones. No table
 /// changes, so running VMs keep reading, and an interrupted write leaves a block that is still
-/// recorded as damaged. Otherwise [LayerRebuild] writes a new file.
+/// recorded as damaged. Otherwise [LayerRebuild] writes a new file. Both keep the old data.
+///
+/// What another program has written is undone only on request, and not under a running guest.
 public final class LayerRepair {
   private final Context context;
   private final PoolSite site;
   private final ScrubPass pass;
   private final RepairSource source;
+  private final boolean discardChanges;
   private final LayerVerifier verifier;
 
   public LayerRepair(
@@ -47,6 +54,7 @@ public final class LayerRepair {
     this.site = site;
     this.pass = new ScrubPass(context, writers, site, spec);
     this.source = source;
+    this.discardChanges = spec.discardChanges();
     this.verifier = new LayerVerifier(context);
   }
 
@@ -104,8 +112,32 @@ public final class LayerRepair {
               + " scrub %s --accept.".formatted(site.row().name()),
           e);
     }
-    if (verifier.locked(site, layer.id(), this::repairLocked).orElse(false)) {
+    boolean modified =
+        context.read(tx -> ChecksumRow.of(tx, layer)).filter(ChecksumRow::modified).isPresent();
+    if (modified) {
+      requireDiscardable(layer);
+    }
+    FileStamps.Change stamp = new FileStamps(context, site).before(List.of(layer.id()));
+    boolean replaced = verifier.locked(site, layer.id(), this::repairLocked).orElse(false);
+    if (modified) {
+      LayerFiles.reseal(site.file(layer));
+    }
+    stamp.renew();
+    if (replaced) {
       verifier.verify(site, layer.id(), RangeSet.ALL, pass::read);
+    }
+  }
+
+  private void requireDiscardable(LayerRow layer) throws IOException {
+    if (!discardChanges) {
+      throw new RefusedException(
+          ProblemCode.CONFLICT, "that would undo what another program has written to it", "");
+    }
+    if (OtherReaders.any(site.file(layer))) {
+      throw new BusyException(
+          ProblemCode.BUSY,
+          "a program has it open, and may depend on the change",
+          "Stop the VMs that it backs, then repeat the command.");
     }
   }
 
@@ -143,13 +175,26 @@ public final class LayerRepair {
   /// Returns the number of blocks that no source has.
   private long overwrite(LayerRow layer, LayerReader reader, GoodBlocks good, RangeSet damaged)
       throws IOException {
-    long lacking = 0;
     ByteBuffer block = ByteBuffer.allocate(Blocks.SIZE);
+    RangeSet wanted = damaged.within(RangeSet.of(0, Blocks.roundUp(good.size())));
+    RangeSet.Builder found = new RangeSet.Builder();
+    for (int i = 0; i < wanted.count(); i++) {
+      for (long at = wanted.start(i); at < wanted.end(i); at += Blocks.SIZE) {
+        if (good.read(at, block)) {
+          found.add(at, at + Blocks.SIZE);
+        }
+        pass.read(Blocks.SIZE);
+      }
+    }
+    RangeSet available = found.build();
+    long lacking = wanted.without(available).bytes() / Blocks.SIZE;
+    if (available.isEmpty()) {
+      return lacking;
+    }
+    OverwrittenBlocks.save(context, site, layer, good, available);
     try (FileStorage file = LayerFiles.unfrozen(site.file(layer), LockMode.NONE)) {
-      for (int i = 0; i < damaged.count(); i++) {
-        for (long at = damaged.start(i);
-            at < Math.min(damaged.end(i), good.size());
-            at += Blocks.SIZE) {
+      for (int i = 0; i < available.count(); i++) {
+        for (long at = available.start(i); at < available.end(i); at += Blocks.SIZE) {
           if (good.read(at, block)) {
             overwrite(reader.layer(layer), file, at, block);
           } else {

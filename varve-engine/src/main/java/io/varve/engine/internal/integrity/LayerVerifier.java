@@ -4,6 +4,7 @@ package io.varve.engine.internal.integrity;
 import io.varve.engine.BusyException;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.catalog.LayerRow;
+import io.varve.engine.internal.journal.FileStamps;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.Overlays;
 import io.varve.engine.internal.pool.PoolLocks;
@@ -81,6 +82,8 @@ public final class LayerVerifier {
     if (layer == null) {
       return Optional.empty();
     }
+    FileStamps.Stamp stamp = new FileStamps(context, site).actual(id);
+    Pass whole = within.equals(RangeSet.ALL) ? new Pass(began, stamp) : null;
     Finding found;
     try (LayerReader reader = new LayerReader(site, family, LockMode.NONE)) {
       if (within.equals(RangeSet.ALL)) {
@@ -92,7 +95,7 @@ public final class LayerVerifier {
       found = new Finding(within, null);
     }
     if (found.isClean()) {
-      record(layer, found, within, began);
+      record(site, layer, found, false, whole);
       return Optional.of(found);
     }
     RangeSet suspects = found.problem == null ? found.damaged : within;
@@ -101,7 +104,12 @@ public final class LayerVerifier {
         id,
         (now, row, reader) -> {
           Finding confirmed = inspect(site, now, row, reader, suspects, pace);
-          record(row, confirmed, within, began);
+          record(
+              site,
+              row,
+              confirmed,
+              new OutsideChanges(context, site).explains(row, reader, confirmed),
+              whole);
           return confirmed;
         });
   }
@@ -245,16 +253,33 @@ public final class LayerVerifier {
     }
   }
 
-  void record(LayerRow layer, Finding found, RangeSet within, long began) {
-    context.write(tx ->
-        ChecksumRow.change(
-            tx,
-            layer,
-            row ->
-                within.equals(RangeSet.ALL)
-                    ? row.withDamage(found.damaged, found.problem).withVerified(began)
-                    : row.withDamage(
-                        row.damaged().plus(found.damaged),
-                        found.problem == null ? row.problem() : found.problem)));
+  /// Adds what was found in a part of a layer to its recorded damage.
+  void add(PoolSite site, LayerRow layer, LayerReader reader, Finding found) throws IOException {
+    record(
+        site, layer, found, new OutsideChanges(context, site).explains(layer, reader, found), null);
+  }
+
+  /// The start of a verification of a whole layer.
+  private record Pass(long millis, FileStamps.Stamp stamp) {}
+
+  /// @param whole null if only a part was verified
+  private void record(
+      PoolSite site, LayerRow layer, Finding found, boolean modified, @Nullable Pass whole) {
+    context.write(tx -> {
+      ChecksumRow row = ChecksumRow.of(tx, layer).orElse(null);
+      if (row == null) {
+        return;
+      }
+      if (whole == null) {
+        row =
+            row.withDamage(
+                row.damaged().plus(found.damaged),
+                found.problem == null ? row.problem() : found.problem);
+      } else {
+        row = row.withDamage(found.damaged, found.problem).withVerified(whole.millis);
+        new FileStamps(context, site).put(tx, whole.stamp);
+      }
+      ChecksumRow.ROWS.in(tx, layer.pool()).put(modified ? row.asModified() : row);
+    });
   }
 }

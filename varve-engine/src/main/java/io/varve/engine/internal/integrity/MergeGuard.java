@@ -4,6 +4,7 @@ package io.varve.engine.internal.integrity;
 import io.varve.engine.DamagedException;
 import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.internal.job.JobRun;
+import io.varve.engine.internal.journal.FileStamps;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.JobWaitException;
 import io.varve.engine.internal.pool.PoolSite;
@@ -44,6 +45,15 @@ public final class MergeGuard {
     this.job = job;
     this.site = job.site();
     this.pace = job::read;
+  }
+
+  /// Call it before the job opens a layer for writing, so that its writes are not taken for those
+  /// of another program.
+  public FileStamps.Change beforeOpen(List<LayerRow> rows) throws IOException {
+    return new FileStamps(context, site)
+        .beforeMerge(
+            rows.stream().map(LayerRow::id).toList(),
+            rows.stream().filter(this::hasChecksums).map(LayerRow::id).toList());
   }
 
   /// @param rows the top layer first
@@ -153,7 +163,7 @@ public final class MergeGuard {
         for (LayerRow layer : rows.stream().filter(this::hasChecksums).toList()) {
           LayerVerifier.Finding found = verifier.inspect(site, family, layer, reader, range, pace);
           if (!found.isClean()) {
-            verifier.record(layer, found, range, 0);
+            verifier.add(site, layer, reader, found);
           }
         }
         requireUndamaged(rows);

@@ -42,9 +42,11 @@ public final class OutgoingChecksums {
       return layers.isEmpty() ? null : layers.getFirst();
     }
 
-    /// Computes the missing checksums, except those that the transfer itself yields.
-    public void prepare(Context context) {
+    /// Looks for changes by other programs, and computes the missing checksums, except those that
+    /// the transfer itself yields.
+    public void prepare(Context context) throws IOException {
       if (writable && !layers.isEmpty()) {
+        new OutsideChanges(context, site).requireNone(layers.getFirst());
         List<UUID> below = layers.subList(1, layers.size());
         (below.equals(base) ? below : layers)
             .stream().findFirst().ifPresent(new ChainChecksums(context, site)::complete);

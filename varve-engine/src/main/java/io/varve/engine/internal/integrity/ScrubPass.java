@@ -28,6 +28,7 @@ import io.varve.engine.internal.space.RangeSet;
 import io.varve.engine.internal.tree.Family;
 import io.varve.engine.internal.tree.Resolver;
 import io.varve.image.ImageInUseException;
+import io.varve.image.storage.ImageUse;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -130,28 +131,24 @@ public final class ScrubPass {
   public ScrubResult scrub() throws IOException {
     attempt(ChecksumFiles.folder(site), () -> new ChecksumCleanup(context, site).run());
     verify();
-    return spec.damagedOnly() ? result() : update();
+    return spec.damagedOnly() ? result() : addMissing();
   }
 
   /// Verifies the existing checksums. Returns what was skipped, with the reasons.
   public List<String> verify() throws IOException {
     restoreRows();
+    Set<UUID> suspects = verifySuspects();
     Map<UUID, ChecksumRow> rows = context.read(tx -> ChecksumRow.all(tx, site));
     List<ChecksumRow> due =
         layers().stream()
+            .filter(layer -> !suspects.contains(layer.id()))
             .flatMap(layer -> Stream.ofNullable(rows.get(layer.id())))
             .filter(row -> isDue(row.verifiedMillis(), row.isDamaged()))
             .sorted(Comparator.comparingLong(ChecksumRow::verifiedMillis))
             .toList();
     due.forEach(row -> totalBytes += file(row.layer()).toFile().length());
-    LayerVerifier verifier = new LayerVerifier(context);
     for (ChecksumRow row : due) {
-      attempt(
-          file(row.layer()),
-          () ->
-              verifier
-                  .verify(site, row.layer(), RangeSet.ALL, this::read)
-                  .ifPresent(_ -> verified++));
+      attempt(file(row.layer()), () -> verify(row.layer()));
     }
     for (StateFileChecksums.StateFile file : stateFiles()) {
       StateFileChecksums.Row row = file.row();
@@ -165,6 +162,44 @@ public final class ScrubPass {
       }
     }
     return Stream.concat(failed.stream(), postponed.stream()).toList();
+  }
+
+  private void verify(UUID layer) throws IOException {
+    new LayerVerifier(context)
+        .verify(site, layer, RangeSet.ALL, this::read)
+        .ifPresent(_ -> verified++);
+  }
+
+  /// Verifies the layers whose files have changed, whatever the budget, and returns them.
+  private Set<UUID> verifySuspects() {
+    OutsideChanges changes = new OutsideChanges(context, site);
+    Set<UUID> suspects = new HashSet<>();
+    for (LayerRow layer : layers()) {
+      run(
+          site.file(layer),
+          () -> {
+            if (changes.isSuspect(layer)) {
+              suspects.add(layer.id());
+              verifySuspect(layer);
+            }
+          });
+    }
+    return suspects;
+  }
+
+  private void verifySuspect(LayerRow layer) throws IOException {
+    Path file = site.file(layer);
+    totalBytes += file.toFile().length();
+    try {
+      verify(layer.id());
+    } catch (ImageInUseException e) {
+      if (!ImageUse.of(file).written()) {
+        throw e;
+      }
+      failed.add(
+          "%s is frozen, and another program is writing to it; see: varve doctor %s"
+              .formatted(file, site.row().name()));
+    }
   }
 
   /// Checksum files outlive their rows if the metadata is rebuilt.
@@ -188,6 +223,11 @@ public final class ScrubPass {
 
   /// See [Integrity#update].
   public ScrubResult update() throws IOException {
+    verifySuspects();
+    return addMissing();
+  }
+
+  private ScrubResult addMissing() throws IOException {
     Set<UUID> covered = context.read(tx -> ChecksumRow.all(tx, site)).keySet();
     List<LayerRow> pending = layers().stream().filter(row -> !covered.contains(row.id())).toList();
 
@@ -223,7 +263,6 @@ public final class ScrubPass {
   /// See [Integrity#accept].
   public RepairResult accept() throws IOException {
     List<Damage> before = damage();
-    LayerVerifier verifier = new LayerVerifier(context);
     try (PoolLocks.Held held = context.locks().tryJob(site, ChecksumCleanup.LOCK)) {
       if (held == null) {
         throw new BusyException(
@@ -231,13 +270,15 @@ public final class ScrubPass {
       }
       // Flattened clones must stop referring to the checksums that are about to change.
       new ChecksumCleanup(context, site).run(held.fence());
-      for (LayerRow layer : damagedLayers()) {
+      for (LayerRow layer : layers()) {
         try {
-          verifier.locked(
-              site,
-              layer.id(),
-              (family, row, reader) -> replace(held.fence(), family, row, reader));
-          verifier.verify(site, layer.id(), RangeSet.ALL, this::read);
+          // Accepting a layer may record damage in those above it.
+          if (context
+              .read(tx -> ChecksumRow.of(tx, layer))
+              .filter(ChecksumRow::isDamaged)
+              .isPresent()) {
+            new LayerAcceptance(context, site, this::read).run(held.fence(), layer);
+          }
         } catch (IOException e) {
           failed.add("%s got no new checksums: %s".formatted(site.file(layer), Problems.reason(e)));
         }
@@ -255,22 +296,6 @@ public final class ScrubPass {
   static List<Damage> without(List<Damage> before, List<Damage> remaining) {
     Set<Path> left = remaining.stream().map(Damage::file).collect(Collectors.toSet());
     return before.stream().filter(each -> !left.contains(each.file())).toList();
-  }
-
-  private boolean replace(Fence fence, Family family, LayerRow layer, LayerReader reader)
-      throws IOException {
-    ChecksumFiles files = new ChecksumFiles(site);
-    RangeSet recorded;
-    try {
-      recorded = files.recorded(layer);
-    } catch (ChecksumFiles.Invalid _) {
-      recorded = RangeSet.NONE;
-    }
-    files.write(
-        fence,
-        ChecksumBuilder.compute(reader, files, family, layer, recorded, false, null, this::read)
-            .checksums());
-    return true;
   }
 
   /// The selected layers with recorded damage, parents first.
@@ -322,9 +347,12 @@ public final class ScrubPass {
   /// Does nothing once the budget is spent.
   private void attempt(Path file, Fence.Action work) {
     Duration budget = spec.budget();
-    if (budget != null && verified + added > 0 && context.now() - began > budget.toMillis()) {
-      return;
+    if (budget == null || verified + added == 0 || context.now() - began <= budget.toMillis()) {
+      run(file, work);
     }
+  }
+
+  private void run(Path file, Fence.Action work) {
     try {
       work.run();
     } catch (CancelledException e) {

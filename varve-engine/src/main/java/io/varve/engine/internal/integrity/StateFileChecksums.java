@@ -13,6 +13,7 @@ import io.varve.engine.internal.pool.LayerFiles;
 import io.varve.engine.internal.pool.Ownership;
 import io.varve.engine.internal.pool.PoolSite;
 import io.varve.engine.internal.pool.Problems;
+import io.varve.engine.internal.pool.SetAside;
 import io.varve.engine.internal.row.RowType;
 import io.varve.engine.internal.state.SavedVmState;
 import io.varve.engine.internal.state.StateFolder;
@@ -218,6 +219,11 @@ public final class StateFileChecksums {
                 staged.flush();
               }
               if (matches[0]) {
+                Path kept = new SetAside(site).keep(fence, file);
+                context
+                    .config()
+                    .progress()
+                    .warning("the old %s is kept as %s".formatted(file, kept));
                 fence.publish(file);
                 Directories.flush(LayerFiles.folderOf(file));
               } else {

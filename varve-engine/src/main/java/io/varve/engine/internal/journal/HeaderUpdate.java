@@ -3,6 +3,7 @@ package io.varve.engine.internal.journal;
 
 import io.varve.engine.DamagedException;
 import io.varve.engine.internal.pool.ChainIndexes;
+import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.LayerFiles;
 import io.varve.engine.internal.pool.PoolSite;
 import io.varve.engine.internal.pool.Problems;
@@ -18,10 +19,11 @@ import java.util.UUID;
 import java.util.function.UnaryOperator;
 import org.jspecify.annotations.Nullable;
 
-/// Updates the identities in the headers of several layers, and keeps the family's chain index
-/// valid: it is checked once before the updates, and written once after them.
+/// Updates the identities in the headers of several layers, and keeps the family's chain index and
+/// the [FileStamps] valid: each is checked once before the updates, and written once after them.
 final class HeaderUpdate {
   private final ChainIndexes indexes;
+  private final FileStamps stamps;
   private final PoolSite site;
   private final UUID family;
   private final List<UUID> layers;
@@ -29,18 +31,20 @@ final class HeaderUpdate {
   private final List<UUID> changed = new ArrayList<>();
   private int inUse;
   private ChainIndexes.@Nullable Change change;
+  private FileStamps.@Nullable Change stamped;
 
   /// @param mayBeInUse skip layers that another process has open, and damaged or missing ones
-  HeaderUpdate(
-      ChainIndexes indexes, PoolSite site, UUID family, List<UUID> layers, boolean mayBeInUse) {
-    this.indexes = indexes;
+  HeaderUpdate(Context context, PoolSite site, UUID family, List<UUID> layers, boolean mayBeInUse) {
+    this.indexes = new ChainIndexes(context);
+    this.stamps = new FileStamps(context, site);
     this.site = site;
     this.family = family;
     this.layers = layers;
     this.mayBeInUse = mayBeInUse;
   }
 
-  void begin() {
+  void begin() throws IOException {
+    stamped = stamps.before(layers);
     change = indexes.before(site, family, layers);
   }
 
@@ -72,6 +76,9 @@ final class HeaderUpdate {
   void end() {
     if (change != null) {
       change.touched(changed);
+    }
+    if (stamped != null) {
+      stamped.renew();
     }
   }
 

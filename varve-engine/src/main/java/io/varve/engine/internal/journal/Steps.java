@@ -249,8 +249,7 @@ public final class Steps {
       UnaryOperator<VarveIdentity> change,
       UnaryOperator<VarveIdentity> undo,
       boolean mayBeInUse) {
-    HeaderUpdate relabel =
-        new HeaderUpdate(new ChainIndexes(context), site, family(), layers, mayBeInUse);
+    HeaderUpdate relabel = new HeaderUpdate(context, site, family(), layers, mayBeInUse);
     step(null, relabel::begin).onRollback(null, relabel::end);
     for (UUID layer : layers) {
       step(name, () -> relabel.to(layer, change)).onRollback(name, () -> relabel.back(layer, undo));

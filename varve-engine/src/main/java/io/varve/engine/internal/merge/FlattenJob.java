@@ -13,6 +13,7 @@ import io.varve.engine.internal.job.EndedJobs;
 import io.varve.engine.internal.job.JobKind;
 import io.varve.engine.internal.job.JobRun;
 import io.varve.engine.internal.journal.Args;
+import io.varve.engine.internal.journal.FileStamps;
 import io.varve.engine.internal.open.OpenRun;
 import io.varve.engine.internal.open.OpenSessions;
 import io.varve.engine.internal.pool.CloseQuietly;
@@ -172,8 +173,11 @@ public final class FlattenJob implements JobKind {
   /// False if the job must claim its layers again.
   private boolean filledAndCut(JobRun job, Claimed claimed) throws IOException {
     try {
-      return fillAndCut(job, claimed);
+      boolean done = fillAndCut(job, claimed);
+      claimed.stamps.renew();
+      return done;
     } catch (JobWaitException e) {
+      claimed.stamps.renew();
       readers.unshare(job, claimed.run, e);
       return false;
     }
@@ -195,7 +199,7 @@ public final class FlattenJob implements JobKind {
         });
   }
 
-  private record Claimed(DiskRow disk, FlattenPlan plan, OpenRun run) {}
+  private record Claimed(DiskRow disk, FlattenPlan plan, OpenRun run, FileStamps.Change stamps) {}
 
   /// Empty if the disk is gone or already independent, or if the job moved to another family.
   private Optional<Claimed> claim(JobRun job) throws IOException {
@@ -222,8 +226,9 @@ public final class FlattenJob implements JobKind {
     job.step("claim");
     OpenRun run = OpenRun.claimReader(job.site(), plan.run());
     try {
+      FileStamps.Change stamps = new MergeGuard(context, job).beforeOpen(run.rows());
       run.begin(0, 0);
-      return Optional.of(new Claimed(disk, plan, run));
+      return Optional.of(new Claimed(disk, plan, run, stamps));
     } catch (IOException | RuntimeException e) {
       run.close();
       throw e;

@@ -6,6 +6,7 @@ import io.varve.engine.internal.integrity.MergeGuard;
 import io.varve.engine.internal.job.JobKind;
 import io.varve.engine.internal.job.JobRun;
 import io.varve.engine.internal.journal.Args;
+import io.varve.engine.internal.journal.FileStamps;
 import io.varve.engine.internal.open.OpenRun;
 import io.varve.engine.internal.open.OpenSessions;
 import io.varve.engine.internal.pool.ChainIndexes;
@@ -92,21 +93,25 @@ public final class MergeJob implements JobKind {
       if (claimed.isEmpty()) {
         return;
       }
+      List<FileStamps.Change> stamps = new ArrayList<>();
       Optional<Work> merged;
       try {
         merged =
             CloseQuietly.by(
                 claimed.get(),
                 run -> {
+                  stamps.add(new MergeGuard(context, job).beforeOpen(run.rows()));
                   Work work = begin(job, run);
                   long end = move(job, run, work);
                   job.step("commit");
                   return commit(job, run, end) ? Optional.of(work) : Optional.empty();
                 });
       } catch (JobWaitException e) {
+        stamps.forEach(FileStamps.Change::renew);
         readers.unshare(job, claimed.get(), e);
         continue;
       }
+      stamps.forEach(FileStamps.Change::renew);
       if (merged.isPresent()) {
         finish(job, claimed.get(), merged.get());
       }

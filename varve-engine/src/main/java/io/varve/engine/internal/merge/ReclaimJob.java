@@ -8,6 +8,7 @@ import io.varve.engine.internal.job.JobKind;
 import io.varve.engine.internal.job.JobRun;
 import io.varve.engine.internal.journal.Args;
 import io.varve.engine.internal.journal.DeletePrecondition;
+import io.varve.engine.internal.journal.FileStamps;
 import io.varve.engine.internal.metadata.ClusterRow;
 import io.varve.engine.internal.pool.ChainIndexes;
 import io.varve.engine.internal.pool.Context;
@@ -110,7 +111,10 @@ public final class ReclaimJob implements JobKind {
             context, job.site(), claims.family.layers(), each.layer());
         new MergeGuard(context, job).beforeReclaim(claims.family, each);
         changed.add(each.layer().id());
+        FileStamps.Change stamp =
+            new FileStamps(context, job.site()).before(List.of(each.layer().id()));
         punch(job, each);
+        stamp.renew();
       }
     } finally {
       if (!changed.isEmpty()) {

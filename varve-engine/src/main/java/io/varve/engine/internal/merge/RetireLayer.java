@@ -5,6 +5,7 @@ import io.varve.engine.catalog.CatalogTx;
 import io.varve.engine.catalog.DeletedRow;
 import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.catalog.SnapshotRow;
+import io.varve.engine.internal.journal.FileStamps;
 import io.varve.engine.internal.journal.Journal;
 import io.varve.engine.internal.journal.StepListOperation;
 import io.varve.engine.internal.journal.Steps;
@@ -78,12 +79,14 @@ public final class RetireLayer extends StepListOperation<RetireLayer.Retired> {
   public static boolean mark(Context context, PoolSite site, UUID family, UUID layer, long until)
       throws IOException {
     ChainIndexes.Change change = new ChainIndexes(context).before(site, family, List.of(layer));
+    FileStamps.Change stamp = new FileStamps(context, site).before(List.of(layer));
     try {
       LayerFiles.relabel(site.file(PoolSite.fileName(layer)), layer, gone(until, context.now()));
     } catch (ImageInUseException _) {
       return false;
     }
     change.touched(layer);
+    stamp.renew();
     return true;
   }
 

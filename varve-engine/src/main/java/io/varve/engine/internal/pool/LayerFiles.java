@@ -274,6 +274,18 @@ public final class LayerFiles {
     }
   }
 
+  /// Seals a frozen layer again if another program has broken its seal.
+  public static void reseal(Path file) throws IOException {
+    try (Qcow2Layer layer = openToLook(file)) {
+      if (!layer.isWorkedWith()) {
+        return;
+      }
+    }
+    try (Qcow2Layer layer = openFilling(file)) {
+      layer.reseal();
+    }
+  }
+
   /// A crash may have left the file writable.
   private static void refreeze(Path file, VarveIdentity own) throws IOException {
     if (own.role() != VarveIdentity.Role.ACTIVE) {

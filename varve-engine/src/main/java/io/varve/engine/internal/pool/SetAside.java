@@ -38,7 +38,8 @@ public final class SetAside {
     return to;
   }
 
-  private Path unused(String name) throws IOException {
+  /// A path in the folder that is not taken. Creates the folder.
+  public Path unused(String name) throws IOException {
     Path folder = site.root().resolve(FOLDER);
     Ownership.ensureSubfolder(folder);
     Path to = folder.resolve(name);

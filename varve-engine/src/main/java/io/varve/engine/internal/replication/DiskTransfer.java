@@ -5,6 +5,7 @@ import io.varve.engine.DiskAddress;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
 import io.varve.engine.catalog.SnapshotRow;
+import io.varve.engine.internal.integrity.AcceptedChange;
 import io.varve.engine.internal.lifecycle.SourceId;
 import io.varve.engine.internal.metadata.ClusterRow;
 import io.varve.engine.internal.schedule.EngineServices;
@@ -255,7 +256,7 @@ final class DiskTransfer {
             new Sender.Step(
                 name,
                 generation.isSuperseded() ? null : source,
-                base,
+                base == null || isResized(base) ? null : base,
                 next,
                 replication.taken(disk, next),
                 replication.isAutomatic(disk, next),
@@ -273,6 +274,17 @@ final class DiskTransfer {
           "@%s is stored as %s, because its name is not available there"
               .formatted(next.name(), done.snapshot()));
     }
+  }
+
+  /// True if another program has resized a snapshot, so that the receiver's copy has another size.
+  private boolean isResized(Sender.Base base) {
+    UUID owner = dependencies.resolver().disk(base.address()).disk().id();
+    return dependencies
+        .context()
+        .read(tx -> tx.snapshot(owner, Resolver.snapshotName(base.address())))
+        .flatMap(row -> AcceptedChange.of(dependencies.context(), disk.site(), row.id()))
+        .filter(AcceptedChange::resized)
+        .isPresent();
   }
 
   /// The base if no snapshot of the current branch has been replicated: one on an abandoned branch,

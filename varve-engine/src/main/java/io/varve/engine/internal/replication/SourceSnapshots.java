@@ -6,6 +6,8 @@ import io.varve.engine.DiskAddress;
 import io.varve.engine.RefusedException;
 import io.varve.engine.Schedules;
 import io.varve.engine.VarveException;
+import io.varve.engine.internal.integrity.AcceptedChange;
+import io.varve.engine.internal.integrity.OutsideChanges;
 import io.varve.engine.internal.lifecycle.PendingRemark;
 import io.varve.engine.internal.lifecycle.ReplicationRow;
 import io.varve.engine.internal.lifecycle.RestoreRow;
@@ -78,10 +80,21 @@ final class SourceSnapshots {
   /// @param force take a snapshot even if the disks are unchanged
   Selection select(Copies.Snapshotting policy, boolean force, HookRunner hooks) throws IOException {
     group.disks().forEach(disk -> RestoreRow.requireComplete(context, disk.disk()));
+    for (Resolver.Found disk : group.disks()) {
+      // A commit empties the active layer, so that the disk looks unchanged.
+      new OutsideChanges(context, disk.site()).requireNone(disk.disk().activeLayer());
+    }
     List<String> warnings = new ArrayList<>();
     Map<String, SnapshotView> existing = existing(warnings);
     boolean complete = warnings.isEmpty();
     try {
+      if (hasAcceptedChange(existing)) {
+        if (policy != Copies.Snapshotting.NEVER) {
+          return take(hooks);
+        }
+        warnings.add("a change that was accepted may arrive only with the next snapshot");
+        complete = false;
+      }
       boolean upToDate = complete && isUnchanged() && !isEdited();
       if (policy == Copies.Snapshotting.NEVER) {
         return new Selection(existing, upToDate, warnings, null);
@@ -100,6 +113,17 @@ final class SourceSnapshots {
     } catch (VarveException e) {
       return new Selection(existing, false, warnings, e);
     }
+  }
+
+  /// True if the destination may have other content under the id of one of these snapshots.
+  private boolean hasAcceptedChange(Map<String, SnapshotView> snapshots) {
+    for (Resolver.Found disk : group.disks()) {
+      SnapshotView view = snapshots.get(disk.address());
+      if (view != null && AcceptedChange.of(context, disk.site(), view.id()).isPresent()) {
+        return true;
+      }
+    }
+    return false;
   }
 
   /// False if a VM's only disk was snapshotted by itself, without the definition and firmware.

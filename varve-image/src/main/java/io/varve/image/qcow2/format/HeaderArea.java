@@ -246,6 +246,18 @@ public record HeaderArea(Header header, List<HeaderExtension> extensions, @Nulla
     }
   }
 
+  /// The header of a frozen layer without the evidence that [#isWorkedWith] reports.
+  public HeaderArea resealed() {
+    try {
+      return stored()
+          .map(own -> without(VarveIdentity.MAGIC).withIdentity(own.withoutWorkedWith()))
+          .orElse(this);
+    } catch (Qcow2FormatException _) {
+      // A damaged identity is no evidence.
+      return this;
+    }
+  }
+
   /// Adds the feature name table, which lets other programs name unknown features. Does nothing if
   /// it exists, in version 2, or if clusters are too small to spare its 392 bytes.
   public HeaderArea withFeatureNames() {

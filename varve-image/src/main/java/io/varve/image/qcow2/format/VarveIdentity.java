@@ -184,6 +184,10 @@ public record VarveIdentity(
     return withFlags(flags() | WORKED_WITH);
   }
 
+  VarveIdentity withoutWorkedWith() {
+    return withFlags(flags() & ~WORKED_WITH);
+  }
+
   /// True if [FeatureBits#SEAL] was set on a frozen layer whose header could not otherwise show
   /// that the bit has been cleared.
   boolean sealed() {

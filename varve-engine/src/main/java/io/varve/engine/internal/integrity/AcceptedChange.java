@@ -1,0 +1,41 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.engine.internal.integrity;
+
+import io.varve.engine.catalog.CatalogTx;
+import io.varve.engine.internal.pool.Context;
+import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.row.RowTable;
+import io.varve.engine.internal.row.RowType;
+import io.varve.engine.internal.space.RangeSet;
+import java.util.Optional;
+import java.util.UUID;
+
+/// Records that a snapshot got new checksums for changed data. Its replicas and backups may have
+/// the earlier content, so every difference that starts from it includes these ranges.
+///
+/// @param resized its size has changed too, so that no difference can start from it
+public record AcceptedChange(UUID snapshot, RangeSet ranges, boolean resized) {
+  private static final RowType<AcceptedChange> ROWS =
+      RowType.<AcceptedChange>of(
+              "accepted-change",
+              AcceptedChange::snapshot,
+              (row, out) ->
+                  out.id(row.snapshot).texts(StoredRanges.edges(row.ranges)).flag(row.resized),
+              in -> new AcceptedChange(in.id(), StoredRanges.of(in.texts()), in.flag()))
+          .ownedBy(AcceptedChange::snapshot);
+
+  public static Optional<AcceptedChange> of(Context context, PoolSite site, UUID snapshot) {
+    return context.read(tx -> ROWS.in(tx, site.row().id()).get(snapshot));
+  }
+
+  /// Adds it to the snapshot's earlier changes.
+  void add(CatalogTx tx, UUID pool) {
+    RowTable<AcceptedChange> rows = ROWS.in(tx, pool);
+    AcceptedChange earlier = rows.get(snapshot).orElse(this);
+    rows.put(
+        new AcceptedChange(
+            snapshot,
+            StoredRanges.widened(ranges.plus(earlier.ranges)),
+            resized || earlier.resized));
+  }
+}

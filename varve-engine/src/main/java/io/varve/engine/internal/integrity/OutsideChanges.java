@@ -1,0 +1,127 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.engine.internal.integrity;
+
+import io.varve.engine.catalog.LayerRow;
+import io.varve.engine.internal.journal.FileStamps;
+import io.varve.engine.internal.pool.Context;
+import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.Waits;
+import io.varve.engine.internal.space.RangeSet;
+import io.varve.engine.model.JobState;
+import io.varve.engine.model.NodeRole;
+import io.varve.image.qcow2.Qcow2Layer;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.util.UUID;
+import java.util.concurrent.TimeUnit;
+
+/// Finds frozen layers that another program has changed, and tells that from bit rot.
+///
+/// `qemu-img commit` leaves the header's seal intact, so the file's [FileStamps] select what is
+/// verified. Only a checksum mismatch is a finding.
+public final class OutsideChanges {
+  private final Context context;
+  private final PoolSite site;
+  private final FileStamps stamps;
+
+  public OutsideChanges(Context context, PoolSite site) {
+    this.context = context;
+    this.site = site;
+    this.stamps = new FileStamps(context, site);
+  }
+
+  /// Verifies the suspect layers of a chain, and refuses it if another program has changed one.
+  /// Reads no data if there is no suspect. Call it without a lock on the chain's family.
+  ///
+  /// @throws io.varve.engine.DamagedException until that change is accepted or discarded
+  public void requireNone(UUID top) throws IOException {
+    for (LayerRow layer : new ChainChecksums(context, site).layers(top, true)) {
+      try {
+        if (isSuspect(layer)) {
+          new LayerVerifier(context)
+              .verify(site, layer.id(), RangeSet.ALL, _ -> Waits.requireWanted());
+        }
+      } catch (ChecksumFiles.Invalid e) {
+        // Damaged checksums are no reason to stop the backups.
+        context.warn(site.file(layer) + " is not verified", e);
+      }
+    }
+    new KnownDamage(context).requireUnmodified(site, top);
+  }
+
+  /// True if a layer has checksums, and its file has changed since they were last verified.
+  boolean isSuspect(LayerRow layer) throws IOException {
+    ChecksumRow row = context.read(tx -> ChecksumRow.of(tx, layer)).orElse(null);
+    return row != null && hasChanged(row, stamps.actual(layer.id())) && !isBeingMerged(layer);
+  }
+
+  /// Earlier releases recorded no stamps.
+  private boolean hasChanged(ChecksumRow row, FileStamps.Stamp actual) {
+    return stamps
+        .recorded(row.layer())
+        .map(recorded -> !recorded.equals(actual))
+        .orElse(TimeUnit.NANOSECONDS.toMillis(actual.modifiedNanos()) >= row.verifiedMillis());
+  }
+
+  /// The job renews the stamp only if it was current when the job began.
+  private boolean isBeingMerged(LayerRow layer) {
+    return layer.role() == NodeRole.RETIRED
+        && context.read(tx -> tx.jobsOfFamily(layer.pool(), layer.family())).stream()
+            .anyMatch(job -> job.state() == JobState.RUNNING);
+  }
+
+  /// True if a finding looks like the work of a program: the image is still sound, and its seal is
+  /// broken, or its file was written and differs by more than a drive's stray bytes.
+  boolean explains(LayerRow layer, LayerReader reader, LayerVerifier.Finding found)
+      throws IOException {
+    ChecksumRow row = context.read(tx -> ChecksumRow.of(tx, layer)).orElse(null);
+    if (row == null || found.isClean()) {
+      return false;
+    }
+    try {
+      ChecksumFiles files = new ChecksumFiles(site);
+      files.own(layer);
+      Qcow2Layer image = reader.layer(layer);
+      return (image.isWorkedWith() || isWritten(layer, row, reader, files, found))
+          && LayerVerifier.metadata(reader, layer, image.size()) == null;
+    } catch (ChecksumFiles.Invalid _) {
+      // The finding is about the checksums.
+      return false;
+    } catch (IOException e) {
+      LayerReader.requireDamage(e);
+      return false;
+    }
+  }
+
+  private boolean isWritten(
+      LayerRow layer,
+      ChecksumRow row,
+      LayerReader reader,
+      ChecksumFiles files,
+      LayerVerifier.Finding found)
+      throws IOException {
+    FileStamps.Stamp actual = stamps.actual(layer.id());
+    FileStamps.Stamp recorded = stamps.recorded(layer.id()).orElse(null);
+    if (!hasChanged(row, actual) || (recorded == null && row.verifiedMillis() == 0)) {
+      return false;
+    }
+    RangeSet fresh = found.damaged().without(row.damaged());
+    boolean resized =
+        found.problem() != null && recorded != null && recorded.size() != actual.size();
+    if (resized || !fresh.without(files.recorded(layer)).isEmpty()) {
+      return true;
+    }
+    // A copy of a pool has new times, and may have brought bit rot along.
+    ByteBuffer block = ByteBuffer.allocate(Blocks.SIZE);
+    for (int i = 0; i < fresh.count(); i++) {
+      for (long at = fresh.start(i); at < fresh.end(i); at += Blocks.SIZE) {
+        reader.read(layer, at, block);
+        if (!Blocks.differInOneByte(
+            Blocks.checksum(block), files.expected(layer.id(), at).checksum())) {
+          return true;
+        }
+      }
+    }
+    return false;
+  }
+}

@@ -1,0 +1,121 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.engine.internal.journal;
+
+import io.varve.engine.CancelledException;
+import io.varve.engine.VarveException;
+import io.varve.engine.catalog.CatalogTx;
+import io.varve.engine.internal.pool.Context;
+import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.row.RowType;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
+import java.nio.file.attribute.BasicFileAttributes;
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.List;
+import java.util.Optional;
+import java.util.UUID;
+import java.util.concurrent.TimeUnit;
+
+/// The size and modification time that each frozen layer had when it was last compared with its
+/// checksums. A file that differs from its stamp is verified again; a stamp decides nothing else.
+///
+/// Varve renews the stamps after its own changes, so that a hold or a merge does not make the next
+/// upkeep read a large base. A renewal that is missed, as after a crash, costs one verification.
+public final class FileStamps {
+  private static final RowType<Stamp> ROWS =
+      RowType.of(
+          "file-stamp",
+          Stamp::layer,
+          (row, out) -> out.id(row.layer).number(row.size).number(row.modifiedNanos),
+          in -> new Stamp(in.id(), in.number(), in.number()));
+
+  /// @param size -1 if the file is missing
+  public record Stamp(UUID layer, long size, long modifiedNanos) {}
+
+  private final Context context;
+  private final PoolSite site;
+
+  public FileStamps(Context context, PoolSite site) {
+    this.context = context;
+    this.site = site;
+  }
+
+  /// The stamp that a layer's file has now. Take it before reading the file.
+  public Stamp actual(UUID layer) throws IOException {
+    try {
+      BasicFileAttributes file =
+          Files.readAttributes(site.file(PoolSite.fileName(layer)), BasicFileAttributes.class);
+      return new Stamp(layer, file.size(), file.lastModifiedTime().to(TimeUnit.NANOSECONDS));
+    } catch (NoSuchFileException _) {
+      return new Stamp(layer, -1, 0);
+    }
+  }
+
+  public Optional<Stamp> recorded(UUID layer) {
+    return context.read(tx -> ROWS.in(tx, site.row().id()).get(layer));
+  }
+
+  public void put(CatalogTx tx, Stamp stamp) {
+    ROWS.in(tx, site.row().id()).put(stamp);
+  }
+
+  public void delete(CatalogTx tx, UUID layer) {
+    ROWS.in(tx, site.row().id()).delete(layer);
+  }
+
+  /// True if the layer has a stamp, and its file still matches it.
+  private boolean isCurrent(UUID layer) throws IOException {
+    Stamp recorded = recorded(layer).orElse(null);
+    return recorded != null && recorded.equals(actual(layer));
+  }
+
+  /// Begins a change that keeps the content of layers. Checks their stamps first, because renewing
+  /// them afterwards would hide an earlier change by another program.
+  public Change before(Collection<UUID> layers) throws IOException {
+    List<UUID> current = new ArrayList<>();
+    for (UUID layer : layers) {
+      if (isCurrent(layer)) {
+        current.add(layer);
+      }
+    }
+    return new Change(current);
+  }
+
+  /// Like [#before], for layers that exchange data: one outdated stamp outdates them all.
+  ///
+  /// @param covered those of the layers that have checksums; the merge may add the others'
+  public Change beforeMerge(List<UUID> layers, List<UUID> covered) throws IOException {
+    return new Change(before(covered).current.size() == covered.size() ? layers : List.of());
+  }
+
+  /// A change by Varve itself.
+  public final class Change {
+    private final List<UUID> current;
+
+    private Change(List<UUID> current) {
+      this.current = current;
+    }
+
+    /// Call it when the files are closed. A failure is a warning: a full pool must accept a delete.
+    public void renew() {
+      try {
+        List<Stamp> changed = new ArrayList<>();
+        for (UUID layer : current) {
+          Stamp stamp = actual(layer);
+          if (stamp.size >= 0 && recorded(layer).filter(old -> !old.equals(stamp)).isPresent()) {
+            changed.add(stamp);
+          }
+        }
+        if (!changed.isEmpty()) {
+          context.write(tx -> changed.forEach(stamp -> put(tx, stamp)));
+        }
+      } catch (CancelledException e) {
+        throw e;
+      } catch (IOException | VarveException e) {
+        context.warn("the next upkeep verifies the changed layers again", e);
+      }
+    }
+  }
+}
