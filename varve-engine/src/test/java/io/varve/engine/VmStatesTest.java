@@ -20,6 +20,7 @@ import io.varve.engine.vm.VmFile;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.attribute.FileTime;
 import java.time.Duration;
 import java.util.List;
 import org.junit.jupiter.api.AfterEach;
@@ -115,6 +116,26 @@ class VmStatesTest {
 
     String name = vm.address().substring("fake:".length());
     assertThat(vm.told()).contains("go on from 'memory of " + name + "' as " + name);
+  }
+
+  @Test
+  void memoryIsNotResumedOnASnapshotThatWasChanged() throws IOException {
+    vm.write("vda", 0, 7, BLOCK);
+    Path layer = file("a");
+    take("whole", WITH_MEMORY);
+    vm.shutDown();
+    Integrity integrity = Integrity.of(bed.varve);
+    integrity.update(ScrubSpec.of("p"));
+    assertThat(BitRot.inData(layer, 0) && BitRot.inData(layer, 1)).isTrue();
+    Files.setLastModifiedTime(layer, FileTime.fromMillis(0));
+
+    assertThatExceptionOfType(DamagedException.class)
+        .isThrownBy(() -> bed.varve.vms().resume("shop"))
+        .withMessageContaining("changed by another program");
+    integrity.accept(ScrubSpec.of("p"));
+    assertThatExceptionOfType(RefusedException.class)
+        .isThrownBy(() -> bed.varve.vms().resume("shop"))
+        .withMessageContaining("was changed after it was taken");
   }
 
   /// That disk would not go back with the memory.

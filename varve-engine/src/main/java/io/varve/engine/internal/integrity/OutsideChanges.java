@@ -1,7 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.integrity;
 
+import io.varve.engine.ProblemCode;
+import io.varve.engine.RefusedException;
 import io.varve.engine.catalog.LayerRow;
+import io.varve.engine.catalog.SnapshotRow;
 import io.varve.engine.internal.journal.FileStamps;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.PoolSite;
@@ -47,6 +50,20 @@ public final class OutsideChanges {
       }
     }
     new KnownDamage(context).requireUnmodified(site, top);
+  }
+
+  /// Like [#requireNone] for a snapshot's layer, and also refuses a change that was accepted. The
+  /// saved memory has cached the earlier content.
+  public void requireResumable(UUID layer) throws IOException {
+    requireNone(layer);
+    SnapshotRow snapshot = context.read(tx -> tx.snapshotOfLayer(layer)).orElse(null);
+    if (snapshot != null && AcceptedChange.of(context, site, snapshot.id()).isPresent()) {
+      throw new RefusedException(
+          ProblemCode.VM_REFUSED,
+          "the data of @%s was changed after it was taken, so its memory cannot be resumed"
+              .formatted(snapshot.name()),
+          "Boot the guest from the snapshot, without its memory.");
+    }
   }
 
   /// True if a layer has checksums, and its file has changed since they were last verified.

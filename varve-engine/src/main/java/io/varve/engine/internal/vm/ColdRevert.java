@@ -10,8 +10,10 @@ import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
 import io.varve.engine.VarveException;
 import io.varve.engine.Vms;
+import io.varve.engine.catalog.SnapshotRow;
 import io.varve.engine.integrity.Damage;
 import io.varve.engine.internal.integrity.KnownDamage;
+import io.varve.engine.internal.integrity.OutsideChanges;
 import io.varve.engine.internal.job.OperationRunner;
 import io.varve.engine.internal.journal.Journal;
 import io.varve.engine.internal.journal.StepListOperation;
@@ -149,6 +151,10 @@ public final class ColdRevert extends StepListOperation<ColdRevert.Reverting> {
               "Revert without --resume and --restore-definition.");
         }
       }
+    }
+    for (Resolver.Found disk : spec.resume() ? coverage.disks() : List.<Resolver.Found>of()) {
+      SnapshotRow row = context.read(tx -> tx.snapshot(disk.disk().id(), snapshot)).orElseThrow();
+      new OutsideChanges(context, disk.site()).requireResumable(row.layer());
     }
     VmFactory factory = VmConnector.factory(machine.guestAddress());
     NewVm restored = spec.definition() ? newVm(state, coverage, spec.trusted(), List.of()) : null;

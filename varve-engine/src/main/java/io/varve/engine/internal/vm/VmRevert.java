@@ -6,6 +6,7 @@ import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
 import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.catalog.SnapshotRow;
+import io.varve.engine.internal.integrity.OutsideChanges;
 import io.varve.engine.internal.job.OperationRunner;
 import io.varve.engine.internal.machine.LiveDisk;
 import io.varve.engine.internal.machine.Machine;
@@ -172,6 +173,12 @@ public final class VmRevert {
           "To revert it to a snapshot, see 'varve vm revert --help'.");
     }
     machine.requireForMemory("Start the VM normally: the guest boots from the snapshot.");
+    for (Resolver.Found disk : machine.found()) {
+      UUID snapshot = Layers.active(context, disk.disk()).parent();
+      if (snapshot != null) {
+        new OutsideChanges(context, disk.site()).requireResumable(snapshot);
+      }
+    }
     // The server needs the locks to open the disks for a new QEMU.
     boolean unlocked = startsServed(vm);
     SavedVmState saved =
