@@ -8,6 +8,7 @@ import io.varve.engine.model.PoolSpec;
 import io.varve.engine.model.PoolView;
 import io.varve.engine.model.QuorumProfile;
 import io.varve.engine.model.RescanReport;
+import io.varve.engine.model.RescanSpec;
 import io.varve.engine.model.StoreReserve;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -77,7 +78,15 @@ public interface Pools {
   StoreReserve reserve(String pool);
 
   /// Rebuilds a pool's metadata from its files. Deletes nothing.
+  ///
+  /// @throws DamagedException with [ProblemCode#MIXED_FILES] if a disk has files of different ages.
+  ///   That disk is then refused until a rescan resolves it, and the other families are rescanned
   RescanReport rescan(String pool);
+
+  /// Like [#rescan(String)], with the choices for disks that have files of different ages.
+  default RescanReport rescan(String pool, RescanSpec spec) {
+    throw Unsupported.by(this, "rescan with choices");
+  }
 
   /// Rescans the virtual pool in a directory. The catalog need not list the pool, or may list it
   /// under the path from which it was moved. Given a block device, updates the path of the pool

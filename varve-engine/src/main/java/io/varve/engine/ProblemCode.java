@@ -56,6 +56,8 @@ public enum ProblemCode {
   LAYER_MISSING,
   /// A file in the pool is not the one expected at its path.
   FOREIGN_FILE,
+  /// The files of a disk are of different ages, as after an incomplete restore.
+  MIXED_FILES,
   /// An image is damaged.
   CORRUPT_IMAGE,
   /// A file is not of the declared format.

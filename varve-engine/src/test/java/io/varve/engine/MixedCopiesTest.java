@@ -270,7 +270,7 @@ final class MixedCopiesTest {
   private States statesIn(Path pool) throws IOException {
     States found = new States(new HashMap<>(), new HashMap<>());
     try (Varve varve = home(new MemoryCatalog())) {
-      varve.pools().rescan(pool);
+      RescanChoices.rescan(varve, () -> varve.pools().rescan(pool));
       for (DiskView disk : varve.disks().list(POOL)) {
         add(varve, found, at(disk.name()), disk.file());
         for (SnapshotView each : varve.snapshots().list(at(disk.name()))) {

@@ -181,7 +181,7 @@ final class RescanTest {
 
   @ParameterizedTest
   @ValueSource(booleans = {false, true})
-  void warnsOfAFileThatReturnsAfterItsBackingFileWasRetired(boolean retired) throws IOException {
+  void aDroppedFileReturnsWhileItsBackingFileIsIntact(boolean retired) throws IOException {
     Path file = bed.varve.disks().path(at("c2"));
     Path away = Files.move(file, root.resolve("away"));
     bed.varve.pools().rescan("p");
@@ -190,11 +190,8 @@ final class RescanTest {
     }
 
     Files.move(away, file);
-    List<String> warnings = new ArrayList<>();
-    try (Varve varve = bed.warningTo(warnings)) {
-      assertThat(varve.pools().rescan("p").disks()).isEqualTo(3);
-    }
-    assertThat(warnings).hasSize(retired ? 1 : 0).allMatch(it -> it.contains(file.toString()));
+    assertThat(bed.varve.pools().rescan("p").disks()).isEqualTo(3);
+    assertThat(bed.read("c2", 0)).isEqualTo(1);
   }
 
   @Test

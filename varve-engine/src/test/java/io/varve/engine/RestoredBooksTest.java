@@ -137,7 +137,7 @@ final class RestoredBooksTest {
           .satisfies(e -> assertThat(e.cure()).contains("pool rescan"));
     }
 
-    bed.varve.pools().rescan(POOL);
+    RescanChoices.rescan(bed.varve, () -> bed.varve.pools().rescan(POOL));
     assertThat(bed.read(state, 0)).isEqualTo(7);
   }
 
@@ -156,7 +156,7 @@ final class RestoredBooksTest {
 
     assertThat(own).exists();
     assertThat(Arrays.mismatch(Files.readAllBytes(own), before)).isEqualTo(-1);
-    bed.varve.pools().rescan(POOL);
+    RescanChoices.rescan(bed.varve, () -> bed.varve.pools().rescan(POOL));
     assertThat(bed.read(state, 0)).isEqualTo(7);
   }
 

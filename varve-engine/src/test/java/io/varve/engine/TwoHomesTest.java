@@ -266,7 +266,7 @@ class TwoHomesTest {
       assertThatExceptionOfType(BusyException.class)
           .isThrownBy(() -> late.disks().delete(at("d"), true))
           .withMessageContaining("varve pool rescan p");
-      late.pools().rescan(POOL);
+      RescanChoices.rescan(late, () -> late.pools().rescan(POOL));
     }
     assertThat(disks(bed.varve)).containsExactly("c", "d");
     assertThat(bed.read("c", BLOCK)).isEqualTo(2);

@@ -68,5 +68,7 @@ public enum FindingKind {
   /// Every local user can read a file with guest data.
   EXPOSED,
   /// The name of a pool's block device may lead to another volume.
-  DEVICE_NAME
+  DEVICE_NAME,
+  /// The files of a disk are of different ages, as after an incomplete restore.
+  MIXED_FILES
 }

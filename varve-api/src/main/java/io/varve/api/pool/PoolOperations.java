@@ -70,8 +70,8 @@ public final class PoolOperations {
           .runs(Placement.QUORUM)
           .returns(Pool.class);
 
-  public static final Operation<PoolRequest, Rescan> RESCAN =
-      Operation.post("rescanPool", POOL + "/rescan", PoolRequest.class)
+  public static final Operation<RescanPool, Rescan> RESCAN =
+      Operation.post("rescanPool", POOL + "/rescan", RescanPool.class)
           .requires(Permission.ADMINISTER, "Rebuilds the metadata of a pool from its files")
           .runs(Placement.QUORUM)
           .returns(Rescan.class);

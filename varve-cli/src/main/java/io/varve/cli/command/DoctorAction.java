@@ -5,6 +5,7 @@ import io.varve.api.doctor.DoctorOperations;
 import io.varve.api.doctor.Examination;
 import io.varve.api.doctor.ExaminePools;
 import io.varve.api.doctor.Finding;
+import io.varve.api.doctor.FindingKind;
 import io.varve.api.doctor.PoolFindings;
 import io.varve.cli.ExitCode;
 import io.varve.cli.text.Table;
@@ -99,6 +100,10 @@ final class DoctorAction extends Action {
                 left == 0 ? "no problems found" : Count.of(left, "thing") + " wrong",
                 mended == 0 ? "" : ", " + mended + " repaired"));
     for (Finding each : report.ailments()) {
+      if (each.kind() == FindingKind.MIXED_FILES) {
+        ("! " + each.problem() + "\n  " + advice(each)).lines().forEach(it -> lines.add("  " + it));
+        continue;
+      }
       lines.add(
           "  %s %s%s"
               .formatted(

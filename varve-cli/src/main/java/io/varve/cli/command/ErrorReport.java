@@ -16,6 +16,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import java.util.function.Consumer;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
@@ -175,9 +176,15 @@ final class ErrorReport {
       return;
     }
     boolean styled = terminal.errorsStyled();
-    err.println((styled ? Style.RED.on("varve:") : "varve:") + " " + problem.message());
+    String text = (styled ? Style.RED.on("varve:") : "varve:") + " " + problem.message();
+    // Only this problem has a line for each disk and choice. Elsewhere, a line break is escaped.
+    Consumer<String> print =
+        problem.code().equals("mixed-files")
+            ? it -> it.lines().forEach(err::println)
+            : err::println;
+    print.accept(text);
     if (problem.cure() != null) {
-      err.println("  " + (styled ? Style.BOLD.on("cure:") : "cure:") + " " + problem.cure());
+      print.accept("  " + (styled ? Style.BOLD.on("cure:") : "cure:") + " " + problem.cure());
     }
   }
 }

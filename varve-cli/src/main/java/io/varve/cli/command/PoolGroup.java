@@ -17,6 +17,8 @@ import io.varve.api.pool.QuorumProfile;
 import io.varve.api.pool.Rescan;
 import io.varve.api.pool.RescanFinding;
 import io.varve.api.pool.RescanFolder;
+import io.varve.api.pool.RescanPool;
+import io.varve.cli.UsageException;
 import io.varve.cli.text.Table;
 import io.varve.cli.text.Table.Column;
 import io.varve.engine.model.Count;
@@ -26,6 +28,7 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
@@ -44,7 +47,7 @@ import picocli.CommandLine.Parameters;
       PoolGroup.Create.class,
       PoolGroup.ListAll.class,
       PoolGroup.Show.class,
-      PoolGroup.RescanPool.class,
+      PoolGroup.RescanFiles.class,
       PoolGroup.Collect.class,
       PoolCompaction.Compact.class,
       PoolGroup.Forget.class,
@@ -227,19 +230,44 @@ final class PoolGroup {
         "virtual pool that is unknown or has moved, or the new name of a pool's block device.",
         "It asks for confirmation if the pool has disks.",
         "With --server, DIR is a path on the server.",
+        "",
+        "A disk whose files are of different ages, as after a file backup was restored over",
+        "the pool, is refused. The rescan then fails and prints a command for each choice.",
       },
       footerHeading = "%nExamples:%n",
       footer = {
         "  varve pool rescan /mnt/moved/varve",
         "  varve pool rescan main",
       })
-  static final class RescanPool extends Action {
+  static final class RescanFiles extends Action {
     @Parameters(paramLabel = "POOL|DIR")
     String what = "";
+
+    @Option(
+        names = "--set-aside",
+        description = "move layers that do not fit their backing files to 'set-aside'")
+    boolean setAside;
+
+    @Option(
+        names = "--accept",
+        paramLabel = "LAYER-ID",
+        description = "use this backing layer although it is of another age; repeatable")
+    List<UUID> accept = new ArrayList<>();
+
+    @Option(
+        names = "--active",
+        paramLabel = "LAYER-ID",
+        description = "continue its disk on this layer, and keep others as snapshots; repeatable")
+    List<UUID> active = new ArrayList<>();
 
     @Override
     void run(Session session) throws Exception {
       boolean folder = what.contains("/") || what.startsWith(".");
+      if (folder && (setAside || !accept.isEmpty() || !active.isEmpty())) {
+        throw new UsageException(
+            "--set-aside, --accept and --active need the name of a pool",
+            "Rescan the directory without them first, which adds the pool and lists the choices.");
+      }
       if (!folder && session.asks() && !confirmed(session)) {
         return;
       }
@@ -248,7 +276,7 @@ final class PoolGroup {
           folder
               ? session.call(
                   PoolOperations.RESCAN_FOLDER, new RescanFolder(session.serverPath(Path.of(what))))
-              : session.call(PoolOperations.RESCAN, new PoolRequest(what));
+              : session.call(PoolOperations.RESCAN, new RescanPool(what, setAside, accept, active));
       session.answer(report, lines(report));
     }
 

@@ -90,7 +90,9 @@ public record DoctorReport(String pool, int layers, List<Ailment> ailments) {
     /// Every local user can read a file with guest data.
     EXPOSED,
     /// The name of a pool's block device may lead to another volume.
-    DEVICE_NAME
+    DEVICE_NAME,
+    /// The files of a disk are of different ages, as after an incomplete restore.
+    MIXED_FILES
   }
 
   /// The number of remaining problems that [DoctorSpec#fix()] would repair.

@@ -7,15 +7,16 @@ import io.varve.api.pool.CompactPool;
 import io.varve.api.pool.Compaction;
 import io.varve.api.pool.CompactionStep;
 import io.varve.api.pool.DeepDisk;
-import io.varve.api.pool.PoolRequest;
 import io.varve.api.pool.Rescan;
 import io.varve.api.pool.RescanFinding;
 import io.varve.api.pool.RescanFolder;
+import io.varve.api.pool.RescanPool;
 import io.varve.engine.Varve;
 import io.varve.engine.model.CollectOutcome;
 import io.varve.engine.model.CompactionPlan;
 import io.varve.engine.model.JobView;
 import io.varve.engine.model.RescanReport;
+import io.varve.engine.model.RescanSpec;
 import io.varve.engine.view.OwnJobs;
 import io.varve.ops.OperationContext;
 import io.varve.ops.job.JobResults;
@@ -23,13 +24,17 @@ import io.varve.ops.job.QueuedJobs;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Set;
 
 /// Rescans, collects and compacts pools.
 final class PoolMaintenance {
   private PoolMaintenance() {}
 
-  static Rescan rescan(PoolRequest request, OperationContext context) {
-    return result(context.varve().pools().rescan(request.pool()));
+  static Rescan rescan(RescanPool request, OperationContext context) {
+    RescanSpec spec =
+        new RescanSpec(
+            request.setAside(), Set.copyOf(request.accept()), Set.copyOf(request.active()));
+    return result(context.varve().pools().rescan(request.pool(), spec));
   }
 
   static Rescan rescanFolder(RescanFolder request, OperationContext context) {

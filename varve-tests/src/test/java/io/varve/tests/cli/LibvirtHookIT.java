@@ -107,6 +107,26 @@ class LibvirtHookIT {
   }
 
   @Test
+  void refusesFilesOfDifferentAgesUntilTheAdministratorHasChosen() throws IOException {
+    Path old = bed.file("web");
+    define("web", disk(old, "vda", ""));
+    bed.add("web");
+    shell("cp -a %s %s/backup".formatted(old, bed.folder));
+    cli.ok("vm", "snapshot", "web@later");
+    shell("qemu-io -c 'write -P 2 0 4k' " + bed.file("web"));
+    shell("cp -a %s/backup %s".formatted(bed.folder, old));
+
+    assertThat(daemon.virsh("start", "web", "--paused").err()).contains("different ages");
+    String choices = cli.run("pool", "rescan", "p", "--yes").err();
+    assertThat(choices).contains("varve pool rescan p --set-aside\n");
+    cli.ok("pool", "rescan", "p", "--set-aside", "--yes");
+    cli.ok("doctor", "--fix");
+
+    bed.start("web");
+    assertThat(bed.file("web")).isEqualTo(old);
+  }
+
+  @Test
   void refusesLinksVolumesAndTransientDisks() throws IOException {
     Files.createSymbolicLink(bed.folder.resolve("a 'b' & <c>"), frozen);
     define("link", disk(bed.folder.resolve("a &apos;b&apos; &amp; &lt;c>"), "vda", ""));

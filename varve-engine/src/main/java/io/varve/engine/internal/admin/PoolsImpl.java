@@ -49,6 +49,7 @@ import io.varve.engine.model.PoolSpec;
 import io.varve.engine.model.PoolView;
 import io.varve.engine.model.QuorumProfile;
 import io.varve.engine.model.RescanReport;
+import io.varve.engine.model.RescanSpec;
 import io.varve.engine.model.StoreReserve;
 import io.varve.image.storage.Directories;
 import io.varve.image.words.ShellWord;
@@ -389,7 +390,12 @@ public final class PoolsImpl implements Pools {
 
   @Override
   public RescanReport rescan(String pool) {
-    return Problems.guard(() -> rescan.run(resolver.pool(pool)));
+    return rescan(pool, RescanSpec.REFUSE);
+  }
+
+  @Override
+  public RescanReport rescan(String pool, RescanSpec spec) {
+    return Problems.guard(() -> rescan.run(resolver.pool(pool), spec));
   }
 
   @Override

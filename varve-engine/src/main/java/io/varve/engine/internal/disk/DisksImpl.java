@@ -24,6 +24,7 @@ import io.varve.engine.internal.pool.LayerFiles;
 import io.varve.engine.internal.pool.Overlays;
 import io.varve.engine.internal.pool.PoolSite;
 import io.varve.engine.internal.pool.Problems;
+import io.varve.engine.internal.pool.RefusedLayers;
 import io.varve.engine.internal.snapshot.DeletePreviews;
 import io.varve.engine.internal.snapshot.Holds;
 import io.varve.engine.internal.snapshot.SnapshotTrash;
@@ -312,6 +313,7 @@ public final class DisksImpl implements Disks {
         disk.diskOnly(),
         found -> {
           LayerRow active = Layers.active(context, found.disk());
+          RefusedLayers.requireNone(found.site(), active.id());
           if (found.site().virtual() && LayerUse.isFrozen(found.site(), active.id())) {
             throw new DamagedException(
                 ProblemCode.FOREIGN_FILE,

@@ -11,6 +11,7 @@ import io.varve.engine.internal.open.NewImage;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.Fence;
 import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.StateMismatch;
 import io.varve.engine.internal.snapshot.storage.UndeleteSnapshot;
 import io.varve.engine.internal.tree.Layers;
 import io.varve.engine.model.NodeRole;
@@ -43,6 +44,7 @@ public final class RestoreDisk extends StepListOperation<RestoreDisk.Restored> {
   public void restore(
       PoolSite site, UUID family, DeletedRow top, List<DeletedRow> snapshots, String name)
       throws IOException {
+    StateMismatch.requireSnapshot(site, context.read(tx -> Layers.require(tx, top.layer())));
     List<UUID> layers = snapshots.stream().map(DeletedRow::layer).toList();
     run(site, family, new Restored(top.snapshot(), top.layer(), name, layers));
   }

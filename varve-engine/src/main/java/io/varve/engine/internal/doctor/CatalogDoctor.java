@@ -1,17 +1,20 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.doctor;
 
+import io.varve.engine.VarveException;
 import io.varve.engine.catalog.CatalogTx;
 import io.varve.engine.catalog.DiskRow;
 import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.catalog.SnapshotRow;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.RefusedLayers;
 import io.varve.engine.internal.pool.Rows;
 import io.varve.engine.internal.pool.SetAside;
 import io.varve.engine.internal.pool.UnknownReaders;
 import io.varve.engine.model.DoctorReport.Kind;
 import io.varve.engine.model.NodeRole;
+import io.varve.engine.model.RescanSpec;
 import io.varve.engine.model.SnapshotKind;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -46,8 +49,18 @@ final class CatalogDoctor {
   /// only reported.
   List<Findings.Finding> behind(LayerDoctor files) throws IOException {
     boolean missing = missing();
+    if (hasMixedFiles(files)) {
+      return List.of();
+    }
     UnknownReaders unknown = UnknownReaders.of(context, site).compared();
     context.write(tx -> compare(tx, files.found(), unknown));
+    for (UUID layer : RefusedLayers.all(site)) {
+      FoundLayer file = files.found().get(layer);
+      if (file != null) {
+        differs(
+            file.file(), "a rescan has refused or dropped it, and it has not been checked again");
+      }
+    }
     context
         .rows()
         .lostTransactions(site)
@@ -68,6 +81,19 @@ final class CatalogDoctor {
     String cure = RESCAN + site.row().name() + ".";
     differences.forEach(each -> findings.report(each.kind(), each.file(), each.problem(), cure));
     return List.of();
+  }
+
+  /// An interrupted operation leaves similar files, so it must be recovered first.
+  private boolean hasMixedFiles(LayerDoctor files) throws IOException {
+    if (!site.virtual() || !context.read(tx -> tx.intents(site.row().id())).isEmpty()) {
+      return false;
+    }
+    VarveException refusal =
+        MixedFiles.of(context, site, files.found(), RescanSpec.REFUSE).refusal();
+    if (refusal != null) {
+      findings.report(Kind.MIXED_FILES, null, refusal.reason(), refusal.cure());
+    }
+    return refusal != null;
   }
 
   private static boolean isOfLayers(Kind kind) {

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.doctor;
 
+import io.varve.engine.DamagedException;
+import io.varve.engine.ProblemCode;
 import io.varve.engine.VarveException;
 import io.varve.engine.catalog.IntentRow;
 import io.varve.engine.catalog.LayerRow;
@@ -19,6 +21,7 @@ import io.varve.engine.internal.pool.LayerFiles;
 import io.varve.engine.internal.pool.PoolFile;
 import io.varve.engine.internal.pool.PoolLocks;
 import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.RefusedLayers;
 import io.varve.engine.internal.pool.RenameMarkers;
 import io.varve.engine.internal.pool.RetainedLayers;
 import io.varve.engine.internal.pool.Rows;
@@ -58,6 +61,7 @@ public final class Doctor {
           PoolSite.FIRMWARE,
           PoolSite.WORK,
           RenameMarkers.FOLDER,
+          RefusedLayers.FOLDER,
           PoolSite.RECEIVING,
           PoolSite.RESTORING,
           RetainedLayers.FOLDER,
@@ -111,7 +115,7 @@ public final class Doctor {
             site.root().resolve(Rows.FILE_NAME),
             damage.reason(),
             "rebuild it from the pool's files",
-            () -> rescan.run(site))) {
+            this::rebuildLog)) {
       return new DoctorReport(site.row().name(), 0, List.copyOf(found.all()));
     }
     if (!deviceName()) {
@@ -151,6 +155,17 @@ public final class Doctor {
     AttachmentDoctor.run(context, site, found);
     new VmDoctor(context, resolver, connector, site, found).run();
     return new DoctorReport(site.row().name(), layers, List.copyOf(found.all()));
+  }
+
+  private void rebuildLog() throws IOException {
+    try {
+      rescan.run(site);
+    } catch (DamagedException e) {
+      // The log has been rebuilt, and the comparison with the files reports the refused disks.
+      if (e.code() != ProblemCode.MIXED_FILES) {
+        throw e;
+      }
+    }
   }
 
   /// Returns false if the device is another volume, which must not be repaired.

@@ -7,17 +7,13 @@ import io.varve.engine.catalog.DiskRow;
 import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.catalog.SnapshotRow;
 import io.varve.engine.internal.pool.Context;
-import io.varve.engine.internal.pool.LayerFiles;
 import io.varve.engine.internal.pool.PoolSite;
 import io.varve.engine.internal.tree.AutomaticNames;
 import io.varve.engine.internal.tree.ComputeSnapshots;
 import io.varve.engine.internal.tree.Layers;
-import io.varve.engine.model.NodeRole;
 import io.varve.image.qcow2.InternalSnapshot;
 import io.varve.image.qcow2.format.VarveIdentity;
 import io.varve.image.qcow2.format.VarveIdentity.Role;
-import io.varve.image.storage.ImageUse;
-import java.io.IOException;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashMap;
@@ -30,12 +26,8 @@ import java.util.Set;
 import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 
-/// Reconstructs disks and snapshots from the scanned layers.
-///
-/// A disk has several active layers if an operation was interrupted after creating the new one, and
-/// the journal was lost. The newest wins, and older ones become snapshots so that no data is lost.
-/// However, an empty and unused newest layer is ignored if it is the overlay of an incomplete
-/// snapshot, or if a VM is writing to an older one.
+/// Reconstructs disks and snapshots from the scanned layers. [MixedFiles] has left each disk at
+/// most one active layer.
 final class FoundDisks {
   private static final String RECOVERED = "recovered-";
 
@@ -59,7 +51,7 @@ final class FoundDisks {
   }
 
   /// @param taken disk names that are already in use
-  static FoundDisks of(PoolScan scan, Context context, Set<String> taken) throws IOException {
+  static FoundDisks of(PoolScan scan, Context context, Set<String> taken) {
     FoundDisks found = new FoundDisks(scan, context);
     found.diskNames.addAll(taken);
     found.reportMissingBases();
@@ -69,9 +61,10 @@ final class FoundDisks {
     }
     byDisk.values().forEach(found::join);
     found.keepFamilies();
-    for (Map.Entry<UUID, List<FoundLayer>> entry : byDisk.entrySet()) {
-      found.addDisk(entry.getKey(), entry.getValue());
-    }
+    // A listed disk keeps its name if the files of a deleted namesake return.
+    byDisk.keySet().stream()
+        .sorted(Comparator.comparing(id -> context.read(tx -> tx.disk(id)).isEmpty()))
+        .forEach(id -> found.addDisk(id, Objects.requireNonNull(byDisk.get(id))));
     return found;
   }
 
@@ -104,7 +97,7 @@ final class FoundDisks {
   }
 
   List<LayerRow> layers(UUID pool) {
-    return layers.values().stream().map(layer -> row(pool, layer)).toList();
+    return layers.values().stream().map(layer -> layer.row(pool, familyId(layer))).toList();
   }
 
   /// The snapshots and disks that can be undeleted.
@@ -113,7 +106,7 @@ final class FoundDisks {
         .filter(layer -> layer.role() == Role.DELETED)
         .map(layer -> {
           VarveIdentity own = layer.identity();
-          if (own.snapshotName() == null && own.snapshotId() == null) {
+          if (layer.isUnfrozen()) {
             // The former active layer of a deleted disk.
             return new DeletedRow(layer.id(), layer.disk(), own.diskName(), own.deletedUntil());
           }
@@ -124,21 +117,6 @@ final class FoundDisks {
               own.deletedUntil());
         })
         .toList();
-  }
-
-  private LayerRow row(UUID pool, FoundLayer layer) {
-    VarveIdentity own = layer.identity();
-    return new LayerRow(
-        layer.id(),
-        pool,
-        familyId(layer),
-        layer.disk(),
-        layer.parent(),
-        NodeRole.valueOf(own.role().name()),
-        layer.spelled(),
-        own.createdEpochMillis(),
-        own.frozenEpochMillis(),
-        0);
   }
 
   private void join(List<FoundLayer> disk) {
@@ -207,8 +185,8 @@ final class FoundDisks {
     }
   }
 
-  private void addDisk(UUID id, List<FoundLayer> own) throws IOException {
-    FoundLayer active = settleActive(own);
+  private void addDisk(UUID id, List<FoundLayer> own) {
+    FoundLayer active = own.stream().filter(l -> l.role() == Role.ACTIVE).findFirst().orElse(null);
     List<FoundLayer> frozen =
         layers.values().stream()
             .filter(l -> l.disk().equals(id) && l.role() == Role.SNAPSHOT)
@@ -255,7 +233,12 @@ final class FoundDisks {
   private List<SnapshotRow> names(UUID disk, List<FoundLayer> frozen) {
     List<SnapshotRow> rows = new ArrayList<>();
     Set<String> taken = new HashSet<>();
-    for (FoundLayer layer : frozen) {
+    List<FoundLayer> listedFirst =
+        context.read(tx ->
+            frozen.stream()
+                .sorted(Comparator.comparing(layer -> tx.snapshotOfLayer(layer.id()).isEmpty()))
+                .toList());
+    for (FoundLayer layer : listedFirst) {
       VarveIdentity own = layer.identity();
       String name =
           Objects.requireNonNullElse(own.snapshotName(), "snapshot-" + shortId(layer.id()));
@@ -274,64 +257,6 @@ final class FoundDisks {
               own.frozenEpochMillis()));
     }
     return rows;
-  }
-
-  /// Chooses a disk's active layer, and resolves any others left by an interrupted operation.
-  private @Nullable FoundLayer settleActive(List<FoundLayer> own) throws IOException {
-    List<FoundLayer> active =
-        own.stream()
-            .filter(l -> l.role() == Role.ACTIVE)
-            .sorted(
-                Comparator.<FoundLayer>comparingLong(l -> l.identity().createdEpochMillis())
-                    .thenComparing(l -> l.id().toString()))
-            .toList();
-    if (active.size() < 2) {
-      return active.isEmpty() ? null : active.getFirst();
-    }
-    FoundLayer newest = active.getLast();
-    FoundLayer beneath =
-        active.stream().filter(l -> l.id().equals(newest.parent())).findFirst().orElse(null);
-    if (newest.empty() && !isWritten(newest) && (beneath != null || isAnyWritten(active))) {
-      layers.remove(newest.id());
-      scan.found(newest.file(), "it is an empty overlay of an incomplete snapshot", "Delete it.");
-      return settleActive(without(own, newest));
-    }
-    for (FoundLayer old : active.subList(0, active.size() - 1)) {
-      keepAsSnapshot(old);
-    }
-    return newest;
-  }
-
-  /// True if a VM is writing to the layer. Its writes may not be in the index yet.
-  private static boolean isWritten(FoundLayer layer) throws IOException {
-    return ImageUse.of(layer.file()).written();
-  }
-
-  private static boolean isAnyWritten(List<FoundLayer> layers) throws IOException {
-    for (FoundLayer layer : layers) {
-      if (isWritten(layer)) {
-        return true;
-      }
-    }
-    return false;
-  }
-
-  private static List<FoundLayer> without(List<FoundLayer> own, FoundLayer one) {
-    return own.stream().filter(l -> l != one).toList();
-  }
-
-  private void keepAsSnapshot(FoundLayer old) throws IOException {
-    String name = recoveredName(old.id());
-    VarveIdentity kept = old.identity().asSnapshot(name, context.newId(), context.now());
-    // A VM that writes to the newest layer may have this one open for reading.
-    LayerFiles.relabel(old.file(), old.id(), _ -> kept);
-    layers.put(old.id(), old.with(kept));
-    scan.found(
-        old.file(),
-        "it is an older active layer of disk '"
-            + old.identity().diskName()
-            + "', left by an interrupted revert",
-        "It is kept as snapshot '" + name + "'; delete that if you do not need it.");
   }
 
   static String recoveredName(UUID layer) {

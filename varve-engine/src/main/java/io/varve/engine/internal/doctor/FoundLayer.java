@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.doctor;
 
+import io.varve.engine.catalog.LayerRow;
+import io.varve.engine.model.NodeRole;
 import io.varve.image.qcow2.InternalSnapshot;
 import io.varve.image.qcow2.format.VarveIdentity;
 import java.nio.file.Path;
@@ -34,6 +36,28 @@ public record FoundLayer(
 
   VarveIdentity.Role role() {
     return identity.role();
+  }
+
+  /// True if it takes writes, or would after its disk is undeleted.
+  boolean isUnfrozen() {
+    return role() == VarveIdentity.Role.ACTIVE
+        || (role() == VarveIdentity.Role.DELETED
+            && identity.snapshotName() == null
+            && identity.snapshotId() == null);
+  }
+
+  LayerRow row(UUID pool, UUID family) {
+    return new LayerRow(
+        id(),
+        pool,
+        family,
+        disk(),
+        parent(),
+        NodeRole.valueOf(role().name()),
+        spelled,
+        identity.createdEpochMillis(),
+        identity.frozenEpochMillis(),
+        0);
   }
 
   FoundLayer with(VarveIdentity changed) {

@@ -10,6 +10,7 @@ import io.varve.engine.internal.pool.PendingWrites;
 import io.varve.engine.internal.pool.PoolSite;
 import io.varve.engine.internal.pool.Problems;
 import io.varve.engine.internal.pool.SetAside;
+import io.varve.engine.internal.tree.FileFacts;
 import io.varve.engine.model.DoctorReport.Kind;
 import io.varve.engine.model.DoctorSpec;
 import io.varve.image.BackingReference;
@@ -173,7 +174,17 @@ final class LayerDoctor {
         return null;
       }
       marks(layer, file);
-      return new FoundLayer(file, storedName, own, layer.size(), false, layer.snapshots().list());
+      boolean empty = site.virtual() && own.role() == VarveIdentity.Role.ACTIVE && isEmpty(layer);
+      return new FoundLayer(file, storedName, own, layer.size(), empty, layer.snapshots().list());
+    }
+  }
+
+  private static boolean isEmpty(Qcow2Layer layer) throws IOException {
+    try {
+      return !FileFacts.holdsAnything(layer);
+    } catch (CorruptImageException | UnreplayedWritesException _) {
+      // The check of its index reports that.
+      return false;
     }
   }
 

@@ -20,15 +20,21 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.UUID;
-import java.util.stream.Collectors;
 
 /// The families that a rescan skips, because an interrupted operation cannot be recovered while a
 /// VM has their layers open or does not respond. Only the journal records which layer the VM should
 /// write to, so this must not be guessed from the files.
+///
+/// It also skips the families that [MixedFiles] refuses.
 final class LeftAlone {
   private final PoolSite site;
 
   private final Map<UUID, Family> families = new HashMap<>();
+
+  /// The families that have files of different ages, and the names of their disks.
+  private final Set<UUID> mixed = new HashSet<>();
+
+  private final Set<String> mixedNames = new HashSet<>();
 
   private final Set<UUID> disks = new HashSet<>();
   private final Set<UUID> layers = new HashSet<>();
@@ -59,17 +65,35 @@ final class LeftAlone {
   }
 
   boolean holds(UUID family) {
-    return families.containsKey(family);
+    return families.containsKey(family) || mixed.contains(family);
   }
 
   Set<UUID> families() {
-    return families.keySet();
+    Set<UUID> all = new HashSet<>(mixed);
+    all.addAll(families.keySet());
+    return all;
   }
 
   Set<String> diskNames() {
-    return families.values().stream()
-        .flatMap(each -> each.disks.stream())
-        .collect(Collectors.toSet());
+    Set<String> names = new HashSet<>(mixedNames);
+    families.values().forEach(each -> names.addAll(each.disks));
+    return names;
+  }
+
+  /// Skips the families that a plan refuses, and removes their layers from the scan.
+  void addRefused(MixedFiles plan, PoolScan scan) {
+    for (UUID id : plan.skipped()) {
+      DiskRow disk = plan.tree().disk(id);
+      LayerRow layer = plan.tree().row(id);
+      if (disk != null) {
+        mixed.add(disk.family());
+        mixedNames.add(disk.name());
+      }
+      if (layer != null) {
+        mixed.add(layer.family());
+      }
+      scan.layers().remove(id);
+    }
   }
 
   /// @param failure the recovery error

@@ -7,7 +7,6 @@ import io.varve.engine.catalog.CatalogTx;
 import io.varve.engine.catalog.DiskRow;
 import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.internal.pool.PoolSite;
-import io.varve.engine.model.NodeRole;
 import io.varve.engine.model.SnapshotKind;
 import io.varve.image.qcow2.format.VarveIdentity;
 import java.nio.file.Files;
@@ -38,8 +37,7 @@ final class MissingLayers {
     }
   }
 
-  /// Describes the effects of files that have disappeared or returned since the metadata was
-  /// written.
+  /// Describes the effects of files that have disappeared since the metadata was written.
   static List<String> warnings(PoolScan scan, CatalogTx tx, PoolSite site, LeftAlone left) {
     List<String> warnings = new ArrayList<>();
     List<String> dropped = dropped(scan, tx, site, left);
@@ -50,24 +48,7 @@ final class MissingLayers {
               + ". To keep them, restore the files and rescan at once: a delete or a merge can"
               + " remove data that they depend on.");
     }
-    for (FoundLayer layer : scan.layers().values()) {
-      if (hasReturnedLate(tx, layer)) {
-        warnings.add(
-            ("disk '%s' may read wrong data through %s: that file was not listed, and its backing"
-                    + " file belongs to a deleted snapshot. If the pool has been compacted without"
-                    + " the file, restore the whole chain from one backup into another directory.")
-                .formatted(scan.diskName(layer), layer.file()));
-      }
-    }
     return warnings;
-  }
-
-  /// A retired layer keeps only the data that its listed children read.
-  private static boolean hasReturnedLate(CatalogTx tx, FoundLayer layer) {
-    UUID parent = layer.parent();
-    return parent != null
-        && tx.layer(layer.id()).isEmpty()
-        && tx.layer(parent).filter(row -> row.role() == NodeRole.RETIRED).isPresent();
   }
 
   /// The disks and snapshots that the rescan is about to drop because their files are missing.

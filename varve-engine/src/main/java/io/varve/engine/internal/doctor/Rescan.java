@@ -16,6 +16,7 @@ import io.varve.engine.catalog.PoolRow;
 import io.varve.engine.catalog.SnapshotRow;
 import io.varve.engine.internal.disk.RenameDisk;
 import io.varve.engine.internal.journal.Journal;
+import io.varve.engine.internal.merge.MergeJob;
 import io.varve.engine.internal.pool.ChainIndexes;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.PoolFile;
@@ -29,6 +30,7 @@ import io.varve.engine.model.DiskIo;
 import io.varve.engine.model.PoolKind;
 import io.varve.engine.model.QuorumProfile;
 import io.varve.engine.model.RescanReport;
+import io.varve.engine.model.RescanSpec;
 import io.varve.engine.model.SnapshotKind;
 import io.varve.image.qcow2.format.VarveIdentity;
 import io.varve.image.words.ShellWord;
@@ -190,7 +192,19 @@ public final class Rescan {
   }
 
   public RescanReport run(PoolSite site) throws IOException {
-    return run(site, new LeftAlone(site));
+    return run(site, RescanSpec.REFUSE);
+  }
+
+  /// @throws io.varve.engine.DamagedException if a disk has files of different ages that `spec`
+  ///   does not resolve, after the other families have been rescanned
+  public RescanReport run(PoolSite site, RescanSpec spec) throws IOException {
+    if (!site.virtual() && !spec.equals(RescanSpec.REFUSE)) {
+      throw new InvalidRequestException(
+          ProblemCode.INVALID_REQUEST,
+          "pool '" + site.row().name() + "' is on external storage, where a disk is one file",
+          "Rescan it without choices: varve pool rescan " + site.row().name() + ".");
+    }
+    return run(site, spec, new LeftAlone(site));
   }
 
   /// Like [#run(PoolSite)], but treats a skipped disk as an error.
@@ -198,11 +212,11 @@ public final class Rescan {
   /// @throws VarveException the reason for skipping it, after the other disks have been rescanned
   void runAll(PoolSite site) throws IOException {
     LeftAlone left = new LeftAlone(site);
-    run(site, left);
+    run(site, RescanSpec.REFUSE, left);
     left.requireNone();
   }
 
-  private RescanReport run(PoolSite site, LeftAlone left) throws IOException {
+  private RescanReport run(PoolSite site, RescanSpec spec, LeftAlone left) throws IOException {
     site.requirePresent();
     Rows rows = context.rows();
     if (!rows.isMigrated(site) && rows.damage(site) != null) {
@@ -238,20 +252,47 @@ public final class Rescan {
       left.takeOutOf(scan);
       if (!site.virtual()) {
         context.read(scan::withoutCopies);
+        return finish(site, list(site, scan, left));
       }
+      MixedFiles mixed = MixedFiles.of(context, site, scan.layers(), spec);
+      left.addRefused(mixed, scan);
+      MixedFileRepair repair = new MixedFileRepair(context, site, scan, mixed);
+      repair.run();
       HalfPromotes.finish(scan);
       context.write(tx -> MissingLayers.addTo(scan, tx, site, left));
-      List<String> warnings = context.read(tx -> MissingLayers.warnings(scan, tx, site, left));
-      FoundDisks disks = FoundDisks.of(scan, context, left.diskNames());
-      RescanReport report = context.read(tx -> rebuild(tx, site, scan, disks, left));
-      warnings.forEach(context.config().progress()::warning);
-      Set<UUID> families = new HashSet<>(left.families());
-      disks.layers(site.row().id()).forEach(layer -> families.add(layer.family()));
-      ChainIndexes.keepOnly(site, families);
-      rename.settle(site, null);
-      rows.rescanned(site);
-      return report;
+      repair.rememberDropped(left);
+      RescanReport report = list(site, scan, left);
+      repair.releaseListed();
+      VarveException refusal = mixed.refusal();
+      if (refusal == null) {
+        return finish(site, report);
+      }
+      for (RescanReport.Finding each : report.findings()) {
+        context
+            .config()
+            .progress()
+            .warning(each.file() + ": " + each.problem() + ". " + each.cure());
+      }
+      throw refusal;
     }
+  }
+
+  /// Replaces the metadata with what the scan has found.
+  private RescanReport list(PoolSite site, PoolScan scan, LeftAlone left) {
+    List<String> warnings = context.read(tx -> MissingLayers.warnings(scan, tx, site, left));
+    FoundDisks disks = FoundDisks.of(scan, context, left.diskNames());
+    RescanReport report = context.read(tx -> rebuild(tx, site, scan, disks, left));
+    warnings.forEach(context.config().progress()::warning);
+    Set<UUID> families = new HashSet<>(left.families());
+    disks.layers(site.row().id()).forEach(layer -> families.add(layer.family()));
+    ChainIndexes.keepOnly(site, families);
+    return report;
+  }
+
+  private RescanReport finish(PoolSite site, RescanReport report) throws IOException {
+    rename.settle(site, null);
+    context.rows().rescanned(site);
+    return report;
   }
 
   private void renewIfDamaged(PoolSite site, PoolLocks.Held pool) throws IOException {
@@ -322,6 +363,7 @@ public final class Rescan {
       tx.insert(layer);
     }
     found.deleted().forEach(tx::insert);
+    MergeJob.forgetProgress(tx, pool);
     restoreHolds(tx, scan, knownHolds, context.now());
     return new RescanReport(
         site.row().name(),

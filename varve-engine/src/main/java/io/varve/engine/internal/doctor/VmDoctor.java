@@ -12,6 +12,7 @@ import io.varve.engine.internal.metadata.ClusterRow;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.LayerFiles;
 import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.RefusedLayers;
 import io.varve.engine.internal.tree.DevicePools;
 import io.varve.engine.internal.tree.FileFacts;
 import io.varve.engine.internal.tree.Layers;
@@ -37,6 +38,7 @@ import java.nio.file.Path;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
+import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 
 /// Checks that registered VMs will start on the active layers of a pool's disks.
@@ -196,7 +198,16 @@ final class VmDoctor {
     DiskRow disk = layer == null ? null : context.read(tx -> tx.disk(layer.disk())).orElse(null);
     if (layer == null || disk == null) {
       boolean inPool = site.virtual() && site.folder().equals(file.getParent());
-      if (inPool && (!exists || device.writable())) {
+      LayerRow successor =
+          inPool && !exists && device.writable() && saved == null ? successor(file) : null;
+      if (successor != null) {
+        found.mend(
+            Kind.VM_DEFINITION,
+            file,
+            subject + " names a layer that a rescan has dropped",
+            "point it at " + site.file(successor),
+            () -> vm.moved(List.of(new NewLayer(device, site.file(successor), successor.id()))));
+      } else if (inPool && (!exists || device.writable())) {
         report(
             saved,
             reference,
@@ -240,7 +251,7 @@ final class VmDoctor {
             || entry.recordedDisks().isEmpty()
             || connector.registry().had(entry, disk.id());
     Path target = site.file(wanted);
-    if (sameDisk && Files.exists(target) && (saved == null || isUnchanged(wanted, layer))) {
+    if (sameDisk && isUsable(wanted) && (saved == null || isUnchanged(wanted, layer))) {
       found.mend(
           Kind.VM_DEFINITION,
           file,
@@ -250,6 +261,23 @@ final class VmDoctor {
     } else {
       report(saved, reference, problem, address);
     }
+  }
+
+  /// The active layer of the disk that a dropped layer belonged to.
+  private @Nullable LayerRow successor(Path file) throws IOException {
+    UUID id = PoolSite.layerOf(file).orElse(null);
+    return id == null
+        ? null
+        : RefusedLayers.dropped(site, id)
+            .flatMap(it -> context.read(tx -> tx.disk(it.disk())))
+            .flatMap(disk -> context.read(tx -> tx.layer(disk.activeLayer())))
+            .filter(this::isUsable)
+            .orElse(null);
+  }
+
+  /// While files of different ages are unresolved, the listed layer may be the wrong one.
+  private boolean isUsable(LayerRow layer) {
+    return Files.exists(site.file(layer)) && !found.has(Kind.MIXED_FILES);
   }
 
   /// True if the layers from `top` down to `base` are empty, so that both have the same contents.

@@ -79,6 +79,8 @@ public final class MergeGuard {
   /// Before compaction frees ranges of a retired layer. That also changes what the retired layers
   /// above it show.
   public void beforeReclaim(Family family, DeadData.Dead dead) throws IOException {
+    // They show a rescan that an older file, restored later, would read the freed ranges.
+    addChecksums(family.chain(dead.layer().id()).reversed());
     if (!hasChecksums(dead.layer())) {
       return;
     }

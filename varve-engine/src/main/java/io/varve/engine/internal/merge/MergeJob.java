@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.merge;
 
+import io.varve.engine.catalog.CatalogTx;
+import io.varve.engine.catalog.JobRow;
 import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.internal.integrity.MergeGuard;
 import io.varve.engine.internal.job.JobKind;
@@ -20,6 +22,7 @@ import io.varve.engine.internal.space.MergedFiles;
 import io.varve.engine.internal.tree.Family;
 import io.varve.engine.internal.tree.MergeRange;
 import io.varve.engine.internal.tree.Plan;
+import io.varve.engine.model.JobState;
 import io.varve.engine.model.NodeRole;
 import io.varve.image.ImageInUseException;
 import io.varve.image.op.LayerMerge;
@@ -33,6 +36,7 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
@@ -83,6 +87,29 @@ public final class MergeJob implements JobKind {
   @Override
   public String name() {
     return NAME;
+  }
+
+  /// Makes a pool's unfinished merges copy from the start. A restored target may lack what they
+  /// have copied.
+  public static void forgetProgress(CatalogTx tx, UUID pool) {
+    for (JobRow job : begun(tx, pool)) {
+      tx.update(job.withArgs(Args.decode(job.args()).with("cursor", 0).encode()));
+    }
+  }
+
+  /// The layers that a pool's unfinished merges may have changed.
+  public static Set<UUID> layersInProgress(CatalogTx tx, UUID pool) {
+    Set<UUID> layers = new HashSet<>();
+    begun(tx, pool).forEach(job -> layers.addAll(Args.decode(job.args()).ids("run")));
+    return layers;
+  }
+
+  private static List<JobRow> begun(CatalogTx tx, UUID pool) {
+    return tx.jobs().stream()
+        .filter(job -> job.pool().equals(pool) && job.kind().equals(NAME))
+        .filter(job -> job.state() != JobState.DONE)
+        .filter(job -> Args.decode(job.args()).textOrNull("run") != null)
+        .toList();
   }
 
   @Override

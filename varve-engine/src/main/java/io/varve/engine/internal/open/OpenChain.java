@@ -10,6 +10,8 @@ import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.Fence;
 import io.varve.engine.internal.pool.LayerFiles;
 import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.RefusedLayers;
+import io.varve.engine.internal.pool.StateMismatch;
 import io.varve.engine.internal.tree.Layers;
 import io.varve.engine.model.NodeRole;
 import io.varve.image.LayerFormat;
@@ -74,6 +76,7 @@ public final class OpenChain implements FrozenSource {
 
   /// @param wrap wraps each layer's storage
   public Chain open(boolean writable, UnaryOperator<Storage> wrap) throws IOException {
+    RefusedLayers.requireNone(site, top.id());
     lookUp();
     ChainOptions options =
         ChainOptions.readOnly(site.gate())
@@ -174,7 +177,9 @@ public final class OpenChain implements FrozenSource {
     if (!taken || !Objects.equals(own.parentId(), top.parent())) {
       // An indexed chain needs no check, because it was verified when the index was built.
       LayerFiles.requireLineage(chain);
+      StateMismatch.requireFrozenBacking(context, site, chain);
     }
+    StateMismatch.requireSnapshot(site, top, own);
     boolean asDisk = writable || top.role() == NodeRole.ACTIVE;
     if (asDisk && own.role() != VarveIdentity.Role.ACTIVE) {
       throw new DamagedException(

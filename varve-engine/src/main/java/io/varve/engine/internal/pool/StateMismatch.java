@@ -6,10 +6,15 @@ import io.varve.engine.ProblemCode;
 import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.model.NodeRole;
 import io.varve.image.ImageException;
+import io.varve.image.Layer;
+import io.varve.image.chain.Chain;
+import io.varve.image.qcow2.Qcow2Layer;
 import io.varve.image.qcow2.format.VarveIdentity;
 import java.io.IOException;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
+import java.util.List;
+import java.util.Optional;
 
 /// Detects a file that contains a different state than its row records. A pool and its copy share
 /// the id of an active layer, and each may freeze that layer at a different time. A delete that
@@ -31,23 +36,66 @@ public final class StateMismatch {
 
   /// Like [#is], and reads the header from the row's file.
   public static boolean isIn(PoolSite site, LayerRow row) throws IOException {
+    return header(site, row).filter(header -> is(row, header)).isPresent();
+  }
+
+  private static Optional<VarveIdentity> header(PoolSite site, LayerRow row) throws IOException {
     try {
-      return LayerFiles.identity(site.file(row)).filter(header -> is(row, header)).isPresent();
+      return LayerFiles.identity(site.file(row));
     } catch (NoSuchFileException | ImageException _) {
       // A missing or damaged file contains no state.
-      return false;
+      return Optional.empty();
     }
   }
 
   /// Refuses a row whose file contains a different state.
   public static void requireNone(PoolSite site, LayerRow row) throws IOException {
     if (isIn(site, row)) {
-      throw new DamagedException(
-          ProblemCode.FOREIGN_FILE,
-          why(site.file(row)),
-          "First rebuild the metadata from the files: varve pool rescan "
-              + site.row().name()
-              + ".");
+      throw refusal(site, row);
+    }
+  }
+
+  private static DamagedException refusal(PoolSite site, LayerRow row) {
+    return new DamagedException(
+        ProblemCode.FOREIGN_FILE,
+        why(site.file(row)),
+        "First rebuild the metadata from the files: varve pool rescan " + site.row().name() + ".");
+  }
+
+  /// Refuses to use a listed snapshot whose file has a different state, or is retired and may have
+  /// lost data since.
+  public static void requireSnapshot(PoolSite site, LayerRow row, VarveIdentity header) {
+    if (isSnapshot(row) && (is(row, header) || header.role() == VarveIdentity.Role.RETIRED)) {
+      throw refusal(site, row);
+    }
+  }
+
+  /// Like [#requireSnapshot(PoolSite, LayerRow, VarveIdentity)], and reads the header.
+  public static void requireSnapshot(PoolSite site, LayerRow row) throws IOException {
+    if (isSnapshot(row)) {
+      header(site, row).ifPresent(header -> requireSnapshot(site, row, header));
+    }
+  }
+
+  private static boolean isSnapshot(LayerRow row) {
+    return row.role() == NodeRole.SNAPSHOT || row.role() == NodeRole.DELETED;
+  }
+
+  /// Refuses a chain with a backing file that was restored from before it was frozen.
+  public static void requireFrozenBacking(Context context, PoolSite site, Chain chain)
+      throws IOException {
+    List<Layer> layers = chain.layers();
+    for (Layer each : layers.subList(1, layers.size())) {
+      VarveIdentity own = each instanceof Qcow2Layer layer ? layer.identity().orElse(null) : null;
+      if (own != null
+          && own.role() == VarveIdentity.Role.ACTIVE
+          && context.read(tx -> tx.layer(own.layerId())).filter(row -> is(row, own)).isPresent()) {
+        throw new DamagedException(
+            ProblemCode.MIXED_FILES,
+            each.name()
+                + " is a copy from before it became a backing file, and may lack later writes",
+            RefusedLayers.cure(site));
+      }
     }
   }
 

@@ -86,6 +86,7 @@ public final class UnknownReaders {
           found.known.put(row.id(), row);
         }
       }
+      RefusedLayers.all(site).forEach(found::addRefused);
     }
     return found;
   }
@@ -143,6 +144,19 @@ public final class UnknownReaders {
       identity(file).ifPresent(own -> identities.put(file.getFileName().toString(), own));
     } catch (NoSuchFileException | ImageException _) {
       // It was deleted meanwhile, or it is not a Varve layer and so has no identity.
+    }
+  }
+
+  /// A refused layer and its backing file must stay as they are until the next rescan.
+  private void addRefused(UUID layer) {
+    LayerRow row = known.get(layer);
+    if (row != null) {
+      Path file = site.file(row);
+      others.add(file);
+      readers.putIfAbsent(row.file(), file);
+      if (row.parent() != null) {
+        readers.putIfAbsent(PoolSite.fileName(row.parent()), file);
+      }
     }
   }
 
@@ -238,6 +252,10 @@ public final class UnknownReaders {
   public String why(UUID layer) {
     String name = PoolSite.fileName(layer);
     Path file = site.file(name);
+    UUID reader = PoolSite.layerOf(readers.getOrDefault(name, file)).orElse(null);
+    if (reader != null && RefusedLayers.has(site, reader)) {
+      return RefusedLayers.why(site, reader);
+    }
     return file.equals(readers.get(name))
         ? StateMismatch.why(file)
         : "%s is backed by %s, but the pool's metadata does not list it"

@@ -11,6 +11,7 @@ import io.varve.engine.internal.pool.EngineCall;
 import io.varve.engine.internal.pool.LayerFiles;
 import io.varve.engine.internal.pool.PoolSite;
 import io.varve.engine.internal.pool.Problems;
+import io.varve.engine.internal.pool.RefusedLayers;
 import io.varve.engine.internal.tree.DiskChanges;
 import io.varve.engine.internal.tree.Family;
 import io.varve.engine.internal.tree.Layers;
@@ -91,6 +92,11 @@ public final class DiskViews {
     }
     Path file = found.site().file(active);
     try {
+      if (RefusedLayers.has(found.site(), active.id())) {
+        String why =
+            "a rescan has refused its files: varve pool rescan " + found.site().row().name();
+        return view(found, family, file, List.of(), ActiveInfo.NOTHING, why);
+      }
       LayerSpaces.LayerSpace usage = spaces.of(file);
       List<InternalSnapshot> inside = List.of();
       if (!usage.inside().isEmpty()) {

@@ -7,7 +7,10 @@ import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.internal.pool.ChainIndexes;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.RefusedLayers;
+import io.varve.engine.internal.pool.StateMismatch;
 import io.varve.image.chain.side.ChainLook;
+import java.io.IOException;
 import java.nio.file.Files;
 import java.util.UUID;
 import org.jspecify.annotations.Nullable;
@@ -32,12 +35,16 @@ public final class Standing {
   }
 
   /// Starts the check.
+  ///
+  /// @throws DamagedException if a rescan has refused the layer
   public static Standing of(Context context, PoolSite site, LayerRow top) {
+    RefusedLayers.requireNone(site, top.id());
     return new Standing(context, site, top);
   }
 
-  /// Runs the check and waits for its result.
-  public static void require(Context context, PoolSite site, LayerRow top) {
+  /// Runs the check and waits for its result. If `top` is a snapshot, its file must still be one.
+  public static void require(Context context, PoolSite site, LayerRow top) throws IOException {
+    StateMismatch.requireSnapshot(site, top);
     of(context, site, top).require();
   }
 

@@ -9,7 +9,9 @@ import io.varve.engine.internal.journal.StepListOperation;
 import io.varve.engine.internal.journal.Steps;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.StateMismatch;
 import io.varve.engine.internal.tree.AutomaticNames;
+import io.varve.engine.internal.tree.Layers;
 import io.varve.image.qcow2.format.VarveIdentity;
 import java.io.IOException;
 import java.util.UUID;
@@ -37,6 +39,7 @@ public final class LabelSnapshot extends StepListOperation<LabelSnapshot.Label> 
   /// Renames a snapshot to an unused name. The caller holds the family's lock.
   public void rename(PoolSite site, UUID family, SnapshotRow row, String name, boolean held)
       throws IOException {
+    StateMismatch.requireSnapshot(site, context.read(tx -> Layers.require(tx, row.layer())));
     run(site, family, new Label(row.layer(), row.id(), name, held, null, null, 0));
   }
 
@@ -44,6 +47,7 @@ public final class LabelSnapshot extends StepListOperation<LabelSnapshot.Label> 
   public void hold(
       PoolSite site, UUID family, SnapshotRow row, @Nullable String holder, String reason)
       throws IOException {
+    StateMismatch.requireSnapshot(site, context.read(tx -> Layers.require(tx, row.layer())));
     long now = context.now();
     Label label = new Label(row.layer(), row.id(), row.name(), holder != null, holder, reason, now);
     run(site, family, label);
