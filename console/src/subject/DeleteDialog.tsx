@@ -213,11 +213,12 @@ export function DeleteVmDialog({ vm }: { vm: Schemas["Vm"] }) {
       run={run}
     >
       <Loaded query={query}>
-        {({ previews, memoryBytes, excluded }) => (
+        {({ previews, memoryBytes, excluded, ended }) => (
           <>
             <Note tone="bad">
               Deletes {previews.map(({ disk }) => disk).join(", ")}. Replicas stay
               {excluded.map(({ source }) => `, and so does ${source}`)}.
+              {ended.length > 0 && ` Ends ${ended.join(", ")}.`}
             </Note>
             <DeletePreview previews={previews} memoryBytes={memoryBytes} detailed />
           </>

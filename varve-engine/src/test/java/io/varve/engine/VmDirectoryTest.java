@@ -126,8 +126,9 @@ class VmDirectoryTest {
     try (FakeVm _ = addShop("b")) {
       assertThat(varve.copies().followed())
           .singleElement()
-          .matches(each -> each.disks().isEmpty() && each.problem() != null);
+          .matches(each -> each.disks().isEmpty() && each.what().startsWith("vm:shop-"));
       varve.copies().follow("vm:shop", "other", true);
+      vms.endSuspended(vms.suspended().getFirst().name());
       assertThat(varve.copies().followed())
           .containsExactly(new Copies.Followed("vm:shop", "other", List.of("p/b")));
     }

@@ -14,4 +14,5 @@ public record VmDeletion(
     @JsonUnwrapped DeletionReport report,
     @Doc("What was not deleted.") List<ExcludedDisk> excluded,
     @Doc("The command that deletes the libvirt definition, if that was kept.")
-        @Nullable String undefineCommand) {}
+        @Nullable String undefineCommand,
+    @Doc("The parts of the VM's protection that have ended.") List<String> ended) {}

@@ -13,4 +13,5 @@ public record VmDeletionPreview(
     @Doc("The effect on each disk.") List<DiskDeletionPreview> previews,
     @Doc("What would not be deleted.") List<ExcludedDisk> excluded,
     @Doc("Saved memory that would be deleted.") long memoryBytes,
-    @Doc("True if a disk on virtual storage would get no grace period.") boolean withoutGrace) {}
+    @Doc("True if a disk on virtual storage would get no grace period.") boolean withoutGrace,
+    @Doc("The parts of the VM's protection that would end.") List<String> ended) {}

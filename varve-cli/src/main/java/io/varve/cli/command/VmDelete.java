@@ -24,8 +24,9 @@ import picocli.CommandLine.Parameters;
     description = {
       "Deletes a snapshot of a VM, or a VM that is off.",
       "VM@NAME deletes that snapshot from all disks; the VM may be running. VM deletes its disks in"
-          + " pools with all their snapshots and saved memory, and unregisters it. Disks outside"
-          + " pools and fast clones stay. To only unregister a VM, use 'varve vm remove'.",
+          + " pools with all their snapshots and saved memory, and unregisters it. Its schedule,"
+          + " replication and boot tests end. Replicas, backups, disks outside pools and fast"
+          + " clones stay. To only unregister a VM, use 'varve vm remove'.",
       "",
       "During a grace period (--grace, or the pool's setting), 'varve disk undelete' and 'varve"
           + " snapshot undelete' restore disks and snapshots. --undefine also deletes the libvirt"
@@ -89,6 +90,9 @@ final class VmDelete extends Action {
     if (preview.memoryBytes() > 0) {
       lines.add("  %s of memory".formatted(session.size(preview.memoryBytes())));
     }
+    if (!preview.ended().isEmpty()) {
+      lines.add("  would end: " + ended(preview.ended()));
+    }
     lines.addAll(VmText.excluded("would not be deleted", preview.excluded()));
     lines.add("nothing was changed");
     session.answer(preview, lines);
@@ -104,7 +108,7 @@ final class VmDelete extends Action {
           .formatted(preview.vm(), preview.snapshot(), Count.of(disks.size(), "disk"), notes);
     }
     long snapshots = disks.stream().mapToLong(disk -> disk.preview().snapshots().size()).sum();
-    return "Deletes VM %s%s%s.%s%s"
+    return "Deletes VM %s%s%s.%s%s%s"
         .formatted(
             preview.vm(),
             disks.isEmpty()
@@ -117,6 +121,7 @@ final class VmDelete extends Action {
                             .collect(Collectors.joining(", ")),
                         Count.of(snapshots, "snapshot")),
             undefine ? ", and its definition in libvirt" : "",
+            preview.ended().isEmpty() ? "" : " Ends " + ended(preview.ended()) + ".",
             preview.withoutGrace()
                 ? " This cannot be undone; --grace 24h keeps its disks for a day."
                 : "",
@@ -128,11 +133,18 @@ final class VmDelete extends Action {
     if (deletion.snapshot() == null) {
       lines.add("vm %s: deleted".formatted(deletion.vm()));
     }
+    if (!deletion.ended().isEmpty()) {
+      lines.add("  ended: " + ended(deletion.ended()));
+    }
     if (deletion.undefineCommand() != null) {
       lines.add("  its definition stays in libvirt. To delete that too:");
       lines.add("    " + deletion.undefineCommand());
     }
     lines.addAll(VmText.excluded("not deleted", deletion.excluded()));
     session.answer(deletion, lines);
+  }
+
+  private static String ended(List<String> parts) {
+    return String.join(", ", parts) + "; replicas and backups stay";
   }
 }

@@ -3,6 +3,7 @@ package io.varve.cli.command;
 
 import io.varve.api.vm.AddVm;
 import io.varve.api.vm.ListVms;
+import io.varve.api.vm.RemovedVm;
 import io.varve.api.vm.RenameVm;
 import io.varve.api.vm.ShowVmDefinition;
 import io.varve.api.vm.Vm;
@@ -108,7 +109,11 @@ final class VmGroup {
   @Command(
       name = "remove",
       aliases = {"rm", "forget"},
-      description = "Unregisters a VM. The VM and its disks are not changed.",
+      description = {
+        "Unregisters a VM. The VM and its disks are not changed.",
+        "Its schedule, replication and boot tests are suspended until 'varve vm add' registers it"
+            + " again. 'varve vm protect VM --off' ends them, also after the removal.",
+      },
       footerHeading = "%nExample:%n",
       footer = "  varve vm remove shop")
   static final class Remove extends Action {
@@ -117,9 +122,16 @@ final class VmGroup {
 
     @Override
     void run(Session session) {
-      session.answer(
-          session.call(VmOperations.REMOVE, new VmRequest(name)),
-          "vm %s: unregistered; the VM and its disks are unchanged".formatted(name));
+      RemovedVm removed = session.call(VmOperations.REMOVE, new VmRequest(name));
+      List<String> lines = new ArrayList<>();
+      lines.add("vm %s: unregistered; the VM and its disks are unchanged".formatted(name));
+      if (!removed.suspended().isEmpty()) {
+        lines.add("  suspended: " + String.join(", ", removed.suspended()));
+        lines.add(
+            "  to resume them: varve vm add %s --libvirt DOMAIN, or --qmp SOCKET".formatted(name));
+        lines.add("  to end them: varve vm protect %s --off".formatted(name));
+      }
+      session.answer(removed, lines);
     }
   }
 

@@ -15,7 +15,8 @@ import picocli.CommandLine.Parameters;
       "Gives a libvirt VM standalone files, and unregisters it.",
       "The VM may be running. The present content of each disk is copied to DIR/DISK.qcow2, and the"
           + " VM uses that file from then on. The disks and their snapshots stay in the pool until"
-          + " you delete them. If the command is interrupted, run it again.",
+          + " you delete them. The VM's schedule, replication and boot tests end; its replicas"
+          + " and backups stay. If the command is interrupted, run it again.",
     },
     footerHeading = "%nExamples:%n",
     footer = {

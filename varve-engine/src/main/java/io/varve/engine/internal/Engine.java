@@ -236,7 +236,8 @@ public final class Engine
 
   @Override
   public VmDirectory vmDirectory() {
-    return new VmDirectoryImpl(parts.context(), parts.operations(), parts.vmDisks());
+    return new VmDirectoryImpl(
+        parts.context(), parts.operations(), parts.vmDisks(), parts.vmProtection(), schedules());
   }
 
   @Override
@@ -299,6 +300,7 @@ public final class Engine
         parts.connector(),
         parts.vmDisks(),
         parts.imageFiles(),
+        parts.vmProtection(),
         vms);
   }
 

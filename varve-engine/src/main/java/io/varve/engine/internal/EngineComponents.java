@@ -3,6 +3,7 @@ package io.varve.engine.internal;
 
 import io.varve.engine.internal.admin.JobsImpl;
 import io.varve.engine.internal.admin.PoolsImpl;
+import io.varve.engine.internal.admin.VmProtectionImpl;
 import io.varve.engine.internal.clone.CloneLinked;
 import io.varve.engine.internal.clone.ClonesImpl;
 import io.varve.engine.internal.cluster.GuestsImpl;
@@ -37,6 +38,7 @@ import io.varve.engine.internal.machine.ServedGuests;
 import io.varve.engine.internal.machine.VmConnector;
 import io.varve.engine.internal.machine.VmDisks;
 import io.varve.engine.internal.machine.VmLayerCounts;
+import io.varve.engine.internal.machine.VmProtection;
 import io.varve.engine.internal.machine.VmRegistration;
 import io.varve.engine.internal.machine.VmRegistry;
 import io.varve.engine.internal.merge.ActiveLayerSwitch;
@@ -461,7 +463,12 @@ public record EngineComponents(
         servedFiles(),
         disks(),
         vmDisks(),
-        vmSnapshots());
+        vmSnapshots(),
+        vmProtection());
+  }
+
+  VmProtection vmProtection() {
+    return new VmProtectionImpl(context, replicaHolds());
   }
 
   VmFileRestore vmFileRestore() {
@@ -495,7 +502,8 @@ public record EngineComponents(
         vmDeletes(),
         vmStateCapture(),
         clones(),
-        cloneVm());
+        cloneVm(),
+        vmProtection());
   }
 
   Rescan rescan() {

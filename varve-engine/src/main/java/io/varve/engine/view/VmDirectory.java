@@ -1,10 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.view;
 
+import io.varve.engine.DiskAddress;
 import io.varve.engine.Varve;
 import java.util.List;
 import java.util.Optional;
 import java.util.UUID;
+import org.jspecify.annotations.Nullable;
 
 /// The ids, names and recorded disks of the VMs that the caller may see. Reading asks no VM.
 public interface VmDirectory {
@@ -36,4 +38,29 @@ public interface VmDirectory {
   ///
   /// @throws io.varve.engine.BusyException if an operation on the VM is unfinished
   void rename(String vm, String newName);
+
+  /// Names the parts of a VM's protection, as in `replication to vault`.
+  ///
+  /// @param disks also name the schedules and the replication of these disks
+  List<String> protection(String vm, List<DiskAddress> disks);
+
+  /// A VM that was removed, and whose [#protection] waits for it to be added again.
+  ///
+  /// @param disks the addresses of its disks that still exist
+  record Suspended(String name, @Nullable UUID id, List<String> parts, List<String> disks) {
+    public String describe() {
+      return "it was removed, so its protection is suspended: " + String.join(", ", parts);
+    }
+
+    public String cure() {
+      return ("To resume it: varve vm add %s --libvirt DOMAIN, or --qmp SOCKET. To end it: varve vm"
+              + " protect %1$s --off")
+          .formatted(name);
+    }
+  }
+
+  List<Suspended> suspended();
+
+  /// Ends the protection of one of the [#suspended] VMs. Snapshots, replicas and backups stay.
+  void endSuspended(String vm);
 }

@@ -19,6 +19,7 @@ import io.varve.engine.NotFoundException;
 import io.varve.engine.Varve;
 import io.varve.engine.VarveException;
 import io.varve.engine.model.CopyOutcome;
+import io.varve.engine.view.VmDirectory;
 import io.varve.ops.Addresses;
 import io.varve.ops.Handlers;
 import io.varve.ops.NameFilter;
@@ -169,15 +170,21 @@ public final class CopyHandlers {
   public static ForgottenReplicas forget(ForgetReplicas request, OperationContext context) {
     String to = destination(request.to(), context).toString();
     Copies copies = context.varve().copies();
+    List<String> suspended =
+        VmDirectory.of(context.varve()).suspended().stream()
+            .filter(vm -> request.what().equals("vm:" + vm.name()))
+            .flatMap(vm -> vm.disks().stream())
+            .toList();
     boolean followed = copies.follow(request.what(), to, false);
     List<String> disks = List.of();
     try {
       disks = copies.disks(request.what());
     } catch (NotFoundException e) {
-      // A source that was followed and then deleted has no snapshots to release.
       if (!followed) {
         throw e;
       }
+      // A source that was followed and then deleted has no snapshots to release; a removed VM has.
+      disks = suspended;
     }
     for (String disk : disks) {
       context.concerns(Addresses.pool(disk));

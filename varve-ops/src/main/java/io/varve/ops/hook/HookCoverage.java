@@ -49,12 +49,15 @@ public final class HookCoverage {
     if (limited.isEmpty()) {
       return limited;
     }
-    List<VmDirectory.Listing> vms = VmDirectory.of(context.varve()).list();
+    VmDirectory directory = VmDirectory.of(context.varve());
+    List<String> vms = new ArrayList<>();
+    directory.list().forEach(vm -> vms.add(vm.name()));
+    directory.suspended().forEach(vm -> vms.add(vm.name()));
     List<String> storage = storage();
     return limited.stream()
         .filter(hook -> {
           HookPattern pattern = HookPattern.parse(hook.match());
-          return vms.stream().noneMatch(vm -> pattern.matchesVm(vm.name()))
+          return vms.stream().noneMatch(pattern::matchesVm)
               && storage.stream().noneMatch(pattern::matchesStorage);
         })
         .toList();
@@ -108,6 +111,17 @@ public final class HookCoverage {
   public static String describe(Hook unmatched) {
     return "hook '%s' never runs: no VM, disk or pool matches '%s'"
         .formatted(unmatched.name(), unmatched.match());
+  }
+
+  /// For a request that has taken a VM away. Upkeep fails for such a hook if it is required.
+  public void warnOfUnmatched() {
+    try {
+      for (Hook hook : unmatched(context::warn)) {
+        context.warn("%s. Remove it: varve hook remove %s".formatted(describe(hook), hook.name()));
+      }
+    } catch (VarveException e) {
+      context.warn("the patterns of hooks were not checked: " + e.reason());
+    }
   }
 
   void warnOfUnmatched(List<Hook> hooks) {

@@ -27,6 +27,7 @@ import io.varve.engine.recovery.Verifications;
 import io.varve.engine.shared.DiskOwner;
 import io.varve.engine.shared.Migration;
 import io.varve.engine.shared.Migrations;
+import io.varve.engine.view.VmDirectory;
 import io.varve.ops.Addresses;
 import io.varve.ops.Enums;
 import io.varve.ops.Handlers;
@@ -68,6 +69,7 @@ public final class MetricsCollector {
           new ArrayList<>(),
           new ArrayList<>(),
           new TreeMap<>(),
+          new ArrayList<>(),
           new ArrayList<>(),
           new ArrayList<>());
 
@@ -254,7 +256,10 @@ public final class MetricsCollector {
 
   private void schedules() {
     varve.schedules().unreadable().forEach(reason -> fail("schedules", reason));
-    promises.schedules().addAll(varve.schedules().list());
+    promises.suspended().addAll(VmDirectory.of(varve).suspended());
+    promises
+        .schedules()
+        .addAll(Promises.activeSchedules(varve.schedules().list(), promises.suspended()));
     for (ScheduleView view : promises.schedules()) {
       ScheduleSubject subject = view.schedule().subject();
       Map<String, String> labels =
@@ -302,7 +307,11 @@ public final class MetricsCollector {
           !each.active());
     }
     promises.bootTests().addAll(VerificationHandlers.latest(context));
-    promises.bootSchedules().addAll(VerificationHandlers.schedules(context));
+    promises
+        .bootSchedules()
+        .addAll(
+            Promises.activeBootTests(
+                VerificationHandlers.schedules(context), promises.suspended()));
     for (VerificationSchedule each : promises.bootSchedules()) {
       String name = VerificationHandlers.subject(each);
       add(Metric.SCHEDULE_FAILED, Map.of("kind", "verify", "name", name), each.problem() != null);

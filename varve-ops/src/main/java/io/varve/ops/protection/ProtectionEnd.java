@@ -10,7 +10,9 @@ import io.varve.engine.model.ScheduleSubject;
 import io.varve.engine.model.ScheduleView;
 import io.varve.engine.model.VmView;
 import io.varve.engine.recovery.Verifications;
+import io.varve.engine.view.VmDirectory;
 import io.varve.engine.vm.VmRollbacks;
+import io.varve.ops.Addresses;
 import io.varve.ops.OperationContext;
 import io.varve.ops.copy.CopyHandlers;
 import io.varve.ops.machine.VmResults;
@@ -23,6 +25,11 @@ final class ProtectionEnd {
 
   static ProtectionPlan plan(String vm, OperationContext context) {
     Varve varve = context.varve();
+    for (VmDirectory.Suspended each : VmDirectory.of(varve).suspended()) {
+      if (each.name().equals(vm)) {
+        return ofRemoved(each, context);
+      }
+    }
     VmView view = VmRollbacks.of(varve).inspect(vm);
     VmResults.pools(view).forEach(context::concerns);
     CurrentProtection current = CurrentProtection.of(varve, vm);
@@ -46,6 +53,21 @@ final class ProtectionEnd {
           });
     }
     noteWhatRemains(plan, varve, view);
+    return plan;
+  }
+
+  private static ProtectionPlan ofRemoved(VmDirectory.Suspended vm, OperationContext context) {
+    vm.disks().forEach(disk -> context.concerns(Addresses.pool(disk)));
+    Varve varve = context.varve();
+    String parts = String.join(", ", vm.parts());
+    ProtectionPlan plan = new ProtectionPlan(vm.name());
+    plan.require(
+        ProtectionPart.SCHEDULE,
+        "end what is suspended: " + parts,
+        () -> {
+          VmDirectory.of(varve).endSuspended(vm.name());
+          return "ended " + parts;
+        });
     return plan;
   }
 

@@ -21,6 +21,7 @@ import io.varve.ops.BitmapWarnings;
 import io.varve.ops.Handlers;
 import io.varve.ops.OperationContext;
 import io.varve.ops.auth.Authorization;
+import io.varve.ops.hook.HookCoverage;
 import io.varve.ops.machine.UncoveredDisks;
 import io.varve.ops.vm.VmAddresses;
 import java.io.IOException;
@@ -86,6 +87,9 @@ public final class RelocateHandlers {
             .map(disk -> context.varve().disks().show(DiskAddress.parseDisk(disk.from())))
             .toList();
     BitmapWarnings.of("the release leaves behind", copied).report(context);
+    if (released.done()) {
+      new HookCoverage(context).warnOfUnmatched();
+    }
     return leftPools(released, context);
   }
 

@@ -14,6 +14,7 @@ import io.varve.engine.model.JobView;
 import io.varve.engine.model.PoolView;
 import io.varve.engine.model.UpkeepEvent;
 import io.varve.engine.recovery.Verifications;
+import io.varve.engine.view.VmDirectory;
 import io.varve.ops.OperationContext;
 import io.varve.ops.copy.FollowedReplication;
 import io.varve.ops.hook.Failure;
@@ -81,6 +82,7 @@ final class UpkeepTask {
         attempt("settings", this::refreshSettings);
       }
       runSchedules();
+      attempt("VMs", this::reportSuspendedVms);
       attempt("hooks", this::reportUnmatchedHooks);
       sendNotifications();
       List<JobView> run = dryRun ? List.of() : runLongWork();
@@ -137,6 +139,15 @@ final class UpkeepTask {
       report(
           new UpkeepEvent(
               UpkeepEvent.Kind.FAILED, "settings", List.of(), each.detail(), cure, 0, List.of()));
+    }
+  }
+
+  private void reportSuspendedVms() {
+    for (VmDirectory.Suspended vm : VmDirectory.of(context.varve()).suspended()) {
+      String text = vm.describe() + ". " + vm.cure();
+      report(
+          new UpkeepEvent(
+              UpkeepEvent.Kind.NOTE, "VM " + vm.name(), List.of(), text, "", 0, List.of()));
     }
   }
 

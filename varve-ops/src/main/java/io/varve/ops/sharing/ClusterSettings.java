@@ -45,17 +45,19 @@ public final class ClusterSettings {
   /// The IDs of the operations that change settings, and whether they may add a need. The servers
   /// notice other changes within a minute.
   private static final Map<String, Boolean> CHANGES =
-      Map.of(
-          "setHook", true,
-          "removeHook", false,
-          "sendDisks", true,
-          "forgetCopy", false,
-          "createBackups", true,
-          "scheduleVerification", false,
-          "unscheduleVerification", false,
-          "protectVm", true,
-          "unprotectVm", false,
-          "renameVm", false);
+      Map.ofEntries(
+          Map.entry("setHook", true),
+          Map.entry("removeHook", false),
+          Map.entry("sendDisks", true),
+          Map.entry("forgetCopy", false),
+          Map.entry("createBackups", true),
+          Map.entry("scheduleVerification", false),
+          Map.entry("unscheduleVerification", false),
+          Map.entry("protectVm", true),
+          Map.entry("unprotectVm", false),
+          Map.entry("renameVm", false),
+          Map.entry("deleteVm", false),
+          Map.entry("releaseVm", false));
 
   /// What a host does not share.
   ///

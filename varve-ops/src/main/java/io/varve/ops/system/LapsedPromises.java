@@ -76,6 +76,7 @@ public final class LapsedPromises {
     promises.replicas().forEach(found::replica);
     promises.checksums().forEach(found::scrub);
     found.bootTests(promises);
+    promises.suspended().forEach(found::suspended);
     RepositoryLocks.states(context).forEach(found::objectLock);
     RepositoryLocks.failedChecks(context).forEach(found::failedCheck);
     return found.items;
@@ -138,6 +139,17 @@ public final class LapsedPromises {
               : "its snapshot has been due since " + next,
           runUpkeep());
     }
+  }
+
+  private void suspended(VmDirectory.Suspended vm) {
+    items.add(
+        new AttentionItem(
+            AttentionKind.VM_PROBLEM,
+            SubjectKind.VM,
+            vm.name(),
+            vm.describe(),
+            Fixes.manual(vm.cure()),
+            false));
   }
 
   /// True if a schedule was added recently, and upkeep has not run since.

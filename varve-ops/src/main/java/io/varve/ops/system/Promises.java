@@ -15,6 +15,7 @@ import io.varve.engine.model.Schedule;
 import io.varve.engine.model.ScheduleSubject;
 import io.varve.engine.model.ScheduleView;
 import io.varve.engine.model.VmView;
+import io.varve.engine.view.VmDirectory;
 import io.varve.engine.view.VmSchedules;
 import io.varve.ops.Addresses;
 import io.varve.ops.OperationContext;
@@ -32,12 +33,14 @@ import org.jspecify.annotations.Nullable;
 ///
 /// @param checksums by the name of each usable pool on virtual storage
 /// @param bootTests the latest of each VM in each pool
+/// @param suspended the removed VMs, whose schedules and boot tests are not in the other lists
 public record Promises(
     List<ScheduleView> schedules,
     List<CopyView> replicas,
     Map<String, IntegrityStatus> checksums,
     List<VerificationSchedule> bootSchedules,
-    List<Verification> bootTests) {
+    List<Verification> bootTests,
+    List<VmDirectory.Suspended> suspended) {
 
   static Promises read(
       OperationContext context, List<PoolView> pools, List<VmView> vms, Gaps gaps) {
@@ -57,12 +60,43 @@ public record Promises(
         gaps.attempt(
             "the schedules", () -> VmSchedules.of(varve).survey(vms), VmSchedules.Survey.NONE);
     survey.unreadable().forEach(why -> gaps.add("a schedule", why));
+    List<VmDirectory.Suspended> suspended =
+        gaps.list("the removed VMs", VmDirectory.of(varve)::suspended);
     return new Promises(
-        survey.schedules(),
+        activeSchedules(survey.schedules(), suspended),
         varve.copies().list((pool, why) -> gaps.add("the replicas of pool " + pool, why.reason())),
         checksums,
-        gaps.list("the boot tests", () -> VerificationHandlers.schedules(context)),
-        gaps.list("the boot tests", () -> VerificationHandlers.latest(context)));
+        activeBootTests(
+            gaps.list("the boot tests", () -> VerificationHandlers.schedules(context)), suspended),
+        gaps.list("the boot tests", () -> VerificationHandlers.latest(context)),
+        suspended);
+  }
+
+  public static List<ScheduleView> activeSchedules(
+      List<ScheduleView> all, List<VmDirectory.Suspended> suspended) {
+    return all.stream()
+        .filter(each -> {
+          ScheduleSubject subject = each.schedule().subject();
+          return subject.kind() != ScheduleSubject.Kind.VM
+              || suspended.stream().noneMatch(vm -> vm.name().equals(subject.name()));
+        })
+        .toList();
+  }
+
+  /// The test of a replica in another pool continues.
+  public static List<VerificationSchedule> activeBootTests(
+      List<VerificationSchedule> all, List<VmDirectory.Suspended> suspended) {
+    return all.stream()
+        .filter(each ->
+            suspended.stream()
+                .noneMatch(vm -> vm.name().equals(each.vm()) && testsVmItself(each, vm)))
+        .toList();
+  }
+
+  private static boolean testsVmItself(VerificationSchedule test, VmDirectory.Suspended vm) {
+    return test.pool() == null
+        || test.repository() != null
+        || vm.disks().stream().map(Addresses::pool).anyMatch(test.pool()::equals);
   }
 
   /// @param vm null for a disk without a VM

@@ -15,13 +15,16 @@ import io.varve.engine.model.PoolKind;
 import io.varve.engine.model.VmDeleteSpec;
 import io.varve.engine.model.VmSnapshotView;
 import io.varve.engine.model.VmView;
+import io.varve.engine.view.VmDirectory;
 import io.varve.engine.vm.VmRollbacks;
 import io.varve.ops.Addresses;
 import io.varve.ops.OperationContext;
 import io.varve.ops.disk.Deletions;
+import io.varve.ops.hook.HookCoverage;
 import io.varve.ops.machine.VmResults;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Collection;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -81,16 +84,22 @@ record VmDeleting(
         snapshots(view).mapToLong(VmSnapshotView::memoryBytes).sum(),
         context.varve().pools().list().stream()
             .filter(pool -> pools.contains(pool.name()) && pool.kind() == PoolKind.VIRTUAL)
-            .anyMatch(pool -> Objects.requireNonNullElse(grace, pool.undeleteFor()).isZero()));
+            .anyMatch(pool -> Objects.requireNonNullElse(grace, pool.undeleteFor()).isZero()),
+        protection(previews.keySet()));
   }
 
   VmDeletion run() {
     Vms vms = context.varve().vms();
     VmView before = VmHandlers.audited(vms.show(vm), context);
+    List<String> ended =
+        protection(VmResults.disksInPools(before).stream().map(DiskAddress::parse).toList());
     Map<DiskAddress, DeleteOutcome> outcomes =
         snapshot == null
             ? vms.delete(vm, new VmDeleteSpec(grace, undefine))
             : vms.delete(vm, snapshot, grace);
+    if (snapshot == null) {
+      new HookCoverage(context).warnOfUnmatched();
+    }
     List<Deletions.Deleted> deleted = new ArrayList<>();
     outcomes.forEach((disk, outcome) ->
         deleted.add(
@@ -110,7 +119,14 @@ record VmDeleting(
         stillDefined
             ? VmAddresses.virsh(
                 before.address(), "undefine --snapshots-metadata --managed-save --nvram")
-            : null);
+            : null,
+        ended);
+  }
+
+  private List<String> protection(Collection<DiskAddress> disks) {
+    return snapshot == null
+        ? VmDirectory.of(context.varve()).protection(vm, List.copyOf(disks))
+        : List.of();
   }
 
   private Stream<VmSnapshotView> snapshots(VmView view) {

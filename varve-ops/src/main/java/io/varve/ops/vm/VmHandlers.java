@@ -29,6 +29,7 @@ import io.varve.engine.model.VmSnapshotSpec;
 import io.varve.engine.model.VmView;
 import io.varve.engine.view.EngineViews;
 import io.varve.engine.view.Hypervisors;
+import io.varve.engine.view.VmDirectory;
 import io.varve.engine.vm.VmRollbacks;
 import io.varve.ops.Addresses;
 import io.varve.ops.BitmapWarnings;
@@ -51,6 +52,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Collections;
 import java.util.List;
+import java.util.Optional;
 import java.util.Set;
 
 /// Registers the handlers of [VmOperations], and has those that register, show and snapshot VMs.
@@ -108,7 +110,16 @@ public final class VmHandlers {
 
   private static Vm add(AddVm request, OperationContext context) {
     String address = VmAddresses.parse(request.address());
+    VmDirectory directory = VmDirectory.of(context.varve());
+    List<VmDirectory.Suspended> suspended = directory.suspended();
     VmView vm = audited(context.varve().vms().add(request.name(), address), context);
+    for (VmDirectory.Suspended each : suspended) {
+      if (each.id() == null
+          ? each.name().equals(vm.name())
+          : directory.id(vm.name()).equals(Optional.of(each.id()))) {
+        context.warn("this resumes its protection: " + String.join(", ", each.parts()));
+      }
+    }
     MigrationWarnings.warn(context, vm);
     return VmResults.of(vm, context.varve());
   }
@@ -120,8 +131,10 @@ public final class VmHandlers {
   }
 
   private static RemovedVm remove(VmRequest request, OperationContext context) {
+    List<String> suspended = VmDirectory.of(context.varve()).protection(request.vm(), List.of());
     context.varve().vms().remove(request.vm());
-    return new RemovedVm(request.vm());
+    new HookCoverage(context).warnOfUnmatched();
+    return new RemovedVm(request.vm(), suspended);
   }
 
   private static VmDetails show(VmRequest request, OperationContext context) {

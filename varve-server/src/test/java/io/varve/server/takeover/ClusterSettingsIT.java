@@ -24,10 +24,15 @@ import io.varve.api.hook.NameHook;
 import io.varve.api.hook.SetHook;
 import io.varve.api.host.TakeOverHost;
 import io.varve.api.host.TakeoverOperations;
+import io.varve.api.protection.ProtectVm;
+import io.varve.api.protection.ProtectionOperations;
 import io.varve.api.recovery.ScheduleVerification;
 import io.varve.api.recovery.VerificationOperations;
 import io.varve.api.schedule.RunUpkeep;
 import io.varve.api.schedule.ScheduleOperations;
+import io.varve.api.vm.DeleteVm;
+import io.varve.api.vm.VmOperations;
+import io.varve.api.vm.VmRequest;
 import io.varve.engine.Copies;
 import io.varve.engine.DiskAddress;
 import io.varve.engine.model.PoolSpec;
@@ -234,6 +239,48 @@ class ClusterSettingsIT {
 
   @Test
   @Order(5)
+  void allHostsSuspendResumeAndEndTheProtectionOfAVmThatLeaves() throws IOException {
+    bed.add(2, "guest");
+    bed.await("guest", "is recorded", _ -> true);
+    bed.host(2)
+        .command(
+            ProtectionOperations.PROTECT,
+            new ProtectVm(
+                "guest", "7d", List.of("repo::safe"), null, null, null, List.of(), false));
+
+    assertThat(bed.host(3).command(VmOperations.REMOVE, new VmRequest("guest")).suspended())
+        .containsExactly("the schedule", "replication to repo::safe");
+    ClusterBed.await("the record is deleted", () -> bed.record("guest").isEmpty());
+    for (int host : List.of(2, 3)) {
+      assertThat(eventsOfGuest(host)).singleElement().asString().contains("NOTE", "suspended");
+    }
+
+    bed.register(2, "guest");
+    bed.await("guest", "is recorded", _ -> true);
+    assertThat(bed.host(3).varve().copies().followed())
+        .contains(new Copies.Followed("vm:guest", "repo::safe", List.of("p/guest")));
+
+    bed.host(3).command(VmOperations.DELETE, new DeleteVm("guest", null, false, true));
+    for (int host : List.of(2, 3)) {
+      assertThat(bed.host(host).varve().copies().followed())
+          .noneMatch(each -> each.what().equals("vm:guest"));
+      assertThat(eventsOfGuest(host)).isEmpty();
+    }
+  }
+
+  private List<String> eventsOfGuest(int host) {
+    return bed
+        .host(host)
+        .command(ScheduleOperations.UPKEEP, new RunUpkeep(null, false))
+        .events()
+        .stream()
+        .filter(event -> event.subject().contains("guest"))
+        .map(event -> event.kind() + " " + event.text())
+        .toList();
+  }
+
+  @Test
+  @Order(6)
   @Extended
   void aRebuildKeepsTheSettingsAndTheVmsOfAHostThatIsDown() throws IOException {
     bed.host(3).command(ClusterOperations.SET_VM, new SetVm("web", RestartSetting.ON, 7));

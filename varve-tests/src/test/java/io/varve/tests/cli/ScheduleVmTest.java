@@ -169,8 +169,7 @@ class ScheduleVmTest {
     assertThat(found()).contains("main/other@auto-2026-12-21-1305");
     vm.end();
     varve.ok("vm", "remove", "shop");
-    assertThat(varve.run("upkeep").out())
-        .contains("! VM shop: no snapshot", "varve schedule remove vm:shop");
+    assertThat(varve.ok("upkeep").out()).contains("VM shop", "suspended");
     varve.ok("schedule", "remove", "vm:shop");
     hour();
     assertThat(found())

@@ -6,12 +6,15 @@ import io.varve.engine.DiskAddress;
 import io.varve.engine.Names;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
+import io.varve.engine.Schedules;
 import io.varve.engine.catalog.DiskRow;
 import io.varve.engine.internal.job.OperationRunner;
 import io.varve.engine.internal.lifecycle.RemarkRow;
 import io.varve.engine.internal.lifecycle.RestoreRow;
+import io.varve.engine.internal.machine.RemovedVms;
 import io.varve.engine.internal.machine.VmDisks;
 import io.varve.engine.internal.machine.VmMembership;
+import io.varve.engine.internal.machine.VmProtection;
 import io.varve.engine.internal.machine.VmRegistry;
 import io.varve.engine.internal.metadata.ClusterRow;
 import io.varve.engine.internal.pool.Context;
@@ -20,8 +23,10 @@ import io.varve.engine.internal.replication.FollowFiles;
 import io.varve.engine.internal.restore.BootTestLabels;
 import io.varve.engine.internal.row.RowTable;
 import io.varve.engine.internal.tree.Resolver;
+import io.varve.engine.model.ScheduleSubject;
 import io.varve.engine.view.VmDirectory;
 import java.io.IOException;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.UUID;
@@ -33,8 +38,17 @@ public final class VmDirectoryImpl implements VmDirectory {
   private final VmDisks machines;
   private final VmRegistry registry;
   private final VmMembership membership;
+  private final VmProtection protection;
+  private final Schedules schedules;
 
-  public VmDirectoryImpl(Context context, OperationRunner operations, VmDisks machines) {
+  public VmDirectoryImpl(
+      Context context,
+      OperationRunner operations,
+      VmDisks machines,
+      VmProtection protection,
+      Schedules schedules) {
+    this.schedules = schedules;
+    this.protection = protection;
     this.context = context;
     this.operations = operations;
     this.machines = machines;
@@ -56,6 +70,47 @@ public final class VmDirectoryImpl implements VmDirectory {
   @Override
   public List<String> vmsOf(UUID disk) {
     return Problems.guard(() -> membership.vmsOf(disk));
+  }
+
+  @Override
+  public List<String> protection(String vm, List<DiskAddress> disks) {
+    Resolver resolver = new Resolver(context);
+    List<Resolver.Found> existing =
+        disks.stream()
+            .filter(disk -> disk.snapshot() == null && resolver.idOf(disk.toString()).isPresent())
+            .map(resolver::disk)
+            .toList();
+    return Problems.guard(() -> protection.parts(vm, existing));
+  }
+
+  @Override
+  public List<Suspended> suspended() {
+    return Problems.guard(() -> {
+      List<Suspended> all = new ArrayList<>();
+      for (RemovedVms.Removed vm : new RemovedVms(context).all()) {
+        List<String> parts = protection.parts(vm.name(), List.of());
+        if (!parts.isEmpty()) {
+          Listing listing = membership.of(new VmRegistry.Entry(vm.name(), "", null, vm::disks));
+          all.add(new Suspended(vm.name(), vm.id(), parts, listing.disks()));
+        }
+      }
+      return all;
+    });
+  }
+
+  @Override
+  public void endSuspended(String vm) {
+    Problems.guard(() -> {
+      if (suspended().stream().anyMatch(each -> each.name().equals(vm))) {
+        registry.catalog().requirePools(vm);
+        protection.end(vm, List.of());
+        if (registry.catalog().hasSchedule(vm)) {
+          schedules.remove(new ScheduleSubject(ScheduleSubject.Kind.VM, vm));
+        }
+        registry.catalog().forget(vm);
+      }
+      return true;
+    });
   }
 
   @Override

@@ -12,6 +12,7 @@ import io.varve.engine.internal.attach.OwnerRows;
 import io.varve.engine.internal.machine.Definitions;
 import io.varve.engine.internal.machine.DiskWriters;
 import io.varve.engine.internal.machine.RecordedDisk;
+import io.varve.engine.internal.machine.RemovedVms;
 import io.varve.engine.internal.machine.Runner;
 import io.varve.engine.internal.machine.VmConnector;
 import io.varve.engine.internal.machine.VmDisks;
@@ -102,9 +103,8 @@ final class PortableVms {
 
   /// A removed VM that has a schedule keeps its rows, and a connection without an address.
   boolean isRemoved(UUID id) throws IOException {
-    return registry.catalog().name(id).isPresent()
-        ? !registry.catalog().connected().containsKey(id)
-        : registry.catalog().listedName(id).isEmpty();
+    return new RemovedVms(context).find(id).isPresent()
+        || registry.catalog().listedName(id).isEmpty();
   }
 
   List<String> pools(PortableVm vm) {

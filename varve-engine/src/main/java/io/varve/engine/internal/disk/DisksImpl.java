@@ -430,15 +430,29 @@ public final class DisksImpl implements Disks {
   @Override
   public DeletePreview previewDelete(DiskAddress disk, boolean withSnapshots) {
     return operations.previewing(
-        disk.diskOnly(),
-        found -> {
-          List<String> snapshots = requireDeletable(found, withSnapshots);
-          DiskRow row = found.disk();
-          Family family = context.read(tx -> Family.read(tx, row.family()));
-          DeletePreview preview =
-              new DeletePreviews(context, found.site(), family).ofDisk(row, snapshots);
-          return SnapshotTrash.noted(preview, found.site(), "disks");
-        });
+        disk.diskOnly(), found -> previewDelete(found, requireDeletable(found, withSnapshots)));
+  }
+
+  public DeletePreview previewDeleteWithVm(DiskAddress disk) {
+    return operations.previewing(
+        disk, found -> previewDelete(found, requireDeletableWithVm(found)));
+  }
+
+  private DeletePreview previewDelete(Resolver.Found found, List<String> snapshots)
+      throws IOException {
+    DiskRow row = found.disk();
+    Family family = context.read(tx -> Family.read(tx, row.family()));
+    DeletePreview preview =
+        new DeletePreviews(context, found.site(), family).ofDisk(row, snapshots);
+    return SnapshotTrash.noted(preview, found.site(), "disks");
+  }
+
+  /// Like [#requireDeletable] with all snapshots, for a VM whose replication ends first.
+  public List<String> requireDeletableWithVm(Resolver.Found found) throws IOException {
+    Layers.requireAny(context, found.site());
+    Holds.requireFreeWithoutReplicas(
+        context, found, context.read(tx -> tx.snapshots(found.disk().id())));
+    return snapshots(found);
   }
 
   /// Refuses a disk with a held snapshot, or with any snapshot unless `withSnapshots` is set.

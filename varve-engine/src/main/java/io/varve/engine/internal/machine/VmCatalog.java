@@ -18,6 +18,7 @@ import io.varve.engine.internal.tree.Resolver;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.Collection;
+import java.util.Comparator;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
@@ -48,7 +49,7 @@ public final class VmCatalog {
     this.rows = new VmRows(context);
   }
 
-  private VmRecord record(VmConnection vm) {
+  VmRecord record(VmConnection vm) {
     UUID id = vm.id();
     if (id != null) {
       return rows.read(id, vm.pools());
@@ -71,13 +72,14 @@ public final class VmCatalog {
   }
 
   /// The VMs that the pools list and this home cannot reach, by name. If a name is taken, the start
-  /// of the VM's id is appended.
+  /// of the VM's id is appended. Removed VMs are included, and are the last to get a name.
   Map<String, VmRecord> unconnected() throws IOException {
     Map<String, VmConnection> own = new HashMap<>();
     connections.all().forEach(vm -> own.put(vm.name(), vm));
 
     Map<String, VmRecord> named = new TreeMap<>();
-    for (VmRecord record : unclaimed()) {
+    for (VmRecord record :
+        unclaimed().stream().sorted(Comparator.comparing(VmRecord::isRemoved)).toList()) {
       VmRow row = Objects.requireNonNull(record.newest());
       VmConnection same = own.get(row.name());
       if (same == null && !named.containsKey(row.name())) {
@@ -89,7 +91,7 @@ public final class VmCatalog {
     return named;
   }
 
-  private VmRecord record(String name) throws IOException {
+  VmRecord record(String name) throws IOException {
     Optional<VmConnection> vm = connections.find(name);
     return vm.isPresent() ? record(vm.get()) : unconnected().getOrDefault(name, VmRecord.NONE);
   }
@@ -147,7 +149,7 @@ public final class VmCatalog {
   /// Renames a connected VM. Renaming the connection commits it; after a crash before that, only
   /// other homes see the new name.
   public void rename(String name, String newName) throws IOException {
-    if (connections.find(newName).isPresent() || unconnected().containsKey(newName)) {
+    if (connections.find(newName).isPresent() || isListedElsewhere(newName)) {
       throw new AlreadyExistsException(
           ProblemCode.VM_EXISTS,
           "the name '" + newName + "' belongs to a VM, or to the schedule of a removed one",
@@ -161,6 +163,11 @@ public final class VmCatalog {
     connections.rename(name, newName);
   }
 
+  private boolean isListedElsewhere(String name) throws IOException {
+    VmRecord record = unconnected().get(name);
+    return record != null && !record.isRemoved();
+  }
+
   /// True if all pools of a VM are available and agree on its disks.
   boolean isComplete(String name) throws IOException {
     return unavailable(name) == null && record(name).incomplete().isEmpty();
@@ -171,12 +178,18 @@ public final class VmCatalog {
     return vm.disks() != null ? vm.disks() : record(vm).disks();
   }
 
+  /// The same by the VM's name; empty if there is no such VM.
+  public List<RecordedDisk> disks(String name) throws IOException {
+    Optional<VmConnection> vm = connections.find(name);
+    return vm.isPresent() ? disks(vm.get()) : record(name).disks();
+  }
+
   /// The disks that each connected VM had when it was last reached, by the VM's id.
   public Map<UUID, List<RecordedDisk>> recordedDisks() throws IOException {
     Map<UUID, List<RecordedDisk>> byVm = new HashMap<>();
     for (VmConnection vm : connections.all()) {
       UUID id = vm.id();
-      if (id != null) {
+      if (id != null && vm.address() != null) {
         byVm.put(id, disks(vm));
       }
     }
@@ -188,9 +201,7 @@ public final class VmCatalog {
     if (!Names.isValid(name)) {
       return List.of();
     }
-    Optional<VmConnection> vm = connections.find(name);
-    List<RecordedDisk> disks = vm.isPresent() ? disks(vm.get()) : record(name).disks();
-    return disks.stream()
+    return disks(name).stream()
         .flatMap(disk -> rows.poolsOf(List.of(disk)).orElse(List.of()).stream())
         .map(PoolRow::name)
         .distinct()
@@ -202,7 +213,7 @@ public final class VmCatalog {
     if (!context.rows().isRestricted()) {
       return true;
     }
-    List<RecordedDisk> disks = connections.find(name).map(this::disks).orElse(null);
+    List<RecordedDisk> disks = connections.find(name).map(vm -> disks(vm)).orElse(null);
     return disks == null
         || disks.stream().anyMatch(disk -> rows.poolsOf(List.of(disk)).isPresent());
   }
@@ -261,6 +272,7 @@ public final class VmCatalog {
   private static boolean isPublished(VmConnection vm, VmRecord record) {
     return vm.schedule() == null
         && record.isConverged()
+        && !record.isRemoved()
         && record.missing().isEmpty()
         && Objects.equals(vm.identity(), Objects.requireNonNull(record.newest()).identity());
   }
@@ -273,7 +285,7 @@ public final class VmCatalog {
     for (VmRow row : rows.having(disks)) {
       if (!claimed.contains(row.id())
           && (row.name().equals(vm.name())
-              || row.layout().equals(VmRows.layout(disks))
+              || (!row.removed() && row.layout().equals(VmRows.layout(disks)))
               || (row.identity() != null && row.identity().equals(vm.identity())))) {
         return vm.withRows(row.id(), row.pools());
       }
@@ -431,24 +443,6 @@ public final class VmCatalog {
       connections.write(
           (VmConnections.isDamaged(vm) ? VmConnection.named(name) : vm).withSchedule(rule));
     }
-  }
-
-  /// Unregisters a VM. One that has a schedule is only disconnected from this home, so that its
-  /// schedule never ends unnoticed.
-  void remove(String name) throws IOException {
-    if (context.rows().isRestricted()) {
-      requirePools(name);
-    }
-    if (!hasSchedule(name)) {
-      forget(name);
-      return;
-    }
-
-    VmConnection vm = connections.find(name).orElse(VmConnection.named(name));
-    VmRow row = record(name).newest();
-    connections.deletePaths(name);
-    connections.write(
-        (row == null ? vm : vm.withRows(row.id(), row.pools())).withAddress(null, null));
   }
 
   /// Deletes the connection of a VM that has moved to another host. Its rows are kept.

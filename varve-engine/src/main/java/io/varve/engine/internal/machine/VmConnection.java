@@ -11,8 +11,8 @@ import org.jspecify.annotations.Nullable;
 /// The part of a VM's record that is stored in the home: values that a pool must not be trusted
 /// with, and changes that have not been written to the rows yet.
 ///
-/// @param address see [io.varve.engine.vm.VmLink]; null for a VM that was removed from this home
-///   while it had a schedule
+/// @param address see [io.varve.engine.vm.VmLink]; null for one of the [RemovedVms] whose rows do
+///   not record that
 /// @param id of the VM's rows; null until the VM has a disk in a pool
 /// @param identity see [io.varve.engine.vm.VmIdentity]
 /// @param pools the pools that store its rows

@@ -85,6 +85,10 @@ record VmRecord(
     return newest == null ? null : newest.schedule();
   }
 
+  boolean isRemoved() {
+    return newest != null && newest.removed();
+  }
+
   /// The pools whose row is absent or outdated, because a change was interrupted.
   List<PoolRow> incomplete() {
     VmRow reference = newest;

@@ -35,6 +35,7 @@ public final class VmRegistry {
 
   private final VmConnections connections;
   private final VmCatalog catalog;
+  private final RemovedVms removed;
 
   /// A registered VM.
   ///
@@ -96,6 +97,7 @@ public final class VmRegistry {
   public VmRegistry(Context context) {
     this.connections = new VmConnections(context.config().home());
     this.catalog = new VmCatalog(context);
+    this.removed = new RemovedVms(context);
   }
 
   public VmCatalog catalog() {
@@ -117,7 +119,11 @@ public final class VmRegistry {
     }
     catalog
         .unconnected()
-        .forEach((name, record) -> entries.add(new Entry(name, "", null, record::disks)));
+        .forEach((name, record) -> {
+          if (!record.isRemoved()) {
+            entries.add(new Entry(name, "", null, record::disks));
+          }
+        });
     entries.sort(Comparator.comparing(Entry::name));
     return entries;
   }
@@ -188,6 +194,9 @@ public final class VmRegistry {
       // The rows of a removed VM go to the VM that has its disks, not to one that has its name.
       boolean inRows =
           !old.pools().isEmpty() && old.schedule() == null && catalog.isComplete(old.name());
+      if (inRows && old.address() == null) {
+        removed.markRows(old.name());
+      }
       connections.write(
           (inRows ? VmConnection.named(old.name()) : old).withAddress(entry.address(), null));
       return;
@@ -295,11 +304,5 @@ public final class VmRegistry {
     return Optional.ofNullable(
             VmConnections.readOrEmpty(connections.ownFiles(name)).textOrNull(file))
         .map(Path::of);
-  }
-
-  /// Unregisters a VM, without changing it or its disks.
-  public void remove(String name) throws IOException {
-    requireListed(name);
-    catalog.remove(name);
   }
 }

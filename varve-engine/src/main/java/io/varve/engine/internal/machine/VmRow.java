@@ -21,6 +21,7 @@ import org.jspecify.annotations.Nullable;
 /// @param schedule see [io.varve.engine.internal.lifecycle.ScheduleRule]
 /// @param layout a digest of the VM's disks in all pools. Rows that agree on it are complete
 /// @param pools all pools of the VM
+/// @param removed the VM was unregistered, and the row is kept for its suspended protection
 record VmRow(
     UUID id,
     long revision,
@@ -29,7 +30,8 @@ record VmRow(
     @Nullable String schedule,
     UUID layout,
     List<Pool> pools,
-    List<Disk> disks) {
+    List<Disk> disks,
+    boolean removed) {
   static final RowType<VmRow> ROWS = RowType.of("vm", VmRow::id, VmRow::encode, VmRow::decode);
 
   private static final String NONE = "-";
@@ -63,7 +65,8 @@ record VmRow(
                         Objects.toString(disk.id, NONE),
                         Boolean.toString(disk.qualified),
                         disk.name))
-                .toList());
+                .toList())
+        .flag(removed);
   }
 
   private static VmRow decode(FieldReader in) {
@@ -75,7 +78,8 @@ record VmRow(
         in.textOrNull(),
         in.id(),
         in.texts().stream().map(VmRow::pool).toList(),
-        in.texts().stream().map(VmRow::disk).toList());
+        in.texts().stream().map(VmRow::disk).toList(),
+        Boolean.parseBoolean(in.textOrNull()));
   }
 
   private static Pool pool(String text) {

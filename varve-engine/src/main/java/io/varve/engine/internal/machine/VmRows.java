@@ -150,12 +150,13 @@ final class VmRows {
             new VmRow(
                 id,
                 newest == null ? 1 : newest.revision() + 1,
-                newest == null ? vm.name() : newest.name(),
+                newest == null || newest.removed() ? vm.name() : newest.name(),
                 vm.identity(),
                 newest == null || vm.schedule() != null ? vm.schedule() : newest.schedule(),
                 layout(disks),
                 references,
-                own));
+                own,
+                false));
       });
     }
 
@@ -168,14 +169,19 @@ final class VmRows {
   /// Sets or clears the schedule in all rows of a VM, and advances the revision of the current
   /// ones.
   void writeSchedule(VmRecord record, @Nullable String schedule) {
-    rewrite(record, Objects.requireNonNull(record.newest()).name(), schedule);
+    rewrite(record, Objects.requireNonNull(record.newest()).name(), schedule, record.isRemoved());
   }
 
+  /// Also marks a removed VM as registered.
   void writeName(VmRecord record, String name) {
-    rewrite(record, name, record.schedule());
+    rewrite(record, name, record.schedule(), false);
   }
 
-  private void rewrite(VmRecord record, String name, @Nullable String schedule) {
+  void writeRemoved(VmRecord record) {
+    rewrite(record, Objects.requireNonNull(record.newest()).name(), record.schedule(), true);
+  }
+
+  private void rewrite(VmRecord record, String name, @Nullable String schedule, boolean removed) {
     VmRow newest = Objects.requireNonNull(record.newest());
     for (PoolRow pool : record.pools()) {
       context.step("vm-record", "write");
@@ -196,7 +202,8 @@ final class VmRows {
                         schedule,
                         row.layout(),
                         row.pools(),
-                        row.disks())));
+                        row.disks(),
+                        removed)));
       });
     }
   }

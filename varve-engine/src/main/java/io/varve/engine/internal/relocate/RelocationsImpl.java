@@ -12,6 +12,7 @@ import io.varve.engine.internal.job.OperationRunner;
 import io.varve.engine.internal.journal.Journal;
 import io.varve.engine.internal.machine.VmConnector;
 import io.varve.engine.internal.machine.VmDisks;
+import io.varve.engine.internal.machine.VmProtection;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.PoolSite;
 import io.varve.engine.internal.pool.Problems;
@@ -30,6 +31,7 @@ public final class RelocationsImpl implements Relocations {
   private final VmConnector connector;
   private final VmDisks vmDisks;
   private final ImageFiles imageFiles;
+  private final VmProtection protection;
   private final Vms vms;
 
   public RelocationsImpl(
@@ -40,6 +42,7 @@ public final class RelocationsImpl implements Relocations {
       VmConnector connector,
       VmDisks vmDisks,
       ImageFiles imageFiles,
+      VmProtection protection,
       Vms vms) {
     this.context = context;
     this.journal = journal;
@@ -48,6 +51,7 @@ public final class RelocationsImpl implements Relocations {
     this.connector = connector;
     this.vmDisks = vmDisks;
     this.imageFiles = imageFiles;
+    this.protection = protection;
     this.vms = vms;
   }
 
@@ -61,7 +65,16 @@ public final class RelocationsImpl implements Relocations {
   @Override
   public Relocation release(String vm, Path directory, boolean dryRun) {
     return Problems.guard(() ->
-        new VmRelease(context, journal, operations, connector, vmDisks, imageFiles, vm, directory)
+        new VmRelease(
+                context,
+                journal,
+                operations,
+                connector,
+                vmDisks,
+                imageFiles,
+                protection,
+                vm,
+                directory)
             .run(dryRun));
   }
 

@@ -16,6 +16,7 @@ import io.varve.engine.internal.machine.NextStartGuard;
 import io.varve.engine.internal.machine.Runner;
 import io.varve.engine.internal.machine.VmConnector;
 import io.varve.engine.internal.machine.VmDisks;
+import io.varve.engine.internal.machine.VmProtection;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.FreeSpaceGuard;
 import io.varve.engine.internal.pool.PoolSite;
@@ -46,7 +47,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
 
-/// Gives a libvirt VM standalone files for its disks, and unregisters it.
+/// Gives a libvirt VM standalone files for its disks, ends its protection, and unregisters it.
 final class VmRelease {
   private final Context context;
   private final Journal journal;
@@ -54,6 +55,7 @@ final class VmRelease {
   private final VmConnector connector;
   private final VmDisks vmDisks;
   private final ImageFiles imageFiles;
+  private final VmProtection protection;
   private final String vm;
   private final Path directory;
   private final Map<VmDisk, Resolver.Found> devices = new LinkedHashMap<>();
@@ -69,6 +71,7 @@ final class VmRelease {
       VmConnector connector,
       VmDisks vmDisks,
       ImageFiles imageFiles,
+      VmProtection protection,
       String vm,
       Path directory) {
     this.context = context;
@@ -77,6 +80,7 @@ final class VmRelease {
     this.connector = connector;
     this.vmDisks = vmDisks;
     this.imageFiles = imageFiles;
+    this.protection = protection;
     this.vm = vm;
     this.directory = directory.toAbsolutePath().normalize();
   }
@@ -98,8 +102,16 @@ final class VmRelease {
           "%s stays in its pool. To delete it: varve disk delete %s --with-snapshots"
               .formatted(found.address(), found.address()));
     }
+    List<Resolver.Found> released = List.copyOf(devices.values());
+    List<String> parts = protection.parts(vm, released);
+    if (!parts.isEmpty()) {
+      notes.add(
+          "this ends its protection: %s. Replicas and backups stay"
+              .formatted(String.join(", ", parts)));
+    }
     if (!dryRun) {
-      connector.registry().remove(vm);
+      protection.end(vm, released);
+      connector.registry().catalog().forget(vm);
     }
     return new Relocation(vm, !dryRun, disks, excluded, notes);
   }

@@ -242,15 +242,17 @@ public final class CopiesImpl implements Copies, Replicas {
     boolean current = base != null && base.equals(history.current()) && !row.position().pending();
     String lack = base == null ? null : lack(base, states.get(base.id()));
     boolean following = followed.test(found, row.destination());
-    boolean notHere = row.followed() && !following;
+    boolean suspended = row.followed() && !following && follows.isSuspended(found.disk());
+    boolean notHere = row.followed() && !following && !suspended;
     boolean lapsed = notHere && !isKeptUpElsewhere(found, row, current);
+    String problem = row.problem().isEmpty() ? lack : row.problem();
     return new CopyView(
         disk,
         row.destination(),
         base == null ? null : base.name(),
         row.position().time(),
         current && lack == null ? 0 : Math.max(1, missing.size()),
-        lapsed ? ReplicationLapse.PROBLEM : row.problem().isEmpty() ? lack : row.problem(),
+        lapsed ? ReplicationLapse.PROBLEM : suspended ? null : problem,
         following,
         replication.omitted(found, history, ReplicationState.received(row, history)),
         notHere && !lapsed);

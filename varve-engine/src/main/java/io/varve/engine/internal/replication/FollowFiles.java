@@ -89,14 +89,14 @@ public final class FollowFiles {
     }
   }
 
-  void delete(Follow follow) throws IOException {
+  public void delete(Follow follow) throws IOException {
     folder.delete(name(follow));
   }
 
   /// Sorted by subject and destination.
   ///
   /// @param damaged receives each file that cannot be parsed
-  List<Follow> all(Consumer<Path> damaged) throws IOException {
+  public List<Follow> all(Consumer<Path> damaged) throws IOException {
     List<Follow> all = new ArrayList<>(folder.all(FollowFiles::decode, damaged));
     all.sort(Comparator.comparing(Follow::subject).thenComparing(Follow::destination));
     return all;

@@ -13,6 +13,7 @@ import io.varve.engine.catalog.PoolRow;
 import io.varve.engine.internal.lifecycle.CreatorRights;
 import io.varve.engine.internal.lifecycle.FollowerRow;
 import io.varve.engine.internal.machine.RecordedDisk;
+import io.varve.engine.internal.machine.RemovedVms;
 import io.varve.engine.internal.machine.VmCatalog;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.PoolSite;
@@ -193,9 +194,21 @@ final class FollowedSources {
             || pairs.contains(List.of(disk.address(), to));
   }
 
+  /// True for a disk of one of the [RemovedVms].
+  boolean isSuspended(DiskRow disk) {
+    return Problems.guard(() -> new RemovedVms(context).all()).stream()
+        .flatMap(vm -> vm.disks().stream())
+        .anyMatch(each -> disk.id().equals(each.id()));
+  }
+
   /// Leaves out the disks that its creator could not read.
   private Copies.Followed view(FollowFiles.Follow follow) {
-    if (follow.vm() != null && vmName(follow.vm()).isEmpty()) {
+    UUID vm = follow.vm();
+    if (vm != null && Problems.guard(() -> new RemovedVms(context).find(vm)).isPresent()) {
+      // Suspended: there is nothing to send, and no problem.
+      return new Copies.Followed(subject(follow), follow.destination(), List.of());
+    }
+    if (vm != null && vmName(vm).isEmpty()) {
       return new Copies.Followed(
           follow.subject(),
           follow.destination(),

@@ -5,12 +5,15 @@ import io.varve.engine.NotFoundException;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.catalog.DiskRow;
 import io.varve.engine.internal.journal.Args;
+import io.varve.engine.internal.machine.RemovedVms;
 import io.varve.engine.internal.machine.VmCatalog;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.row.RowTable;
 import io.varve.engine.recovery.Verifications;
 import java.io.IOException;
+import java.util.ArrayList;
 import java.util.List;
+import java.util.Optional;
 import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 
@@ -20,11 +23,13 @@ public final class BootTestLabels {
 
   private final Context context;
   private final VmCatalog vms;
+  private final RemovedVms removed;
   private final HomeRecords schedules;
 
   public BootTestLabels(Context context) {
     this.context = context;
     this.vms = new VmCatalog(context);
+    this.removed = new RemovedVms(context);
     this.schedules = new HomeRecords(context.config().home().resolve("verify"));
   }
 
@@ -54,6 +59,31 @@ public final class BootTestLabels {
         .orElse(null);
   }
 
+  /// The subjects of the tests that are scheduled for a VM or its backups.
+  public List<String> subjectsOf(String vm) throws IOException {
+    UUID id = vms.id(vm).orElse(null);
+    List<String> subjects = new ArrayList<>();
+    for (Stored each : stored()) {
+      UUID tested = each.vm == null ? currentId(each.spec) : each.vm;
+      if (tested == null ? each.spec.subject().equals(vm) : tested.equals(id)) {
+        subjects.add(each.spec.subject());
+      }
+    }
+    return subjects;
+  }
+
+  public void unschedule(String vm) throws IOException {
+    for (String subject : subjectsOf(vm)) {
+      schedules.delete(subject);
+    }
+  }
+
+  /// True if the VM that a test was scheduled for is one of the [RemovedVms].
+  boolean isSuspended(Verifications.Spec spec) throws IOException {
+    UUID id = scheduledId(spec);
+    return id != null && removed.find(id).isPresent();
+  }
+
   void requireSameVm(Verifications.Spec spec) throws IOException {
     UUID id = scheduledId(spec);
     if (id != null && !id.equals(vms.id(spec.vm()).orElse(null))) {
@@ -68,7 +98,7 @@ public final class BootTestLabels {
   public void updateSchedules() throws IOException {
     for (Stored each : stored()) {
       UUID id = each.vm == null ? currentId(each.spec) : each.vm;
-      String name = id == null ? each.spec.vm() : vms.name(id).orElse(each.spec.vm());
+      String name = id == null ? each.spec.vm() : name(id).orElse(each.spec.vm());
       Args args = each.args.with(VM_ID, id).with("vm", name);
       if (!name.equals(each.spec.vm())) {
         schedules.put(VerificationsImpl.decode(args).spec().subject(), args);
@@ -77,6 +107,23 @@ public final class BootTestLabels {
         schedules.put(each.spec.subject(), args);
       }
     }
+  }
+
+  /// A removed VM gets another name if a new VM takes its own.
+  private Optional<String> name(UUID id) throws IOException {
+    Optional<String> connected = vms.name(id);
+    return connected.isPresent() ? connected : removed.find(id).map(RemovedVms.Removed::name);
+  }
+
+  public void deleteResults(DiskRow disk) {
+    context.write(tx -> {
+      RowTable<VerificationRow> results = VerificationRow.ROWS.in(tx, disk.pool());
+      for (VerificationRow row : results.list()) {
+        if (row.disk().equals(disk.id())) {
+          results.delete(row.snapshot());
+        }
+      }
+    });
   }
 
   public void relabelResults(DiskRow disk, String vm, String newName) {

@@ -4,6 +4,7 @@ package io.varve.engine.internal.restore;
 import io.varve.engine.DiskAddress;
 import io.varve.engine.catalog.DiskRow;
 import io.varve.engine.internal.lifecycle.GenerationRow;
+import io.varve.engine.internal.machine.RemovedVms;
 import io.varve.engine.internal.machine.VmCatalog;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.tree.Resolver;
@@ -29,7 +30,11 @@ record RestoredIdentity(Context context, Restores.Spec spec, ReplicaVm original)
   /// Call it before the VM is registered. Idempotent.
   void reserveId() throws IOException {
     UUID id = original.id();
-    if (id != null && !isCopy() && !new VmCatalog(context).reserveId(spec.name(), id)) {
+    if (id == null || isCopy()) {
+      return;
+    }
+    new RemovedVms(context).passTo(spec.name(), id);
+    if (!new VmCatalog(context).reserveId(spec.name(), id)) {
       context
           .config()
           .progress()

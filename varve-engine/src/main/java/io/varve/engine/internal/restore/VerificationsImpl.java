@@ -275,7 +275,9 @@ public final class VerificationsImpl implements Verifications {
       if ((last == null || !every.begin(last, zone).equals(every.begin(now, zone)))
           && here.test(schedule.spec())) {
         Problems.guard(() -> {
-          run(schedule, pool, now, backups, events);
+          if (!labels.isSuspended(schedule.spec())) {
+            run(schedule, pool, now, backups, events);
+          }
           return true;
         });
       }

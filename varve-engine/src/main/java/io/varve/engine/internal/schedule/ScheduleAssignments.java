@@ -10,6 +10,7 @@ import io.varve.engine.internal.attach.OwnerRows;
 import io.varve.engine.internal.lifecycle.CreatorRights;
 import io.varve.engine.internal.lifecycle.ScheduleRow;
 import io.varve.engine.internal.lifecycle.ScheduleRule;
+import io.varve.engine.internal.machine.RemovedVms;
 import io.varve.engine.internal.machine.VmCatalog;
 import io.varve.engine.internal.machine.VmRegistry;
 import io.varve.engine.internal.pool.Context;
@@ -321,6 +322,9 @@ final class ScheduleAssignments {
     }
     withoutDisks.put(
         name, schedule == null ? new Keep(Integer.MAX_VALUE, 0, 0, 0, 0, 0) : schedule.keep());
+    if (vm == null && isSuspended(name)) {
+      return;
+    }
     String why =
         vm == null
             ? "the VM is not registered"
@@ -335,6 +339,12 @@ final class ScheduleAssignments {
             "no snapshot: " + why,
             cure + "To end its schedule: varve schedule remove vm:" + name,
             Set.of()));
+  }
+
+  /// True for one of the [RemovedVms].
+  boolean isSuspended(String vm) {
+    return Problems.guard(() -> new RemovedVms(context).all()).stream()
+        .anyMatch(each -> each.name().equals(vm));
   }
 
   private void failed(String subject, Exception e, Set<String> pools) {

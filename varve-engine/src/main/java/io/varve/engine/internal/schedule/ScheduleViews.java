@@ -6,6 +6,7 @@ import io.varve.engine.internal.lifecycle.ScheduleRunRow;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.tree.Resolver;
 import io.varve.engine.model.Schedule;
+import io.varve.engine.model.ScheduleSubject;
 import io.varve.engine.model.ScheduleView;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -60,7 +61,7 @@ final class ScheduleViews {
     boolean full = schedule.stopAt() < 100 && used >= schedule.stopAt();
     String state =
         disks == 0
-            ? "it applies to no disk"
+            ? withoutDisks(schedule.subject(), units)
             : full ? "its pool is %d%% full: no snapshots are taken".formatted(used) : null;
     String problem =
         schedule.keep().isNone()
@@ -72,6 +73,12 @@ final class ScheduleViews {
                 .orElse(state);
     return new ScheduleView(
         schedule, disks, snapshots, last, schedule.keep().isNone() ? null : next, used, problem);
+  }
+
+  private static String withoutDisks(ScheduleSubject subject, ScheduleAssignments units) {
+    return subject.kind() == ScheduleSubject.Kind.VM && units.isSuspended(subject.name())
+        ? "suspended until the VM is added again"
+        : "it applies to no disk";
   }
 
   private int countSnapshots(Resolver.Found disk) {

@@ -19,6 +19,7 @@ import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
+import java.util.function.Predicate;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
@@ -74,6 +75,24 @@ public final class Holds {
                 : "End the replication first (the replica stays): " + String.join("; ", forget));
       }
     }
+  }
+
+  /// Like [#requireFree], for a caller that ends the replication of this disk first.
+  public static void requireFreeWithoutReplicas(
+      Context context, Resolver.Found disk, List<SnapshotRow> rows) {
+    List<ReplicationRow> staying =
+        context.read(tx -> ReplicationRow.ofPool(tx, disk.disk().pool())).stream()
+            .filter(replica ->
+                !replica.disk().equals(disk.disk().id())
+                    || HiddenPools.hides(context, replica.destination()))
+            .toList();
+    Predicate<SnapshotRow> released =
+        row ->
+            find(context, disk.site(), row)
+                    .filter(hold -> hold.holder().startsWith(REPLICA))
+                    .isPresent()
+                && staying.stream().noneMatch(replica -> row.id().equals(replica.base()));
+    requireFree(context, disk, rows.stream().filter(released.negate()).toList());
   }
 
   /// The commands that end every replication which is based on one of these snapshots.

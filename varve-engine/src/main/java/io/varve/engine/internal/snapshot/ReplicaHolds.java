@@ -96,6 +96,14 @@ public final class ReplicaHolds {
         });
   }
 
+  /// True if a replica holds a snapshot in this disk's family.
+  public boolean holdsAny(Resolver.Found disk) {
+    return context.read(tx ->
+        tx.snapshotsOfFamily(disk.disk().family()).stream()
+            .flatMap(row -> tx.hold(row.id()).stream())
+            .anyMatch(hold -> hold.holder().startsWith(Holds.REPLICA)));
+  }
+
   /// Ends the hold of a live restore on a snapshot of this disk.
   public void release(DiskAddress disk, RestoreHoldRow hold) {
     operations.onSnapshots(

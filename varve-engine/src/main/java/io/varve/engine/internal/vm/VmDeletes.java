@@ -16,6 +16,7 @@ import io.varve.engine.internal.machine.Runner;
 import io.varve.engine.internal.machine.ServedFiles;
 import io.varve.engine.internal.machine.VmConnector;
 import io.varve.engine.internal.machine.VmDisks;
+import io.varve.engine.internal.machine.VmProtection;
 import io.varve.engine.internal.machine.VmRegistry;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.snapshot.SnapshotDeletes;
@@ -56,6 +57,7 @@ public final class VmDeletes {
   private final VmSnapshots states;
   private final DisksImpl diskOperations;
   private final SnapshotDeletes snapshotDeletes;
+  private final VmProtection protection;
 
   public VmDeletes(
       Context context,
@@ -67,7 +69,9 @@ public final class VmDeletes {
       ServedFiles servedFiles,
       DisksImpl diskOperations,
       VmDisks disks,
-      VmSnapshots states) {
+      VmSnapshots states,
+      VmProtection protection) {
+    this.protection = protection;
     this.context = context;
     this.resolver = resolver;
     this.operations = operations;
@@ -175,15 +179,15 @@ public final class VmDeletes {
   /// A disk that cannot be read can still be deleted.
   private DeletePreview preview(DiskAddress disk) {
     try {
-      return diskOperations.previewDelete(disk, true);
+      return diskOperations.previewDeleteWithVm(disk);
     } catch (DamagedException e) {
       String note = "the space it frees is unknown: " + e.reason();
       return new DeletePreview(List.of(), 0, 0, 0, 0, List.of(), List.of(), List.of(note));
     }
   }
 
-  /// Deletes the disks, then the definition and the files that Varve created, and the VM's record
-  /// last, so that an interrupted delete can be repeated.
+  /// Ends the protection. Deletes the disks, then the definition and the files that Varve created,
+  /// and the VM's record last, so that an interrupted delete can be repeated.
   Map<DiskAddress, DeleteOutcome> delete(String vm, VmDeleteSpec spec) throws IOException {
     if (spec.grace() != null) {
       SnapshotTrash.requirePossible(spec.grace());
@@ -196,13 +200,14 @@ public final class VmDeletes {
     for (Resolver.Found disk : own) {
       requireUnused(vm, disk);
       requireNotShared(vm, disk);
-      diskOperations.requireDeletable(disk, true);
+      diskOperations.requireDeletableWithVm(disk);
       diskOperations.requireGrace(disk, spec.grace());
     }
     operations.requireNoGuest(own);
     if (spec.undefine()) {
       undefine(vm, false);
     }
+    protection.end(vm, own);
     Map<DiskAddress, DeleteOutcome> outcomes = new LinkedHashMap<>();
     for (Resolver.Found disk : own) {
       DiskAddress address = DiskAddress.parse(disk.address());

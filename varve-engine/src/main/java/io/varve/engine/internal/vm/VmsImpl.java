@@ -21,6 +21,7 @@ import io.varve.engine.internal.machine.VmCatalog;
 import io.varve.engine.internal.machine.VmConnector;
 import io.varve.engine.internal.machine.VmDisks;
 import io.varve.engine.internal.machine.VmLayerCounts;
+import io.varve.engine.internal.machine.VmProtection;
 import io.varve.engine.internal.machine.VmRegistration;
 import io.varve.engine.internal.machine.VmRegistry;
 import io.varve.engine.internal.pool.Context;
@@ -92,6 +93,7 @@ public final class VmsImpl implements Vms {
   private final ComputeVmSnapshots computeSnapshots;
   private final DiskMoments moments;
   private final VmDeletes deletes;
+  private final VmProtection protection;
 
   public VmsImpl(
       Context context,
@@ -115,7 +117,9 @@ public final class VmsImpl implements Vms {
       VmDeletes deletes,
       VmStateCapture vmStateCapture,
       ClonesImpl clones,
-      CloneVm cloneVm) {
+      CloneVm cloneVm,
+      VmProtection protection) {
+    this.protection = protection;
     this.context = context;
     this.resolver = resolver;
     this.operations = operations;
@@ -164,6 +168,7 @@ public final class VmsImpl implements Vms {
       if (view.status() == VmStatus.UNREACHABLE
           && view.disks().isEmpty()
           && catalog().joinByName(name)) {
+        protection.resume(name);
         return view(connector.registry().require(name));
       }
 
@@ -181,6 +186,7 @@ public final class VmsImpl implements Vms {
           && (outside.isEmpty() || catalog().unavailable(name) == null)) {
         connector.registry().recordDisks(name, inPools);
       }
+      protection.resume(name);
       return view;
     });
   }
@@ -219,7 +225,10 @@ public final class VmsImpl implements Vms {
     Problems.guard(() -> {
       connector.registry().requireListed(name);
       disks.requireFinished(name);
-      connector.registry().remove(name);
+      if (context.rows().isRestricted()) {
+        catalog().requirePools(name);
+      }
+      protection.unregister(name);
       return true;
     });
   }

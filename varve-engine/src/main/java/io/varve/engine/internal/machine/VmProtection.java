@@ -1,0 +1,25 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.engine.internal.machine;
+
+import io.varve.engine.internal.tree.Resolver;
+import java.io.IOException;
+import java.util.List;
+
+/// What upkeep does for a VM: its schedule, its replication and backups, and its boot tests.
+public interface VmProtection {
+  /// Names each part, as in `replication to vault`. Empty if there is none.
+  ///
+  /// @param disks also name the schedules and the replication of these disks
+  List<String> parts(String vm, List<Resolver.Found> disks) throws IOException;
+
+  /// Ends all [#parts] except the VM's schedule, which ends with its record. It releases the
+  /// replicas' holds, and deletes no snapshot, replica or backup. The caller must hold no lock on a
+  /// disk. Idempotent.
+  void end(String vm, List<Resolver.Found> disks) throws IOException;
+
+  /// Unregisters a VM. If it has any [#parts], it becomes one of the [RemovedVms].
+  void unregister(String vm) throws IOException;
+
+  /// Call it after a VM was registered and has joined its rows.
+  void resume(String vm) throws IOException;
+}
