@@ -3,7 +3,7 @@
 import { Checkbox, TextInput } from "@mantine/core";
 import { useQuery } from "@tanstack/react-query";
 import { diskPath, snapshotPath } from "../api/address";
-import { api, result, resultWith, type Schemas } from "../api/client";
+import { ApiError, api, result, resultWith, type Schemas } from "../api/client";
 import { longApi } from "../api/operations";
 import { command, option } from "../format/command";
 import { size, span } from "../format/units";
@@ -20,37 +20,51 @@ const VM_REVERT = "/vms/{vm}/snapshots/{snapshot}/revert";
 
 type Preview = Omit<Schemas["RevertPreview"], "snapshot">;
 
-/** What the revert does to each disk. It fails if the revert would be refused. */
-async function preview(subject: Subject, snapshot: string): Promise<Preview[]> {
+type Options = { restart: boolean; resume: boolean; restoreDefinition: boolean };
+
+/** `omitted` has a line for each part of the VM that the revert does not restore. */
+type Prediction = { disks: Preview[]; omitted: string[] };
+
+/** What the revert does. It fails if the revert would be refused. */
+async function preview(subject: Subject, snapshot: string, options: Options): Promise<Prediction> {
   const { vm, disk } = subject;
   if (!vm) {
     const params = { path: snapshotPath(disk, snapshot) };
-    return [
-      await resultWith("discardsChanges", api.POST(REVERT, { params, body: { dryRun: true } })),
-    ];
+    const request = api.POST(REVERT, { params, body: { dryRun: true } });
+    return { disks: [await resultWith("discardsChanges", request)], omitted: [] };
   }
-  const body = { dryRun: true, restart: isRunning(subject) };
-  const { recoverableSeconds } = await resultWith(
+  const body = { dryRun: true, ...options };
+  const plan = await resultWith(
     "needsConfirmation",
     api.POST(VM_REVERT, { params: { path: { vm: vm.name, snapshot } }, body }),
   );
-  return Promise.all(
+  if (plan.refusal) {
+    throw new ApiError(plan.refusal.detail, plan.refusal.status, plan.refusal.cure ?? undefined);
+  }
+  const running = isRunning(subject);
+  const disks = await Promise.all(
     disksWith(subject, snapshot).map(async (address) => {
       const now = await result(
         api.GET("/pools/{pool}/disks/{disk}", { params: { path: diskPath(address) } }),
       );
       // A running guest has writes that the file does not show yet.
-      const counted = !body.restart && now.poolKind === "virtual";
+      const counted = !running && now.poolKind === "virtual";
       return {
         disk: address,
         vms: [],
-        discardsChanges: body.restart || now.changedSinceParent,
+        discardsChanges: running || now.changedSinceParent,
         since: now.parent,
         changedBytes: counted ? now.space.dataBytes : null,
-        recoverableSeconds,
+        recoverableSeconds: plan.recoverableSeconds,
       };
     }),
   );
+  const omitted = [
+    ...plan.excluded.map(({ device, source }) => (device ? `${device} (${source})` : source)),
+    ...plan.definitionChanges.map(({ item, detail }) => `${item}: ${detail}`),
+    ...(plan.problem ? [plan.problem] : []),
+  ];
+  return { disks, omitted };
 }
 
 function Consequence({ previews, keep }: { previews: Preview[]; keep: boolean }) {
@@ -87,9 +101,9 @@ export function RevertDialog({ subject, name }: { subject: Subject; name: string
   const notAdmin = useRoleBlock("admin");
   const restart = running && !resume;
   const query = useQuery({
-    queryKey: ["revert-preview", subjectName(subject), name],
+    queryKey: ["revert-preview", subjectName(subject), name, resume, restoreDefinition],
     gcTime: 0,
-    queryFn: () => preview(subject, name),
+    queryFn: () => preview(subject, name, { restart, resume, restoreDefinition }),
   });
   const [keep, keepInput] = useFlag(true);
   const [keepName, keepNameInput] = useText(useNameFromTime("before-revert"));
@@ -129,12 +143,19 @@ export function RevertDialog({ subject, name }: { subject: Subject; name: string
       ready={query.isSuccess}
       run={run}
     >
-      {query.data?.[0]?.vms.map((owner) => (
+      {query.data?.disks[0]?.vms.map((owner) => (
         <Note key={owner} tone="warn">
           This disk belongs to the VM {owner}. Only this disk is reverted.
         </Note>
       ))}
-      <Loaded query={query}>{(previews) => <Consequence previews={previews} keep={keep} />}</Loaded>
+      <Loaded query={query}>{({ disks }) => <Consequence previews={disks} keep={keep} />}</Loaded>
+      {query.data && query.data.omitted.length > 0 && (
+        <Note tone="warn" title="Not restored as in the snapshot">
+          {query.data.omitted.map((line) => (
+            <div key={line}>{line}</div>
+          ))}
+        </Note>
+      )}
       {running && (
         <Note tone="warn" title="The VM is running">
           It loses what is only in its memory, and {resume ? "resumes" : "restarts"} from the

@@ -24,6 +24,7 @@ public record VmRevertPreview(
     @Doc("The disks that would be reverted.") List<String> disks,
     @Doc("The VM's other writable disks.") List<ExcludedDisk> excluded,
     @Doc("The firmware state that the snapshot has, such as `uefi-vars`.") List<String> files,
+    @Doc("The warning that the revert would return about that state.") @Nullable String problem,
     @Doc("The error that the revert would return, if `effect` is `refused`.")
         @Nullable Problem refusal) {
   public VmRevertPreview(
@@ -46,6 +47,7 @@ public record VmRevertPreview(
         List.of(),
         List.of(),
         List.of(),
+        null,
         null);
   }
 }

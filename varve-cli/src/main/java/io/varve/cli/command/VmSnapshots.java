@@ -233,6 +233,9 @@ final class VmSnapshots {
       }
       lines.addAll(VmText.excluded("not reverted", preview.excluded()));
       lines.addAll(changes(preview.definitionChanges()));
+      if (preview.problem() != null) {
+        lines.add("  warning: " + preview.problem());
+      }
       if (keepAs != null) {
         lines.add("  the current state would be kept as @" + keepAs);
       } else if (preview.discardsChanges()) {

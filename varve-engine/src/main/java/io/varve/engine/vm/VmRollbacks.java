@@ -47,11 +47,13 @@ public interface VmRollbacks {
 
   /// @param changes those that [#run] would make to the stored definition
   /// @param excluded the disks that would not be reverted
+  /// @param warnings about files that would not be restored
   /// @param refusal what [#run] would throw, if the effect is [Effect#REFUSED]
   record Preview(
       Effect effect,
       List<VmCloneChange> changes,
       List<ExcludedDisk> excluded,
+      List<String> warnings,
       @Nullable VarveException refusal) {}
 
   /// Returns the VM as [io.varve.engine.Vms#show] does, but does not update its record.

@@ -58,6 +58,8 @@ import java.util.Optional;
 ///   *dxml, unsigned int flags)`
 /// @param defineSaveImage `int virDomainSaveImageDefineXML(virConnectPtr conn, const char *file,
 ///   const char *dxml, unsigned int flags)`
+/// @param time `int virDomainGetTime(virDomainPtr dom, long long *seconds, unsigned int *nseconds,
+///   unsigned int flags)`
 /// @param setTime `int virDomainSetTime(virDomainPtr dom, long long seconds, unsigned int nseconds,
 ///   unsigned int flags)`
 /// @param freeDomain `int virDomainFree(virDomainPtr domain)`
@@ -152,6 +154,7 @@ record Library(
     MethodHandle toNative,
     MethodHandle restore,
     MethodHandle defineSaveImage,
+    MethodHandle time,
     MethodHandle setTime,
     MethodHandle freeDomain,
     MethodHandle xml,
@@ -238,6 +241,7 @@ record Library(
         returnsPointer(libvirt, "virConnectDomainXMLToNative", ADDRESS, ADDRESS, ADDRESS, JAVA_INT),
         returnsInt(libvirt, "virDomainRestoreFlags", ADDRESS, ADDRESS, ADDRESS, JAVA_INT),
         returnsInt(libvirt, "virDomainSaveImageDefineXML", ADDRESS, ADDRESS, ADDRESS, JAVA_INT),
+        returnsInt(libvirt, "virDomainGetTime", ADDRESS, ADDRESS, ADDRESS, JAVA_INT),
         returnsInt(libvirt, "virDomainSetTime", ADDRESS, JAVA_LONG, JAVA_INT, JAVA_INT),
         returnsInt(libvirt, "virDomainFree", ADDRESS),
         returnsPointer(libvirt, "virDomainGetXMLDesc", ADDRESS, JAVA_INT),

@@ -432,6 +432,17 @@ public final class LibvirtDomain implements AutoCloseable {
     return library.number(() -> (int) library.thaw().invokeExact(domain, MemorySegment.NULL, 0, 0));
   }
 
+  /// `virDomainGetTime`: reads the guest's clock through its agent.
+  public Instant time() throws LibvirtException {
+    MemorySegment domain = pointer();
+    try (Arena arena = Arena.ofConfined()) {
+      MemorySegment seconds = arena.allocate(JAVA_LONG);
+      MemorySegment nanos = arena.allocate(JAVA_INT);
+      library.number(() -> (int) library.time().invokeExact(domain, seconds, nanos, 0));
+      return Instant.ofEpochSecond(seconds.get(JAVA_LONG, 0), nanos.get(JAVA_INT, 0));
+    }
+  }
+
   /// `virDomainSetTime`: sets the guest's clock through its agent.
   public void setTime(Instant time) throws LibvirtException {
     MemorySegment domain = pointer();

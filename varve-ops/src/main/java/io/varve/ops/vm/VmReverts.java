@@ -110,6 +110,7 @@ final class VmReverts {
         covered().stream().map(DiskView::address).toList(),
         VmResults.excluded(plan.excluded()),
         target().flatMap(each -> each.files().stream()).toList(),
+        plan.warnings().isEmpty() ? null : String.join(" ", plan.warnings()),
         refusal == null ? null : Problems.of(refusal));
   }
 

@@ -19,6 +19,7 @@ import io.varve.testkit.SeededTest;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Instant;
 import java.time.InstantSource;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.io.TempDir;
@@ -46,6 +47,7 @@ class LibvirtMemoryIT {
       varve.vms().add("shop", "libvirt:" + daemon.uri() + "#shop");
       daemon.virsh("start", "shop").ok();
       guest.awaitProgress();
+      setClockBack(daemon, guest);
       varve.vms().snapshot("shop", "lunch", new VmSnapshotSpec(false, true));
       guest.awaitProgress();
       daemon.virsh("destroy", "shop").ok();
@@ -76,6 +78,20 @@ class LibvirtMemoryIT {
     }
   }
 
+  /// Also gives the guest the `hwclock` without which an older agent does not set the time.
+  private static void setClockBack(LibvirtDaemon daemon, GuestConsole guest) throws IOException {
+    String script = "mkdir -p /sbin; ln -s /bin/busybox /sbin/hwclock; date -s @1000000000";
+    String request =
+        """
+        {"execute": "guest-exec", "arguments": {"path": "/bin/sh", "arg": ["-c", "%s"]}}\
+        """;
+    daemon.virsh("qemu-agent-command", "shop", request.formatted(script)).ok();
+    for (int i = 0; !daemon.virsh("domtime", "shop").ok().out().contains(" 100000"); i++) {
+      assertThat(i).as("polls of the guest's clock").isLessThan(100);
+      guest.awaitProgress();
+    }
+  }
+
   /// While the guest runs, and has another definition.
   private static void revertInOneCall(Varve varve, LibvirtDaemon daemon, GuestConsole guest)
       throws IOException {
@@ -83,7 +99,10 @@ class LibvirtMemoryIT {
     VmRollbacks rollbacks = VmRollbacks.of(varve);
     assertThat(rollbacks.definition("shop", "lunch")).contains("131072");
     VmRollbacks.Spec all = new VmRollbacks.Spec("later", true, false, true, false);
+    long before = Instant.now().getEpochSecond();
     assertThat(rollbacks.run("shop", "lunch", all).vm().status()).isEqualTo(VmStatus.RUNNING);
+    String time = daemon.virsh("domtime", "shop").ok().out().replaceAll("\\D", "");
+    assertThat(Long.parseLong(time)).as("the guest's clock").isGreaterThan(before - 3);
     guest.awaitProgress();
     guest.awaitProgress();
     assertThat(Files.readString(guest.file())).doesNotContain("writing after");

@@ -3,14 +3,16 @@ package io.varve.vm.libvirt;
 
 import io.varve.engine.vm.VmException;
 import io.varve.ffi.libvirt.LibvirtException;
+import io.varve.vm.ClockSetting;
 import java.io.InterruptedIOException;
 import java.time.Duration;
+import java.time.Instant;
 import java.time.InstantSource;
 import java.util.Optional;
 
-/// Sets the clock of a guest that has just been resumed, whose agent may be slow to answer.
-record GuestClock(Domain domain, InstantSource time) {
-  /// libvirt waits for the agent's answer without a limit, so the caller applies this one.
+/// The clock of a guest that has just been resumed, whose agent may be slow to answer.
+record GuestClock(Domain domain) implements ClockSetting.Agent {
+  /// libvirt waits for the agent's answer without a limit, so the caller applies this one too.
   static final Duration LONGEST = Duration.ofSeconds(15);
 
   private static final String CHANNEL = "org.qemu.guest_agent.0";
@@ -19,29 +21,30 @@ record GuestClock(Domain domain, InstantSource time) {
   /// libvirt learns from an event that the agent has its port open.
   private static final Duration CONNECTING = Duration.ofSeconds(2);
 
-  /// The time is read before the request, so a slower one has set an outdated time.
-  private static final Duration ACCURATE = Duration.ofSeconds(1);
+  void setTo(InstantSource host) throws VmException, LibvirtException {
+    awaitAgent();
+    ClockSetting.run(this, host);
+  }
 
-  void set() throws VmException, LibvirtException {
+  private void awaitAgent() throws VmException, LibvirtException {
     long start = System.nanoTime();
-    boolean repeated = false;
     while (true) {
-      long asked = System.nanoTime();
       String state =
           channelState().orElseThrow(() -> new VmException("the VM has no guest agent", ""));
       try {
-        domain.calls().setTime(time.instant());
-        if (repeated || since(asked).compareTo(ACCURATE) < 0) {
-          return;
-        }
-        repeated = true;
+        domain.calls().time();
+        return;
       } catch (LibvirtException e) {
         Duration patience = state.equals("connected") ? LONGEST : CONNECTING;
         if (e.code() != LibvirtException.AGENT_UNRESPONSIVE
-            || since(start).compareTo(patience) > 0) {
-          throw new VmException(String.valueOf(e.getMessage()), "", e);
+            || System.nanoTime() - start > patience.toNanos()) {
+          throw failure(e);
         }
-        pause();
+      }
+      try {
+        Polling.pause(POLL);
+      } catch (InterruptedIOException e) {
+        throw failure(e);
       }
     }
   }
@@ -53,15 +56,25 @@ record GuestClock(Domain domain, InstantSource time) {
         .findFirst();
   }
 
-  private static Duration since(long nanos) {
-    return Duration.ofNanos(System.nanoTime() - nanos);
+  @Override
+  public Instant read() throws VmException {
+    try {
+      return domain.calls().time();
+    } catch (LibvirtException e) {
+      throw failure(e);
+    }
   }
 
-  private static void pause() throws VmException {
+  @Override
+  public void set(Instant time) throws VmException {
     try {
-      Polling.pause(POLL);
-    } catch (InterruptedIOException e) {
-      throw new VmException(String.valueOf(e.getMessage()), "", e);
+      domain.calls().setTime(time);
+    } catch (LibvirtException e) {
+      throw failure(e);
     }
+  }
+
+  private static VmException failure(Exception cause) {
+    return new VmException(String.valueOf(cause.getMessage()), "", cause);
   }
 }

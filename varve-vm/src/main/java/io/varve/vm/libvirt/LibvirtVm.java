@@ -315,7 +315,7 @@ final class LibvirtVm implements RunningVm {
   public void setClock(InstantSource time) throws VmException {
     Daemon.Call<Boolean> set =
         () -> {
-          new GuestClock(domain, time).set();
+          new GuestClock(domain).setTo(time);
           return true;
         };
     try {

@@ -19,9 +19,7 @@ import io.varve.engine.vm.VmFile;
 import io.varve.engine.vm.VmState;
 import java.nio.file.Path;
 import java.time.Duration;
-import java.time.Instant;
 import java.time.InstantSource;
-import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
@@ -37,7 +35,6 @@ final class QmpVm implements RunningVm {
   private static final Duration LONGEST_PARTING = Duration.ofSeconds(20);
 
   /// Shorter than other programs wait for the monitor.
-  private static final Duration LONGEST_CLOCK_STEP = Duration.ofSeconds(10);
 
   private static final Duration LONGEST_THAW = Duration.ofSeconds(2);
 
@@ -143,16 +140,7 @@ final class QmpVm implements RunningVm {
 
   @Override
   public void setClock(InstantSource time) throws VmException {
-    Path socket =
-        AgentSocket.find(monitor)
-            .orElseThrow(() -> new VmException("the VM has no guest agent", ""));
-    long number = chance.nextLong(1, 1L << 52);
-    try (GuestAgent agent = GuestAgent.connect(socket, number, LONGEST_CLOCK_STEP)) {
-      agent.awaitNumber(number, LONGEST_CLOCK_STEP);
-      long nanos = Instant.EPOCH.until(time.instant(), ChronoUnit.NANOS);
-      agent.send("guest-set-time", Json.object("time", nanos));
-      agent.await("guest-set-time", LONGEST_CLOCK_STEP);
-    }
+    GuestClock.setTo(monitor, chance.nextLong(1, 1L << 52), time);
   }
 
   @Override

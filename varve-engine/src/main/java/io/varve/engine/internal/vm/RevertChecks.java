@@ -53,7 +53,9 @@ record RevertChecks(
     VmSnapshots snapshots,
     VmRevert storage) {
   /// @param machine the VM with all its disks
-  void require(Machine machine, RevertPlan plan, String snapshot, Spec spec) throws IOException {
+  /// @return the warnings that the revert will have about the VM's files
+  List<String> require(Machine machine, RevertPlan plan, String snapshot, Spec spec)
+      throws IOException {
     List<Resolver.Found> disks = plan.machine().found();
     List<Step> steps = plan.steps();
     for (Resolver.Found disk : steps.contains(Step.KEEP) ? machine.found() : disks) {
@@ -89,6 +91,12 @@ record RevertChecks(
           .state(disks, snapshot)
           .ifPresent(state -> VmRevert.requireSameDevices(machine.name(), state, next));
     }
+    List<String> warnings =
+        steps.contains(Step.REVERT)
+            ? storage.checkFiles(machine.name(), disks, snapshot)
+            : List.of();
+    // A restored definition places the files that the revert could not.
+    return spec.definition() ? List.of() : warnings;
   }
 
   private void requireChangeable(Resolver.Found disk, @Nullable String keepAs) throws IOException {

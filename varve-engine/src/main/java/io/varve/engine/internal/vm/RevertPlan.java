@@ -23,7 +23,7 @@ import org.jspecify.annotations.Nullable;
 /// | any | resume or definition | `KEEP`, `POWER_OFF`, `REVERT`, `DEFINE`, `RESUME` or `START`, as needed |
 /// | off | other | `REVERT` |
 /// | running on external storage | no restart | `LOAD` |
-/// | running, defined, with firmware state in the snapshot | restart | `POWER_OFF`, `REVERT`, `START` |
+/// | running, defined, with firmware state | restart | `POWER_OFF`, `REVERT`, `START` |
 /// | running on files | restart | `SWITCH` |
 /// | running on served disks that all have the snapshot | restart | `SERVER_RESET` |
 /// | running, any other | restart | `KEEP` if requested, `POWER_OFF`, `REVERT`, `START` |
@@ -57,7 +57,7 @@ record RevertPlan(Machine machine, List<Step> steps, @Nullable VarveException re
   /// @param others the VM's other disks
   /// @param othersInDefinition those of them that its definition names
   /// @param detached disks that have it, and that the VM no longer has
-  /// @param hasFiles it has UEFI variables or TPM state
+  /// @param hasFirmware it or the VM has UEFI variables or TPM state
   record Target(
       String name,
       List<Resolver.Found> disks,
@@ -66,7 +66,7 @@ record RevertPlan(Machine machine, List<Step> steps, @Nullable VarveException re
       List<String> detached,
       boolean hasMemory,
       boolean hasDefinition,
-      boolean hasFiles) {
+      boolean hasFirmware) {
     boolean isExternal() {
       return disks.stream().noneMatch(disk -> disk.site().virtual());
     }
@@ -138,7 +138,7 @@ record RevertPlan(Machine machine, List<Step> steps, @Nullable VarveException re
             ? target.others.isEmpty()
             : vm.writtenBy(MachineDisk.Writer.SERVER, target.disks).isEmpty();
     if (oneWriter || target.isExternal()) {
-      if (target.hasFiles && vm.defined()) {
+      if (target.hasFirmware && vm.defined()) {
         // Only a new QEMU reads these files. As in a switch, the revert itself keeps the old state.
         return List.of(Step.POWER_OFF, Step.REVERT, Step.START);
       }

@@ -71,6 +71,25 @@ public final class VmFileRestore {
     return changed;
   }
 
+  /// A file is replaced by a rename, which needs write access to its directory.
+  static void requireReplaceable(List<VmFile> destinations, SavedVmState state) throws IOException {
+    for (VmFile saved : state.files()) {
+      for (VmFile destination : destinations) {
+        Path file = destination.file();
+        Path folder = file.resolveSibling("");
+        if (destination.name().equals(saved.name())
+            && !Files.notExists(folder)
+            && !Files.isWritable(folder)
+            && !(Files.isReadable(file) && VariablesFile.isSame(file, saved.file()))) {
+          throw new RefusedException(
+              ProblemCode.READ_ONLY,
+              "%s cannot be restored, because its directory is not writable".formatted(file),
+              "Run Varve as root, or as the user of a session daemon.");
+        }
+      }
+    }
+  }
+
   /// A warning for each file of the snapshot for which [#changed] has no destination, and for state
   /// that the VM has and the snapshot lacks.
   static List<String> unplaced(List<VmFile> destinations, SavedVmState state) throws IOException {

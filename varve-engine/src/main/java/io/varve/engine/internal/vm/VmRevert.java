@@ -159,6 +159,19 @@ public final class VmRevert {
     }
   }
 
+  /// Refuses if this user cannot put the snapshot's state files in place, and returns a warning for
+  /// each that has no place. The VM may be running.
+  List<String> checkFiles(String vm, List<Resolver.Found> disks, String snapshot)
+      throws IOException {
+    SavedVmState state = snapshots.state(disks, snapshot).orElse(null);
+    if (state == null) {
+      return List.of();
+    }
+    List<VmFile> destinations = fileRestore.places(vm, state);
+    VmFileRestore.requireReplaceable(destinations, state);
+    return VmFileRestore.unplaced(destinations, state);
+  }
+
   /// Resumes a VM from the memory of the snapshot that backs its unchanged disks.
   void resume(String vm) throws IOException {
     Machine machine = machines.of(vm);

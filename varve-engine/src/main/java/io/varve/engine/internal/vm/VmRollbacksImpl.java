@@ -72,14 +72,16 @@ record VmRollbacksImpl(
         plan.requireAllowed();
       }
       List<VmCloneChange> changes = List.of();
+      List<String> warnings = List.of();
       if (plan.refusal() == null) {
         // The revert first recovers that operation, so the present files say nothing about it.
         if (EngineCall.unfinished(vm) == null) {
-          checks().require(machine, plan, snapshot, spec);
+          warnings = checks().require(machine, plan, snapshot, spec);
         }
         changes = cold.check(plan, snapshot, spec);
       }
-      return new Preview(plan.effect(), changes, plan.machine().excluded(), plan.refusal());
+      return new Preview(
+          plan.effect(), changes, plan.machine().excluded(), warnings, plan.refusal());
     });
   }
 
@@ -115,8 +117,18 @@ record VmRollbacksImpl(
             coverage.detached(),
             memory,
             definition != null,
-            state != null && !state.files().isEmpty());
+            (state != null && !state.files().isEmpty())
+                || (spec.restart() && hasFirmware(machine)));
     return RevertPlan.of(machine, target, spec);
+  }
+
+  private boolean hasFirmware(Machine machine) throws IOException {
+    if (!machine.defined()) {
+      return false;
+    }
+    try (Runner guest = connector.findGuest(machine.name())) {
+      return !guest.vm().firmware().isEmpty();
+    }
   }
 
   private boolean names(String definition, Resolver.Found disk) {
