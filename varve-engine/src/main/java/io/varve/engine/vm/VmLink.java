@@ -2,6 +2,7 @@
 package io.varve.engine.vm;
 
 import java.util.List;
+import java.util.Optional;
 
 /// The driver for one kind of VM. Implementations are found by [java.util.ServiceLoader], have a
 /// public constructor without parameters, and may be called from any thread.
@@ -50,4 +51,10 @@ public interface VmLink {
   /// only candidates, which appear in messages and are probed to find the VM of a served disk.
   /// Empty if in doubt.
   List<String> addressesOf(long process);
+
+  /// Like [VmFactory#summarize], without an address. Empty unless this driver can tell that the
+  /// definition is one of its own.
+  default Optional<VmFactory.Summary> summarize(String definition) throws VmException {
+    return Optional.empty();
+  }
 }

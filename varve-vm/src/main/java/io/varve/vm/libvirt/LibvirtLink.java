@@ -14,6 +14,7 @@ import io.varve.ffi.libvirt.LibvirtException;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.concurrent.ConcurrentHashMap;
 
 /// Reaches domains of libvirt: `libvirt:shop`, or `libvirt:qemu:///session#shop` for another
@@ -100,6 +101,17 @@ public final class LibvirtLink implements VmLink {
     DomainAddress address = DomainAddress.parse(where);
     Daemon daemon = daemon(address);
     return new DomainFactory(address, daemon, () -> open(daemon));
+  }
+
+  @Override
+  public Optional<VmFactory.Summary> summarize(String definition) throws VmException {
+    try {
+      return definition.stripLeading().startsWith("<")
+          ? Optional.of(BootDefinition.summary(definition))
+          : Optional.empty();
+    } catch (LibvirtException e) {
+      throw DomainBuilder.malformed(e);
+    }
   }
 
   private Daemon daemon(DomainAddress address) {

@@ -11,6 +11,7 @@ import io.varve.engine.vm.VmLink;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.ServiceLoader;
 import java.util.stream.Stream;
 
@@ -63,6 +64,17 @@ public final class VmLinks {
   /// Returns the factory for the VM at an address such as `libvirt:shop`. See [VmLink#factory].
   public static VmFactory factory(String address) throws VmException {
     return of(address).factory(address.substring(address.indexOf(':') + 1));
+  }
+
+  /// Empty if no driver recognizes the definition. See [VmLink#summarize].
+  public static Optional<VmFactory.Summary> summarize(String definition) throws VmException {
+    for (VmLink link : Found.BY_SCHEME.values()) {
+      Optional<VmFactory.Summary> summary = link.summarize(definition);
+      if (summary.isPresent()) {
+        return summary;
+      }
+    }
+    return Optional.empty();
   }
 
   public static RunningVm connect(String address) throws VmException {

@@ -231,8 +231,7 @@ public final class CopiesImpl implements Copies, Replicas {
       Resolver.Found found,
       ReplicationRow row,
       BiPredicate<Resolver.Found, String> followed,
-      Map<UUID, SavedVmState> states)
-      throws IOException {
+      Map<UUID, SavedVmState> states) {
     String disk = found.address();
     SourceHistory history = SourceHistory.of(services, DiskAddress.parseDisk(disk));
     SnapshotView base = history.find(row.base());
@@ -259,16 +258,19 @@ public final class CopiesImpl implements Copies, Replicas {
   }
 
   /// A replica without the VM's UEFI variables or TPM state is outdated, whatever its age.
-  private static @Nullable String lack(SnapshotView base, @Nullable SavedVmState state)
-      throws IOException {
+  private static @Nullable String lack(SnapshotView base, @Nullable SavedVmState state) {
     // A received definition is judged when it is restored.
-    return state == null || state.isReceived()
-        ? null
-        : FirmwareCoverage.lacking(state)
-            .map(kinds ->
-                "@%s lacks the VM's %s; a new VM snapshot replaces it"
-                    .formatted(base.name(), kinds))
-            .orElse(null);
+    if (state == null || state.isReceived()) {
+      return null;
+    }
+    try {
+      return FirmwareCoverage.lacking(state)
+          .map(kinds ->
+              "@%s lacks the VM's %s; a new VM snapshot replaces it".formatted(base.name(), kinds))
+          .orElse(null);
+    } catch (IOException e) {
+      return "the VM definition of @%s cannot be read: %s".formatted(base.name(), e.getMessage());
+    }
   }
 
   /// True if this home was not the last to follow the disk, and the replica is recent or current.

@@ -38,10 +38,10 @@ public final class FirmwareCoverage {
   public static Optional<String> lacking(SavedVmState state) throws IOException {
     String definition = state.bootDefinition();
     Consistency reached = state.record().reached();
-    if (definition == null || reached == null || !definition.stripLeading().startsWith("<")) {
+    if (definition == null || reached == null) {
       return Optional.empty();
     }
     List<String> files = state.files().stream().map(VmFile::name).toList();
-    return lacking(VmLinks.factory("libvirt:any").summarize(definition), reached, files);
+    return VmLinks.summarize(definition).flatMap(summary -> lacking(summary, reached, files));
   }
 }
