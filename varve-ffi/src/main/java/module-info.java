@@ -16,7 +16,8 @@ module io.varve.ffi {
       io.varve.engine,
       io.varve.image;
   exports io.varve.ffi.ipc to
-      io.varve.vhost;
+      io.varve.vhost,
+      io.varve.vm;
   exports io.varve.ffi.libvirt to
       io.varve.vm;
   exports io.varve.ffi.socket to

@@ -301,7 +301,8 @@ public final class Engine
         parts.vmDisks(),
         parts.imageFiles(),
         parts.vmProtection(),
-        vms);
+        vms,
+        parts.staleChains());
   }
 
   @Override

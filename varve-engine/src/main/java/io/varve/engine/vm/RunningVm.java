@@ -58,6 +58,12 @@ public interface RunningVm extends DiskWriter, GuestControl {
     return null;
   }
 
+  /// True if a save of its memory could not be restored, because the hypervisor still names a
+  /// backing file of this disk that has been moved.
+  default boolean namesMovedFile(VmDisk disk) throws VmException {
+    return false;
+  }
+
   /// Null if the VM is identified by its address alone.
   default @Nullable VmIdentity identity() throws VmException {
     return null;

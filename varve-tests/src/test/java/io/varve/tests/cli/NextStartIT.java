@@ -97,7 +97,10 @@ class NextStartIT {
     bed.virsh("save", "web", image);
     Path active = bed.file("web");
 
-    Cli.Result upkeep = cli.ok("upkeep");
+    // The hook has recorded nothing, because this daemon cannot write to the pool's directory.
+    daemon.restart();
+    Cli.Result upkeep = cli.run("upkeep");
+    assertThat(upkeep.code()).isNotZero();
     assertThat(upkeep.out() + upkeep.err()).contains("virsh save");
     cli.ok("pool", "create", "usb", bed.folder.resolve("usb").toString());
     assertThat(cli.run("disk", "send", "vm:web", "usb").code()).isNotZero();
@@ -126,7 +129,8 @@ class NextStartIT {
     try (TypedServer _ = bed.serve()) {
       cli.ok("vm", "serve", "web");
       cli.ok("schedule", "set", "vm:web", "--keep", "7d");
-      cli.ok("upkeep");
+      assertThat(cli.run("upkeep").code()).isNotZero();
+      assertThat(refused("vm revert web@a --yes")).contains("virsh restore");
       assertThat(refused("vm serve web --off")).contains("saved");
       bed.virsh("restore", image, "--running");
       cli.ok("vm", "serve", "web", "--off");

@@ -83,6 +83,17 @@ class ProtectIT {
   }
 
   @Test
+  void aVmThatWasAdoptedWhileItRanCanBeRestoredWithoutTheHook() throws IOException {
+    ToolRun.of(List.of("chown", "-R", "--reference=" + bed.folder, bed.folder + "/pool")).ok();
+    bed.start("legacy");
+    bed.cli.ok("vm", "adopt", domain);
+
+    String image = bed.folder.resolve("legacy.save").toString();
+    bed.virsh("save", "legacy", image);
+    bed.virsh("restore", image);
+  }
+
+  @Test
   void aGuestThatIgnoresTheRequestIsOnlyStoppedByForce() throws IOException {
     bed.cli.ok("vm", "protect", domain, "--keep", "7d");
     ToolRun.of(List.of("chown", "-R", "--reference=" + bed.folder, bed.folder + "/pool")).ok();

@@ -2,6 +2,7 @@
 package io.varve.vm.libvirt;
 
 import io.varve.engine.vm.StartHazard;
+import io.varve.engine.vm.VmException;
 import io.varve.ffi.libvirt.LibvirtConnection;
 import io.varve.ffi.libvirt.LibvirtException;
 import io.varve.image.words.ShellWord;
@@ -16,15 +17,27 @@ import java.util.Optional;
 /// Checks that libvirt has Varve's hook, which refuses to start a domain on a frozen layer.
 final class InstalledHook {
   /// A line of the script. Hooks of earlier releases lack it.
-  private static final String MARKER = "# varve-hook: refuses-frozen-layers";
+  private static final String MARKER = "# varve-hook: checks-saved-memory";
 
   private InstalledHook() {}
 
   static Optional<StartHazard> check(LibvirtConnection connection) throws LibvirtException {
-    Path hook =
-        Path.of(System.getProperty("varve.libvirt.hooks", "/etc/libvirt/hooks"), "qemu.d/varve");
-    Optional<StartHazard> hazard = inspect(hook);
+    Optional<StartHazard> hazard = inspect(file());
     return hazard.isPresent() && isPrivileged(connection) ? hazard : Optional.empty();
+  }
+
+  /// True if the daemon has any version of the hook.
+  static boolean exists(String uri) throws VmException {
+    try {
+      return Files.isExecutable(Path.of(DaemonProcess.folder(uri) + "/root" + file()));
+    } catch (IOException e) {
+      throw new VmException("cannot check the libvirt hook: " + e.getMessage(), "", e);
+    }
+  }
+
+  private static Path file() {
+    return Path.of(System.getProperty("varve.libvirt.hooks", "/etc/libvirt/hooks"), "qemu.d/varve")
+        .toAbsolutePath();
   }
 
   private static Optional<StartHazard> inspect(Path hook) {
@@ -47,7 +60,8 @@ final class InstalledHook {
     // The launcher passes the path of the copy that comes with the program.
     String original = System.getProperty("varve.hook", "share/libvirt-hook/varve");
     return new StartHazard(
-        "the libvirt hook %s %s, so a VM could start on a frozen layer".formatted(hook, state),
+        "the libvirt hook %s %s, so a VM could start on a frozen layer or with outdated memory"
+            .formatted(hook, state),
         "Install it, and then reload libvirtd or virtqemud: install -D %s %s"
             .formatted(ShellWord.of(original), ShellWord.of(hook.toString())));
   }

@@ -29,6 +29,7 @@ import io.varve.engine.vm.VmState;
 import io.varve.engine.vm.VmStorage;
 import io.varve.ffi.libvirt.LibvirtDomain;
 import io.varve.ffi.libvirt.LibvirtException;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.InstantSource;
 import java.util.ArrayList;
@@ -139,6 +140,15 @@ final class LibvirtVm implements RunningVm {
   @Override
   public @Nullable StartHazard missingHook() throws VmException {
     return answer(() -> InstalledHook.check(domain.connection())).orElse(null);
+  }
+
+  /// The hook removes the backing files from a save.
+  @Override
+  public boolean namesMovedFile(VmDisk disk) throws VmException {
+    return answer(domain::now).disk(disk.device()).stream()
+            .flatMap(each -> each.chain().stream())
+            .anyMatch(Files::notExists)
+        && !InstalledHook.exists(daemon.uri());
   }
 
   @Override
@@ -409,7 +419,12 @@ final class LibvirtVm implements RunningVm {
 
     @Override
     public boolean isSavedToFile() throws VmException {
-      return answer(() -> domain.calls().isStoppedBySave() && !domain.calls().hasManagedSave());
+      LibvirtDomain calls = domain.calls();
+      return answer(() ->
+          !calls.hasManagedSave()
+              && (calls.isStoppedBySave()
+                  || (!calls.hasRun()
+                      && DomainLog.endsInSave(daemon.uri(), domain.name(), calls.uuid()))));
     }
 
     @Override

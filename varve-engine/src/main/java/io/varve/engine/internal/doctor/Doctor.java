@@ -64,6 +64,7 @@ public final class Doctor {
           RefusedLayers.FOLDER,
           PoolSite.RECEIVING,
           PoolSite.RESTORING,
+          PoolSite.SAVES,
           RetainedLayers.FOLDER,
           SetAside.FOLDER);
 

@@ -12,6 +12,7 @@ import io.varve.engine.internal.journal.Args;
 import io.varve.engine.internal.journal.Journal;
 import io.varve.engine.internal.machine.ChainRefresh;
 import io.varve.engine.internal.machine.DiskWriters;
+import io.varve.engine.internal.machine.SaveRecords;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.JobWaitException;
 import io.varve.engine.internal.pool.PoolLocks;
@@ -204,8 +205,10 @@ public final class JobRunner {
       site.requirePresent();
       owners.requireNoFileMoving(row.pool(), row.family());
       refresh.prepare(site, row.family());
-      InterruptedCopies.freeLeaks(context, run);
-      kind.run(run);
+      try (SaveRecords.Update _ = new SaveRecords(context).around(Map.of(row.family(), site))) {
+        InterruptedCopies.freeLeaks(context, run);
+        kind.run(run);
+      }
       refresh.merged(site, row.family());
       if (!run.row().family().equals(row.family())) {
         refresh.merged(site, run.row().family());
@@ -279,7 +282,8 @@ public final class JobRunner {
 
   private JobRow free(JobRun run) {
     JobKind kind = kinds.get(run.row().kind());
-    try {
+    try (SaveRecords.Update _ =
+        new SaveRecords(context).around(Map.of(run.row().family(), run.site()))) {
       if (kind != null) {
         InterruptedCopies.freeLeaks(context, run);
         kind.cancelled(run);

@@ -6,6 +6,7 @@ import io.varve.engine.internal.journal.Journal;
 import io.varve.engine.internal.machine.AttachmentGuard;
 import io.varve.engine.internal.machine.Definitions;
 import io.varve.engine.internal.machine.DiskWriters;
+import io.varve.engine.internal.machine.SaveRecords;
 import io.varve.engine.internal.metadata.ClusterRow;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.EngineCall;
@@ -42,6 +43,7 @@ public final class OperationRunner {
   private final Definitions definitions;
   private final DiskWriters writers;
   private final AttachmentGuard attached;
+  private final SaveRecords saves;
 
   /// @param definitions notified when a disk gets a new active layer
   public OperationRunner(
@@ -58,6 +60,7 @@ public final class OperationRunner {
     this.definitions = definitions;
     this.writers = writers;
     this.attached = new AttachmentGuard(context, writers);
+    this.saves = new SaveRecords(context);
   }
 
   /// The body of an operation on one disk, run under the family's lock.
@@ -96,7 +99,8 @@ public final class OperationRunner {
                 site,
                 family,
                 () -> {
-                  try (PoolLocks.Held _ = context.locks().exclusive(site, family)) {
+                  try (PoolLocks.Held _ = context.locks().exclusive(site, family);
+                      SaveRecords.Update _ = saves.around(Map.of(family, site))) {
                     if (!frozenOnly || !ClusterRow.isShared(context, site)) {
                       attached.requireThisHost(found);
                     }
@@ -137,6 +141,9 @@ public final class OperationRunner {
       attached.requireUnattached(disk);
     }
     definitions.requireNotSaved(disks);
+    for (Resolver.Found disk : disks) {
+      saves.beforeChange(disk);
+    }
   }
 
   /// See [AttachmentGuard#requireNameUnused].
@@ -222,7 +229,9 @@ public final class OperationRunner {
         return Optional.empty();
       }
     }
-    return Optional.of(action.run(now));
+    try (SaveRecords.Update _ = saves.around(families)) {
+      return Optional.of(action.run(now));
+    }
   }
 
   /// Resolves a disk for a read-only caller, without waiting for locks.

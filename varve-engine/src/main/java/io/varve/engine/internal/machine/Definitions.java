@@ -76,7 +76,8 @@ public final class Definitions {
 
   /// Call before the contents of these disks change.
   ///
-  /// @throws RefusedException if a guest with a managed save has one of them
+  /// @throws RefusedException if a guest with a managed save has one of them, or one that `virsh
+  ///   restore` would resume on it
   public void requireNotSaved(List<Resolver.Found> disks) throws IOException {
     List<VmRegistry.Entry> entries = defined();
     List<Resolver.Found> idle = entries.isEmpty() ? List.of() : idle(disks);
@@ -86,9 +87,13 @@ public final class Definitions {
           idle,
           vm -> {
             ManagedSave saved = vm.vm().managedSave();
+            boolean inFile = saved == null && NextStartGuard.isSavedToFile(vm.vm());
             for (Resolver.Found disk : idle) {
               if (saved != null && has(vm.vm(), disk)) {
                 throw refusal(vm.name(), saved, "disk '" + disk.address() + "'");
+              }
+              if (inFile && has(vm.vm(), disk)) {
+                new NextStartGuard(context, connector).requireForChange(vm, disk);
               }
             }
           });

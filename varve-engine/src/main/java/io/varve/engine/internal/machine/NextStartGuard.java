@@ -13,6 +13,7 @@ import io.varve.engine.vm.RunningVm;
 import io.varve.engine.vm.StoredVm;
 import io.varve.engine.vm.VmException;
 import io.varve.engine.vm.VmGoneException;
+import io.varve.engine.vm.VmIdentity;
 import io.varve.image.storage.ImageUse;
 import io.varve.image.words.ShellWord;
 import java.io.IOException;
@@ -46,8 +47,9 @@ public record NextStartGuard(Context context, VmConnector connector) {
     }
   }
 
-  /// True if a registered VM was stopped by `virsh save`, and one of these disks has layers. Only
-  /// the saved file shows whether the guest had them as files or from the server.
+  /// True if a registered VM was stopped by `virsh save`, and the hook would not follow one of
+  /// these disks to its next layer. Only the saved file shows whether the guest had them as files
+  /// or from the server.
   public boolean isSavedToFile(String vm, List<Resolver.Found> disks) throws IOException {
     if (connector.registry().find(vm).filter(VmRegistry.Entry::hasDefinition).isEmpty()) {
       return false;
@@ -59,9 +61,32 @@ public record NextStartGuard(Context context, VmConnector connector) {
     }
   }
 
-  private static boolean isSavedToFile(RunningVm vm, List<Resolver.Found> disks)
-      throws VmException {
-    return disks.stream().anyMatch(disk -> disk.site().virtual()) && isSavedToFile(vm);
+  private boolean isSavedToFile(RunningVm vm, List<Resolver.Found> disks) throws IOException {
+    VmIdentity identity = vm.identity();
+    for (Resolver.Found disk : disks) {
+      if (disk.site().virtual()
+          && (identity == null || !new SaveRecords(context).exist(disk.site(), identity.id()))) {
+        return isSavedToFile(vm);
+      }
+    }
+    return false;
+  }
+
+  /// Call before the contents of a disk of this VM change, if it [#isSavedToFile(RunningVm)].
+  ///
+  /// @throws RefusedException if the file would be restored on the changed disk, even with the hook
+  void requireForChange(Runner runner, Resolver.Found disk) throws IOException {
+    if (!disk.site().virtual() || !runner.vm().served().isEmpty()) {
+      throw savedToFile(runner.name());
+    }
+    if (isSavedToFile(runner.vm(), List.of(disk))) {
+      context
+          .config()
+          .progress()
+          .warning(
+              "if VM '%s' has a file from virsh save, do not restore it after this change to %s"
+                  .formatted(runner.name(), disk.address()));
+    }
   }
 
   /// True if the VM was stopped by `virsh save`.
@@ -83,6 +108,15 @@ public record NextStartGuard(Context context, VmConnector connector) {
         ProblemCode.VM_REFUSED,
         "VM '%s' was stopped by virsh save, and that file names its present disks".formatted(vm),
         "Restore it first with virsh restore. If the file is no longer needed, start the VM.");
+  }
+
+  public static RefusedException noSnapshot(String vm) {
+    return new RefusedException(
+        ProblemCode.VM_REFUSED,
+        "VM '%s' was stopped by virsh save, and could not be restored after a snapshot"
+            .formatted(vm),
+        "Restore it, or start it if the save was discarded. Varve's libvirt hook lifts this limit"
+            + " for later saves, unless the disks are served; varve doctor checks it.");
   }
 
   private void check(String vm, List<Resolver.Found> disks, boolean unattended) throws IOException {
@@ -123,11 +157,7 @@ public record NextStartGuard(Context context, VmConnector connector) {
   /// only gets a warning.
   private void reportSaved(String vm, boolean unattended) {
     if (unattended) {
-      throw new RefusedException(
-          ProblemCode.VM_REFUSED,
-          "VM '%s' was stopped by virsh save, and could not be restored after a snapshot"
-              .formatted(vm),
-          "Restore or start the VM. Snapshots do not affect virsh managedsave.");
+      throw noSnapshot(vm);
     }
     context
         .config()

@@ -34,6 +34,9 @@ public record PoolSite(PoolRow row) {
   /// The folder of the overlays that guests write to during a live restore.
   public static final String RESTORING = "restoring";
 
+  /// The folder of the save records, which libvirt's hook writes.
+  public static final String SAVES = "saves";
+
   public static final String SUFFIX = ".qcow2";
 
   /// The suffix of a file that is being created. Nothing reads it, and recovery deletes it.

@@ -33,6 +33,7 @@ public final class RelocationsImpl implements Relocations {
   private final ImageFiles imageFiles;
   private final VmProtection protection;
   private final Vms vms;
+  private final StaleChains chains;
 
   public RelocationsImpl(
       Context context,
@@ -43,7 +44,8 @@ public final class RelocationsImpl implements Relocations {
       VmDisks vmDisks,
       ImageFiles imageFiles,
       VmProtection protection,
-      Vms vms) {
+      Vms vms,
+      StaleChains chains) {
     this.context = context;
     this.journal = journal;
     this.resolver = resolver;
@@ -53,13 +55,21 @@ public final class RelocationsImpl implements Relocations {
     this.imageFiles = imageFiles;
     this.protection = protection;
     this.vms = vms;
+    this.chains = chains;
   }
 
   @Override
   public Relocation adopt(VmAdoptSpec spec) {
-    return Problems.guard(() ->
-        new VmAdoption(context, journal, resolver, operations, connector, vmDisks, vms, spec)
-            .run());
+    return Problems.guard(() -> {
+      Relocation result =
+          new VmAdoption(context, journal, resolver, operations, connector, vmDisks, vms, spec)
+              .run();
+      String vm = result.vm();
+      if (result.done() && vm != null && !result.disks().isEmpty()) {
+        chains.refreshAdopted(vm);
+      }
+      return result;
+    });
   }
 
   @Override

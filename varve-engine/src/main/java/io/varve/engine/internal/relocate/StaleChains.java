@@ -100,6 +100,34 @@ public final class StaleChains {
     return any;
   }
 
+  /// Refreshes the disks whose files an adoption has moved, if the VM's saves would name those
+  /// files. A failure is only a warning.
+  void refreshAdopted(String vm) {
+    try {
+      List<Stale> found = new ArrayList<>();
+      try (Runner runner = connector.connectGuest(vm)) {
+        for (VmDisk device :
+            runner.vm().state() == VmState.OFF ? List.<VmDisk>of() : runner.vm().disks()) {
+          Resolver.Found disk = new OwnFiles(context).disk(device.file());
+          if (disk != null
+              && disk.site().virtual()
+              && disk.site().autoRefresh()
+              && runner.vm().namesMovedFile(device)) {
+            found.add(new Stale(vm, disk));
+          }
+        }
+      }
+      for (Stale stale : found) {
+        refresh(stale);
+      }
+    } catch (CancelledException e) {
+      throw e;
+    } catch (IOException | VarveException e) {
+      context.warn(
+          "until VM '%s' is restarted, virsh restore needs Varve's libvirt hook".formatted(vm), e);
+    }
+  }
+
   /// Like [#refresh(Set)], for all disks of these pools.
   public void refreshPools(List<PoolSite> pools) throws IOException {
     refresh(disksOf(pools));
@@ -316,7 +344,10 @@ public final class StaleChains {
     Path active = activeFile(disk);
     try (Runner runner = connector.connectGuest(vm)) {
       VmDisk device = VmConnector.disk(runner, active).orElse(null);
-      if (device == null || (!isStale(runner, device, disk) && heldBytes(disk) == 0)) {
+      if (device == null
+          || (!isStale(runner, device, disk)
+              && heldBytes(disk) == 0
+              && !runner.vm().namesMovedFile(device))) {
         return true;
       }
       if (runner.vm().countedLayers(device) == 0) {

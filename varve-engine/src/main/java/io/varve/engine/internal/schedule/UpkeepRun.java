@@ -9,6 +9,7 @@ import io.varve.engine.internal.lifecycle.ClockRow;
 import io.varve.engine.internal.lifecycle.RemarkRow;
 import io.varve.engine.internal.lifecycle.ScheduleRow;
 import io.varve.engine.internal.lifecycle.ScheduleRunRow;
+import io.varve.engine.internal.machine.NextStartGuard;
 import io.varve.engine.internal.machine.VmRegistry;
 import io.varve.engine.internal.metadata.ClusterRow;
 import io.varve.engine.internal.pool.Context;
@@ -271,7 +272,7 @@ final class UpkeepRun {
   }
 
   /// The file that `virsh save` wrote names layers that a snapshot would freeze and a merge would
-  /// delete.
+  /// delete. Only libvirt's hook can restore it then.
   private List<ScheduleTarget> withoutSavedVms(List<ScheduleTarget> units) {
     List<ScheduleTarget> others = new ArrayList<>();
     for (ScheduleTarget unit : units) {
@@ -285,6 +286,8 @@ final class UpkeepRun {
                 || vm.status() != VmStatus.OFF
                 || !services.nextStart().isSavedToFile(vm.name(), unit.disks())) {
               others.add(unit);
+            } else if (take.isDue(unit, Instant.ofEpochMilli(context.now()))) {
+              throw NextStartGuard.noSnapshot(vm.name());
             } else {
               events.add(
                   Kind.NOTE,

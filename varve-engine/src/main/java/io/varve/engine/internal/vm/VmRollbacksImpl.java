@@ -6,7 +6,6 @@ import io.varve.engine.Names;
 import io.varve.engine.Vms;
 import io.varve.engine.internal.job.OperationRunner;
 import io.varve.engine.internal.machine.Machine;
-import io.varve.engine.internal.machine.NextStartGuard;
 import io.varve.engine.internal.machine.Runner;
 import io.varve.engine.internal.machine.VmConnector;
 import io.varve.engine.internal.machine.VmDisks;
@@ -151,15 +150,6 @@ record VmRollbacksImpl(
       plan.requireAllowed();
       checks().require(machine, plan, snapshot, spec);
       cold.check(plan, snapshot, spec);
-      if (!machine.runs()
-          && new NextStartGuard(context, connector).isSavedToFile(vm, machine.found())) {
-        context
-            .config()
-            .progress()
-            .warning(
-                "if VM '%s' has a file from virsh save, do not restore it after this revert"
-                    .formatted(vm));
-      }
       List<VmCloneChange> changes = new ArrayList<>();
       Consistency stopped = machine.runs() ? Consistency.CRASH : atRest;
       ColdRevert.OfflineRevert offline =

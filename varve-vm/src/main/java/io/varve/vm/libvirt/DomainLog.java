@@ -1,0 +1,74 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.vm.libvirt;
+
+import static java.nio.charset.StandardCharsets.ISO_8859_1;
+
+import io.varve.engine.vm.VmException;
+import java.io.IOException;
+import java.io.InputStream;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.HashMap;
+import java.util.Map;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+
+/// The log that libvirt keeps for a domain. It is the only record of why the domain stopped that
+/// outlasts the daemon.
+record DomainLog(Path file) {
+  private static final int TAIL_BYTES = 256 << 10;
+  private static final Pattern EVENT =
+      Pattern.compile(
+          "^[-0-9 :.+]+: (?:shutting down, reason=(\\w+)|starting up)|^-uuid (\\S+)",
+          Pattern.MULTILINE);
+
+  /// True if the log shows that the domain's last run ended in a save. False if this user cannot
+  /// read it.
+  static boolean endsInSave(String uri, String domain, String uuid) throws VmException {
+    try {
+      Path file = folder(uri).resolve(domain + ".log");
+      return Files.isReadable(file) && new DomainLog(file).endsInSave(uuid);
+    } catch (IOException e) {
+      throw new VmException(
+          "cannot read libvirt's log of '%s': %s".formatted(domain, e.getMessage()),
+          "Run Varve as root, or as the user of that libvirt daemon.",
+          e);
+    }
+  }
+
+  /// A deleted domain of the same name may have left the log.
+  boolean endsInSave(String uuid) throws IOException {
+    boolean saved = false;
+    boolean own = true;
+    try (InputStream in = Files.newInputStream(file)) {
+      in.skipNBytes(Math.max(0, Files.size(file) - TAIL_BYTES));
+      for (Matcher event = EVENT.matcher(new String(in.readAllBytes(), ISO_8859_1));
+          event.find(); ) {
+        saved = "saved".equals(event.group(1));
+        own = event.group(2) == null ? own : event.group(2).equals(uuid);
+      }
+    }
+    return saved && own;
+  }
+
+  private static Path folder(String uri) throws IOException {
+    if (!uri.contains(":///session")) {
+      return Path.of("/var/log/libvirt/qemu");
+    }
+    Map<String, String> environment = environment(uri);
+    String cache = environment.getOrDefault("XDG_CACHE_HOME", environment.get("HOME") + "/.cache");
+    return Path.of(cache, "libvirt", "qemu", "log");
+  }
+
+  /// A session daemon inherits it from its first client, unless it has a socket of its own.
+  private static Map<String, String> environment(String uri) throws IOException {
+    Path file = DaemonProcess.folder(uri).resolve("environ");
+    String all = Files.isReadable(file) ? Files.readString(file, ISO_8859_1) : "";
+    Map<String, String> environment = new HashMap<>();
+    for (String variable : all.split("\0", -1)) {
+      String[] parts = variable.split("=", 2);
+      environment.put(parts[0], parts[parts.length - 1]);
+    }
+    return environment;
+  }
+}

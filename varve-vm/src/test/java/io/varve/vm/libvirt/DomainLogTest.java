@@ -1,0 +1,32 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.vm.libvirt;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+class DomainLogTest {
+  private static final String START =
+      "2026-01-02 03:04:05.678+0000: starting up libvirt version: 9.0.0\n-uuid own \\\n";
+  private static final String STOP = "2026-01-02 03:04:06.678+0000: shutting down, reason=";
+  private static final String SAVE = START + STOP + "saved\nqemu: terminating on signal 15\n";
+
+  @TempDir Path folder;
+
+  private boolean endsInSave(String text, String uuid) throws IOException {
+    return new DomainLog(Files.writeString(folder.resolve("log"), text)).endsInSave(uuid);
+  }
+
+  @Test
+  void onlyTheLastRunOfTheSameDomainCounts() throws IOException {
+    assertThat(endsInSave(SAVE, "own")).isTrue();
+    assertThat(endsInSave(SAVE, "successor")).isFalse();
+    assertThat(endsInSave(SAVE + START + STOP + "destroyed\n", "own")).isFalse();
+    assertThat(endsInSave(SAVE + START, "own")).as("a power failure").isFalse();
+    assertThat(endsInSave("", "own")).isFalse();
+  }
+}
