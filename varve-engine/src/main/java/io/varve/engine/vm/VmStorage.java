@@ -68,6 +68,12 @@ public interface VmStorage {
   /// The files that the hypervisor's other VMs name, each with the name of one such VM.
   Map<Path, String> filesOfOtherVms() throws VmException;
 
+  /// Why a block copy cannot switch this device of the running VM, such as `has <slices>`; null if
+  /// it can. Unlike [Drive#obstacle], it does not apply once the VM is off.
+  default @Nullable String copyObstacle(String device) throws VmException {
+    return null;
+  }
+
   /// Starts copying a disk of the running VM into an existing qcow2 file of the same size. The copy
   /// outlives this process, and ends when the VM stops.
   ///

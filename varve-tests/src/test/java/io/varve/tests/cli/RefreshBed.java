@@ -18,9 +18,10 @@ import java.util.List;
 import java.util.function.Consumer;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
+import tools.jackson.databind.json.JsonMapper;
 
 /// Running libvirt domains whose pool `own` has a file system to itself. Requests go through their
-/// virtio disks, as a guest's would. Each domain has one disk of the same name.
+/// disk devices, as a guest's would. Each domain has one disk of the same name.
 final class RefreshBed implements AutoCloseable {
   static final int MIB = 1 << 20;
 
@@ -28,6 +29,7 @@ final class RefreshBed implements AutoCloseable {
   final Cli cli;
   final ScratchFileSystem store;
   private final LibvirtDaemon daemon;
+  private String device = "/machine/peripheral/virtio-disk0/virtio-backend";
 
   private static final class Killed extends Error {
     private static final long serialVersionUID = 1L;
@@ -58,11 +60,20 @@ final class RefreshBed implements AutoCloseable {
   }
 
   void start(String vm) throws IOException {
+    start(vm, "<devices>" + LibvirtBed.diskXml(host.file(vm), "vda") + "</devices>");
+  }
+
+  /// @param elements see [LibvirtBed#define]
+  void start(String vm, String elements) throws IOException {
     for (Path file : layerFiles()) {
       LibvirtDaemon.give(file);
     }
-    host.define(vm, "<devices>" + LibvirtBed.diskXml(host.file(vm), "vda") + "</devices>");
+    host.define(vm, elements);
     host.virsh("start", vm);
+    if (!elements.contains("dev='vda'")) {
+      String blocks = host.virsh("qemu-monitor-command", vm, "query-block");
+      device = JsonMapper.shared().readTree(blocks).findValue("qdev").asString();
+    }
   }
 
   void write(String vm, int pattern, int atMib, int mib) throws IOException {
@@ -71,7 +82,6 @@ final class RefreshBed implements AutoCloseable {
   }
 
   private void io(String vm, String command) throws IOException {
-    String device = "/machine/peripheral/virtio-disk0/virtio-backend";
     assertThat(
             host.virsh(
                 "qemu-monitor-command",

@@ -228,8 +228,14 @@ record DefinedDisk(Element element) {
   /// Puts a qcow2 layer at the top. The backing chain is left to the layers' headers, because a
   /// domain does not start if its definition names a backing file that was merged.
   void pointAt(Path layer) {
+    boolean same = isOneOf(List.of(layer));
     element.setAttribute("type", "file");
     Element source = Xml.child(element, "source").orElseGet(() -> Xml.add(element, "source"));
+    if (!same) {
+      // These describe the previous file.
+      source.removeAttribute("fdgroup");
+      Xml.remove(source, "slices");
+    }
     List.of("dev", "pool", "volume", "mode").forEach(source::removeAttribute);
     source.setAttribute("file", layer.toString());
     driver().setAttribute("type", "qcow2");

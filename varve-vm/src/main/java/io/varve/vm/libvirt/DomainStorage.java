@@ -173,6 +173,19 @@ final class DomainStorage implements VmStorage {
     });
   }
 
+  @Override
+  public @Nullable String copyObstacle(String device) throws VmException {
+    return caller
+        .answer(() -> {
+          Definition running = domain.now();
+          long version = domain.connection().libraryVersion();
+          return running
+              .disk(device)
+              .flatMap(disk -> new BlockGraph(running, disk).copyObstacle(version));
+        })
+        .orElse(null);
+  }
+
   /// libvirt attaches the target's backing files only at the pivot. Writes are not mirrored
   /// synchronously for that reason: a partial write would fill the rest of its cluster with zeros.
   @Override

@@ -36,6 +36,7 @@ record Switch(Domain domain, List<NewLayer> layers, SwitchOrder order) {
     }
     for (NewLayer layer : layers) {
       requireUnused(running, layer);
+      requireSwitchable(running, layer.disk().device());
     }
     StoredDefinition stored = new StoredDefinition(domain);
     Definition settings = domain.calls().persistent() ? stored.read() : null;
@@ -149,6 +150,17 @@ record Switch(Domain domain, List<NewLayer> layers, SwitchOrder order) {
                   layer.disk().file(),
                   file.map(Path::toString).orElse("none")),
           "Another program has changed the disk. Retry the command.");
+    }
+  }
+
+  private void requireSwitchable(Definition running, String device) throws VmException {
+    Optional<String> obstacle =
+        running.disk(device).flatMap(disk -> new BlockGraph(running, disk).snapshotObstacle());
+    if (obstacle.isPresent()) {
+      throw new VmException(
+          "disk %s of '%s' %s, so it cannot get a new layer while it runs"
+              .formatted(device, domain.name(), obstacle.get()),
+          "Shut the VM down first, and change that setting with virsh edit.");
     }
   }
 

@@ -350,6 +350,13 @@ public final class VmDisks {
   /// part of the VM.
   public void requireOutside(String vm, VmDisk disk) {
     PoolRow pool = containingPool(disk);
+    if (pool != null && String.valueOf(disk.file().getFileName()).contains(".TRANSIENT-")) {
+      throw new BusyException(
+          ProblemCode.CONFLICT,
+          "%s of VM '%s' is transient, so it writes to an overlay of libvirt"
+              .formatted(disk.device(), vm),
+          "Shut the VM down first.");
+    }
     if (pool != null) {
       throw new BusyException(
           ProblemCode.CONFLICT,

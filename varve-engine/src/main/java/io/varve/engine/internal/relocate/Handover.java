@@ -48,8 +48,9 @@ import org.jspecify.annotations.Nullable;
 /// |---|---|
 /// | the old file | not switched |
 /// | the new file | switched |
+/// | both, and libvirt has completed the pivot | switched and resumed; the old file is kept |
 /// | neither | QEMU has exited; the journal decides, or else the stored definition |
-/// | both, or the file that libvirt does not name | refused; nothing is deleted or resumed |
+/// | otherwise both, or the file that libvirt does not name | refused; nothing is deleted or resumed |
 public final class Handover {
   private static final String STEPS = "handover";
   private static final Duration POLL = Duration.ofMillis(100);
@@ -127,6 +128,25 @@ public final class Handover {
     return storage == null ? storageOf(runner) : storage;
   }
 
+  /// @throws RefusedException if a block copy cannot switch this device of the running VM
+  public static void requireCopyable(Runner runner, String device) throws VmException {
+    VmStorage storage = blockJobsOf(runner);
+    String obstacle = storage.copyObstacle(device);
+    for (VmStorage.Drive drive : storage.drives()) {
+      if (drive.disk().device().equals(device)
+          && !drive.format().equals("qcow2")
+          && PoolSite.layerOf(drive.disk().file()).isPresent()) {
+        obstacle = "is opened as '%s', and not as a qcow2 image".formatted(drive.format());
+      }
+    }
+    if (obstacle != null) {
+      throw new RefusedException(
+          ProblemCode.VM_REFUSED,
+          "%s of VM '%s' %s".formatted(device, runner.name(), obstacle),
+          "Shut the VM down, then repeat the command.");
+    }
+  }
+
   public NewLayer asLayer(UUID id) {
     return new NewLayer(new VmDisk(device, from, true), to, id);
   }
@@ -157,6 +177,7 @@ public final class Handover {
               .formatted(vm, from),
           "Enable QEMU's image locking, or shut the VM down first.");
     }
+    requireCopyable(runner, device);
     start(runner, storage, shallow);
     for (int polls = 1; ; polls++) {
       VmStorage.Copy copy = ownCopy(storage);
@@ -245,7 +266,7 @@ public final class Handover {
     context.step(STEPS, "pivot");
     storage.endCopy(device, true);
     context.step(STEPS, "verify");
-    if (isWritten(from) || !isWritten(to) || !isLive(runner)) {
+    if (!hasPivoted(runner)) {
       throw notSwitched();
     }
     redirect(runner);
@@ -254,6 +275,27 @@ public final class Handover {
     context.step(STEPS, "resume");
     if (running) {
       resume(runner);
+    }
+    requireReleased(runner);
+  }
+
+  /// A running domain names the new file only after QEMU has confirmed the pivot, so its guest uses
+  /// that file even if something else still has the old one.
+  private boolean hasPivoted(Runner runner) throws IOException {
+    return runner.vm().state() != VmState.OFF && isLive(runner) && isWritten(to);
+  }
+
+  /// Keeps the operation from completing while the old file has a writer.
+  private void requireReleased(Runner runner) throws IOException {
+    if (isWritten(from) && !Fence.isSameFile(from, to) && hasPivoted(runner)) {
+      throw new BusyException(
+          ProblemCode.BUSY,
+          "VM '%s' continues on %s, but the previous file of %s, %s, is still open for writing"
+              .formatted(vm, to, device, from),
+          "End the program that has it open, or shut the VM down if that is its QEMU. Then run: "
+              + doctor(),
+          // As in disagreement().
+          new VmException("its previous file is locked", ""));
     }
   }
 
@@ -348,6 +390,7 @@ public final class Handover {
       if (journal.owesResume()) {
         resume(runner);
       }
+      requireReleased(runner);
       return outcome;
     } catch (VmGoneException e) {
       if (isWritten(to)) {
@@ -448,7 +491,9 @@ public final class Handover {
       }
     }
     // A move within one file system gives a single file both names.
-    if (!Fence.isSameFile(from, to) && isWritten(isDefined(runner) ? from : to)) {
+    if (!Fence.isSameFile(from, to)
+        && isWritten(isDefined(runner) ? from : to)
+        && !hasPivoted(runner)) {
       throw disagreement(retry, null);
     }
   }

@@ -232,6 +232,7 @@ final class MovePlan {
         throw cannotFollow(runner, device, obstacle);
       }
     }
+    Handover.requireCopyable(runner, device.device());
   }
 
   private static RefusedException cannotFollow(Runner runner, VmDisk device, String why) {

@@ -111,6 +111,13 @@ public final class ReopenChain extends StepListOperation<ReopenChain.Reopened> {
             "Wait until it has ended.");
       }
     }
+    String unsupported = storage.copyObstacle(device);
+    if (unsupported != null) {
+      throw new BusyException(
+          ProblemCode.BUSY,
+          device + " " + unsupported,
+          "The space returns when the VM is shut down.");
+    }
     try (Qcow2Layer layer = LayerFiles.openToLook(active)) {
       if (layer.info().snapshots() > 0) {
         throw new BusyException(

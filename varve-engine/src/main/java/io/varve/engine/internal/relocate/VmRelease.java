@@ -214,6 +214,7 @@ final class VmRelease {
         Chain content = open(disk, device, running || dryRun);
         items.add(new ReleaseDisks.Item(disk, device, content, file, running));
         if (running) {
+          Handover.requireCopyable(runner, device.device());
           MappedHoles.requireFew(device.file(), disk.address(), vm);
         }
         long bytes = CopyNeed.of(FreeSpaceGuard.in(context, directory), content);

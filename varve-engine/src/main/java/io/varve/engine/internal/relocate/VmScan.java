@@ -98,6 +98,11 @@ public final class VmScan implements Closeable {
     for (SourceTree tree : trees) {
       plan(runner.name(), tree, foreign, shared(tree, drives, readers), drives);
     }
+    for (Item item : items) {
+      if (item.plan().mirrored()) {
+        Handover.requireCopyable(runner, item.plan().device());
+      }
+    }
     if (!trees.isEmpty()) {
       NextStartGuard.requireNotSavedToFile(runner);
     }

@@ -88,6 +88,9 @@ record OverlaySwitch(
 
   private void mirror(List<Integer> disks) throws IOException {
     VmStorage storage = Handover.storageOf(runner);
+    for (int disk : disks) {
+      Handover.requireCopyable(runner, devices.get(disk));
+    }
     List<Handover> handovers = new ArrayList<>();
     for (int disk : disks) {
       if (storage.copyOf(devices.get(disk)) != null) {
