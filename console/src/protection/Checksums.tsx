@@ -154,6 +154,7 @@ function AcceptDialog({ pool }: { pool: string }) {
     <ActionDialog
       title={`Keep the changes in ${pool}`}
       submitLabel="Keep"
+      destructive
       command={command("scrub", disk ? `${pool}/${disk}` : pool, "--accept")}
       run={accept}
     >

@@ -12,6 +12,7 @@ import io.varve.image.chain.Chain;
 import io.varve.image.op.Progress;
 import io.varve.image.qcow2.Qcow2Layer;
 import java.io.IOException;
+import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 
@@ -31,6 +32,30 @@ class DiffOpTest {
       DiffTotals totals = DiffOp.total(new DiffOp.Sides(from, 1, to, 1, false));
       assertThat(totals).isEqualTo(new DiffTotals(1, (long) CLUSTERS * CLUSTER, 0));
       assertThat(run.entries()).isLessThanOrEqualTo(4 * CLUSTERS);
+    }
+  }
+
+  @Test
+  void forcedRangesAreJoinedWithTheDifferenceAndEndWithTheDisk() throws IOException {
+    LookedAtLayer base = LookedAtLayer.run(10L * CLUSTER);
+    Qcow2Layer top = layer(10L * CLUSTER);
+    for (long cluster : List.of(2L, 4L, 7L)) {
+      top.zero(GuestOffset.of(cluster * CLUSTER), CLUSTER, ZeroMode.UNMAP, Below.NOTHING);
+    }
+    try (Chain to = Chain.of(List.of(top, base))) {
+      DiffOp.Sides sides =
+          new DiffOp.Sides(Chain.of(List.of(base)), 0, to, 1, false)
+              .withForced(
+                  List.of(
+                      new DiffOp.Range(CLUSTER, 6L * CLUSTER),
+                      new DiffOp.Range(9L * CLUSTER, 12L * CLUSTER)));
+      List<String> found = new ArrayList<>();
+      DiffOp.ranges(
+          sides,
+          (start, length, zero) ->
+              found.add(start / CLUSTER + "+" + length / CLUSTER + (zero ? " zero" : "")));
+      assertThat(found)
+          .containsExactly("1+1", "2+1 zero", "3+1", "4+1 zero", "5+1", "7+1 zero", "9+1");
     }
   }
 

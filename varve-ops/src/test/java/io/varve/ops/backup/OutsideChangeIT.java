@@ -16,6 +16,8 @@ import io.varve.api.scrub.ScrubOperations;
 import io.varve.api.scrub.ScrubReport;
 import io.varve.api.scrub.SetScrubSchedule;
 import io.varve.engine.DiskAddress;
+import io.varve.engine.integrity.Integrity;
+import io.varve.engine.integrity.ScrubSpec;
 import io.varve.engine.model.DoctorSpec;
 import io.varve.testkit.QemuTools;
 import java.io.IOException;
@@ -55,6 +57,9 @@ class OutsideChangeIT {
     original = read("main/shop");
     bed.ops.call(CopyOperations.SEND, new SendDisks("main/shop", "usb", true, false, null, false));
     bed.backUp("shop", null, null, true);
+    for (String pool : List.of("main", "usb")) {
+      assertThat(Integrity.of(bed.ops.varve()).update(ScrubSpec.of(pool)).readBytes()).isZero();
+    }
   }
 
   @AfterEach

@@ -15,8 +15,13 @@ import io.varve.engine.model.NodeRole;
 import io.varve.image.qcow2.Qcow2Layer;
 import java.io.IOException;
 import java.nio.ByteBuffer;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
 import java.util.UUID;
 import java.util.concurrent.TimeUnit;
+import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
 
 /// Finds frozen layers that another program has changed, and tells that from bit rot.
 ///
@@ -38,12 +43,10 @@ public final class OutsideChanges {
   ///
   /// @throws io.varve.engine.DamagedException until that change is accepted or discarded
   public void requireNone(UUID top) throws IOException {
-    for (LayerRow layer : new ChainChecksums(context, site).layers(top, true)) {
+    for (LayerRow layer : suspects(new ChainChecksums(context, site).layers(top, true))) {
       try {
-        if (isSuspect(layer)) {
-          new LayerVerifier(context)
-              .verify(site, layer.id(), RangeSet.ALL, _ -> Waits.requireWanted());
-        }
+        new LayerVerifier(context)
+            .verify(site, layer.id(), RangeSet.ALL, _ -> Waits.requireWanted());
       } catch (ChecksumFiles.Invalid e) {
         // Damaged checksums are no reason to stop the backups.
         context.warn(site.file(layer) + " is not verified", e);
@@ -66,18 +69,33 @@ public final class OutsideChanges {
     }
   }
 
-  /// True if a layer has checksums, and its file has changed since they were last verified.
-  boolean isSuspect(LayerRow layer) throws IOException {
-    ChecksumRow row = context.read(tx -> ChecksumRow.of(tx, layer)).orElse(null);
-    return row != null && hasChanged(row, stamps.actual(layer.id())) && !isBeingMerged(layer);
+  /// The layers that have checksums, and whose files have changed since they were last verified.
+  List<LayerRow> suspects(List<LayerRow> layers) throws IOException {
+    Map<UUID, FileStamps.Stamp> recorded =
+        stamps.recorded(layers.stream().map(LayerRow::id).toList());
+    Map<UUID, ChecksumRow> rows =
+        context.read(tx ->
+            layers.stream()
+                .flatMap(layer -> ChecksumRow.of(tx, layer).stream())
+                .collect(Collectors.toMap(ChecksumRow::layer, row -> row)));
+    List<LayerRow> suspects = new ArrayList<>();
+    for (LayerRow layer : layers) {
+      ChecksumRow row = rows.get(layer.id());
+      if (row != null
+          && hasChanged(row, recorded.get(layer.id()), stamps.actual(layer.id()))
+          && !isBeingMerged(layer)) {
+        suspects.add(layer);
+      }
+    }
+    return suspects;
   }
 
-  /// Earlier releases recorded no stamps.
-  private boolean hasChanged(ChecksumRow row, FileStamps.Stamp actual) {
-    return stamps
-        .recorded(row.layer())
-        .map(recorded -> !recorded.equals(actual))
-        .orElse(TimeUnit.NANOSECONDS.toMillis(actual.modifiedNanos()) >= row.verifiedMillis());
+  /// @param recorded null if an earlier release has verified the layer
+  private static boolean hasChanged(
+      ChecksumRow row, FileStamps.@Nullable Stamp recorded, FileStamps.Stamp actual) {
+    return recorded == null
+        ? TimeUnit.NANOSECONDS.toMillis(actual.modifiedNanos()) >= row.verifiedMillis()
+        : !recorded.equals(actual);
   }
 
   /// The job renews the stamp only if it was current when the job began.
@@ -119,7 +137,7 @@ public final class OutsideChanges {
       throws IOException {
     FileStamps.Stamp actual = stamps.actual(layer.id());
     FileStamps.Stamp recorded = stamps.recorded(layer.id()).orElse(null);
-    if (!hasChanged(row, actual) || (recorded == null && row.verifiedMillis() == 0)) {
+    if (!hasChanged(row, recorded, actual) || (recorded == null && row.verifiedMillis() == 0)) {
       return false;
     }
     RangeSet fresh = found.damaged().without(row.damaged());

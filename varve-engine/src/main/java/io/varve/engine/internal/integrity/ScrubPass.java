@@ -171,18 +171,11 @@ public final class ScrubPass {
   }
 
   /// Verifies the layers whose files have changed, whatever the budget, and returns them.
-  private Set<UUID> verifySuspects() {
-    OutsideChanges changes = new OutsideChanges(context, site);
+  private Set<UUID> verifySuspects() throws IOException {
     Set<UUID> suspects = new HashSet<>();
-    for (LayerRow layer : layers()) {
-      run(
-          site.file(layer),
-          () -> {
-            if (changes.isSuspect(layer)) {
-              suspects.add(layer.id());
-              verifySuspect(layer);
-            }
-          });
+    for (LayerRow layer : new OutsideChanges(context, site).suspects(layers())) {
+      suspects.add(layer.id());
+      run(site.file(layer), () -> verifySuspect(layer));
     }
     return suspects;
   }

@@ -6,6 +6,7 @@ import io.varve.engine.VarveException;
 import io.varve.engine.catalog.CatalogTx;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.row.RowTable;
 import io.varve.engine.internal.row.RowType;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -13,7 +14,9 @@ import java.nio.file.NoSuchFileException;
 import java.nio.file.attribute.BasicFileAttributes;
 import java.util.ArrayList;
 import java.util.Collection;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.UUID;
 import java.util.concurrent.TimeUnit;
@@ -57,6 +60,17 @@ public final class FileStamps {
     return context.read(tx -> ROWS.in(tx, site.row().id()).get(layer));
   }
 
+  /// The stamps of those layers that have one, read in one transaction.
+  public Map<UUID, Stamp> recorded(Collection<UUID> layers) {
+    Map<UUID, Stamp> stamps = new HashMap<>();
+    context.read(tx -> {
+      RowTable<Stamp> rows = ROWS.in(tx, site.row().id());
+      layers.forEach(layer -> rows.get(layer).ifPresent(stamp -> stamps.put(layer, stamp)));
+      return true;
+    });
+    return stamps;
+  }
+
   public void put(CatalogTx tx, Stamp stamp) {
     ROWS.in(tx, site.row().id()).put(stamp);
   }
@@ -65,19 +79,13 @@ public final class FileStamps {
     ROWS.in(tx, site.row().id()).delete(layer);
   }
 
-  /// True if the layer has a stamp, and its file still matches it.
-  private boolean isCurrent(UUID layer) throws IOException {
-    Stamp recorded = recorded(layer).orElse(null);
-    return recorded != null && recorded.equals(actual(layer));
-  }
-
   /// Begins a change that keeps the content of layers. Checks their stamps first, because renewing
   /// them afterwards would hide an earlier change by another program.
   public Change before(Collection<UUID> layers) throws IOException {
     List<UUID> current = new ArrayList<>();
-    for (UUID layer : layers) {
-      if (isCurrent(layer)) {
-        current.add(layer);
+    for (Stamp stamp : recorded(layers).values()) {
+      if (stamp.equals(actual(stamp.layer))) {
+        current.add(stamp.layer);
       }
     }
     return new Change(current);
@@ -102,9 +110,9 @@ public final class FileStamps {
     public void renew() {
       try {
         List<Stamp> changed = new ArrayList<>();
-        for (UUID layer : current) {
-          Stamp stamp = actual(layer);
-          if (stamp.size >= 0 && recorded(layer).filter(old -> !old.equals(stamp)).isPresent()) {
+        for (Stamp old : recorded(current).values()) {
+          Stamp stamp = actual(old.layer);
+          if (stamp.size >= 0 && !stamp.equals(old)) {
             changed.add(stamp);
           }
         }
