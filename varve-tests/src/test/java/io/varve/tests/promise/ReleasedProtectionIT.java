@@ -83,12 +83,14 @@ class ReleasedProtectionIT {
       assertThat(kvm1.varve().run("backup", "create", "vm:shop", "offsite").code()).isEqualTo(1);
       assertReads(kvm1, "vault/shop", StoredProtection.SECOND);
 
+      StoredProtection.saveDefinition(kvm1, libvirt);
       define(kvm2);
       upkeepContinuesTheProtection(kvm2);
       passwordAloneRestoresEachBackup(fresh, stored);
       kvm2.ok("vm protect shop --off");
       kvm2.ok("doctor --deep");
 
+      StoredProtection.saveDefinition(kvm2, libvirt);
       define(kvm1);
       kvm1.ok("vm restore vault/shop --pool main --failback --libvirt " + libvirt.uri());
       assertReads(kvm1, "main/shop", 33);
@@ -128,9 +130,7 @@ class ReleasedProtectionIT {
     assertReads(host, "main/newest", 33);
   }
 
-  /// Replaces the other host's domain.
   private static void define(Host host) throws IOException {
-    libvirt.virsh("undefine", "shop");
     libvirt.virsh("define", host.folder().resolve("shop.xml").toString()).ok();
   }
 

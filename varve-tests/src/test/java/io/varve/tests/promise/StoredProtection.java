@@ -75,7 +75,7 @@ record StoredProtection(Instant made, Path folder) {
   }
 
   /// Both hosts use one libvirtd, which can have only one of the two domains.
-  private static void saveDefinition(Host host, LibvirtDaemon libvirt) throws IOException {
+  static void saveDefinition(Host host, LibvirtDaemon libvirt) throws IOException {
     String xml = libvirt.virsh("dumpxml", "shop").ok().out();
     Files.writeString(
         host.folder().resolve("shop.xml"), xml.replaceAll("<emulator>.*</emulator>", ""));
