@@ -198,6 +198,10 @@ final class VmDoctor {
     DiskRow disk = layer == null ? null : context.read(tx -> tx.disk(layer.disk())).orElse(null);
     if (layer == null || disk == null) {
       boolean inPool = site.virtual() && site.folder().equals(file.getParent());
+      if (inPool && found.has(Kind.MIXED_FILES)) {
+        // The administrator's choice may list this layer.
+        return;
+      }
       LayerRow successor =
           inPool && !exists && device.writable() && saved == null ? successor(file) : null;
       if (successor != null) {
