@@ -70,11 +70,14 @@ class DefinedFilesTest {
   @Test
   void findsATpmStateInOneFile() throws IOException {
     Path state = Files.createFile(folder.resolve("state"));
-    String tpm = "<tpm><backend type='emulator'><source type='file' path='%s'/></backend></tpm>";
-    assertThat(
-            DefinedFiles.in(
-                stores("<domain><devices>" + tpm.formatted(state) + "</devices></domain>")))
-        .containsExactly(new VmFile("tpm-file", state));
+    String domain =
+        """
+        <domain><devices><tpm>
+          <backend type='emulator'><source type='file' path='%s'/></backend>
+        </tpm></devices></domain>
+        """
+            .formatted(state);
+    assertThat(DefinedFiles.in(stores(domain))).containsExactly(new VmFile("tpm-file", state));
   }
 
   @Test
