@@ -164,6 +164,8 @@ class LibvirtHookIT {
     define("web", disk(saved, "vda", ""));
     bed.start("web");
     bed.virsh("managedsave", "web");
+    // Without its record, the hook cannot follow the snapshot.
+    shell("rm " + bed.folder + "/pool/saves/*");
     cli.ok("snapshot", "create", "web@later");
     assertRefused("web", saved);
 

@@ -90,7 +90,8 @@ class LibvirtInventoryIT {
 
   /// Runs the `virsh` command that ends a message.
   private static void typeLastCommand(String message) throws IOException {
-    ToolRun.of(List.of("sh", "-c", message.substring(message.lastIndexOf("virsh ")).strip())).ok();
+    ToolRun.of(List.of("sh", "-c", message.substring(message.lastIndexOf(": virsh ") + 1).strip()))
+        .ok();
   }
 
   @Test

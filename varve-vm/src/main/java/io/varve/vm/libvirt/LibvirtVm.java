@@ -123,9 +123,18 @@ final class LibvirtVm implements RunningVm {
   @Override
   public @Nullable ManagedSave managedSave() throws VmException {
     DomainAddress address = new DomainAddress(daemon.uri(), domain.name());
-    return answer(new SavedDefinition(domain)::exists)
-        ? new ManagedSave(address.virsh("start"), address.virsh("managedsave-remove"))
-        : null;
+    if (!answer(new SavedDefinition(domain)::exists)) {
+      return null;
+    }
+    String discard = address.virsh("managedsave-remove");
+    // libvirt then reports a save to a file, which protects the disks that the hook cannot check.
+    if (!served().isEmpty()
+        || disks().stream()
+            .anyMatch(
+                disk -> disk.writable() && !disk.file().resolveSibling("").endsWith("layers"))) {
+      discard += " && " + address.virsh("start --paused") + " && " + address.virsh("destroy");
+    }
+    return new ManagedSave(address.virsh("start"), discard);
   }
 
   @Override

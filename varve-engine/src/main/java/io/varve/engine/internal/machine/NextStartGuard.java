@@ -107,7 +107,8 @@ public record NextStartGuard(Context context, VmConnector connector) {
     return new RefusedException(
         ProblemCode.VM_REFUSED,
         "VM '%s' was stopped by virsh save, and that file names its present disks".formatted(vm),
-        "Restore it first with virsh restore. If the file is no longer needed, start the VM.");
+        "Restore it first with virsh restore. If the save is discarded or no longer needed, start"
+            + " the VM; virsh start --paused and virsh destroy are enough.");
   }
 
   public static RefusedException noSnapshot(String vm) {

@@ -322,7 +322,7 @@ final class VmRestore implements OverlaySwitch.Host {
       resumeIfPaused();
       transport.serving(plan);
       context.step("restore", "serving");
-      try (Closeable _ = watch(factory)) {
+      try (Closeable _ = watch()) {
         retry(this::fetchAnew);
         retry(this::switchDisks);
       }
@@ -354,7 +354,9 @@ final class VmRestore implements OverlaySwitch.Host {
   }
 
   /// QEMU pauses the guest if it finds the export gone, and may need several requests to reconnect.
-  private Closeable watch(VmFactory factory) {
+  private Closeable watch() throws VmException {
+    // Its own, because the interrupt makes a factory unusable.
+    VmFactory factory = factory();
     Thread watcher =
         Thread.ofPlatform()
             .daemon()

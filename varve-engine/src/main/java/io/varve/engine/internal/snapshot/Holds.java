@@ -63,7 +63,7 @@ public final class Holds {
           throw held(
               snapshot,
               hold,
-              "Finish that restore with varve vm restore --resume, or discard it with --abort. If"
+              "Resume or abort that restore on its host. If"
                   + " it no longer exists: varve snapshot release "
                   + snapshot);
         }
