@@ -84,8 +84,9 @@ class LibvirtMemoryIT {
     String request =
         """
         {"execute": "guest-exec", "arguments": {"path": "/bin/sh", "arg": ["-c", "%s"]}}\
-        """;
-    daemon.virsh("qemu-agent-command", "shop", request.formatted(script)).ok();
+        """
+            .formatted(script);
+    daemon.virsh("qemu-agent-command", "shop", request).ok();
     for (int i = 0; !daemon.virsh("domtime", "shop").ok().out().contains(" 100000"); i++) {
       assertThat(i).as("polls of the guest's clock").isLessThan(100);
       guest.awaitProgress();

@@ -4,6 +4,7 @@ package io.varve.vm.libvirt;
 import io.varve.engine.model.VmCloneChange;
 import io.varve.engine.vm.BootTest;
 import io.varve.engine.vm.FirmwareStore;
+import io.varve.engine.vm.GivenDisk;
 import io.varve.engine.vm.NewVm;
 import io.varve.engine.vm.SavedMemory;
 import io.varve.engine.vm.VariablesFile;
@@ -73,7 +74,8 @@ final class DomainFactory implements VmFactory {
   }
 
   @Override
-  public List<String> checkResume(SavedMemory memory, @Nullable NewVm restored) throws VmException {
+  public List<String> checkResume(
+      SavedMemory memory, @Nullable NewVm restored, List<GivenDisk> served) throws VmException {
     return call(
         "resume",
         connection -> {
@@ -83,6 +85,9 @@ final class DomainFactory implements VmFactory {
                 restored == null
                     ? new StoredDefinition(domain).read()
                     : build(connection, restored).definition();
+            for (GivenDisk disk : served) {
+              next.diskFor(disk, next).takeFrom(disk);
+            }
             Optional<QemuUser> user =
                 StateFolders.of(address.uri(), connection).equals(StateFolders.SYSTEM)
                     ? Optional.empty()

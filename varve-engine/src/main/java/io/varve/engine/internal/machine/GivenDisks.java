@@ -172,7 +172,8 @@ public final class GivenDisks {
     }
   }
 
-  private GivenDisk given(DiskAddress disk, Path socket) {
+  /// The disk as the server at this socket exports it.
+  public GivenDisk given(DiskAddress disk, Path socket) {
     Resolver.Found found = resolver.disk(disk);
     LayerRow active = Layers.active(context, found.disk());
     List<LayerRow> chain =

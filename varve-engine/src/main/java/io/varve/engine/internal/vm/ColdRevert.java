@@ -37,6 +37,7 @@ import io.varve.engine.internal.vm.RevertPlan.Step;
 import io.varve.engine.internal.vm.VmSnapshots.Coverage;
 import io.varve.engine.model.VmCloneChange;
 import io.varve.engine.model.VmSnapshotSpec;
+import io.varve.engine.vm.GivenDisk;
 import io.varve.engine.vm.NewVm;
 import io.varve.engine.vm.VmException;
 import io.varve.engine.vm.VmFactory;
@@ -160,8 +161,15 @@ public final class ColdRevert extends StepListOperation<ColdRevert.Reverting> {
     NewVm restored = spec.definition() ? newVm(state, coverage, spec.trusted(), List.of()) : null;
     List<VmCloneChange> changes = restored == null ? List.of() : factory.preview(restored);
     if (spec.resume()) {
+      List<GivenDisk> served =
+          served(machine).stream()
+              .map(each -> givenDisks.given(DiskAddress.parse(each.disk), each.socket))
+              .toList();
       factory
-          .checkResume(VmRevert.memory(machine.name(), state), restored)
+          .checkResume(
+              VmRevert.memory(machine.name(), state),
+              restored,
+              restored == null ? List.of() : served)
           .forEach(context.config().progress()::warning);
     }
     return changes;
