@@ -28,7 +28,8 @@ record FirmwareGuard(Context context, VmConnector connector, String vm) {
     }
     VmFirmware firmware = VmFirmware.of(connector, vm);
     Optional<RefusedException> refusal =
-        firmware.refusal("varve vm snapshot --force saves the disks alone.");
+        firmware.refusal(
+            "To save the disks alone: varve vm snapshot %s@NAME --force.".formatted(vm));
     if (refusal.isPresent() && !spec.force()) {
       throw refusal.get();
     }

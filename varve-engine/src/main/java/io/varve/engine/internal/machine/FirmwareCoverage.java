@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-package io.varve.engine.internal.state;
+package io.varve.engine.internal.machine;
 
-import io.varve.engine.internal.machine.VmLinks;
+import io.varve.engine.internal.state.SavedVmState;
 import io.varve.engine.model.Consistency;
 import io.varve.engine.vm.FirmwareStore.Kind;
 import io.varve.engine.vm.VmFactory;
