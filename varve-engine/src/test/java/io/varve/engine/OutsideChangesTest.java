@@ -172,11 +172,17 @@ final class OutsideChangesTest {
   @Test
   void aStreamDoesNotLeaveTheChangeOut() throws IOException {
     overwrite("s1", 5 * BLOCK);
-    assertThat(modified()).containsExactly(true);
     assertThatThrownBy(() ->
             bed.varve
                 .diffs()
                 .send(at("d@s1"), at("d@s2"), DiffSpec.USUAL, new ByteArrayOutputStream()))
+        .hasMessageContaining("changed by another program");
+  }
+
+  @Test
+  void aListOfRangesDoesNotLeaveTheChangeOut() throws IOException {
+    overwrite("s1", 5 * BLOCK);
+    assertThatThrownBy(() -> bed.varve.diffs().ranges(at("d@s1"), at("d"), false, (_, _, _) -> {}))
         .hasMessageContaining("changed by another program");
   }
 

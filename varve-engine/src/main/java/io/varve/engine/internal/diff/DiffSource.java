@@ -8,9 +8,11 @@ import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.catalog.SnapshotRow;
 import io.varve.engine.internal.integrity.AcceptedChange;
 import io.varve.engine.internal.integrity.KnownDamage;
+import io.varve.engine.internal.integrity.OutsideChanges;
 import io.varve.engine.internal.job.OperationRunner;
 import io.varve.engine.internal.open.Sources;
 import io.varve.engine.internal.pool.Context;
+import io.varve.engine.internal.pool.PoolSite;
 import io.varve.engine.internal.pool.Problems;
 import io.varve.engine.internal.space.RangeSet;
 import io.varve.engine.internal.tree.ComputeSnapshots;
@@ -20,6 +22,7 @@ import io.varve.engine.model.SnapshotKind;
 import io.varve.image.diff.DiffOp;
 import io.varve.image.qcow2.InternalSnapshot;
 import java.io.IOException;
+import java.nio.file.Files;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
@@ -98,6 +101,19 @@ public record DiffSource(@Nullable State from, State to, DiffOp.Sides sides)
   public void requireUndamaged(Context context) throws IOException {
     UUID base = from == null ? null : from.layers.getFirst();
     new KnownDamage(context).requireNone(to.found.site(), to.layers.getFirst(), base);
+  }
+
+  /// Refuses a state that another program has changed, because the difference would lack that. A
+  /// pool that this process can only read is not verified.
+  void requireUnmodified(Context context) throws IOException {
+    for (State state : from == null ? List.of(to) : List.of(from, to)) {
+      PoolSite site = state.found.site();
+      if (site.virtual()
+          && context.rows().hostRefusal(site) == null
+          && Files.isWritable(site.root())) {
+        new OutsideChanges(context, site).requireNone(state.layers.getFirst());
+      }
+    }
   }
 
   private static void closeAfter(State state, RuntimeException e) {

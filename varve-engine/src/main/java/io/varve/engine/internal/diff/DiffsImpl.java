@@ -51,6 +51,9 @@ public final class DiffsImpl implements Diffs {
       @Nullable DiskAddress from, DiskAddress to, boolean byContent, RangeSink sink) {
     try (DiffSides sides = DiffSides.open(context, operations, sources, moments, from, to)) {
       DiffSource source = sides.source();
+      if (from != null) {
+        source.requireUnmodified(context);
+      }
       long[] sums = new long[3];
       RangeSink counted =
           (start, length, zero) -> {
@@ -74,6 +77,7 @@ public final class DiffsImpl implements Diffs {
       @Nullable DiskAddress from, DiskAddress to, DiffSpec spec, OutputStream out) {
     try (DiffSides sides = DiffSides.open(context, operations, sources, moments, from, to)) {
       DiffSource source = sides.source();
+      source.requireUnmodified(context);
       source.requireUndamaged(context);
       DiffTotals totals =
           DiffSender.send(
