@@ -178,6 +178,27 @@ class AdditionalBackupTest {
     assertThat(backups()).hasSize(2).allMatch(name -> name.startsWith("auto-"));
   }
 
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void scheduledSnapshotsAreBackedUpAfterAnOutage(boolean byHand) throws IOException {
+    protect(2, "7d", REPOSITORY);
+    Path away = Files.move(folder.resolve("repository"), folder.resolve("away"));
+    for (int day = 0; day < 2; day++) {
+      work(Duration.ofDays(1));
+      assertThat(bed.call(ScheduleOperations.UPKEEP, new RunUpkeep(null, false)).ok()).isFalse();
+    }
+    Files.move(away, folder.resolve("repository"));
+    work();
+    if (byHand) {
+      backUp();
+    } else {
+      bed.varve().vms().snapshot("shop", "broken", VmSnapshotSpec.PLAIN);
+    }
+    upkeep();
+
+    assertThat(backups()).hasSize(4).isEqualTo(snapshots("main/a"));
+  }
+
   @Test
   void aRevertToYesterdayKeepsTodaysBackup() throws IOException {
     String yesterday = protect(1, "7d", REPOSITORY);

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.replication;
 
+import io.varve.engine.DamagedException;
 import io.varve.engine.DiskAddress;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
@@ -70,9 +71,9 @@ record GroupBackup(
     return DiskAddress.parseDisk(disk.address());
   }
 
-  /// @return the outcome for each disk
-  List<CopyOutcome> store(
-      SourceSnapshots.Selection selection, SourceSnapshots snapshots, BackupTarget target)
+  private record Written(BackupTarget.Source source, BackupTarget.Stored stored) {}
+
+  private Written write(SourceSnapshots.Selection selection, BackupTarget target)
       throws IOException {
     BackupTarget.Source source;
     BackupTarget.Stored stored;
@@ -89,9 +90,30 @@ record GroupBackup(
       }
       record(disk, source.disks().get(i));
     }
+    return new Written(source, stored);
+  }
+
+  /// Backs up the scheduled snapshots that were missed, and then the selected one.
+  ///
+  /// @return the outcome for each disk
+  List<CopyOutcome> store(
+      SourceSnapshots.Selection selection, SourceSnapshots snapshots, BackupTarget target)
+      throws IOException {
     List<String> warnings = new ArrayList<>(group.leftOut());
+    List<Written> written = new ArrayList<>();
+    for (SourceSnapshots.Selection missed : snapshots.missed(selection, to)) {
+      try {
+        written.add(write(missed, target));
+      } catch (DamagedException | RefusedException e) {
+        // It must not prevent the backup of the newest state.
+        warnings.add(
+            "@%s is not backed up: %s"
+                .formatted(missed.snapshots().values().iterator().next().name(), e.reason()));
+      }
+    }
+    written.add(write(selection, target));
     warnings.addAll(selection.warnings());
-    warnings.addAll(stored.notes());
+    written.forEach(each -> warnings.addAll(each.stored.notes()));
     List<UUID> jobs = List.of();
     try {
       jobs = Problems.guard(() -> snapshots.deleteUnneeded(false));
@@ -99,16 +121,22 @@ record GroupBackup(
       warnings.add("old backup snapshots stay until the next run: " + e.reason());
     }
     List<CopyOutcome> outcomes = new ArrayList<>();
-    for (BackupTarget.Disk disk : source.disks()) {
+    for (BackupTarget.Disk disk : written.getLast().source.disks()) {
       String snapshot = disk.snapshot().name();
-      boolean first = outcomes.isEmpty();
+      int index = outcomes.size();
+      boolean first = index == 0;
       outcomes.add(
           new CopyOutcome(
               disk.address(),
               null,
               null,
-              stored.isNew() ? List.of(snapshot) : List.of(),
-              stored.bytes().getOrDefault(disk.name(), 0L),
+              written.stream()
+                  .filter(each -> each.stored.isNew())
+                  .map(each -> each.source.disks().get(index).snapshot().name())
+                  .toList(),
+              written.stream()
+                  .mapToLong(each -> each.stored.bytes().getOrDefault(disk.name(), 0L))
+                  .sum(),
               0,
               first ? jobs : List.of(),
               snapshot,

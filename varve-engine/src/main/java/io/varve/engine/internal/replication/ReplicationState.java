@@ -52,6 +52,10 @@ public final class ReplicationState {
     return find(disk, to).isPresent();
   }
 
+  boolean isFollowed(Resolver.Found disk, String to) {
+    return find(disk, to).filter(ReplicationRow::followed).isPresent();
+  }
+
   @Nullable UUID base(Resolver.Found disk, String to) {
     return find(disk, to).map(ReplicationRow::base).orElse(null);
   }

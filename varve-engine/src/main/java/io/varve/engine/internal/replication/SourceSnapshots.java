@@ -199,6 +199,24 @@ final class SourceSnapshots {
                 .formatted(group.atomicVm()));
   }
 
+  /// The scheduled snapshots between a followed destination's last backup and the selected one,
+  /// oldest first. Their own backups have failed.
+  List<Selection> missed(Selection selection, String to) {
+    Resolver.Found first = group.disks().getFirst();
+    SourceHistory history = SourceHistory.of(services, address(first));
+    SnapshotView selected = selection.snapshots().get(first.address());
+    if (!replication.isFollowed(first, to) || history.find(replication.base(first, to)) == null) {
+      return List.of();
+    }
+    Set<UUID> sent = replication.everSent(first, to, history);
+    Map<String, List<SnapshotView>> branches = branches();
+    return history.upTo(selected).stream()
+        .filter(view -> !view.equals(selected) && !sent.contains(view.id()))
+        .filter(view -> replication.isScheduled(first, view))
+        .map(view -> new Selection(named(branches, view.name()), false, List.of(), null))
+        .toList();
+  }
+
   /// The current branch of each disk, oldest first, by the disk's address.
   private Map<String, List<SnapshotView>> branches() {
     Map<String, List<SnapshotView>> branches = new LinkedHashMap<>();
