@@ -8,6 +8,7 @@ import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
 import static org.assertj.core.api.Assertions.tuple;
 
 import io.varve.engine.integrity.Integrity;
+import io.varve.engine.integrity.RepairSource;
 import io.varve.engine.integrity.ScrubSpec;
 import io.varve.engine.model.Consistency;
 import io.varve.engine.model.SnapshotKindChoice;
@@ -23,6 +24,8 @@ import java.nio.file.Path;
 import java.nio.file.attribute.FileTime;
 import java.time.Duration;
 import java.util.List;
+import java.util.Map;
+import java.util.UUID;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -133,6 +136,27 @@ class VmStatesTest {
         .isThrownBy(() -> bed.varve.vms().resume("shop"))
         .withMessageContaining("changed by another program");
     integrity.accept(ScrubSpec.of("p"));
+    assertThatExceptionOfType(RefusedException.class)
+        .isThrownBy(() -> bed.varve.vms().resume("shop"))
+        .withMessageContaining("was changed after it was taken");
+  }
+
+  @Test
+  void memoryIsNotResumedAfterTheChangeThatItSawWasDiscarded() throws IOException {
+    vm.write("vda", 0, 7, BLOCK);
+    Path layer = file("a");
+    UUID base = take("base", VmSnapshotSpec.PLAIN).disks().getFirst().id();
+    RepairSource replica = BitRot.source(Map.of(base, bed.readAll("a@base")));
+    Integrity integrity = Integrity.of(bed.varve);
+    integrity.update(ScrubSpec.of("p"));
+    assertThat(BitRot.inData(layer, 0) && BitRot.inData(layer, 1)).isTrue();
+    Files.setLastModifiedTime(layer, FileTime.fromMillis(0));
+    take("whole", WITH_MEMORY);
+    vm.shutDown();
+    integrity.update(ScrubSpec.of("p"));
+
+    assertThat(integrity.repair(ScrubSpec.of("p").withDiscardChanges(true), replica).remaining())
+        .isEmpty();
     assertThatExceptionOfType(RefusedException.class)
         .isThrownBy(() -> bed.varve.vms().resume("shop"))
         .withMessageContaining("was changed after it was taken");

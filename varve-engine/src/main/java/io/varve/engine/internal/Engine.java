@@ -247,7 +247,8 @@ public final class Engine
 
   @Override
   public Integrity integrity() {
-    return new IntegrityImpl(parts.context(), parts.journal(), parts.resolver(), parts.connector());
+    return new IntegrityImpl(
+        parts.context(), parts.journal(), parts.resolver(), parts.operations(), parts.connector());
   }
 
   @Override

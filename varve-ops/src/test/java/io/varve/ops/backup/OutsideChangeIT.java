@@ -172,6 +172,27 @@ class OutsideChangeIT {
     assertHealthy();
   }
 
+  /// The commit empties that snapshot, which still matches its checksums until the discard.
+  @Test
+  void discardingTheCommitOfASnapshotKeepsThatSnapshotsWrites() throws IOException {
+    bed.write("shop", 0, 512);
+    bed.write("shop", 2 * MIB, 512);
+    Path tuesday = bed.ops.varve().disks().path(SHOP);
+    bed.snapshot("shop", "tuesday");
+    String guest = read("main/shop");
+    assertHealthy();
+    List<Path> files = List.of(monday, tuesday);
+    files.forEach(file -> assertThat(file.toFile().setWritable(true)).isTrue());
+    qemu.img("commit", tuesday.toString()).ok();
+    files.forEach(file -> assertThat(file.toFile().setWritable(false)).isTrue());
+    assertThat(bed.upkeep().ok()).isFalse();
+
+    assertThat(repair(true).ok()).isTrue();
+    assertThat(read("main/shop@monday")).isEqualTo(original);
+    assertThat(read("main/shop")).isEqualTo(guest);
+    assertHealthy();
+  }
+
   @Test
   void discardingItKeepsTheOverwrittenBlocks() throws IOException {
     bed.write("shop", 0, 512);

@@ -159,6 +159,26 @@ class SavedGuestIT {
 
   @Test
   @Extended
+  void memoryThatSawAnOutsideChangeIsRefusedOnceThatIsDiscarded() throws IOException {
+    cli.ok("pool", "create", "usb", bed.folder.resolve("usb").toString());
+    cli.ok("disk", "send", "p/web", "usb");
+    write(2);
+    bed.virsh("destroy", "web");
+    ToolRun.of(List.of("qemu-img", "commit", bed.file("web").toString())).ok();
+    bed.start("web");
+    String[] discard = "scrub p/web --repair --discard-changes".split(" ");
+
+    bed.virsh("managedsave", "web");
+    Cli.Result refusal = cli.run(discard);
+    assertThat(refusal.out() + refusal.err()).contains("has a managed save");
+    bed.virsh("start", "web");
+    String image = save("image");
+    cli.ok(discard);
+    assertThat(refused("restore", image)).contains("changed or used since");
+  }
+
+  @Test
+  @Extended
   void savesOfTwoBootsOnOneLayerNeedADecision() throws IOException {
     String first = save("first");
     bed.start("web");

@@ -10,8 +10,9 @@ import io.varve.engine.internal.space.RangeSet;
 import java.util.Optional;
 import java.util.UUID;
 
-/// Records that a snapshot got new checksums for changed data. Its replicas and backups may have
-/// the earlier content, so every difference that starts from it includes these ranges.
+/// Records that a snapshot got new checksums for changed data, or lost a change to a backing layer
+/// that was discarded. Its replicas, its backups and its saved memory may have the earlier content,
+/// so every difference that starts from it includes these ranges.
 ///
 /// @param resized its size has changed too, so that no difference can start from it
 public record AcceptedChange(UUID snapshot, RangeSet ranges, boolean resized) {

@@ -12,6 +12,7 @@ import io.varve.engine.integrity.RepairSource;
 import io.varve.engine.integrity.ScrubResult;
 import io.varve.engine.integrity.ScrubSchedule;
 import io.varve.engine.integrity.ScrubSpec;
+import io.varve.engine.internal.job.OperationRunner;
 import io.varve.engine.internal.journal.Journal;
 import io.varve.engine.internal.machine.VmConnector;
 import io.varve.engine.internal.pool.Context;
@@ -28,9 +29,16 @@ public final class IntegrityImpl implements Integrity {
   private final Context context;
   private final Journal journal;
   private final Resolver resolver;
+  private final OperationRunner operations;
   private final VmConnector connector;
 
-  public IntegrityImpl(Context context, Journal journal, Resolver resolver, VmConnector connector) {
+  public IntegrityImpl(
+      Context context,
+      Journal journal,
+      Resolver resolver,
+      OperationRunner operations,
+      VmConnector connector) {
+    this.operations = operations;
     this.context = context;
     this.journal = journal;
     this.resolver = resolver;
@@ -58,7 +66,9 @@ public final class IntegrityImpl implements Integrity {
   @Override
   public RepairResult repair(ScrubSpec spec, RepairSource source) {
     return Problems.guard(() ->
-        new LayerRepair(context, connector.writers(), writable(spec.pool()), spec, source).run());
+        new LayerRepair(
+                context, operations, connector.writers(), writable(spec.pool()), spec, source)
+            .run());
   }
 
   @Override

@@ -13,6 +13,7 @@ import io.varve.engine.internal.tree.Family;
 import io.varve.engine.model.SnapshotKind;
 import java.io.IOException;
 import java.util.HashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.UUID;
@@ -45,15 +46,24 @@ final class LayerAcceptance {
     }
     LayerFiles.reseal(site.file(layer));
     verifier.verify(site, layer.id(), RangeSet.ALL, pace);
-    Set<UUID> branch = verifier.familyOf(layer.id()).branch(layer.id());
-    for (LayerRow above : context.read(tx -> ChecksumBuilder.frozen(tx, site))) {
-      if (!changed.isEmpty()
-          && branch.contains(above.id())
-          && !above.id().equals(layer.id())
-          && context.read(tx -> ChecksumRow.of(tx, above)).isPresent()) {
-        verifier.verify(site, above.id(), changed, pace);
-      }
+    verifyAbove(layer, changed);
+  }
+
+  /// Verifies the changed blocks of a layer in the layers that it backs.
+  void verifyAbove(LayerRow layer, RangeSet changed) throws IOException {
+    for (LayerRow above : changed.isEmpty() ? List.<LayerRow>of() : above(layer)) {
+      verifier.verify(site, above.id(), changed, pace);
     }
+  }
+
+  /// The layers with checksums that a layer backs, parents first.
+  List<LayerRow> above(LayerRow layer) {
+    Set<UUID> branch = verifier.familyOf(layer.id()).branch(layer.id());
+    return context.read(tx ->
+        ChecksumBuilder.frozen(tx, site).stream()
+            .filter(each -> branch.contains(each.id()) && !each.id().equals(layer.id()))
+            .filter(each -> ChecksumRow.of(tx, each).isPresent())
+            .toList());
   }
 
   /// Returns the blocks that got other checksums.
@@ -110,6 +120,11 @@ final class LayerAcceptance {
       throws IOException {
     boolean altered = context.read(tx -> ChecksumRow.of(tx, layer)).orElseThrow().altered();
     Map<LayerRow, RangeSet> reached = DamageReach.of(site, family, layer, changed, altered);
+    record(layer, reached, resized);
+  }
+
+  /// Gives an [AcceptedChange] to the snapshots among the readers of a layer.
+  void record(LayerRow layer, Map<LayerRow, RangeSet> reached, boolean resized) {
     context.write(tx -> {
       Map<UUID, UUID> snapshots = snapshotsByLayer(tx, layer);
       reached.forEach((each, ranges) -> {

@@ -12,14 +12,17 @@ import io.varve.engine.integrity.Damage;
 import io.varve.engine.integrity.RepairResult;
 import io.varve.engine.integrity.RepairSource;
 import io.varve.engine.integrity.ScrubSpec;
+import io.varve.engine.internal.job.OperationRunner;
 import io.varve.engine.internal.journal.FileStamps;
 import io.varve.engine.internal.machine.DiskWriters;
+import io.varve.engine.internal.machine.SaveRecords;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.LayerFiles;
 import io.varve.engine.internal.pool.PoolSite;
 import io.varve.engine.internal.pool.Problems;
 import io.varve.engine.internal.space.RangeSet;
 import io.varve.engine.internal.tree.Family;
+import io.varve.engine.internal.tree.Resolver;
 import io.varve.engine.model.Count;
 import io.varve.image.ExtentKind;
 import io.varve.image.GuestOffset;
@@ -31,7 +34,11 @@ import io.varve.image.storage.OtherReaders;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
+import java.util.HashSet;
 import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.UUID;
 
 /// Repairs the damaged layers of a pass, parents first.
 ///
@@ -42,6 +49,7 @@ import java.util.List;
 /// What another program has written is undone only on request, and not under a running guest.
 public final class LayerRepair {
   private final Context context;
+  private final OperationRunner operations;
   private final PoolSite site;
   private final ScrubPass pass;
   private final RepairSource source;
@@ -49,8 +57,14 @@ public final class LayerRepair {
   private final LayerVerifier verifier;
 
   public LayerRepair(
-      Context context, DiskWriters writers, PoolSite site, ScrubSpec spec, RepairSource source) {
+      Context context,
+      OperationRunner operations,
+      DiskWriters writers,
+      PoolSite site,
+      ScrubSpec spec,
+      RepairSource source) {
     this.context = context;
+    this.operations = operations;
     this.site = site;
     this.pass = new ScrubPass(context, writers, site, spec);
     this.source = source;
@@ -62,9 +76,14 @@ public final class LayerRepair {
   public RepairResult run() throws IOException {
     List<Damage> before = pass.damage();
     List<String> obstacles = new ArrayList<>();
-    List<LayerRow> layers = pass.damagedLayers();
-    List<LayerRow> failed = repair(layers, obstacles);
-    if (failed.size() < layers.size()) {
+    Set<UUID> tried = new HashSet<>();
+    List<LayerRow> failed = new ArrayList<>();
+    // Discarding a change may reveal damage in the layers above it.
+    for (List<LayerRow> layers = untried(tried); !layers.isEmpty(); layers = untried(tried)) {
+      layers.forEach(layer -> tried.add(layer.id()));
+      failed.addAll(repair(layers, obstacles));
+    }
+    if (failed.size() < tried.size()) {
       // A rebuilt child may no longer read the block that its parent has lost.
       obstacles.clear();
       repair(failed, obstacles);
@@ -78,6 +97,10 @@ public final class LayerRepair {
     }
     List<Damage> remaining = pass.damage();
     return new RepairResult(ScrubPass.without(before, remaining), remaining, obstacles);
+  }
+
+  private List<LayerRow> untried(Set<UUID> tried) {
+    return pass.damagedLayers().stream().filter(layer -> !tried.contains(layer.id())).toList();
   }
 
   /// Returns the layers that were not repaired, and adds the reasons to `obstacles`.
@@ -112,20 +135,50 @@ public final class LayerRepair {
               + " scrub %s --accept.".formatted(site.row().name()),
           e);
     }
-    boolean modified =
-        context.read(tx -> ChecksumRow.of(tx, layer)).filter(ChecksumRow::modified).isPresent();
-    if (modified) {
+    ChecksumRow modified =
+        context.read(tx -> ChecksumRow.of(tx, layer)).filter(ChecksumRow::modified).orElse(null);
+    LayerAcceptance readers = new LayerAcceptance(context, site, pass::read);
+    if (modified != null) {
       requireDiscardable(layer);
+      beforeDiscard(layer, modified, readers);
     }
     FileStamps.Change stamp = new FileStamps(context, site).before(List.of(layer.id()));
     boolean replaced = verifier.locked(site, layer.id(), this::repairLocked).orElse(false);
-    if (modified) {
+    if (modified != null) {
       LayerFiles.reseal(site.file(layer));
     }
     stamp.renew();
     if (replaced) {
       verifier.verify(site, layer.id(), RangeSet.ALL, pass::read);
     }
+    if (modified != null) {
+      // A snapshot that was committed has had its own blocks in this layer.
+      readers.verifyAbove(layer, modified.damaged());
+    }
+  }
+
+  /// The disks and later snapshots that read the change are about to get other contents, which no
+  /// saved memory matches.
+  private void beforeDiscard(LayerRow layer, ChecksumRow row, LayerAcceptance readers)
+      throws IOException {
+    Map<LayerRow, RangeSet> reached =
+        DamageReach.of(site, verifier.familyOf(layer.id()), layer, row.damaged(), row.altered());
+    reached.keySet().removeIf(each -> each.id().equals(layer.id()));
+    List<Resolver.Found> disks =
+        context.read(tx -> tx.disksOfFamily(layer.family())).stream()
+            .filter(disk ->
+                reached.keySet().stream().anyMatch(each -> each.id().equals(disk.activeLayer())))
+            .map(disk -> new Resolver.Found(site, disk))
+            .toList();
+    operations.requireNoGuest(disks);
+    for (Resolver.Found disk : disks) {
+      new SaveRecords(context).expire(disk);
+    }
+    readers.record(layer, reached, false);
+    // After an interruption, the next upkeep verifies them.
+    List<LayerRow> above = readers.above(layer);
+    FileStamps stamps = new FileStamps(context, site);
+    context.write(tx -> above.forEach(each -> stamps.outdate(tx, each.id())));
   }
 
   private void requireDiscardable(LayerRow layer) throws IOException {

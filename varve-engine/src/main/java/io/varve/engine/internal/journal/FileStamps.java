@@ -75,6 +75,13 @@ public final class FileStamps {
     ROWS.in(tx, site.row().id()).put(stamp);
   }
 
+  /// Has a layer verified again, although its file is unchanged.
+  public void outdate(CatalogTx tx, UUID layer) {
+    ROWS.in(tx, site.row().id())
+        .get(layer)
+        .ifPresent(old -> put(tx, new Stamp(layer, old.size, 0)));
+  }
+
   public void delete(CatalogTx tx, UUID layer) {
     ROWS.in(tx, site.row().id()).delete(layer);
   }

@@ -81,12 +81,23 @@ public record SaveRecords(Context context) {
   /// Keeps running operations, in any process, from updating the disk's records. They stay valid if
   /// the disk is not changed after all.
   public void beforeChange(Resolver.Found disk) throws IOException {
-    for (Valid each : valid(disk.site(), disk.disk().family())) {
-      Entry old = each.record;
-      if (each.disk.equals(disk.disk().id())) {
-        new Entry(old.file, old.layer, old.stamp, context.newId().toString(), old.saves).write();
-      }
+    for (Entry old : valid(disk)) {
+      new Entry(old.file, old.layer, old.stamp, context.newId().toString(), old.saves).write();
     }
+  }
+
+  /// Makes the hook refuse the disk's saves. For a change that leaves its active layer as it is.
+  public void expire(Resolver.Found disk) throws IOException {
+    for (Entry old : valid(disk)) {
+      new Entry(old.file, old.layer, "changed", context.newId().toString(), old.saves).write();
+    }
+  }
+
+  private List<Entry> valid(Resolver.Found disk) throws IOException {
+    return valid(disk.site(), disk.disk().family()).stream()
+        .filter(each -> each.disk.equals(disk.disk().id()))
+        .map(Valid::record)
+        .toList();
   }
 
   private List<Valid> valid(PoolSite site, UUID family) throws IOException {
