@@ -205,7 +205,7 @@ final class DomainFactory implements VmFactory {
           test.variables(),
           daemon.answer(connection::libraryVersion) >= QCOW2_VARIABLES);
       builder.tpm(folders, test.uuid().toString());
-      TestBoot.isolate(builder);
+      TestBoot.isolate(builder, test);
       requirePlaces(builder, folders, true);
       install(builder);
       if (!folders.equals(StateFolders.SYSTEM)) {

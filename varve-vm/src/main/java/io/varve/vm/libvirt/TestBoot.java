@@ -45,12 +45,22 @@ final class TestBoot {
 
   /// Removes the devices through which a guest reaches anything outside, and adds those that the
   /// test reads.
-  static void isolate(DomainBuilder builder) {
+  static void isolate(DomainBuilder builder, BootTest test) {
     Element devices = Xml.child(builder.definition().root(), "devices").orElseThrow();
+    boolean hadAgent =
+        Xml.descendants(devices, "channel", "target").stream()
+            .anyMatch(target -> target.getAttribute("name").equals(AGENT));
     builder.removeDevices(
         "interface", "graphics", "audio", "sound", "redirdev", "channel", "serial", "console");
     // Not a file: SELinux lets virtlogd write only to libvirt's own log directory.
     Xml.add(devices, "serial").setAttribute("type", "pty");
+    // A host may not permit a channel that the VM never had, as with Debian's SELinux policy.
+    if (hadAgent || test.pattern() == null) {
+      addAgent(devices);
+    }
+  }
+
+  private static void addAgent(Element devices) {
     Element channel = Xml.add(devices, "channel");
     channel.setAttribute("type", "unix");
     Element target = Xml.add(channel, "target");
