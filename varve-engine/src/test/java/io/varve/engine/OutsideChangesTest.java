@@ -187,6 +187,14 @@ final class OutsideChangesTest {
   }
 
   @Test
+  void aRevertDoesNotRestoreTheChange() throws IOException {
+    overwrite("s2", 5 * BLOCK);
+    assertThatThrownBy(() -> bed.varve.snapshots().revert(at("d@s2"), null))
+        .hasMessageContaining("changed by another program");
+    bed.varve.snapshots().revert(at("d@s1"), null);
+  }
+
+  @Test
   void aRebuildKeepsTheOldFile() throws IOException {
     UUID id = bed.varve.snapshots().show(at("d@s2")).id();
     Map<UUID, byte[]> replica = Map.of(id, bed.readAll("d@s2"));

@@ -88,6 +88,26 @@ class VmStatesTest {
         .matches(damage -> damage.file().equals(memory) && damage.summary().endsWith("shop@whole"));
   }
 
+  @ParameterizedTest
+  @ValueSource(strings = {"uefi-vars", "memory"})
+  void aDamagedStateFileIsNotRestored(String name) throws IOException {
+    take("whole", WITH_MEMORY);
+    vm.shutDown();
+    Integrity integrity = Integrity.of(bed.varve);
+    integrity.scrub(ScrubSpec.of("p"));
+    BitRot.flip(
+        kept().stream().filter(file -> file.toString().endsWith(name)).findFirst().orElseThrow(), 0, 1);
+    integrity.scrub(ScrubSpec.of("p"));
+
+    assertThatExceptionOfType(DamagedException.class)
+        .isThrownBy(() -> {
+          bed.varve.vms().revert("shop", "whole", VmRevertSpec.PLAIN);
+          bed.varve.vms().resume("shop");
+        })
+        .withMessageContaining(name);
+    assertThat(variables).hasContent("boot from vda");
+  }
+
   @Test
   void tellsWhatWasReachedBesideWhatWasAsked() {
     assertThat(take("plain", VmSnapshotSpec.PLAIN).reached()).isEqualTo(Consistency.CRASH);
@@ -134,6 +154,9 @@ class VmStatesTest {
 
     assertThatExceptionOfType(DamagedException.class)
         .isThrownBy(() -> bed.varve.vms().resume("shop"))
+        .withMessageContaining("changed by another program");
+    assertThatExceptionOfType(DamagedException.class)
+        .isThrownBy(() -> bed.varve.vms().revert("shop", "whole", VmRevertSpec.PLAIN))
         .withMessageContaining("changed by another program");
     integrity.accept(ScrubSpec.of("p"));
     assertThatExceptionOfType(RefusedException.class)

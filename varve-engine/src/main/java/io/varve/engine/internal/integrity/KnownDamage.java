@@ -19,6 +19,7 @@ import io.varve.engine.model.NodeRole;
 import io.varve.image.qcow2.Qcow2Layer;
 import io.varve.image.storage.LockMode;
 import java.io.IOException;
+import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -87,6 +88,22 @@ public final class KnownDamage {
             .damagedFiles().stream()
                 .flatMap(file -> file.disks().stream())
                 .anyMatch(member -> member.snapshot().equals(snapshot.id()));
+  }
+
+  /// Refuses to restore files of a VM snapshot of these disks that are known to be damaged.
+  ///
+  /// @throws DamagedException if one is
+  public void requireIntact(List<Resolver.Found> disks, List<Path> files) throws IOException {
+    for (PoolSite site : disks.stream().map(Resolver.Found::site).distinct().toList()) {
+      for (Damage damage : new StateFileChecksums(context, site).damage()) {
+        if (files.contains(damage.file())) {
+          throw new DamagedException(
+              ProblemCode.CORRUPT_IMAGE,
+              damage.describe(damage.file().toString()),
+              damage.fix(site.row().name()));
+        }
+      }
+    }
   }
 
   private RangeSet shown(PoolSite site, LayerRow damaged, ChecksumRow row, UUID top)

@@ -11,6 +11,7 @@ import io.varve.engine.catalog.DiskRow;
 import io.varve.engine.catalog.HoldRow;
 import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.catalog.SnapshotRow;
+import io.varve.engine.internal.integrity.OutsideChanges;
 import io.varve.engine.internal.job.OperationRunner;
 import io.varve.engine.internal.lifecycle.PendingRemark;
 import io.varve.engine.internal.lifecycle.RestoreRow;
@@ -182,6 +183,7 @@ public final class SnapshotsImpl implements Snapshots {
     if (keepAs != null) {
       Names.check("snapshot", keepAs);
     }
+    requireUnmodified(operations.look(snapshot), name);
     return operations.onDisk(
         snapshot,
         found -> {
@@ -202,6 +204,15 @@ public final class SnapshotsImpl implements Snapshots {
           }
           return diskViews.of(again(found, snapshot));
         });
+  }
+
+  private void requireUnmodified(Resolver.Found found, String name) {
+    storageRow(found, name)
+        .ifPresent(row ->
+            Problems.guard(() -> {
+              new OutsideChanges(context, found.site()).requireNone(row.layer());
+              return true;
+            }));
   }
 
   private void revertStorage(Resolver.Found found, SnapshotRow row, @Nullable String keepAs)

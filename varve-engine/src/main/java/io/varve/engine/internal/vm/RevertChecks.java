@@ -7,6 +7,7 @@ import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
 import io.varve.engine.VarveException;
 import io.varve.engine.catalog.LayerRow;
+import io.varve.engine.internal.integrity.OutsideChanges;
 import io.varve.engine.internal.job.OperationRunner;
 import io.varve.engine.internal.machine.AttachmentGuard;
 import io.varve.engine.internal.machine.LiveDisk;
@@ -45,7 +46,8 @@ import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 
 /// The refusals of a [RevertPlan] that need I/O. A preview and a revert both run them, the latter
-/// before it stops the guest. They write nothing and keep no lock, so the steps check again.
+/// before it stops the guest. They record only the results of checksum verifications, and keep no
+/// lock, so the steps check again.
 record RevertChecks(
     Context context,
     OperationRunner operations,
@@ -69,6 +71,7 @@ record RevertChecks(
       requireNoOtherUser(machine, disk);
       if (disk.site().virtual()) {
         Standing.require(context, disk.site(), layer(disk, snapshot));
+        new OutsideChanges(context, disk.site()).requireNone(layer(disk, snapshot).id());
         RevertDisk.requireNoComputeSnapshots(file(disk), disk.address());
       } else if (!steps.contains(Step.LOAD)) {
         UnknownReaders.requireNoneOn(context, disk.site(), Layers.active(context, disk.disk()));

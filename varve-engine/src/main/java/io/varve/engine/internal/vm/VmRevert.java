@@ -6,6 +6,7 @@ import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
 import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.catalog.SnapshotRow;
+import io.varve.engine.internal.integrity.KnownDamage;
 import io.varve.engine.internal.integrity.OutsideChanges;
 import io.varve.engine.internal.job.OperationRunner;
 import io.varve.engine.internal.machine.LiveDisk;
@@ -159,8 +160,8 @@ public final class VmRevert {
     }
   }
 
-  /// Refuses if this user cannot put the snapshot's state files in place, and returns a warning for
-  /// each that has no place. The VM may be running.
+  /// Refuses if the snapshot's state files are damaged or this user cannot put them in place, and
+  /// returns a warning for each that has no place. The VM may be running.
   List<String> checkFiles(String vm, List<Resolver.Found> disks, String snapshot)
       throws IOException {
     SavedVmState state = snapshots.state(disks, snapshot).orElse(null);
@@ -168,6 +169,8 @@ public final class VmRevert {
       return List.of();
     }
     List<VmFile> destinations = fileRestore.places(vm, state);
+    new KnownDamage(context)
+        .requireIntact(disks, state.files().stream().map(VmFile::file).toList());
     VmFileRestore.requireReplaceable(destinations, state);
     return VmFileRestore.unplaced(destinations, state);
   }
@@ -270,12 +273,14 @@ public final class VmRevert {
       }
     }
     SavedVmState state = coverage == null ? null : coverage.state();
-    if (state == null || state.memory() == null) {
+    Path memory = state == null ? null : state.memory();
+    if (state == null || memory == null) {
       throw new RefusedException(
           ProblemCode.VM_REFUSED,
           "no memory was saved with " + vm + "@" + snapshot,
           "Start the VM normally: the guest boots from the snapshot.");
     }
+    new KnownDamage(context).requireIntact(disks, List.of(memory));
     requireSameDevices(vm, state, machine.disks());
     return state;
   }
