@@ -96,7 +96,9 @@ class VmStatesTest {
     Integrity integrity = Integrity.of(bed.varve);
     integrity.scrub(ScrubSpec.of("p"));
     BitRot.flip(
-        kept().stream().filter(file -> file.toString().endsWith(name)).findFirst().orElseThrow(), 0, 1);
+        kept().stream().filter(file -> file.toString().contains(name)).findFirst().orElseThrow(),
+        0,
+        1);
     integrity.scrub(ScrubSpec.of("p"));
 
     assertThatExceptionOfType(DamagedException.class)
@@ -162,6 +164,41 @@ class VmStatesTest {
     assertThatExceptionOfType(RefusedException.class)
         .isThrownBy(() -> bed.varve.vms().resume("shop"))
         .withMessageContaining("was changed after it was taken");
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void memoryIsNotResumedAfterAChangeThatPrecededTheChecksums(boolean upkeep) throws IOException {
+    vm.write("vda", 0, 7, BLOCK);
+    Path layer = file("a");
+    take("whole", WITH_MEMORY);
+    vm.shutDown();
+    assertThat(BitRot.inData(layer, 0)).isTrue();
+    Files.setLastModifiedTime(layer, FileTime.fromMillis(0));
+    bed.varve.snapshots().hold(at("a@whole"), "ann", "audit");
+    if (upkeep) {
+      Integrity.of(bed.varve).update(ScrubSpec.of("p"));
+    }
+
+    assertThatExceptionOfType(RefusedException.class)
+        .isThrownBy(() -> bed.varve.vms().resume("shop"))
+        .withMessageContaining("was changed after it was taken");
+  }
+
+  @Test
+  void memorySurvivesVarvesOwnChangesBeforeTheChecksums() throws IOException {
+    vm.write("vda", 0, 7, 4 * BLOCK);
+    take("older", VmSnapshotSpec.PLAIN);
+    vm.write("vda", 0, 8, BLOCK);
+    take("whole", WITH_MEMORY);
+    vm.shutDown();
+    bed.varve.snapshots().hold(at("a@whole"), "ann", "audit");
+    bed.varve.snapshots().delete(List.of(at("a@older")));
+    bed.runJobs();
+    bed.varve.vms().revert("shop", "whole", VmRevertSpec.PLAIN);
+    Integrity.of(bed.varve).update(ScrubSpec.of("p"));
+
+    bed.varve.vms().resume("shop");
   }
 
   @Test

@@ -121,6 +121,15 @@ final class ChecksumBuilder {
       }
       return "it shares a block with a damaged backing layer";
     }
+    // A job renews the stamp only after its own writes.
+    if (job == null
+        && before.stream().allMatch(each -> each.state().ended())
+        && new OutsideChanges(context, site).isUnverifiable(stamp)) {
+      context.write(tx ->
+          tx.snapshotOfLayer(id)
+              .ifPresent(
+                  row -> new AcceptedChange(row.id(), RangeSet.NONE, false).add(tx, layer.pool())));
+    }
     return publish(
         layer,
         computed.checksums,

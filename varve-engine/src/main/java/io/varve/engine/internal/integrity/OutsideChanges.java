@@ -60,13 +60,30 @@ public final class OutsideChanges {
   public void requireResumable(UUID layer) throws IOException {
     requireNone(layer);
     SnapshotRow snapshot = context.read(tx -> tx.snapshotOfLayer(layer)).orElse(null);
-    if (snapshot != null && AcceptedChange.of(context, site, snapshot.id()).isPresent()) {
+    if (snapshot != null
+        && (AcceptedChange.of(context, site, snapshot.id()).isPresent()
+            || isUnverifiable(stamps.actual(layer)))) {
       throw new RefusedException(
           ProblemCode.VM_REFUSED,
-          "the data of @%s was changed after it was taken, so its memory cannot be resumed"
+          "the file of @%s was changed after it was taken, so its memory cannot be resumed"
               .formatted(snapshot.name()),
           "Boot the guest from the snapshot, without its memory.");
     }
+  }
+
+  /// Stamps the layer of a new snapshot with memory. Until it has checksums, any write by another
+  /// program then invalidates that memory, because nothing can show that it was harmless.
+  public void watch(UUID layer) throws IOException {
+    FileStamps.Stamp stamp = stamps.actual(layer);
+    context.write(tx -> stamps.put(tx, stamp));
+  }
+
+  /// True if a layer that is [#watch]ed has changed before it got checksums.
+  boolean isUnverifiable(FileStamps.Stamp actual) {
+    return stamps.recorded(actual.layer()).filter(old -> !old.equals(actual)).isPresent()
+        && context
+            .read(tx -> ChecksumRow.ROWS.in(tx, site.row().id()).get(actual.layer()))
+            .isEmpty();
   }
 
   /// The layers that have checksums, and whose files have changed since they were last verified.

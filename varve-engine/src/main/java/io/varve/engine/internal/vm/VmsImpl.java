@@ -7,7 +7,9 @@ import io.varve.engine.Names;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
 import io.varve.engine.Vms;
+import io.varve.engine.catalog.SnapshotRow;
 import io.varve.engine.internal.clone.ClonesImpl;
+import io.varve.engine.internal.integrity.OutsideChanges;
 import io.varve.engine.internal.job.OperationRunner;
 import io.varve.engine.internal.lifecycle.PendingRemark;
 import io.varve.engine.internal.machine.Definitions;
@@ -285,9 +287,23 @@ public final class VmsImpl implements Vms {
     return Problems.guard(() ->
         EngineCall.asOneLook(() -> {
           Machine machine = disks.of(name);
-          return new FirmwareGuard(context, connector, name)
-              .around(spec, remark, () -> takeAll(machine, snapshot, spec, excluded, remark));
+          VmSnapshotOutcome outcome =
+              new FirmwareGuard(context, connector, name)
+                  .around(spec, remark, () -> takeAll(machine, snapshot, spec, excluded, remark));
+          if (spec.memory()) {
+            watchLayers(machine, outcome.name());
+          }
+          return outcome;
         }));
+  }
+
+  private void watchLayers(Machine machine, String snapshot) throws IOException {
+    for (Resolver.Found disk : machine.found()) {
+      SnapshotRow row = context.read(tx -> tx.snapshot(disk.disk().id(), snapshot)).orElse(null);
+      if (row != null && disk.site().virtual()) {
+        new OutsideChanges(context, disk.site()).watch(row.layer());
+      }
+    }
   }
 
   private VmSnapshotOutcome takeAll(
