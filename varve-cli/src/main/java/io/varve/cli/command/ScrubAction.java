@@ -14,6 +14,7 @@ import io.varve.api.scrub.SetScrubSchedule;
 import io.varve.cli.ExitCode;
 import io.varve.cli.UsageException;
 import io.varve.engine.model.Count;
+import io.varve.ops.Problems;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
@@ -180,7 +181,7 @@ final class ScrubAction extends Action {
         .filter(DamagedFile::modified)
         .map(DamagedFile::cure)
         .distinct()
-        .forEach(cure -> lines.add("  cure: " + cure));
+        .forEach(cure -> lines.add("  cure: " + Problems.cure(cure)));
     if (!damage.stream().allMatch(DamagedFile::modified)) {
       lines.add(
           "  cure: repair it from a replica: varve scrub %s --repair --damaged".formatted(pool));
@@ -242,7 +243,7 @@ final class ScrubAction extends Action {
   private static void accept(Session session, String pool, @Nullable String disk)
       throws IOException {
     if (!session.confirmed(
-        "keep the damaged or changed data as it is; it cannot be repaired afterwards")) {
+        "Keeps the damaged or changed data as it is. It cannot be repaired afterwards.")) {
       return;
     }
     AcceptedDamage result = session.call(ScrubOperations.ACCEPT, new AcceptDamage(pool, disk));

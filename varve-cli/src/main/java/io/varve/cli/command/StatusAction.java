@@ -15,6 +15,7 @@ import io.varve.cli.text.Table;
 import io.varve.cli.text.Table.Column;
 import io.varve.image.words.ShellWord;
 import io.varve.ops.Enums;
+import io.varve.ops.Problems;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -60,7 +61,7 @@ final class StatusAction extends Action {
                   Enums.word(item.subjectKind()),
                   item.subject(),
                   item.message()));
-      lines.add("  cure: " + item.fix().description());
+      lines.add("  cure: " + Problems.cure(item.fix().description()));
     }
     List<String> unprotected =
         Stream.concat(

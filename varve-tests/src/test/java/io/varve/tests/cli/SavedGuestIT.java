@@ -165,6 +165,9 @@ class SavedGuestIT {
     write(2);
     bed.virsh("destroy", "web");
     ToolRun.of(List.of("qemu-img", "commit", bed.file("web").toString())).ok();
+    // A full stop would be copied with the command.
+    assertThat(cli.run("scrub", "p").out()).contains("--discard-changes\n");
+    assertThat(cli.run("status").out()).contains("--discard-changes\n");
     bed.start("web");
     String[] discard = "scrub p/web --repair --discard-changes".split(" ");
 

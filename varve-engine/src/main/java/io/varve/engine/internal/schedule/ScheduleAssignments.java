@@ -332,7 +332,9 @@ final class ScheduleAssignments {
     String cure =
         vm == null
             ? "Register it: varve vm add %s --libvirt DOMAIN, or --qmp SOCKET. ".formatted(name)
-            : vm.cure() == null ? "" : vm.cure() + " ";
+            : vm.cure() == null
+                ? "If it should have one, check the pools: varve doctor. "
+                : vm.cure() + " ";
     problems.add(
         new Problem(
             "VM " + name,

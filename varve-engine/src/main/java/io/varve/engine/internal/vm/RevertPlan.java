@@ -178,7 +178,7 @@ record RevertPlan(Machine machine, List<Step> steps, @Nullable VarveException re
     if (request.resume() && !target.hasMemory) {
       throw refusal(
           "no memory was saved with %s@%s".formatted(vm.name(), target.name),
-          "Boot the guest from it instead: varve vm revert %s@%s --restart"
+          "Revert only the disks, and reboot the guest if it is running: varve vm revert %s@%s --restart"
               .formatted(vm.name(), target.name));
     }
     if (!target.hasDefinition) {
