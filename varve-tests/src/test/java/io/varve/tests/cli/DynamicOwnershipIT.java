@@ -51,6 +51,8 @@ class DynamicOwnershipIT {
         mount -t tmpfs -o mode=755 none $each
       done
       mkdir /var/log/libvirt /run/lock
+      # If only root can open /dev/kvm, libvirt probes QEMU again for each request.
+      [ ! -e /dev/kvm ] || { install -m 0 /dev/null kvm && mount --bind kvm /dev/kvm; }
       mount --bind etc /etc
       env -i PATH="$PWD/bin" libvirtd --daemon
       echo ready
