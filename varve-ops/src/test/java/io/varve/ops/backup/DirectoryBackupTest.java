@@ -42,6 +42,7 @@ import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.attribute.FileTime;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.time.Duration;
 import java.util.Collections;
@@ -224,7 +225,10 @@ class DirectoryBackupTest {
     try (DiskSession session = bed.ops.varve().data().open(SHOP, false)) {
       session.read(MIB + (128 << 10), ByteBuffer.wrap(block));
     }
+    // Bit rot keeps the modification time, so the backup is the first to read the damage.
+    FileTime modified = Files.getLastModifiedTime(layer);
     flip(layer, latin(Files.readAllBytes(layer)).indexOf(latin(block)));
+    Files.setLastModifiedTime(layer, modified);
 
     // The write shares its chunk with the damage.
     bed.write("shop", MIB, 4096);
