@@ -53,10 +53,14 @@ class SavedGuestIT {
 
   /// Writes as the guest would. QEMU activates the images of a restored guest when it runs.
   private void write(int value) throws IOException {
-    String command = "qemu-io -d /machine/peripheral/virtio-disk0/virtio-backend \"%s\"";
+    String device = "/machine/peripheral/virtio-disk0/virtio-backend";
     bed.virsh("resume", "web");
     for (String request : List.of("write -P " + value + " 1M 4k", "flush")) {
-      bed.virsh("qemu-monitor-command", "--hmp", "web", command.formatted(request));
+      bed.virsh(
+          "qemu-monitor-command",
+          "--hmp",
+          "web",
+          "qemu-io -d %s \"%s\"".formatted(device, request));
     }
     bed.virsh("suspend", "web");
   }
