@@ -52,7 +52,7 @@ class DiskOptionsIT {
   private RefreshBed bed;
 
   /// Edits of a domain with one plain virtio disk, as pairs of a text and its replacement.
-  private record Option(String name, boolean needsLibvirt11, String... edits) {
+  record Option(String name, boolean needsLibvirt11, String... edits) {
     Option(String name, String... edits) {
       this(name, false, edits);
     }
