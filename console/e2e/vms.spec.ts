@@ -41,7 +41,9 @@ const region = (page: Page, name: string) => page.getByRole("region", { name, ex
 /** Pauses the temporary clone as soon as it runs, which ends its boot test. */
 async function failBootTest() {
   await expect(async () => {
-    const clone = /varve-verify-\w+/.exec(await libvirt.virsh("list", "--name"))?.[0];
+    // The clone starts paused, and a suspend would have no effect then.
+    const running = await libvirt.virsh("list", "--name", "--state-running");
+    const clone = /varve-verify-\w+/.exec(running)?.[0];
     await libvirt.virsh("suspend", clone ?? "");
   }).toPass();
 }
