@@ -45,6 +45,7 @@ class FencingRulesTest {
           "ReleaseDisks",
           "ReturnFiles",
           "SocketGroup",
+          "StateFileCopy",
           // Its scratch directory is beside the files of a pool, and belongs to one probe.
           "StoreContract",
           "UsageStore",
@@ -67,6 +68,8 @@ class FencingRulesTest {
                 "AtomicFile\\.(of|singleWriter)"))
         .containsExactly(
             "Fence",
+            // Replaces records that libvirt's hook also writes, and the hook cannot take a lock.
+            "SaveRecords",
             // Unlinks scratch files that a VM has open, in the work folder of its own lock.
             "TemporaryClone",
             "WorkFolder");
@@ -107,7 +110,8 @@ class FencingRulesTest {
   @Test
   void onlyTheFenceChangesTheModeOfAnExistingFile() {
     assertThat(callersOf("Files\\.setPosixFilePermissions", "Directories\\.setWritable"))
-        .containsExactly("Fence", "Ownership");
+        // SaveRecords sets the mode of its own temporary file.
+        .containsExactly("Fence", "Ownership", "SaveRecords");
   }
 
   /// The top-level classes that use one of these members, apart from [#OUTSIDE_POOLS].
