@@ -46,6 +46,9 @@ class ReleasedClusterIT {
       h1.run("host maintenance h2 --dry-run");
       h1.run("host maintenance h2");
       h1.run("host maintenance h2 --end");
+      Poll.until(
+          "h2 has reported the pool",
+          () -> !hosts.h1.json("host takeover h2 --dry-run").get("pools").isEmpty());
       h1.run("host takeover h2 --dry-run");
       h1.run("cluster rebuild --yes");
       h2.run("cluster leave");

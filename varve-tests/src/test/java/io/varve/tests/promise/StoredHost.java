@@ -144,6 +144,8 @@ record StoredHost(Instant made, List<String> digests) {
     Archives.replace(folder, withPaths, story.get(1), libvirt.uri());
     Archives.replace(folder, withPaths, first[1], folder.toString());
     libvirt.virsh("define", folder.resolve("domain.xml").toString()).ok();
+    // The archives lack these variables, which no guest has written. A snapshot needs them.
+    Files.write(folder.resolve("cut.vars"), new byte[128 << 10]);
     return new StoredHost(made, story.subList(2, story.size()));
   }
 
