@@ -27,7 +27,6 @@ import picocli.CommandLine.ScopeType;
     footer = {
       "  varve demo                              # a tour in a temporary directory",
       "  varve pool create main /srv/varve       # create a pool for disks",
-      "  varve vm protect web --keep 7d          # snapshot a libvirt VM every day",
       "  varve disk import main/shop shop.qcow2  # import an image",
       "  varve snapshot create shop@clean        # take a snapshot",
       "  varve snapshot revert shop@clean        # revert to it",
