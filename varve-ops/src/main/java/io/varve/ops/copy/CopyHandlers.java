@@ -19,6 +19,7 @@ import io.varve.engine.NotFoundException;
 import io.varve.engine.Varve;
 import io.varve.engine.VarveException;
 import io.varve.engine.model.CopyOutcome;
+import io.varve.engine.model.ScheduleSubject;
 import io.varve.engine.view.VmDirectory;
 import io.varve.ops.Addresses;
 import io.varve.ops.Handlers;
@@ -172,7 +173,7 @@ public final class CopyHandlers {
     Copies copies = context.varve().copies();
     List<String> suspended =
         VmDirectory.of(context.varve()).suspended().stream()
-            .filter(vm -> request.what().equals("vm:" + vm.name()))
+            .filter(vm -> request.what().equals(ScheduleSubject.vm(vm.name()).argument()))
             .flatMap(vm -> vm.disks().stream())
             .toList();
     boolean followed = copies.follow(request.what(), to, false);

@@ -6,6 +6,7 @@ import io.varve.engine.Copies;
 import io.varve.engine.VarveException;
 import io.varve.engine.model.CopyOutcome;
 import io.varve.engine.model.CopyView;
+import io.varve.engine.model.ScheduleSubject;
 import io.varve.engine.model.UpkeepEvent;
 import io.varve.engine.model.UpkeepEvent.Kind;
 import io.varve.engine.view.ReplicationLapse;
@@ -113,8 +114,8 @@ public final class FollowedReplication {
 
   private static void reportUncoveredDisks(
       OperationContext context, Copies.Followed followed, BiConsumer<String, UpkeepEvent> events) {
-    if (followed.what().startsWith("vm:") && followed.problem() == null) {
-      String vm = followed.what().substring("vm:".length());
+    String vm = ScheduleSubject.nameOf(ScheduleSubject.Kind.VM, followed.what()).orElse(null);
+    if (vm != null && followed.problem() == null) {
       for (String device :
           UncoveredDisks.of(context, VmRollbacks.of(context.varve()).inspect(vm))) {
         events.accept(
@@ -191,7 +192,7 @@ public final class FollowedReplication {
   private static void recordDiskId(
       Copies copies, Copies.Followed followed, BiConsumer<String, UpkeepEvent> events) {
     try {
-      if (followed.what().startsWith("disk:")) {
+      if (ScheduleSubject.nameOf(ScheduleSubject.Kind.DISK, followed.what()).isPresent()) {
         copies.follow(followed.what(), followed.to(), true);
       }
     } catch (VarveException e) {
@@ -202,9 +203,14 @@ public final class FollowedReplication {
 
   /// A VM with one disk in the pool is replicated as a whole.
   private static boolean isIn(Copies.Followed followed, String pool) {
-    return followed.what().equals("pool:" + pool)
-        || followed.what().startsWith("disk:" + pool + "/")
-        || (followed.what().startsWith("vm:") && followed.disks().isEmpty())
+    return ScheduleSubject.parse(followed.what())
+            .filter(subject ->
+                switch (subject.kind()) {
+                  case POOL -> subject.name().equals(pool);
+                  case DISK -> subject.name().startsWith(pool + "/");
+                  case VM -> followed.disks().isEmpty();
+                })
+            .isPresent()
         || followed.disks().stream().anyMatch(disk -> disk.startsWith(pool + "/"));
   }
 

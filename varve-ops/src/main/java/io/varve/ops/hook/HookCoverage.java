@@ -5,6 +5,7 @@ import io.varve.api.hook.Hook;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
 import io.varve.engine.VarveException;
+import io.varve.engine.model.ScheduleSubject;
 import io.varve.engine.view.EngineViews;
 import io.varve.engine.view.VmDirectory;
 import io.varve.ops.Glob;
@@ -164,7 +165,7 @@ public final class HookCoverage {
           new Hook(
               hook.name(),
               hook.on(),
-              "vm:" + newName,
+              ScheduleSubject.vm(newName).argument(),
               hook.command(),
               hook.url(),
               hook.timeoutSeconds(),

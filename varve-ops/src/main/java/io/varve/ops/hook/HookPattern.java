@@ -1,57 +1,58 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.ops.hook;
 
+import io.varve.engine.model.ScheduleSubject;
+import io.varve.engine.model.ScheduleSubject.Kind;
 import io.varve.engine.view.VmDirectory;
 import io.varve.ops.Glob;
 import java.util.List;
-import java.util.Locale;
-import java.util.regex.Matcher;
-import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /// What a hook applies to, spelled like the subject of a schedule: `NAME`, `POOL/DISK`, `POOL/`, or
 /// with `vm:`, `disk:` or `pool:` in front. Names may have wildcards.
 ///
-/// @param kind empty for any
-record HookPattern(String kind, String name) {
-  private static final Pattern PREFIXED = Pattern.compile("(?i)(vm|disk|pool)[: ](.*)");
+/// @param kind null for any
+record HookPattern(@Nullable Kind kind, String name) {
 
   /// Also parses the subject of a failure, such as `VM web`.
   static HookPattern parse(@Nullable String text) {
     if (text == null) {
-      return new HookPattern("", "*");
+      return new HookPattern(null, "*");
     }
-    Matcher prefixed = PREFIXED.matcher(text);
-    if (prefixed.matches()) {
-      return new HookPattern(prefixed.group(1).toLowerCase(Locale.ROOT), prefixed.group(2));
+    ScheduleSubject named =
+        ScheduleSubject.parse(text)
+            .or(() -> ScheduleSubject.parse(text.replaceFirst(" ", ":")))
+            .orElse(null);
+    if (named != null) {
+      return new HookPattern(named.kind(), named.name());
     }
     return text.endsWith("/")
-        ? new HookPattern("pool", text.substring(0, text.length() - 1))
-        : new HookPattern("", text);
+        ? new HookPattern(Kind.POOL, text.substring(0, text.length() - 1))
+        : new HookPattern(null, text);
   }
 
-  private boolean matches(String wanted, String text) {
-    return (kind.isEmpty() || kind.equals(wanted)) && Glob.of(name).matcher(text).matches();
+  private boolean matches(Kind wanted, String text) {
+    return (kind == null || kind == wanted) && Glob.of(name).matcher(text).matches();
   }
 
   boolean matchesVm(@Nullable String vm) {
-    return vm != null && matches("vm", vm);
+    return vm != null && matches(Kind.VM, vm);
   }
 
   /// @param address of a disk, or the name of a pool
   boolean matchesStorage(String address) {
     int slash = address.indexOf('/');
     return slash < 0
-        ? matches("pool", address)
-        : matches("pool", address.substring(0, slash))
-            || matches("disk", address)
-            || matches("disk", address.substring(slash + 1));
+        ? matches(Kind.POOL, address)
+        : matches(Kind.POOL, address.substring(0, slash))
+            || matches(Kind.DISK, address)
+            || matches(Kind.DISK, address.substring(slash + 1));
   }
 
   /// The failure of a VM concerns its disks, and that of a disk its VM.
   boolean matchesFailure(String subject, List<VmDirectory.Listing> vms) {
     HookPattern failed = parse(subject);
-    if (failed.kind.equals("vm")) {
+    if (failed.kind == Kind.VM) {
       // The boot test of a replica names its pool too.
       return matchesVm(failed.name.substring(failed.name.indexOf('/') + 1))
           || (failed.name.contains("/") && matchesStorage(failed.name))

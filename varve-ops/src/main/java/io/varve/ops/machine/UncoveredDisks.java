@@ -3,6 +3,7 @@ package io.varve.ops.machine;
 
 import io.varve.engine.Copies;
 import io.varve.engine.file.AtomicFile;
+import io.varve.engine.model.ScheduleSubject;
 import io.varve.engine.model.VmDiskView;
 import io.varve.engine.model.VmView;
 import io.varve.engine.view.VmDirectory;
@@ -85,8 +86,7 @@ public final class UncoveredDisks {
   private static List<String> replicatedVms(OperationContext context) {
     return context.varve().copies().followed().stream()
         .map(Copies.Followed::what)
-        .filter(what -> what.startsWith("vm:"))
-        .map(what -> what.substring("vm:".length()))
+        .flatMap(what -> ScheduleSubject.nameOf(ScheduleSubject.Kind.VM, what).stream())
         .toList();
   }
 

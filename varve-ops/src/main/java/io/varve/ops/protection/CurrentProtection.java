@@ -36,7 +36,7 @@ record CurrentProtection(
 
   /// How schedules and replication name a VM.
   static String subject(String vm) {
-    return "vm:" + vm;
+    return ScheduleSubject.vm(vm).argument();
   }
 
   /// The schedules of single disks, which take precedence over that of their VM.

@@ -3,6 +3,7 @@ package io.varve.ops.relocate;
 
 import io.varve.engine.Copies;
 import io.varve.engine.model.Relocation;
+import io.varve.engine.model.ScheduleSubject;
 import io.varve.ops.Addresses;
 import io.varve.ops.OperationContext;
 import java.util.List;
@@ -26,7 +27,9 @@ final class MovedReplications {
           moved.disks().stream()
               .filter(disk ->
                   source.pools().isEmpty()
-                      && source.what().equals("pool:" + Addresses.pool(disk.from())))
+                      && source
+                          .what()
+                          .equals(ScheduleSubject.pool(Addresses.pool(disk.from())).argument()))
               .map(Relocation.Disk::to)
               .filter(disk ->
                   all.stream()
@@ -47,8 +50,8 @@ final class MovedReplications {
   private static List<String> subjects(Copies copies, @Nullable String vm, List<String> disks) {
     return vm != null
             && !disks.isEmpty()
-            && Set.copyOf(disks).equals(Set.copyOf(copies.disks("vm:" + vm)))
-        ? List.of("vm:" + vm)
-        : disks.stream().map("disk:"::concat).toList();
+            && Set.copyOf(disks).equals(Set.copyOf(copies.disks(ScheduleSubject.vm(vm).argument())))
+        ? List.of(ScheduleSubject.vm(vm).argument())
+        : disks.stream().map(disk -> ScheduleSubject.disk(disk).argument()).toList();
   }
 }

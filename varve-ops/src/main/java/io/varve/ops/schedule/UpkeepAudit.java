@@ -4,8 +4,8 @@ package io.varve.ops.schedule;
 import io.varve.api.Problem;
 import io.varve.api.copy.CopyOperations;
 import io.varve.api.schedule.ScheduleOperations;
+import io.varve.engine.model.ScheduleSubject;
 import io.varve.engine.model.UpkeepEvent;
-import io.varve.ops.Enums;
 import io.varve.ops.OperationContext;
 import java.util.List;
 import java.util.stream.Collectors;
@@ -19,7 +19,7 @@ record UpkeepAudit(OperationContext context) {
         event.schedules().isEmpty()
             ? "upkeep"
             : event.schedules().stream()
-                .map(each -> Enums.word(each.kind()) + ":" + each.name())
+                .map(ScheduleSubject::argument)
                 .collect(Collectors.joining(", ", "schedule ", ""));
     switch (event.kind()) {
       case TAKEN, FULL -> write(actor, vm ? "snapshotVm" : "createSnapshot", event);

@@ -10,6 +10,7 @@ import io.varve.engine.DiskAddress;
 import io.varve.engine.InvalidRequestException;
 import io.varve.engine.NotFoundException;
 import io.varve.engine.Varve;
+import io.varve.engine.model.ScheduleSubject;
 import io.varve.engine.recovery.Restores;
 import io.varve.engine.shared.DiskOwner;
 import io.varve.engine.shared.Owners;
@@ -25,7 +26,6 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.HashSet;
 import java.util.List;
-import java.util.Locale;
 import java.util.Optional;
 import java.util.Set;
 import java.util.stream.Collectors;
@@ -115,20 +115,20 @@ record RequestScope(List<SharedPool> pools, List<DiskOwner> owners) {
 
   /// A subject without a prefix such as `vm:` may be a pool, a disk or a VM.
   private static List<String> poolsOfSubject(Varve varve, String subject) {
-    int colon = subject.indexOf(':');
-    String name = subject.substring(colon + 1);
     EngineViews engine = EngineViews.of(varve);
-    return switch (subject.substring(0, colon + 1).toLowerCase(Locale.ROOT)) {
-      case "pool:" -> List.of(name);
-      case "disk:" -> poolsOfDisk(varve, name);
-      case "vm:" -> engine.poolsOfVm(name);
-      default ->
-          Stream.of(
-                  engine.poolNames().stream().filter(name::equals).toList(),
-                  poolsOfDisk(varve, name),
-                  engine.poolsOfVm(name))
-              .flatMap(List::stream)
-              .toList();
+    ScheduleSubject named = ScheduleSubject.parse(subject).orElse(null);
+    if (named == null) {
+      return Stream.of(
+              engine.poolNames().stream().filter(subject::equals).toList(),
+              poolsOfDisk(varve, subject),
+              engine.poolsOfVm(subject))
+          .flatMap(List::stream)
+          .toList();
+    }
+    return switch (named.kind()) {
+      case POOL -> List.of(named.name());
+      case DISK -> poolsOfDisk(varve, named.name());
+      case VM -> engine.poolsOfVm(named.name());
     };
   }
 

@@ -14,7 +14,6 @@ import io.varve.engine.model.Keep;
 import io.varve.engine.model.PointInTime;
 import io.varve.engine.model.ScheduleSubject;
 import io.varve.engine.model.SnapshotView;
-import io.varve.ops.Enums;
 import io.varve.ops.Glob;
 import io.varve.ops.OperationContext;
 import io.varve.ops.Page;
@@ -130,10 +129,11 @@ final class SnapshotSearch {
   /// Qualifies a word as a pool, a disk or a VM. It is refused if two of those have the name.
   private static String unambiguous(Varve varve, String name) {
     if (name.indexOf('@') >= 0 || Glob.isOne(name)) {
-      return name.indexOf('/') >= 0 || name.indexOf(':') >= 0 ? name : "disk:" + name;
+      return name.indexOf('/') >= 0 || name.indexOf(':') >= 0
+          ? name
+          : ScheduleSubject.disk(name).argument();
     }
-    ScheduleSubject subject = varve.schedules().subject(name);
-    return Enums.word(subject.kind()) + ":" + subject.name();
+    return varve.schedules().subject(name).argument();
   }
 
   private static @Nullable Keep keep(@Nullable String text) {

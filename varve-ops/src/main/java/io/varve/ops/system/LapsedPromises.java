@@ -190,14 +190,14 @@ public final class LapsedPromises {
       return Fixes.request(
           advice + "varve replica send %s %s".formatted(copy.disk(), ShellWord.of(copy.to())),
           CopyOperations.SEND,
-          Map.of("what", "disk:" + copy.disk(), "to", copy.to()));
+          Map.of("what", ScheduleSubject.disk(copy.disk()).argument(), "to", copy.to()));
     }
     // A backup must have all disks of a VM.
     String repository = copy.to().substring(RepositoryAccess.PREFIX.length());
-    String what = "disk:" + copy.disk();
+    String what = ScheduleSubject.disk(copy.disk()).argument();
     try {
       for (VmDirectory.Listing vm : VmDirectory.of(context.varve()).list()) {
-        what = vm.disks().contains(copy.disk()) ? "vm:" + vm.name() : what;
+        what = vm.disks().contains(copy.disk()) ? ScheduleSubject.vm(vm.name()).argument() : what;
       }
     } catch (VarveException e) {
       context.warn("cannot find the VM of %s: %s".formatted(copy.disk(), e.reason()));

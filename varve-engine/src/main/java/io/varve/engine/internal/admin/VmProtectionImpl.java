@@ -18,6 +18,7 @@ import io.varve.engine.internal.replication.FollowFiles;
 import io.varve.engine.internal.restore.BootTestLabels;
 import io.varve.engine.internal.snapshot.ReplicaHolds;
 import io.varve.engine.internal.tree.Resolver;
+import io.varve.engine.model.ScheduleSubject;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
@@ -119,11 +120,13 @@ public final class VmProtectionImpl implements VmProtection {
           if (follow.vm() != null) {
             return follow.vm().equals(id);
           }
-          return follow.subject().equals("vm:" + vm)
+          return follow.subject().equals(ScheduleSubject.vm(vm).argument())
               || disks.stream()
                   .anyMatch(disk ->
                       disk.disk().id().equals(follow.disk())
-                          || follow.subject().equals("disk:" + disk.address())
+                          || follow
+                                  .subject()
+                                  .equals(ScheduleSubject.disk(disk.address()).argument())
                               && follow.disk() == null);
         })
         .toList();

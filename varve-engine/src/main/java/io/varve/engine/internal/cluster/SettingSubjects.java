@@ -7,6 +7,7 @@ import io.varve.engine.internal.machine.VmCatalog;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.replication.FollowFiles;
 import io.varve.engine.internal.restore.BootTestLabels;
+import io.varve.engine.model.ScheduleSubject;
 import io.varve.engine.shared.SharedPools.Subject;
 import java.io.IOException;
 import java.util.List;
@@ -50,11 +51,12 @@ final class SettingSubjects {
       return new Subject(pool.map(PoolRow::name).stream().toList(), true, to);
     }
     // A pool, or a VM or disk in the file of an earlier release.
-    String name = follow.subject().substring(follow.subject().indexOf(':') + 1);
+    ScheduleSubject named =
+        ScheduleSubject.parse(follow.subject()).orElse(ScheduleSubject.pool(follow.subject()));
     return new Subject(
-        follow.subject().startsWith("vm:")
-            ? vms.pools(name)
-            : List.of(name.replaceFirst("/.*", "")),
+        named.kind() == ScheduleSubject.Kind.VM
+            ? vms.pools(named.name())
+            : List.of(named.name().replaceFirst("/.*", "")),
         false,
         to);
   }

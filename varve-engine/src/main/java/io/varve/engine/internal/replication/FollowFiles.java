@@ -6,6 +6,7 @@ import io.varve.engine.internal.journal.Args;
 import io.varve.engine.internal.lifecycle.CreatorRights;
 import io.varve.engine.internal.lifecycle.ReplicationRow;
 import io.varve.engine.internal.machine.VmCatalog;
+import io.varve.engine.model.ScheduleSubject;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -19,7 +20,6 @@ import org.jspecify.annotations.Nullable;
 /// The folder `follows` of the home: one file for each source and destination that upkeep
 /// replicates. They are never stored in a pool, because each names a host to connect to.
 public final class FollowFiles {
-  static final String VM = "vm:";
 
   private final RecordFolder folder;
 
@@ -66,16 +66,14 @@ public final class FollowFiles {
   public void bindVms(VmCatalog vms) throws IOException {
     // Upkeep reports damaged files.
     for (Follow old : all(_ -> {})) {
-      UUID id =
-          old.vm == null && old.subject.startsWith(VM)
-              ? vms.id(old.subject.substring(VM.length())).orElse(null)
-              : old.vm;
+      String named = ScheduleSubject.nameOf(ScheduleSubject.Kind.VM, old.subject).orElse(null);
+      UUID id = old.vm == null && named != null ? vms.id(named).orElse(null) : old.vm;
       if (id == null) {
         continue;
       }
       Follow bound =
           new Follow(
-              vms.name(id).map(VM::concat).orElse(old.subject),
+              vms.name(id).map(vm -> ScheduleSubject.vm(vm).argument()).orElse(old.subject),
               old.destination,
               null,
               id,

@@ -28,7 +28,6 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
-import java.util.Locale;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
@@ -55,21 +54,19 @@ final class FollowedSources {
     this.files = new FollowFiles(context.config().home());
   }
 
-  private static String name(ScheduleSubject subject) {
-    return subject.kind().name().toLowerCase(Locale.ROOT) + ":" + subject.name();
-  }
-
   /// The subject by its current name. If a followed disk was deleted, its name is followed.
   private String subject(FollowFiles.Follow follow) {
     if (follow.vm() != null) {
-      return vmName(follow.vm()).map(FollowFiles.VM::concat).orElse(follow.subject());
+      return vmName(follow.vm())
+          .map(vm -> ScheduleSubject.vm(vm).argument())
+          .orElse(follow.subject());
     }
     UUID id = follow.disk();
     DiskRow disk = id == null ? null : context.read(tx -> tx.disk(id)).orElse(null);
     PoolRow pool = disk == null ? null : context.read(tx -> tx.pool(disk.pool())).orElse(null);
     return disk == null || pool == null
         ? follow.subject()
-        : "disk:" + pool.name() + "/" + disk.name();
+        : ScheduleSubject.disk(pool.name() + "/" + disk.name()).argument();
   }
 
   private Optional<String> vmName(UUID id) {
@@ -84,8 +81,8 @@ final class FollowedSources {
     UUID vm =
         subject.kind() == ScheduleSubject.Kind.VM ? vms.id(subject.name()).orElse(null) : null;
     FollowFiles.Follow wanted =
-        new FollowFiles.Follow(name(subject), to, disk, vm, CreatorRights.of(context));
-    List<FollowFiles.Follow> same = matching(to, name(subject)::equals);
+        new FollowFiles.Follow(subject.argument(), to, disk, vm, CreatorRights.of(context));
+    List<FollowFiles.Follow> same = matching(to, subject.argument()::equals);
     if (same.equals(List.of(wanted))) {
       return false;
     }
@@ -96,7 +93,7 @@ final class FollowedSources {
         files.delete(older);
       }
     }
-    publish(knownDisks(name(subject)).stream().map(this::resolve).toList(), to, false);
+    publish(knownDisks(subject.argument()).stream().map(this::resolve).toList(), to, false);
     return same.isEmpty();
   }
 
@@ -104,7 +101,7 @@ final class FollowedSources {
   /// @return false if it was not followed
   boolean remove(String what, String to) throws IOException {
     try {
-      return remove(to, name(schedules.subject(what))::equals);
+      return remove(to, schedules.subject(what).argument()::equals);
     } catch (NotFoundException e) {
       // In a restricted view, the source may exist in a hidden pool.
       if (!context.rows().isRestricted()

@@ -5,6 +5,7 @@ import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
 import io.varve.engine.VarveException;
 import io.varve.engine.internal.tree.Resolver;
+import io.varve.engine.model.ScheduleSubject;
 import io.varve.engine.model.VmView;
 import io.varve.image.words.ShellWord;
 import java.util.UUID;
@@ -33,7 +34,10 @@ record SourceGeneration(
       SourceGroup group, String replica, String to, @Nullable VarveException failure) {
     VmView view = group.vm();
     Resolver.Found first = group.disks().getFirst();
-    String pair = (view == null ? first.address() : "vm:" + view.name()) + " " + ShellWord.of(to);
+    String pair =
+        (view == null ? first.address() : ScheduleSubject.vm(view.name()).argument())
+            + " "
+            + ShellWord.of(to);
     String pool = to.replaceFirst("^(ssh://[^/]+/[^/]+|[^/]+).*", "$1");
     return new RefusedException(
         ProblemCode.CONFLICT,

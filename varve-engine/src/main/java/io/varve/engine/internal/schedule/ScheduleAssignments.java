@@ -184,8 +184,7 @@ final class ScheduleAssignments {
           new Problem(
               subject.toString(),
               "its schedule cannot be read: " + e.getMessage(),
-              "Set it again: varve schedule set %s --keep 24h,7d,4w"
-                  .formatted(SubjectResolver.argument(subject)),
+              "Set it again: varve schedule set %s --keep 24h,7d,4w".formatted(subject.argument()),
               pools));
     }
   }
@@ -309,7 +308,7 @@ final class ScheduleAssignments {
             subject.toString(),
             effect + " outside the pools of the token that set this schedule",
             "Set it again with access to all of its pools: varve schedule set "
-                + SubjectResolver.argument(subject),
+                + subject.argument(),
             Set.of(poolOf(disk)));
     if (!problems.contains(problem)) {
       problems.add(problem);

@@ -15,7 +15,6 @@ import io.varve.engine.model.ScheduleSubject.Kind;
 import io.varve.engine.model.VmDiskView;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Locale;
 import java.util.Objects;
 import java.util.stream.Collectors;
 
@@ -31,20 +30,13 @@ final class SubjectResolver {
     this.vms = new VmCatalog(context);
   }
 
-  /// The unambiguous form of a subject on the command line.
-  static String argument(ScheduleSubject subject) {
-    return subject.kind().name().toLowerCase(Locale.ROOT) + ":" + subject.name();
-  }
-
   ScheduleSubject find(String text) {
-    int colon = text.indexOf(':');
-    if (colon > 0) {
-      String name = text.substring(colon + 1);
-      return switch (text.substring(0, colon).toLowerCase(Locale.ROOT)) {
-        case "pool" -> pool(name);
-        case "disk" -> disk(name);
-        case "vm" -> vmOrSchedule(name);
-        default -> throw none(text);
+    if (text.indexOf(':') > 0) {
+      ScheduleSubject named = ScheduleSubject.parse(text).orElseThrow(() -> none(text));
+      return switch (named.kind()) {
+        case POOL -> pool(named.name());
+        case DISK -> disk(named.name());
+        case VM -> vmOrSchedule(named.name());
       };
     }
     if (text.endsWith("/")) {
@@ -80,7 +72,7 @@ final class SubjectResolver {
                       .collect(Collectors.joining(" and "))),
           "Specify which one: "
               + found.stream()
-                  .map(each -> word(each).toLowerCase(Locale.ROOT) + ":" + text)
+                  .map(each -> new ScheduleSubject(each.kind(), text).argument())
                   .collect(Collectors.joining(" or "))
               + ".");
     }

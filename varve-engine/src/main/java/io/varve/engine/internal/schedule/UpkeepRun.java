@@ -362,7 +362,7 @@ final class UpkeepRun {
                 .formatted(site.row().name(), percent, unit.schedule().stopAt()),
             "Free some space ('varve snapshot find --by space' lists the largest snapshots), or"
                 + " raise the limit: varve schedule set %s --stop-at 100%%"
-                    .formatted(SubjectResolver.argument(unit.schedule().subject())));
+                    .formatted(unit.schedule().subject().argument()));
         return false;
       }
     }
