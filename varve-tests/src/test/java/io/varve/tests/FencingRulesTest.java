@@ -53,7 +53,7 @@ class FencingRulesTest {
           "VmClones",
           "VmConnections",
           "VmDeletes",
-          "VmRegistry",
+          "VmPaths",
           "VmScan",
           "WriteCopy");
 

@@ -35,12 +35,12 @@ import io.varve.engine.internal.machine.GivenDisks;
 import io.varve.engine.internal.machine.LiveDisk;
 import io.varve.engine.internal.machine.ServedFiles;
 import io.varve.engine.internal.machine.ServedGuests;
+import io.varve.engine.internal.machine.VmCatalog;
 import io.varve.engine.internal.machine.VmConnector;
 import io.varve.engine.internal.machine.VmDisks;
 import io.varve.engine.internal.machine.VmLayerCounts;
 import io.varve.engine.internal.machine.VmProtection;
 import io.varve.engine.internal.machine.VmRegistration;
-import io.varve.engine.internal.machine.VmRegistry;
 import io.varve.engine.internal.merge.ActiveLayerSwitch;
 import io.varve.engine.internal.merge.Compaction;
 import io.varve.engine.internal.merge.DeferredMerges;
@@ -169,8 +169,7 @@ public record EngineComponents(
   private static EngineComponents of(
       Context context, OpenSessions sessions, LayerSpaces spaces, DiskWriters writers) {
     Resolver resolver = new Resolver(context);
-    VmConnector connector =
-        new VmConnector(new VmRegistry(context), new OwnFiles(context), writers);
+    VmConnector connector = new VmConnector(new VmCatalog(context), new OwnFiles(context), writers);
     Journal journal = new Journal(context);
     Definitions definitions = new Definitions(context, connector);
     JobRunner jobs =

@@ -11,11 +11,12 @@ import io.varve.engine.catalog.DiskRow;
 import io.varve.engine.internal.job.OperationRunner;
 import io.varve.engine.internal.lifecycle.RemarkRow;
 import io.varve.engine.internal.lifecycle.RestoreRow;
+import io.varve.engine.internal.machine.RegisteredVm;
 import io.varve.engine.internal.machine.RemovedVms;
+import io.varve.engine.internal.machine.VmCatalog;
 import io.varve.engine.internal.machine.VmDisks;
 import io.varve.engine.internal.machine.VmMembership;
 import io.varve.engine.internal.machine.VmProtection;
-import io.varve.engine.internal.machine.VmRegistry;
 import io.varve.engine.internal.metadata.ClusterRow;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.Problems;
@@ -36,7 +37,7 @@ public final class VmDirectoryImpl implements VmDirectory {
   private final Context context;
   private final OperationRunner operations;
   private final VmDisks machines;
-  private final VmRegistry registry;
+  private final VmCatalog catalog;
   private final VmMembership membership;
   private final VmProtection protection;
   private final Schedules schedules;
@@ -52,19 +53,18 @@ public final class VmDirectoryImpl implements VmDirectory {
     this.context = context;
     this.operations = operations;
     this.machines = machines;
-    this.registry = new VmRegistry(context);
+    this.catalog = new VmCatalog(context);
     this.membership = new VmMembership(context);
   }
 
   @Override
   public List<Listing> list() {
-    return Problems.guard(() -> registry.listed().stream().map(membership::of).toList());
+    return Problems.guard(() -> catalog.listed().stream().map(membership::of).toList());
   }
 
   @Override
   public Optional<UUID> id(String vm) {
-    return Problems.guard(
-        () -> registry.catalog().isVisible(vm) ? registry.catalog().id(vm) : Optional.empty());
+    return Problems.guard(() -> catalog.isVisible(vm) ? catalog.id(vm) : Optional.empty());
   }
 
   @Override
@@ -90,7 +90,7 @@ public final class VmDirectoryImpl implements VmDirectory {
       for (RemovedVms.Removed vm : new RemovedVms(context).all()) {
         List<String> parts = protection.parts(vm.name(), List.of());
         if (!parts.isEmpty()) {
-          Listing listing = membership.of(new VmRegistry.Entry(vm.name(), "", null, vm::disks));
+          Listing listing = membership.of(new RegisteredVm(vm.name(), "", null, vm::disks));
           all.add(new Suspended(vm.name(), vm.id(), parts, listing.disks()));
         }
       }
@@ -102,12 +102,12 @@ public final class VmDirectoryImpl implements VmDirectory {
   public void endSuspended(String vm) {
     Problems.guard(() -> {
       if (suspended().stream().anyMatch(each -> each.name().equals(vm))) {
-        registry.catalog().requirePools(vm);
+        catalog.requirePools(vm);
         protection.end(vm, List.of());
-        if (registry.catalog().hasSchedule(vm)) {
+        if (catalog.hasSchedule(vm)) {
           schedules.remove(new ScheduleSubject(ScheduleSubject.Kind.VM, vm));
         }
-        registry.catalog().forget(vm);
+        catalog.forget(vm);
       }
       return true;
     });
@@ -117,17 +117,17 @@ public final class VmDirectoryImpl implements VmDirectory {
   public void rename(String vm, String newName) {
     Names.check("VM", newName);
     Problems.guard(() -> {
-      registry.requireListed(vm);
-      registry.require(vm).requireIntact();
-      registry.catalog().requireComplete(vm);
+      catalog.requireListed(vm);
+      catalog.require(vm).requireIntact();
+      catalog.requireComplete(vm);
       // Journal entries refer to a VM by its name.
       machines.requireFinished(vm);
       List<DiskAddress> disks =
-          membership.of(registry.require(vm)).disks().stream()
+          membership.of(catalog.require(vm)).disks().stream()
               .map(disk -> DiskAddress.parse(disk).diskOnly())
               .distinct()
               .toList();
-      if (disks.isEmpty() || registry.catalog().id(vm).isEmpty()) {
+      if (disks.isEmpty() || catalog.id(vm).isEmpty()) {
         throw new RefusedException(
             ProblemCode.VM_REFUSED,
             "VM '" + vm + "' has no known disk in a pool",
@@ -141,7 +141,7 @@ public final class VmDirectoryImpl implements VmDirectory {
   /// interrupted, the next upkeep corrects the labels that it uses.
   private boolean renameLocked(String vm, String newName, List<Resolver.Found> disks)
       throws IOException {
-    registry.require(vm);
+    catalog.require(vm);
     if (machines.hasIntents(vm)) {
       throw new BusyException(
           ProblemCode.BUSY, "an operation on VM '" + vm + "' is unfinished", "Try again.");
@@ -156,13 +156,13 @@ public final class VmDirectoryImpl implements VmDirectory {
       }
     }
     BootTestLabels bootTests = new BootTestLabels(context);
-    new FollowFiles(context.config().home()).bindVms(registry.catalog());
+    new FollowFiles(context.config().home()).bindVms(catalog);
     bootTests.updateSchedules();
 
-    registry.catalog().rename(vm, newName);
+    catalog.rename(vm, newName);
 
     context.step("vm-record", "relabel");
-    new FollowFiles(context.config().home()).bindVms(registry.catalog());
+    new FollowFiles(context.config().home()).bindVms(catalog);
     bootTests.updateSchedules();
     for (Resolver.Found disk : disks) {
       bootTests.relabelResults(disk.disk(), vm, newName);

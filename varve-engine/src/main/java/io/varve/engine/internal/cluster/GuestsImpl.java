@@ -7,10 +7,11 @@ import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
 import io.varve.engine.internal.machine.Machine;
 import io.varve.engine.internal.machine.MachineDisk;
+import io.varve.engine.internal.machine.RegisteredVm;
 import io.varve.engine.internal.machine.Runner;
+import io.varve.engine.internal.machine.VmCatalog;
 import io.varve.engine.internal.machine.VmConnector;
 import io.varve.engine.internal.machine.VmDisks;
-import io.varve.engine.internal.machine.VmRegistry;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.Problems;
 import io.varve.engine.internal.tree.Layers;
@@ -35,7 +36,7 @@ public final class GuestsImpl implements Guests {
   private final VmConnector connector;
   private final VmDisks vmDisks;
   private final VmsImpl vms;
-  private final VmRegistry registry;
+  private final VmCatalog catalog;
 
   public GuestsImpl(
       Context context, Resolver resolver, VmConnector connector, VmDisks vmDisks, VmsImpl vms) {
@@ -44,20 +45,20 @@ public final class GuestsImpl implements Guests {
     this.connector = connector;
     this.vmDisks = vmDisks;
     this.vms = vms;
-    this.registry = connector.registry();
+    this.catalog = connector.catalog();
   }
 
   @Override
   public List<Registration> registered() {
-    return Problems.guard(registry::all).stream().map(GuestsImpl::registration).toList();
+    return Problems.guard(catalog::all).stream().map(GuestsImpl::registration).toList();
   }
 
   @Override
   public @Nullable Registration find(String vm) {
-    return Problems.guard(() -> registry.find(vm)).map(GuestsImpl::registration).orElse(null);
+    return Problems.guard(() -> catalog.find(vm)).map(GuestsImpl::registration).orElse(null);
   }
 
-  private static Registration registration(VmRegistry.Entry entry) {
+  private static Registration registration(RegisteredVm entry) {
     String guest = entry.guestAddress();
     if (!entry.hasHypervisor()) {
       return new Registration(entry.name(), null, null);
@@ -71,7 +72,7 @@ public final class GuestsImpl implements Guests {
   @Override
   public List<DiskAddress> recordedDisks(String vm) {
     return Problems.guard(() ->
-        vmDisks.recordedDisks(registry.requireListed(vm)).stream()
+        vmDisks.recordedDisks(catalog.requireListed(vm)).stream()
             .map(disk -> DiskAddress.parse(disk.address()))
             .distinct()
             .toList());
@@ -81,9 +82,9 @@ public final class GuestsImpl implements Guests {
   public Inventory inspect(String vm) {
     return Problems.guard(() -> {
       vmDisks.requireFinished(vm);
-      registry.catalog().requirePools(vm);
+      catalog.requirePools(vm);
       try (Runner runner = connector.connectGuest(vm)) {
-        if (registry.require(vm).hasHypervisor()) {
+        if (catalog.require(vm).hasHypervisor()) {
           return inventory(vmDisks.read(runner));
         }
       } catch (VmGoneException _) {
@@ -121,7 +122,7 @@ public final class GuestsImpl implements Guests {
   private Inventory recorded(String vm) throws IOException {
     Map<DiskAddress, Path> files = new LinkedHashMap<>();
     List<DiskAddress> served = new ArrayList<>();
-    VmRegistry.Entry entry = registry.require(vm);
+    RegisteredVm entry = catalog.require(vm);
     for (Resolver.Found disk : vmDisks.recordedDisks(entry)) {
       DiskAddress address = DiskAddress.parse(disk.address());
       if (entry.isServed() || connector.writers().serverOf(disk) != null) {
@@ -136,7 +137,7 @@ public final class GuestsImpl implements Guests {
   @Override
   public <T> T call(String guest, T ifGone, Request<T> request) {
     return Problems.guard(() -> {
-      try (Runner runner = VmConnector.connect(new VmRegistry.Entry(guest, guest))) {
+      try (Runner runner = VmConnector.connect(new RegisteredVm(guest, guest))) {
         return request.run(runner.vm());
       } catch (VmGoneException _) {
         return ifGone;
@@ -150,9 +151,9 @@ public final class GuestsImpl implements Guests {
     vms.add(vm, address);
     Problems.guard(() -> {
       // A VM that has not connected to the server yet reports no disks.
-      registry.catalog().joinByName(vm);
+      catalog.publisher().joinByName(vm);
       try (Runner runner = connector.connectGuest(vm)) {
-        registry.recordFiles(vm, runner.vm().files());
+        catalog.paths().recordFiles(vm, runner.vm().files());
       } catch (VmGoneException _) {
         // Its next snapshot records them.
       }
@@ -173,11 +174,11 @@ public final class GuestsImpl implements Guests {
   @Override
   public void disconnect(String vm) {
     Problems.guard(() -> {
-      if (registry.find(vm).isPresent()) {
+      if (catalog.find(vm).isPresent()) {
         // The connection may still hold disks or a schedule that its rows lack.
-        registry.catalog().converge(null);
+        catalog.publisher().converge(null);
       }
-      registry.catalog().disconnect(vm);
+      catalog.disconnect(vm);
       return true;
     });
   }

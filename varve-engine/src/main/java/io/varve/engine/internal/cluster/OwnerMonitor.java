@@ -9,8 +9,8 @@ import io.varve.engine.internal.attach.OwnerRows;
 import io.varve.engine.internal.machine.ChainRefresh;
 import io.varve.engine.internal.machine.Definitions;
 import io.varve.engine.internal.machine.RecordedDisk;
+import io.varve.engine.internal.machine.RegisteredVm;
 import io.varve.engine.internal.machine.VmConnector;
-import io.varve.engine.internal.machine.VmRegistry;
 import io.varve.engine.internal.metadata.ClusterRow;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.EngineCall;
@@ -68,7 +68,7 @@ final class OwnerMonitor implements Consumer<Consumer<String>> {
   @Override
   public synchronized void accept(Consumer<String> failures) {
     Set<UUID> used = new HashSet<>();
-    for (VmRegistry.Entry vm : Problems.guard(connector.registry()::all)) {
+    for (RegisteredVm vm : Problems.guard(connector.catalog()::all)) {
       for (Resolver.Found disk : sharedDisks(vm)) {
         used.add(disk.disk().id());
         attempt(disk, failures, () -> updateRow(disk, vm.name()));
@@ -89,7 +89,7 @@ final class OwnerMonitor implements Consumer<Consumer<String>> {
 
   /// See [Owners#recordVms].
   void recordVms() throws IOException {
-    for (VmRegistry.Entry vm : connector.registry().all()) {
+    for (RegisteredVm vm : connector.catalog().all()) {
       for (Resolver.Found disk : sharedDisks(vm)) {
         updateRow(disk, vm.name());
       }
@@ -111,7 +111,7 @@ final class OwnerMonitor implements Consumer<Consumer<String>> {
     }
   }
 
-  private List<Resolver.Found> sharedDisks(VmRegistry.Entry vm) {
+  private List<Resolver.Found> sharedDisks(RegisteredVm vm) {
     return Problems.guard(() ->
         EngineCall.asOneLook(() ->
             vm.recordedDisks().stream()

@@ -100,7 +100,7 @@ final class OwnersImpl implements Owners {
     return Problems.guard(() ->
         EngineCall.asOneLook(() -> {
           List<UUID> disks =
-              connector.registry().requireListed(vm).recordedDisks().stream()
+              connector.catalog().requireListed(vm).recordedDisks().stream()
                   .filter(disk -> !disk.address().contains("@"))
                   .map(RecordedDisk::id)
                   .filter(Objects::nonNull)

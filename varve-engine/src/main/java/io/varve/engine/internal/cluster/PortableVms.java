@@ -12,12 +12,13 @@ import io.varve.engine.internal.attach.OwnerRows;
 import io.varve.engine.internal.machine.Definitions;
 import io.varve.engine.internal.machine.DiskWriters;
 import io.varve.engine.internal.machine.RecordedDisk;
+import io.varve.engine.internal.machine.RegisteredVm;
 import io.varve.engine.internal.machine.RemovedVms;
 import io.varve.engine.internal.machine.Runner;
+import io.varve.engine.internal.machine.VmCatalog;
 import io.varve.engine.internal.machine.VmConnector;
 import io.varve.engine.internal.machine.VmDisks;
 import io.varve.engine.internal.machine.VmFirmware;
-import io.varve.engine.internal.machine.VmRegistry;
 import io.varve.engine.internal.metadata.ClusterRow;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.PoolLocks;
@@ -69,7 +70,7 @@ final class PortableVms {
   private final Definitions definitions;
   private final GuestsImpl migratingGuests;
   private final Context context;
-  private final VmRegistry registry;
+  private final VmCatalog catalog;
   private final OwnerRows owners;
 
   PortableVms(
@@ -86,16 +87,16 @@ final class PortableVms {
     this.definitions = definitions;
     this.migratingGuests = migratingGuests;
     this.context = context;
-    this.registry = connector.registry();
+    this.catalog = connector.catalog();
     this.owners = owners;
   }
 
   /// Another VM of that name gives it a suffix in the listing.
   Optional<UUID> id(PortableVm vm) throws IOException {
-    for (VmRegistry.Entry entry : registry.listed()) {
+    for (RegisteredVm entry : catalog.listed()) {
       if ((entry.name().equals(vm.name()) || entry.name().startsWith(vm.name() + "-"))
           && entry.recordedDisks().stream().map(RecordedDisk::id).anyMatch(vm.disks()::contains)) {
-        return registry.catalog().id(entry.name());
+        return catalog.id(entry.name());
       }
     }
     return Optional.empty();
@@ -103,8 +104,7 @@ final class PortableVms {
 
   /// A removed VM that has a schedule keeps its rows, and a connection without an address.
   boolean isRemoved(UUID id) throws IOException {
-    return new RemovedVms(context).find(id).isPresent()
-        || registry.catalog().listedName(id).isEmpty();
+    return new RemovedVms(context).find(id).isPresent() || catalog.listedName(id).isEmpty();
   }
 
   List<String> pools(PortableVm vm) {
@@ -132,7 +132,7 @@ final class PortableVms {
 
   Optional<PortableVm> describe(String name) throws IOException {
     // The disks of a missing pool would look like local files.
-    registry.catalog().requirePools(name);
+    catalog.requirePools(name);
     try (Runner runner = connector.connectGuest(name)) {
       StoredVm stored = runner.vm().stored();
       return stored == null ? Optional.empty() : describe(name, runner.vm(), stored.definition());
@@ -165,13 +165,13 @@ final class PortableVms {
         disks.add(id);
       }
     }
-    VmFirmware firmware = VmFirmware.of(registry, name, vm);
+    VmFirmware firmware = VmFirmware.of(catalog, name, vm);
     return disks.isEmpty()
         ? Optional.empty()
         : Optional.of(
             new PortableVm(
                 name,
-                registry.require(name).guestAddress(),
+                catalog.require(name).guestAddress(),
                 definition,
                 files,
                 vm.served().stream().map(ServedDisk::name).toList(),
@@ -274,7 +274,7 @@ final class PortableVms {
       throw refusal.get();
     }
     List<VmFile> files = firmware.files();
-    registry.addFiles(vm.name(), files);
+    catalog.paths().addFiles(vm.name(), files);
     return Optional.ofNullable(
         new FirmwareCopies(context).save(disks(vm).getFirst(), id, files, last));
   }
@@ -290,7 +290,7 @@ final class PortableVms {
     if (server == null || vm.exports().isEmpty()) {
       return;
     }
-    try (Runner runner = VmConnector.connect(new VmRegistry.Entry(vm.name(), vm.address()))) {
+    try (Runner runner = VmConnector.connect(new RegisteredVm(vm.name(), vm.address()))) {
       Objects.requireNonNull(runner.vm().stored()).useServer(DiskWriters.nbdSocket(server));
     }
   }
@@ -298,11 +298,8 @@ final class PortableVms {
   /// Names are unique only within a host, so a domain is replaced only if it has one of the disks.
   private void requireNoNamesake(PortableVm vm) throws IOException {
     boolean taken =
-        registry
-            .find(vm.name())
-            .filter(own -> !own.guestAddress().equals(vm.address()))
-            .isPresent();
-    try (Runner runner = VmConnector.connect(new VmRegistry.Entry(vm.name(), vm.address()))) {
+        catalog.find(vm.name()).filter(own -> !own.guestAddress().equals(vm.address())).isPresent();
+    try (Runner runner = VmConnector.connect(new RegisteredVm(vm.name(), vm.address()))) {
       boolean same =
           runner.vm().served().stream().anyMatch(disk -> vm.exports().contains(disk.name()));
       for (VmDisk disk : runner.vm().disks()) {
@@ -346,7 +343,7 @@ final class PortableVms {
       definitions.catchUp(disk, null);
       dropStalePages(disk);
     }
-    VmConnector.factory(registry.require(vm.name()).guestAddress()).start();
+    VmConnector.factory(catalog.require(vm.name()).guestAddress()).start();
   }
 
   /// QEMU may read through the page cache, which can be outdated after another host's writes.
@@ -366,7 +363,7 @@ final class PortableVms {
 
   /// The unregistered domains of a hypervisor that have a disk of a shared pool.
   List<String> unregistered(String hypervisor) throws IOException {
-    List<String> registered = registry.all().stream().map(VmRegistry.Entry::id).toList();
+    List<String> registered = catalog.all().stream().map(RegisteredVm::id).toList();
     List<String> names = new ArrayList<>();
     for (VmIdentity domain : VmConnector.identities(hypervisor)) {
       String address = VmConnector.addressBeside(hypervisor, domain.id());
@@ -378,7 +375,7 @@ final class PortableVms {
   }
 
   private boolean usesSharedDisk(String address) throws IOException {
-    try (Runner guest = VmConnector.connect(new VmRegistry.Entry(address, address))) {
+    try (Runner guest = VmConnector.connect(new RegisteredVm(address, address))) {
       for (VmDisk disk : guest.vm().disks()) {
         LayerRow layer = new OwnFiles(context).layer(disk.file());
         if (layer != null && isShared(layer.disk())) {
@@ -439,12 +436,12 @@ final class PortableVms {
         stored.undefine();
       }
     }
-    registry.catalog().disconnect(name);
+    catalog.disconnect(name);
   }
 
   /// Finds the guest by its identity alone, because the pools may be unreadable after an eviction.
   private @Nullable Runner guest(String name) throws IOException {
-    VmRegistry.Entry entry = registry.find(name).orElse(null);
+    RegisteredVm entry = catalog.find(name).orElse(null);
     if (entry == null || entry.isDamaged() || !entry.hasHypervisor()) {
       return null;
     }
@@ -452,7 +449,7 @@ final class PortableVms {
     String address =
         id == null ? entry.guestAddress() : VmConnector.addressBeside(entry.guestAddress(), id);
     try {
-      return VmConnector.connect(new VmRegistry.Entry(name, address));
+      return VmConnector.connect(new RegisteredVm(name, address));
     } catch (VmGoneException _) {
       return null;
     }

@@ -13,9 +13,9 @@ import io.varve.engine.internal.host.CephMount;
 import io.varve.engine.internal.host.NfsMount;
 import io.varve.engine.internal.job.OperationRunner;
 import io.varve.engine.internal.machine.Definitions;
+import io.varve.engine.internal.machine.RegisteredVm;
 import io.varve.engine.internal.machine.VmConnector;
 import io.varve.engine.internal.machine.VmDisks;
-import io.varve.engine.internal.machine.VmRegistry;
 import io.varve.engine.internal.metadata.ClusterRow;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.EngineCall;
@@ -185,15 +185,15 @@ public final class TakeoversImpl implements Takeovers {
 
   @Override
   public List<String> definedVms() {
-    return Problems.guard(connector.registry()::all).stream()
-        .filter(VmRegistry.Entry::hasDefinition)
-        .map(VmRegistry.Entry::name)
+    return Problems.guard(connector.catalog()::all).stream()
+        .filter(RegisteredVm::hasDefinition)
+        .map(RegisteredVm::name)
         .toList();
   }
 
   @Override
   public @Nullable UUID idOf(String vm) {
-    return Problems.guard(() -> connector.registry().catalog().id(vm)).orElse(null);
+    return Problems.guard(() -> connector.catalog().id(vm)).orElse(null);
   }
 
   @Override
@@ -203,7 +203,7 @@ public final class TakeoversImpl implements Takeovers {
 
   @Override
   public Map<UUID, String> registered() {
-    return Problems.guard(connector.registry().catalog()::connected);
+    return Problems.guard(connector.catalog()::connected);
   }
 
   @Override

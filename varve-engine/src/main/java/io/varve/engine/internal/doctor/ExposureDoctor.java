@@ -4,9 +4,9 @@ package io.varve.engine.internal.doctor;
 import io.varve.engine.DiskAddress;
 import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.internal.machine.RecordedDisk;
+import io.varve.engine.internal.machine.RegisteredVm;
 import io.varve.engine.internal.machine.Runner;
 import io.varve.engine.internal.machine.VmConnector;
-import io.varve.engine.internal.machine.VmRegistry;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.Exposure;
 import io.varve.engine.internal.pool.LayerFiles;
@@ -77,10 +77,10 @@ final class ExposureDoctor {
       return;
     }
     // A VM that hangs must not keep the pool locked.
-    for (VmRegistry.Entry vm : connector.registry().all()) {
+    for (RegisteredVm vm : connector.catalog().all()) {
       inspect(vm);
     }
-    for (VmRegistry.Entry vm : connector.registry().listed()) {
+    for (RegisteredVm vm : connector.catalog().listed()) {
       if (vm.address().isEmpty()) {
         unknown(vm, "VM '%s' is registered in another home; try again from there.");
       }
@@ -153,7 +153,7 @@ final class ExposureDoctor {
     }
   }
 
-  private void inspect(VmRegistry.Entry vm) throws IOException {
+  private void inspect(RegisteredVm vm) throws IOException {
     try (Runner runner = connector.connectGuest(vm.name())) {
       Set<VmDisk> devices = new HashSet<>(runner.vm().disks());
       runner.vm().references().forEach(reference -> devices.add(reference.disk()));
@@ -196,7 +196,7 @@ final class ExposureDoctor {
     }
   }
 
-  private void unknown(VmRegistry.Entry vm, String reason) {
+  private void unknown(RegisteredVm vm, String reason) {
     for (RecordedDisk disk : vm.recordedDisks()) {
       Optional.ofNullable(disk.id())
           .or(() -> resolver.idOf(DiskAddress.parse(disk.address()).diskOnly().toString()))

@@ -4,10 +4,10 @@ package io.varve.engine.internal.doctor;
 import io.varve.engine.DiskAddress;
 import io.varve.engine.catalog.DiskRow;
 import io.varve.engine.catalog.LayerRow;
+import io.varve.engine.internal.machine.RegisteredVm;
 import io.varve.engine.internal.machine.Runner;
 import io.varve.engine.internal.machine.VmConnector;
 import io.varve.engine.internal.machine.VmMembership;
-import io.varve.engine.internal.machine.VmRegistry;
 import io.varve.engine.internal.metadata.ClusterRow;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.LayerFiles;
@@ -61,7 +61,7 @@ final class VmDoctor {
   }
 
   void run() throws IOException {
-    for (VmRegistry.Entry entry : connector.registry().all()) {
+    for (RegisteredVm entry : connector.catalog().all()) {
       if (!entry.hasDefinition()) {
         checkRecordedDisks(entry);
         continue;
@@ -101,9 +101,9 @@ final class VmDoctor {
   }
 
   /// Without a definition, only the record shows which disks a VM needs.
-  private void checkRecordedDisks(VmRegistry.Entry entry) throws IOException {
+  private void checkRecordedDisks(RegisteredVm entry) throws IOException {
     VmMembership membership = new VmMembership(context);
-    if (connector.registry().catalog().pools(entry.name()).contains(site.row().name())) {
+    if (connector.catalog().pools(entry.name()).contains(site.row().name())) {
       VmDirectory.Listing vm = membership.of(entry);
       for (String disk : vm.lost()) {
         if (disk.startsWith(site.row().name() + "/")) {
@@ -139,7 +139,7 @@ final class VmDoctor {
     }
   }
 
-  private void checkAutostart(VmRegistry.Entry entry, RunningVm vm) throws VmException {
+  private void checkAutostart(RegisteredVm entry, RunningVm vm) throws VmException {
     StartHazard hazard = ClusterRow.isShared(context, site) ? vm.autostart() : null;
     if (hazard != null) {
       found.report(
@@ -152,7 +152,7 @@ final class VmDoctor {
   }
 
   /// The exports of another home's server, or of one that is stopped, are not known.
-  private void check(VmRegistry.Entry entry, ServedDisk disk) throws IOException {
+  private void check(RegisteredVm entry, ServedDisk disk) throws IOException {
     String server = connector.writers().serverOf(disk);
     if (server == null || !server.equals(connector.writers().homeServer()) || !isInPool(disk)) {
       return;
@@ -178,14 +178,14 @@ final class VmDoctor {
         cure);
   }
 
-  private boolean hadDiskHere(VmRegistry.Entry entry) {
+  private boolean hadDiskHere(RegisteredVm entry) {
     return context.read(tx -> tx.disksOfPool(site.row().id())).stream()
-        .anyMatch(disk -> connector.registry().had(entry, disk.id()));
+        .anyMatch(disk -> connector.catalog().had(entry, disk.id()));
   }
 
   /// @param saved null unless saved memory depends on this file
   private void check(
-      VmRegistry.Entry entry, RunningVm vm, DiskReference reference, @Nullable ManagedSave saved)
+      RegisteredVm entry, RunningVm vm, DiskReference reference, @Nullable ManagedSave saved)
       throws IOException {
     VmDisk device = reference.disk();
     Path file = device.file();
@@ -253,7 +253,7 @@ final class VmDoctor {
     boolean sameDisk =
         wanted.id().equals(layer.id())
             || entry.recordedDisks().isEmpty()
-            || connector.registry().had(entry, disk.id());
+            || connector.catalog().had(entry, disk.id());
     Path target = site.file(wanted);
     if (sameDisk && isUsable(wanted) && (saved == null || isUnchanged(wanted, layer))) {
       found.mend(

@@ -50,7 +50,7 @@ public final class ChainRefresh {
     definitions.dropBackingFiles(site, family);
     if (site.virtual()
         && (!connector.writers().rows().local(site.row().id()).isEmpty()
-            || !connector.registry().all().isEmpty())) {
+            || !connector.catalog().all().isEmpty())) {
       for (DiskRow disk : context.read(tx -> tx.disksOfFamily(family))) {
         try {
           refresh(site, disk);

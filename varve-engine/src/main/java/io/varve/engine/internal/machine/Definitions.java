@@ -62,7 +62,7 @@ public final class Definitions {
   ///
   /// @throws BusyException if the definition of their VM could not be updated afterwards
   public void requireReachable(List<Resolver.Found> disks) throws IOException {
-    for (VmRegistry.Entry entry : defined()) {
+    for (RegisteredVm entry : defined()) {
       List<Resolver.Found> idle =
           idle(
               disks.stream()
@@ -79,9 +79,9 @@ public final class Definitions {
   /// @throws RefusedException if a guest with a managed save has one of them, or one that `virsh
   ///   restore` would resume on it
   public void requireNotSaved(List<Resolver.Found> disks) throws IOException {
-    List<VmRegistry.Entry> entries = defined();
+    List<RegisteredVm> entries = defined();
     List<Resolver.Found> idle = entries.isEmpty() ? List.of() : idle(disks);
-    for (VmRegistry.Entry entry : idle.isEmpty() ? List.<VmRegistry.Entry>of() : entries) {
+    for (RegisteredVm entry : idle.isEmpty() ? List.<RegisteredVm>of() : entries) {
       visit(
           entry,
           idle,
@@ -159,10 +159,10 @@ public final class Definitions {
   public void replace(PoolSite site, UUID disk, UUID from, UUID to) throws IOException {
     Path old = site.file(PoolSite.fileName(from));
     Path next = site.file(PoolSite.fileName(to));
-    for (VmRegistry.Entry entry :
-        Files.exists(next) ? connector.registry().all() : List.<VmRegistry.Entry>of()) {
+    for (RegisteredVm entry :
+        Files.exists(next) ? connector.catalog().all() : List.<RegisteredVm>of()) {
       try {
-        if ((entry.hasDefinition() || !entry.isServed()) && connector.registry().had(entry, disk)) {
+        if ((entry.hasDefinition() || !entry.isServed()) && connector.catalog().had(entry, disk)) {
           visit(
               entry,
               List.of(),
@@ -186,10 +186,10 @@ public final class Definitions {
   }
 
   private void followAll(List<Resolver.Found> moved) throws IOException {
-    List<VmRegistry.Entry> entries = moved.isEmpty() ? List.of() : connector.registry().all();
+    List<RegisteredVm> entries = moved.isEmpty() ? List.of() : connector.catalog().all();
     List<Resolver.Found> idle = entries.isEmpty() ? List.of() : idle(moved);
     List<String> failures = new ArrayList<>();
-    for (VmRegistry.Entry entry : entries) {
+    for (RegisteredVm entry : entries) {
       try {
         if (mayNameFiles(entry, idle)) {
           visit(entry, idle, vm -> follow(vm.vm(), moved));
@@ -241,7 +241,7 @@ public final class Definitions {
 
   /// Removes the backing files of a family's disks from definitions, since merges delete them.
   void dropBackingFiles(PoolSite site, UUID family) throws IOException {
-    List<VmRegistry.Entry> entries = site.virtual() ? defined() : List.of();
+    List<RegisteredVm> entries = site.virtual() ? defined() : List.of();
     if (entries.isEmpty()) {
       return;
     }
@@ -250,7 +250,7 @@ public final class Definitions {
             context.read(tx -> tx.disksOfFamily(family)).stream()
                 .map(disk -> new Resolver.Found(site, disk))
                 .toList());
-    for (VmRegistry.Entry entry : entries) {
+    for (RegisteredVm entry : entries) {
       if (mayNameFiles(entry, idle)) {
         visit(entry, idle, vm -> dropBackingFiles(vm.vm(), family::equals));
       }
@@ -263,7 +263,7 @@ public final class Definitions {
   /// @throws BusyException if one could not be updated; the others were
   public void repairManagedSaves() throws IOException {
     List<String> failures = new ArrayList<>();
-    for (VmRegistry.Entry entry : defined()) {
+    for (RegisteredVm entry : defined()) {
       try {
         visit(
             entry,
@@ -297,20 +297,20 @@ public final class Definitions {
   }
 
   /// A VM with served disks names layer files only if it also has disks that are not served.
-  private static boolean mayNameFiles(VmRegistry.Entry entry, List<Resolver.Found> idle) {
+  private static boolean mayNameFiles(RegisteredVm entry, List<Resolver.Found> idle) {
     return !ServerAddress.is(entry.address()) || (entry.hasDefinition() && !idle.isEmpty());
   }
 
-  private List<VmRegistry.Entry> defined() throws IOException {
-    return connector.registry().all().stream().filter(VmRegistry.Entry::hasDefinition).toList();
+  private List<RegisteredVm> defined() throws IOException {
+    return connector.catalog().all().stream().filter(RegisteredVm::hasDefinition).toList();
   }
 
-  private boolean had(VmRegistry.Entry entry, List<Resolver.Found> disks) {
-    return disks.stream().anyMatch(disk -> connector.registry().had(entry, disk.disk().id()));
+  private boolean had(RegisteredVm entry, List<Resolver.Found> disks) {
+    return disks.stream().anyMatch(disk -> connector.catalog().had(entry, disk.disk().id()));
   }
 
   /// @param idle an unreachable VM is an error if it had one of these disks
-  private void visit(VmRegistry.Entry entry, List<Resolver.Found> idle, Visitor visitor)
+  private void visit(RegisteredVm entry, List<Resolver.Found> idle, Visitor visitor)
       throws IOException {
     boolean reached = false;
     try (Runner vm = connector.connectGuest(entry.name())) {

@@ -39,7 +39,7 @@ public final class GivenDisks {
       throws IOException {
     DiskHost.Defined defined = change(vm, disk, socket, served);
     // Record now how the VM is reached: the server may be stopped before the next command.
-    if (!defined.running() && connector.registry().find(vm).isPresent()) {
+    if (!defined.running() && connector.catalog().find(vm).isPresent()) {
       vmDisks.updateAddress(vm);
     }
     return defined;
@@ -143,7 +143,7 @@ public final class GivenDisks {
       String device = runs ? runner.vm().unplug(given) : null;
       return new DiskHost.Taken(device, stored == null ? null : stored.remove(given));
     } catch (VmGoneException e) {
-      if (connector.registry().find(vm).isEmpty()) {
+      if (connector.catalog().find(vm).isEmpty()) {
         throw e;
       }
       return new DiskHost.Taken(null, null);
@@ -152,7 +152,7 @@ public final class GivenDisks {
 
   /// Connects to the VM's hypervisor, even if requests for its disks go to the server.
   private Runner connect(String vm) throws IOException {
-    VmRegistry.Entry entry = connector.registry().find(vm).orElse(null);
+    RegisteredVm entry = connector.catalog().find(vm).orElse(null);
     if (entry == null) {
       return connectDomain(vm);
     }
@@ -162,7 +162,7 @@ public final class GivenDisks {
   /// An unregistered name may be a libvirt domain, or a typing error.
   private static Runner connectDomain(String vm) throws VmException {
     try {
-      return VmConnector.connect(new VmRegistry.Entry(vm, LIBVIRT + vm));
+      return VmConnector.connect(new RegisteredVm(vm, LIBVIRT + vm));
     } catch (VmException e) {
       String cure = "Name a VM in that list, or a libvirt domain.";
       throw new VmException(

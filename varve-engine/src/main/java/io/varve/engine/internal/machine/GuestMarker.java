@@ -149,7 +149,7 @@ public final class GuestMarker implements Closeable {
   }
 
   /// Like [#releaseAll], for one guest.
-  public static void release(VmRegistry.Entry entry) throws IOException {
+  public static void release(RegisteredVm entry) throws IOException {
     GuestAddress vm = GuestAddress.parse(entry.address());
     if (vm != null && Files.exists(file(vm))) {
       release(file(vm), vm.guest());

@@ -35,7 +35,7 @@ public record GuestSwitch(GuestAddress address, DiskWriter server, RunningVm gue
   /// Creates the switch for a VM that is registered by its hypervisor's address.
   public static GuestSwitch of(VmConnector connector, Runner server, Runner guest)
       throws IOException {
-    String hypervisor = connector.registry().require(guest.name()).address();
+    String hypervisor = connector.catalog().require(guest.name()).address();
     return new GuestSwitch(new GuestAddress(server.name(), hypervisor), server.vm(), guest.vm());
   }
 

@@ -49,7 +49,7 @@ public record Machine(
 
   /// The address of its hypervisor, or of the server if it is registered only by its disks.
   public String guestAddress() {
-    return new VmRegistry.Entry(name, address).guestAddress();
+    return new RegisteredVm(name, address).guestAddress();
   }
 
   public List<Resolver.Found> found() {

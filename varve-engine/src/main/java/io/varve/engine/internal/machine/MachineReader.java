@@ -28,7 +28,7 @@ import java.util.Set;
 record MachineReader(Context context, VmConnector connector, ServedFiles servedFiles) {
   /// @param guest connected to the hypervisor, or to the server if the VM's hypervisor is unknown
   Machine read(Runner guest) throws IOException {
-    VmRegistry.Entry entry = connector.registry().require(guest.name());
+    RegisteredVm entry = connector.catalog().require(guest.name());
     RunningVm vm = guest.vm();
     VmState state = vm.state();
     List<VmDisk> files = vm.disks();
@@ -83,7 +83,7 @@ record MachineReader(Context context, VmConnector connector, ServedFiles servedF
   }
 
   /// Builds a VM that is off and has no stored definition from its recorded disks.
-  Machine ofGone(VmRegistry.Entry entry, List<Resolver.Found> recorded) {
+  Machine ofGone(RegisteredVm entry, List<Resolver.Found> recorded) {
     return new Machine(
         entry.name(),
         entry.address(),
@@ -96,7 +96,7 @@ record MachineReader(Context context, VmConnector connector, ServedFiles servedF
         List.of());
   }
 
-  List<MachineDisk> withoutDevices(VmRegistry.Entry entry, List<Resolver.Found> disks) {
+  List<MachineDisk> withoutDevices(RegisteredVm entry, List<Resolver.Found> disks) {
     return disks.stream()
         .map(disk -> {
           boolean served = entry.isServed() || connector.writers().serverOf(disk) != null;
@@ -112,14 +112,14 @@ record MachineReader(Context context, VmConnector connector, ServedFiles servedF
         .anyMatch(site -> site.virtual() && file.startsWith(site.folder()));
   }
 
-  private static boolean isFromItsServer(VmRegistry.Entry entry, ServedDisk export) {
+  private static boolean isFromItsServer(RegisteredVm entry, ServedDisk export) {
     return entry.isServed() && ServerAddress.serves(entry.address(), export);
   }
 
   /// Returns the VM's address, with its current name in the hypervisor and the server of these
   /// exports. A VM that reports no disks at all keeps its recorded server.
   private String address(
-      VmRegistry.Entry entry, RunningVm vm, List<ServedDisk> exports, boolean noFiles)
+      RegisteredVm entry, RunningVm vm, List<ServedDisk> exports, boolean noFiles)
       throws IOException {
     VmIdentity identity = entry.hasDefinition() ? vm.identity() : null;
     String guest =

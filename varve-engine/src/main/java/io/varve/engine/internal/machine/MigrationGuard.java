@@ -43,7 +43,7 @@ public final class MigrationGuard {
           || vm == null
           || owner.served()
           || !owners.isSelf(owner.host())
-          || connector.registry().find(vm).isEmpty()) {
+          || connector.catalog().find(vm).isEmpty()) {
         continue;
       }
       try (Runner guest = connector.connectGuest(vm)) {

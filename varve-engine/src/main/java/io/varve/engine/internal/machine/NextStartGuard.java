@@ -32,11 +32,11 @@ public record NextStartGuard(Context context, VmConnector connector) {
   ///   snapshot would invalidate the file of `virsh save`
   public void requireForSnapshot(List<Resolver.Found> disks, boolean unattended)
       throws IOException {
-    for (VmRegistry.Entry entry : connector.registry().all()) {
+    for (RegisteredVm entry : connector.catalog().all()) {
       List<Resolver.Found> affected = new ArrayList<>();
       for (Resolver.Found disk : entry.hasDefinition() ? disks : List.<Resolver.Found>of()) {
         if (disk.site().virtual()
-            && connector.registry().had(entry, disk.disk().id())
+            && connector.catalog().had(entry, disk.disk().id())
             && (isIdle(disk) || depth(disk) >= LayerLimits.LOWEST)) {
           affected.add(disk);
         }
@@ -51,7 +51,7 @@ public record NextStartGuard(Context context, VmConnector connector) {
   /// these disks to its next layer. Only the saved file shows whether the guest had them as files
   /// or from the server.
   public boolean isSavedToFile(String vm, List<Resolver.Found> disks) throws IOException {
-    if (connector.registry().find(vm).filter(VmRegistry.Entry::hasDefinition).isEmpty()) {
+    if (connector.catalog().find(vm).filter(RegisteredVm::hasDefinition).isEmpty()) {
       return false;
     }
     try (Runner runner = connector.connectGuest(vm)) {

@@ -5,7 +5,7 @@ import io.varve.engine.vm.RunningVm;
 
 /// A connection to a VM or server, held for one operation.
 ///
-/// @param name the VM's name in the [VmRegistry], or the address if it is not a registered VM
+/// @param name the VM's name in the [VmCatalog], or the address if it is not a registered VM
 public record Runner(String name, RunningVm vm) implements AutoCloseable {
   /// True if this is a connection to `varve serve`, whose clients are the VMs.
   public boolean isServer() {

@@ -51,13 +51,12 @@ public final class ServedGuests {
 
   /// Returns the state that the hypervisor reports for a VM that is not connected to the server.
   /// Returns `OFF` if the hypervisor is unknown or unreachable.
-  public static VmState stateBehind(VmRegistry.Entry entry) {
+  public static VmState stateBehind(RegisteredVm entry) {
     GuestAddress address = GuestAddress.parse(entry.address());
     if (address == null) {
       return VmState.OFF;
     }
-    try (Runner runner =
-        VmConnector.connect(new VmRegistry.Entry(address.guest(), address.guest()))) {
+    try (Runner runner = VmConnector.connect(new RegisteredVm(address.guest(), address.guest()))) {
       return runner.vm().state();
     } catch (VmException _) {
       return VmState.OFF;
@@ -85,19 +84,19 @@ public final class ServedGuests {
   }
 
   /// True if a revert could reach this VM's hypervisor in order to reset the guest.
-  public boolean isReached(VmRegistry.Entry vm) throws IOException {
+  public boolean isReached(RegisteredVm vm) throws IOException {
     List<String> disks = vm.recordedDisks().stream().map(seen -> seen.address()).toList();
     return !ServerAddress.is(vm.address())
         || search(vm.name(), disks, DiskWriters.nbdSocket(vm.address())) != null;
   }
 
   private @Nullable String search(String vm, List<String> disks, Path socket) throws IOException {
-    VmRegistry.Entry entry = connector.registry().require(vm);
+    RegisteredVm entry = connector.catalog().require(vm);
     GuestAddress own = GuestAddress.parse(entry.address());
     if (own != null) {
       return own.guest();
     }
-    for (VmRegistry.Entry each : connector.registry().all()) {
+    for (RegisteredVm each : connector.catalog().all()) {
       if (!ServerAddress.is(each.address()) && has(each.address(), disks, socket)) {
         return each.address();
       }
@@ -113,7 +112,7 @@ public final class ServedGuests {
   }
 
   public static boolean has(String address, List<String> disks, Path socket) {
-    try (Runner runner = VmConnector.connect(new VmRegistry.Entry(address, address))) {
+    try (Runner runner = VmConnector.connect(new RegisteredVm(address, address))) {
       return inUse(runner.vm(), socket).containsAll(disks);
     } catch (IOException | RuntimeException _) {
       // It is not running, or does not respond.
@@ -134,12 +133,12 @@ public final class ServedGuests {
   /// See [io.varve.engine.serve.GuestHost#domains].
   public List<String> domains() throws IOException {
     List<String> addresses = new ArrayList<>();
-    connector.registry().all().forEach(each -> addresses.add(hypervisorAddress(each)));
+    connector.catalog().all().forEach(each -> addresses.add(hypervisorAddress(each)));
     clients(_ -> true).forEach(process -> addresses.addAll(VmConnector.addressesOf(process)));
     return addresses.stream().filter(each -> each.startsWith(LIBVIRT)).distinct().toList();
   }
 
-  private static String hypervisorAddress(VmRegistry.Entry vm) {
+  private static String hypervisorAddress(RegisteredVm vm) {
     GuestAddress served = GuestAddress.parse(vm.address());
     return served == null ? vm.address() : served.guest();
   }

@@ -2,8 +2,6 @@
 package io.varve.engine.internal.machine;
 
 import io.varve.engine.AlreadyExistsException;
-import io.varve.engine.BusyException;
-import io.varve.engine.DamagedException;
 import io.varve.engine.Names;
 import io.varve.engine.NotFoundException;
 import io.varve.engine.ProblemCode;
@@ -15,27 +13,25 @@ import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.PoolSite;
 import io.varve.engine.internal.pool.Problems;
 import io.varve.engine.internal.tree.Resolver;
+import io.varve.engine.vm.VmFile;
 import java.io.IOException;
+import java.nio.file.FileAlreadyExistsException;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.Comparator;
 import java.util.HashMap;
-import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
-import java.util.Set;
 import java.util.TreeMap;
 import java.util.UUID;
 import java.util.function.BiConsumer;
 import org.jspecify.annotations.Nullable;
 
-/// Joins this home's [VmConnection]s with the [VmRow]s of its pools (ADR 40).
-///
-/// A connection belongs to the rows that have its id; a name alone joins nothing. A new list of
-/// disks is written to the connection first and removed from there once every pool has it, so a
-/// crash or an offline pool only delays the rows.
+/// The registered VMs: this home's [VmConnection]s, joined with the [VmRow]s of its pools (ADR 40).
+/// A connection belongs to the rows that have its id; a name alone joins nothing. Listing the
+/// connected VMs reads no pool.
 ///
 /// Thread-safe and safe between processes.
 public final class VmCatalog {
@@ -49,6 +45,161 @@ public final class VmCatalog {
     this.rows = new VmRows(context);
   }
 
+  public VmPaths paths() {
+    return new VmPaths(connections);
+  }
+
+  public VmPublisher publisher() {
+    return new VmPublisher(context, this, connections, rows);
+  }
+
+  /// The connected VMs, by name.
+  public List<RegisteredVm> all() throws IOException {
+    return connections.all().stream().flatMap(vm -> entry(vm).stream()).toList();
+  }
+
+  /// The VMs that the caller may see, connected or not, by name.
+  public List<RegisteredVm> listed() throws IOException {
+    List<RegisteredVm> entries = new ArrayList<>();
+    for (RegisteredVm entry : all()) {
+      if (isVisible(entry.name())) {
+        entries.add(entry);
+      }
+    }
+    unconnected()
+        .forEach((name, record) -> {
+          if (!record.isRemoved()) {
+            entries.add(new RegisteredVm(name, "", null, record::disks));
+          }
+        });
+    entries.sort(Comparator.comparing(RegisteredVm::name));
+    return entries;
+  }
+
+  private Optional<RegisteredVm> entry(VmConnection vm) {
+    return Optional.ofNullable(vm.address())
+        .map(address -> new RegisteredVm(vm.name(), address, vm.identity(), () -> disks(vm)));
+  }
+
+  /// Finds a connected VM. `varve serve` is found by its address.
+  public Optional<RegisteredVm> find(String name) throws IOException {
+    if (ServerAddress.is(name)) {
+      return Optional.of(new RegisteredVm(name, name));
+    }
+    return connections.find(name).flatMap(this::entry);
+  }
+
+  /// Finds one of the [#listed] VMs. Requests that name a VM call it first. An address is not a
+  /// name here.
+  ///
+  /// @throws NotFoundException if there is none
+  public RegisteredVm requireListed(String name) throws IOException {
+    Optional<RegisteredVm> connected = connections.find(name).flatMap(this::entry);
+    if (connected.isPresent() && isVisible(name)) {
+      return connected.get();
+    }
+    return listed().stream()
+        .filter(entry -> entry.name().equals(name))
+        .findFirst()
+        .orElseThrow(() -> notFound(name));
+  }
+
+  /// Finds a connected VM, regardless of the caller's pool restrictions.
+  ///
+  /// @throws RefusedException if a pool lists the VM, but this home has no connection to it
+  public RegisteredVm require(String name) throws IOException {
+    Optional<RegisteredVm> connected = find(name);
+    RegisteredVm entry = connected.isPresent() ? connected.get() : requireListed(name);
+    if (entry.address().isEmpty()) {
+      throw new RefusedException(
+          ProblemCode.VM_REFUSED,
+          "VM '" + name + "' was registered from another home",
+          connectHint(name));
+    }
+    return entry;
+  }
+
+  /// The command that connects a VM of another home.
+  public static String connectHint(String name) {
+    return "Connect it here: varve vm add %s --libvirt DOMAIN, or --qmp SOCKET.".formatted(name);
+  }
+
+  private static NotFoundException notFound(String name) {
+    return new NotFoundException(
+        ProblemCode.VM_NOT_FOUND,
+        "there is no VM '" + name + "'",
+        "List the VMs, or register it: varve vm add NAME --qmp SOCKET, or --libvirt DOMAIN.");
+  }
+
+  private VmConnection connection(String name) throws IOException {
+    return connections.find(name).orElseThrow(() -> notFound(name));
+  }
+
+  /// Adds a connection. It joins the VM's rows when its disks are recorded.
+  public void add(RegisteredVm entry) throws IOException {
+    VmConnection old = connections.find(entry.name()).orElse(null);
+    if (old != null && (old.address() == null || VmConnections.isDamaged(old))) {
+      // The rows of a removed VM go to the VM that has its disks, not to one that has its name.
+      boolean inRows = !old.pools().isEmpty() && old.schedule() == null && isComplete(old.name());
+      if (inRows && old.address() == null) {
+        new RemovedVms(context).markRows(old.name());
+      }
+      connections.write(
+          (inRows ? VmConnection.named(old.name()) : old).withAddress(entry.address(), null));
+      return;
+    }
+
+    try {
+      connections.create(VmConnection.named(entry.name()).withAddress(entry.address(), null));
+      // An interrupted rename may have left the path lists of another VM.
+      connections.deletePaths(entry.name());
+    } catch (FileAlreadyExistsException _) {
+      throw new AlreadyExistsException(
+          ProblemCode.VM_EXISTS,
+          "a VM '" + entry.name() + "' is already registered",
+          "Choose another name, or remove that one first: varve vm remove " + entry.name() + ".");
+    }
+  }
+
+  /// Changes the address of a VM.
+  void setAddress(RegisteredVm entry, String address) throws IOException {
+    connections.write(connection(entry.name()).withAddress(address, entry.id()));
+  }
+
+  /// Records the identity of a VM, and the address of its guest under its current name.
+  void identify(String name, String id, String guestAddress) throws IOException {
+    GuestAddress served = GuestAddress.parse(require(name).address());
+    String address =
+        served == null ? guestAddress : new GuestAddress(served.server(), guestAddress).toString();
+    connections.write(connection(name).withAddress(address, id));
+  }
+
+  /// True if a connected VM had this disk when it was last reached.
+  public boolean had(RegisteredVm vm, UUID disk) {
+    return Problems.guard(() -> connections.find(vm.name()))
+        .filter(connection -> had(connection, disk))
+        .isPresent();
+  }
+
+  /// Records which disks a VM has now.
+  public void recordDisks(String name, List<String> disks) throws IOException {
+    publisher().recordDisks(connection(name), disks);
+  }
+
+  /// Adds a clone that the user starts manually, with a provisional address until [#move].
+  ///
+  /// @param files that were created for it
+  public void expect(RegisteredVm clone, List<VmFile> files) throws IOException {
+    add(clone);
+    paths().expect(clone.name(), files);
+  }
+
+  /// Records the real address of an expected clone.
+  public void move(RegisteredVm clone) throws IOException {
+    connections.write(connection(clone.name()).withAddress(clone.address(), null));
+    paths().clearExpected(clone.name());
+  }
+
   VmRecord record(VmConnection vm) {
     UUID id = vm.id();
     if (id != null) {
@@ -58,7 +209,7 @@ public final class VmCatalog {
   }
 
   /// The rows with this name that belong to no connection.
-  private VmRecord unclaimed(String name) {
+  VmRecord unclaimed(String name) {
     return Problems.guard(this::unclaimed).stream()
         .filter(record -> Objects.requireNonNull(record.newest()).name().equals(name))
         .findFirst()
@@ -228,160 +379,8 @@ public final class VmCatalog {
         .anyMatch(each -> disk.equals(each.id() == null ? idOf(each.address()) : each.id()));
   }
 
-  private @Nullable UUID idOf(String address) {
+  @Nullable UUID idOf(String address) {
     return new Resolver(context).idOf(address).orElse(null);
-  }
-
-  private List<RecordedDisk> resolve(List<String> addresses) {
-    return addresses.stream().map(address -> new RecordedDisk(address, idOf(address))).toList();
-  }
-
-  /// Joins a new connection with the rows that have its disks. Call it before [#unavailable] or
-  /// [#requirePools] for a VM that also has files outside the known pools: its rows show whether
-  /// those may be disks of another pool.
-  public void joinByDisks(String name, List<String> addresses) throws IOException {
-    VmConnection vm = connections.find(name).orElse(null);
-    if (vm != null && vm.id() == null) {
-      VmConnection identified = identify(vm, resolve(addresses));
-      if (!identified.pools().isEmpty()) {
-        connections.write(identified.withDisks(null));
-      }
-    }
-  }
-
-  /// Records the disks that a VM has now. Writes nothing if they are unchanged.
-  void recordDisks(VmConnection vm, List<String> addresses) throws IOException {
-    List<RecordedDisk> disks = resolve(addresses);
-    VmRecord record = record(vm);
-    boolean current = vm.disks() == null && record.disks().equals(disks);
-    if (current && (disks.isEmpty() ? vm.pools().isEmpty() : isPublished(vm, record))) {
-      return;
-    }
-
-    VmConnection changed = vm.withDisks(disks);
-    if (disks.isEmpty() && vm.schedule() == null) {
-      changed = changed.withSchedule(record.schedule());
-    }
-    changed = vm.id() == null ? identify(changed, disks) : changed;
-    if (!changed.equals(vm)) {
-      connections.write(changed);
-    }
-    tryPublish(changed);
-  }
-
-  private static boolean isPublished(VmConnection vm, VmRecord record) {
-    return vm.schedule() == null
-        && record.isConverged()
-        && !record.isRemoved()
-        && record.missing().isEmpty()
-        && Objects.equals(vm.identity(), Objects.requireNonNull(record.newest()).identity());
-  }
-
-  /// Gives a connection the id of the rows that describe the same VM, or else a new one. Two VMs
-  /// may share a disk, so one common disk is not enough.
-  private VmConnection identify(VmConnection vm, List<RecordedDisk> disks) throws IOException {
-    Set<@Nullable UUID> claimed = new HashSet<>();
-    connections.all().forEach(each -> claimed.add(each.id()));
-    for (VmRow row : rows.having(disks)) {
-      if (!claimed.contains(row.id())
-          && (row.name().equals(vm.name())
-              || (!row.removed() && row.layout().equals(VmRows.layout(disks)))
-              || (row.identity() != null && row.identity().equals(vm.identity())))) {
-        return vm.withRows(row.id(), row.pools());
-      }
-    }
-    return disks.isEmpty() ? vm : vm.withRows(context.newId(), List.of());
-  }
-
-  /// Joins a new connection with the rows of its name, for a VM that cannot be queried for its
-  /// disks. Returns false if there are none.
-  public boolean joinByName(String name) throws IOException {
-    VmConnection vm = connections.find(name).orElse(null);
-    VmRow row = vm == null || vm.id() != null ? null : unclaimed(name).newest();
-    if (vm == null || row == null) {
-      return false;
-    }
-    connections.write(vm.withRows(row.id(), row.pools()).withDisks(null));
-    return true;
-  }
-
-  /// Publishes the connections' pending changes to the pools, and repairs rows that disagree. A VM
-  /// with an unavailable pool waits for the next call.
-  ///
-  /// @param pool only the VMs that have a pending disk in this pool; null for all
-  public void converge(@Nullable String pool) throws IOException {
-    for (VmConnection listed : connections.all()) {
-      // Using one pool may migrate another, which calls this method too.
-      VmConnection vm = connections.find(listed.name()).orElse(listed);
-      List<RecordedDisk> pending = vm.disks();
-      if (pool == null
-          || (pending != null
-              && pending.stream()
-                  .anyMatch(disk -> disk.pool() == null || pool.equals(disk.pool())))) {
-        converge(vm);
-      }
-    }
-  }
-
-  private void converge(VmConnection vm) throws IOException {
-    List<RecordedDisk> pending = vm.disks();
-    if (pending == null) {
-      VmRecord record = record(vm);
-      if (record.newest() != null
-          && record.incomplete().isEmpty()
-          && unavailable(record) == null
-          && (vm.schedule() != null || !record.isConverged())) {
-        tryPublish(vm.withDisks(record.disks()));
-      }
-      return;
-    }
-    if (vm.id() != null) {
-      tryPublish(vm);
-      return;
-    }
-    if (pending.isEmpty() || unavailable(vm) != null) {
-      return;
-    }
-
-    // An earlier release wrote this file. If another home has migrated the same VM, its rows may
-    // have changed since, and take precedence.
-    VmConnection identified = identify(vm, pending);
-    VmRecord existing = record(identified);
-    if (existing.newest() != null) {
-      identified =
-          identified
-              .withDisks(null)
-              .withSchedule(existing.schedule() == null ? vm.schedule() : null);
-    }
-    connections.write(identified);
-    converge(identified);
-  }
-
-  /// A pool that is full, offline or read-only must not block the VM, whose connection holds the
-  /// change in the meantime.
-  private void tryPublish(VmConnection vm) throws IOException {
-    UUID id = vm.id();
-    List<RecordedDisk> disks = Objects.requireNonNull(vm.disks());
-    List<PoolRow> pools = rows.poolsOf(disks).orElse(null);
-    if (id == null || pools == null || unavailable(vm) != null) {
-      return;
-    }
-
-    List<VmRow.Pool> published;
-    try {
-      published = rows.writeDisks(id, vm, disks, pools);
-    } catch (StoreException | BusyException | DamagedException e) {
-      context.warn("other homes do not see the current disks of VM '" + vm.name() + "' yet", e);
-      return;
-    }
-
-    context.step("vm-record", "confirm");
-    VmConnection now = connections.find(vm.name()).orElse(null);
-    if (now != null && id.equals(now.id()) && (now.disks() == null || disks.equals(now.disks()))) {
-      boolean moved = !published.isEmpty() && Objects.equals(now.schedule(), vm.schedule());
-      connections.write(
-          now.withRows(id, published).withDisks(null).withSchedule(moved ? null : now.schedule()));
-    }
   }
 
   /// The schedules of all VMs, by name.
@@ -436,7 +435,7 @@ public final class VmCatalog {
     }
   }
 
-  /// Stores the schedule of an earlier release in the home, from where [#converge] publishes it.
+  /// Stores the schedule of an earlier release in the home, from where [VmPublisher] publishes it.
   public void importSchedule(String name, String rule) throws IOException {
     VmConnection vm = connections.find(name).orElse(VmConnection.named(name));
     if (schedule(vm) == null) {
@@ -466,7 +465,7 @@ public final class VmCatalog {
     return vm.isPresent() ? unavailable(vm.get()) : unavailable(record(name));
   }
 
-  private @Nullable VarveException unavailable(VmConnection vm) {
+  @Nullable VarveException unavailable(VmConnection vm) {
     List<RecordedDisk> pending = vm.disks();
     if (pending == null) {
       return unavailable(record(vm));
@@ -483,7 +482,7 @@ public final class VmCatalog {
     return offline(pools);
   }
 
-  private @Nullable VarveException unavailable(VmRecord record) {
+  @Nullable VarveException unavailable(VmRecord record) {
     return record.missing().isEmpty()
         ? offline(record.pools())
         : missing(record.missing().getFirst());

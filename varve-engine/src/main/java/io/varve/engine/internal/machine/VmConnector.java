@@ -36,16 +36,16 @@ public final class VmConnector {
   private static final Duration OPEN_TIMEOUT = Duration.ofSeconds(5);
   private static final Duration POLL_INTERVAL = Duration.ofMillis(50);
 
-  private final VmRegistry registry;
+  private final VmCatalog catalog;
   private final OwnFiles files;
   private final VmLocator locator;
   private final DiskWriters writers;
 
-  public VmConnector(VmRegistry registry, OwnFiles files, DiskWriters writers) {
+  public VmConnector(VmCatalog catalog, OwnFiles files, DiskWriters writers) {
     this.writers = writers;
-    this.registry = registry;
+    this.catalog = catalog;
     this.files = files;
-    this.locator = new VmLocator(registry, files);
+    this.locator = new VmLocator(catalog, files);
   }
 
   /// @throws io.varve.engine.InvalidRequestException if no driver accepts the address
@@ -86,13 +86,13 @@ public final class VmConnector {
     return writers;
   }
 
-  public VmRegistry registry() {
-    return registry;
+  public VmCatalog catalog() {
+    return catalog;
   }
 
   /// Connects to the writer of a registered VM's disks.
   public Runner connect(String name) throws IOException {
-    VmRegistry.Entry entry = registry.require(name);
+    RegisteredVm entry = catalog.require(name);
     if (!entry.hasDefinition()) {
       return open(entry);
     }
@@ -101,37 +101,36 @@ public final class VmConnector {
       return guest;
     }
     guest.close();
-    return open(registry.require(name));
+    return open(catalog.require(name));
   }
 
   /// The registered VM that has this identity; empty if there is none.
   ///
   /// @param address any address on the same hypervisor
-  public Optional<VmRegistry.Entry> registered(String address, VmIdentity identity)
-      throws IOException {
-    return registry.all().stream()
+  public Optional<RegisteredVm> registered(String address, VmIdentity identity) throws IOException {
+    return catalog.all().stream()
         .filter(entry -> VmLocator.isAt(entry, address, identity))
         .findFirst();
   }
 
   /// Connects to a VM's hypervisor, even if its disks are served.
   public Runner connectGuest(String name) throws IOException {
-    VmRegistry.Entry entry = registry.require(name);
+    RegisteredVm entry = catalog.require(name);
     return entry.hasDefinition()
         ? locator.connect(entry)
-        : open(new VmRegistry.Entry(name, entry.guestAddress()));
+        : open(new RegisteredVm(name, entry.guestAddress()));
   }
 
   /// Like [#connectGuest], but does not record that the hypervisor has renamed the VM.
   public Runner findGuest(String name) throws IOException {
-    VmRegistry.Entry entry = registry.require(name);
+    RegisteredVm entry = catalog.require(name);
     return entry.hasDefinition() ? locator.find(entry) : connectGuest(name);
   }
 
   /// Returns the name to pass to [#connect] for the writer of a VM's disks: the address of its
   /// server, or else the VM's own name.
   public String writerOf(String vm) throws IOException {
-    String address = registry.find(vm).map(VmRegistry.Entry::address).orElse(vm);
+    String address = catalog.find(vm).map(RegisteredVm::address).orElse(vm);
     return ServerAddress.is(address) ? ServerAddress.server(address) : vm;
   }
 
@@ -141,7 +140,7 @@ public final class VmConnector {
   }
 
   /// Connects to the writer of a VM's disks, which is its hypervisor or a server.
-  public Runner open(VmRegistry.Entry entry) throws VmException {
+  public Runner open(RegisteredVm entry) throws VmException {
     return ServerAddress.is(entry.address())
         ? connect(entry, address -> ServedVm.connect(writers, address))
         : connect(entry);
@@ -157,11 +156,11 @@ public final class VmConnector {
               .formatted(vm, disk.address()),
           "Start the server, and check that the disk is attached: varve attach " + disk.address());
     }
-    return open(new VmRegistry.Entry(server, server));
+    return open(new RegisteredVm(server, server));
   }
 
   /// Connects to a hypervisor.
-  public static Runner connect(VmRegistry.Entry entry) throws VmException {
+  public static Runner connect(RegisteredVm entry) throws VmException {
     return connect(entry, VmLinks::connect);
   }
 
@@ -170,7 +169,7 @@ public final class VmConnector {
   }
 
   /// A VM that was unreachable is not contacted again during the same engine call.
-  private static Runner connect(VmRegistry.Entry entry, Connector connector) throws VmException {
+  private static Runner connect(RegisteredVm entry, Connector connector) throws VmException {
     entry.requireIntact();
     VmException earlierFailure = EngineCall.silent(entry.address());
     if (earlierFailure != null) {
@@ -192,7 +191,7 @@ public final class VmConnector {
   /// counts as a VM here.
   public @Nullable Runner of(Path file) throws IOException {
     Runner found = attached(file);
-    for (VmRegistry.Entry entry : found == null ? registry.all() : List.<VmRegistry.Entry>of()) {
+    for (RegisteredVm entry : found == null ? catalog.all() : List.<RegisteredVm>of()) {
       found = connectIfOpen(file, entry);
       if (found != null) {
         break;
@@ -204,7 +203,7 @@ public final class VmConnector {
   /// Connects to the writer that the disk's attachment names, if it has this file open.
   public @Nullable Runner attached(Path file) throws IOException {
     String server = serverOf(file);
-    return server == null ? null : connectIfOpen(file, new VmRegistry.Entry(server, server));
+    return server == null ? null : connectIfOpen(file, new RegisteredVm(server, server));
   }
 
   private @Nullable String serverOf(Path file) throws IOException {
@@ -212,7 +211,7 @@ public final class VmConnector {
     return disk == null ? null : writers.serverOf(disk);
   }
 
-  private @Nullable Runner connectIfOpen(Path file, VmRegistry.Entry entry) throws IOException {
+  private @Nullable Runner connectIfOpen(Path file, RegisteredVm entry) throws IOException {
     Runner runner = tryConnect(entry);
     if (runner == null) {
       return null;
@@ -285,10 +284,8 @@ public final class VmConnector {
   /// mistaken for an unknown program.
   private void requireOwnerReachable(Path file, ImageInUseException refusal) throws IOException {
     LayerRow layer = files.layer(file);
-    for (VmRegistry.Entry entry : registry.all()) {
-      if (layer != null
-          && !ServerAddress.is(entry.address())
-          && registry.had(entry, layer.disk())) {
+    for (RegisteredVm entry : catalog.all()) {
+      if (layer != null && !ServerAddress.is(entry.address()) && catalog.had(entry, layer.disk())) {
         try (Runner runner = connect(entry.name())) {
           runner.vm().disks();
         } catch (VmGoneException _) {
@@ -311,7 +308,7 @@ public final class VmConnector {
   private Runner server(Path file, String address, ImageInUseException refusal) throws IOException {
     long end = System.nanoTime() + OPEN_TIMEOUT.toNanos();
     while (System.nanoTime() < end) {
-      Runner server = connectIfOpen(file, new VmRegistry.Entry(address, address));
+      Runner server = connectIfOpen(file, new RegisteredVm(address, address));
       if (server != null) {
         return server;
       }
@@ -335,7 +332,7 @@ public final class VmConnector {
 
   /// Returns null if the VM is unreachable. [#holding] reports that if the file is one of its
   /// disks.
-  private @Nullable Runner tryConnect(VmRegistry.Entry entry) throws IOException {
+  private @Nullable Runner tryConnect(RegisteredVm entry) throws IOException {
     try {
       return entry.hasDefinition() ? connect(entry.name()) : open(entry);
     } catch (VmException _) {

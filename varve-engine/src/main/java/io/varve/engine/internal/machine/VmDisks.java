@@ -131,9 +131,9 @@ public final class VmDisks {
   ///
   /// @throws RefusedException if it has no disk in a pool
   public Machine look(String vm) throws IOException {
-    connector.registry().requireListed(vm);
+    connector.catalog().requireListed(vm);
     settle(null);
-    VmRegistry.Entry entry = connector.registry().require(vm);
+    RegisteredVm entry = connector.catalog().require(vm);
     boolean interrupted = EngineCall.unfinished(vm) != null && !entry.recordedDisks().isEmpty();
     return EngineCall.asOneLook(() -> {
       Machine machine;
@@ -156,19 +156,19 @@ public final class VmDisks {
   ///
   /// @throws RefusedException if it has no disk in a pool
   public Machine of(String vm) throws IOException {
-    connector.registry().requireListed(vm);
+    connector.catalog().requireListed(vm);
     settle(vm);
     return EngineCall.asOneLook(() -> {
       Machine machine;
       try (Runner guest = connector.connectGuest(vm)) {
         machine = query(guest);
       } catch (VmGoneException e) {
-        return ofGone(connector.registry().require(vm), e);
+        return ofGone(connector.catalog().require(vm), e);
       }
-      connector.registry().catalog().joinByDisks(vm, addresses(machine));
+      connector.catalog().publisher().joinByDisks(vm, addresses(machine));
       requireNoHiddenDisk(machine);
       recordAddress(machine);
-      connector.registry().recordDisks(vm, addresses(machine));
+      connector.catalog().recordDisks(vm, addresses(machine));
       guests.reserve(requireDisks(machine));
       return machine.isServed() && !machine.exports().isEmpty()
           ? requireDisks(asServed(machine))
@@ -217,7 +217,7 @@ public final class VmDisks {
   /// A VM with served disks counts as running if a client has any of them open.
   private Machine asServed(Machine machine) throws IOException {
     VmState state;
-    try (Runner server = connector.open(new VmRegistry.Entry(machine.name(), machine.address()))) {
+    try (Runner server = connector.open(new RegisteredVm(machine.name(), machine.address()))) {
       state = server.vm().state();
     } catch (VmGoneException _) {
       return machine.with(VmState.OFF, machine.disks(), machine.unmanaged());
@@ -235,8 +235,8 @@ public final class VmDisks {
     return machine.with(state, open, unmanaged);
   }
 
-  private Machine ofGone(VmRegistry.Entry entry, VmGoneException gone) throws IOException {
-    connector.registry().catalog().requireComplete(entry.name());
+  private Machine ofGone(RegisteredVm entry, VmGoneException gone) throws IOException {
+    connector.catalog().requireComplete(entry.name());
     List<RecordedDisk> recorded = entry.recordedDisks();
     if (recorded.isEmpty()) {
       throw gone;
@@ -248,12 +248,12 @@ public final class VmDisks {
   /// An unrecognized file or export may be a disk in a pool that is not available to this caller.
   private void requireNoHiddenDisk(Machine machine) throws IOException {
     for (VmDisk file : machine.outside()) {
-      connector.registry().catalog().requirePools(machine.name());
+      connector.catalog().requirePools(machine.name());
       requireOutside(machine.name(), file);
     }
     for (ServedDisk export : machine.exports()) {
       if (machine.disk(export.device()).isEmpty() && !export.name().contains("@")) {
-        connector.registry().catalog().requirePools(machine.name());
+        connector.catalog().requirePools(machine.name());
         if (machine.isServed() && !machine.runs()) {
           // Reports that the disk was deleted or renamed.
           resolver.disk(DiskAddress.parse(export.name()));
@@ -286,16 +286,16 @@ public final class VmDisks {
     recordAddress(machine);
     if (machine.isServed() && !machine.exports().isEmpty()) {
       connector
-          .registry()
+          .catalog()
           .recordDisks(vm, machine.exports().stream().map(ServedDisk::name).toList());
     }
   }
 
   /// [VmLocator] records the hypervisor's part of the address.
   private void recordAddress(Machine machine) throws IOException {
-    VmRegistry.Entry entry = connector.registry().require(machine.name());
+    RegisteredVm entry = connector.catalog().require(machine.name());
     if ((entry.isServed() || machine.isServed()) && !entry.address().equals(machine.address())) {
-      connector.registry().setAddress(entry, machine.address());
+      connector.catalog().setAddress(entry, machine.address());
     }
   }
 
@@ -307,14 +307,14 @@ public final class VmDisks {
         && machine.writtenBy(MachineDisk.Writer.HYPERVISOR, machine.found()).isEmpty()) {
       return;
     }
-    VmCatalog catalog = connector.registry().catalog();
-    catalog.joinByDisks(machine.name(), addresses(machine));
+    VmCatalog catalog = connector.catalog();
+    catalog.publisher().joinByDisks(machine.name(), addresses(machine));
     List<VmDisk> outside = machine.outside();
     if (outside.isEmpty()
         || (catalog.unavailable(machine.name()) == null
             && outside.stream()
                 .allMatch(each -> Files.exists(each.file()) && !isLayer(each.file())))) {
-      connector.registry().recordDisks(machine.name(), addresses(machine));
+      connector.catalog().recordDisks(machine.name(), addresses(machine));
     }
   }
 
@@ -389,7 +389,7 @@ public final class VmDisks {
   }
 
   /// The recorded disks of a VM that still exist.
-  public List<Resolver.Found> recordedDisks(VmRegistry.Entry vm) {
+  public List<Resolver.Found> recordedDisks(RegisteredVm vm) {
     List<Resolver.Found> disks = new ArrayList<>();
     for (RecordedDisk disk : vm.recordedDisks()) {
       try {

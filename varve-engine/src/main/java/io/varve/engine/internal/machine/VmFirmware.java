@@ -33,13 +33,13 @@ public record VmFirmware(
 
   public static VmFirmware of(VmConnector connector, String vm) throws IOException {
     try (Runner runner = connector.connectGuest(vm)) {
-      return of(connector.registry(), vm, runner.vm());
+      return of(connector.catalog(), vm, runner.vm());
     } catch (VmGoneException _) {
-      return recorded(connector.registry(), vm);
+      return recorded(connector.catalog(), vm);
     }
   }
 
-  public static VmFirmware of(VmRegistry registry, String vm, RunningVm guest) throws IOException {
+  public static VmFirmware of(VmCatalog catalog, String vm, RunningVm guest) throws IOException {
     List<FirmwareStore> stores = guest.firmware();
     List<VmFile> files = guest.files();
     List<Missing> missing = unreadable(vm, files);
@@ -54,7 +54,7 @@ public record VmFirmware(
                 "Keep it in a local file or directory, and run Varve as root."));
       } else if (!has(files, kind)) {
         Optional<Path> seen =
-            registry.recordedFiles(vm).stream()
+            catalog.paths().recordedFiles(vm).stream()
                 .filter(file -> kind.includes(file.name()))
                 .map(VmFile::file)
                 .findFirst();
@@ -67,8 +67,8 @@ public record VmFirmware(
   }
 
   /// For a VM that is off and has no stored definition: the files that it had when it last ran.
-  public static VmFirmware recorded(VmRegistry registry, String vm) throws IOException {
-    List<VmFile> recorded = registry.recordedFiles(vm);
+  public static VmFirmware recorded(VmCatalog catalog, String vm) throws IOException {
+    List<VmFile> recorded = catalog.paths().recordedFiles(vm);
     List<VmFile> files = recorded.stream().filter(each -> !Files.notExists(each.file())).toList();
     List<VmFile> expected =
         recorded.stream()

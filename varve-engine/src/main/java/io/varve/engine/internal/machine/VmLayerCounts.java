@@ -26,7 +26,7 @@ public final class VmLayerCounts {
 
   public List<VmLayerCount> all() throws IOException {
     List<VmLayerCount> counts = new ArrayList<>();
-    for (VmRegistry.Entry entry : connector.registry().all()) {
+    for (RegisteredVm entry : connector.catalog().all()) {
       if (entry.address().startsWith("libvirt:")) {
         try (Runner runner = connector.connect(entry.name())) {
           counts.addAll(of(runner));

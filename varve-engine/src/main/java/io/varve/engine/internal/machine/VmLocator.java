@@ -23,16 +23,16 @@ import org.jspecify.annotations.Nullable;
 final class VmLocator {
   private static final System.Logger LOGGER = System.getLogger("io.varve.engine");
 
-  private final VmRegistry registry;
+  private final VmCatalog catalog;
   private final OwnFiles files;
 
-  VmLocator(VmRegistry registry, OwnFiles files) {
-    this.registry = registry;
+  VmLocator(VmCatalog catalog, OwnFiles files) {
+    this.catalog = catalog;
     this.files = files;
   }
 
-  /// Connects to the guest of a VM for which [VmRegistry.Entry#hasDefinition] is true.
-  Runner connect(VmRegistry.Entry entry) throws IOException {
+  /// Connects to the guest of a VM for which [RegisteredVm#hasDefinition] is true.
+  Runner connect(RegisteredVm entry) throws IOException {
     Runner runner = find(entry);
     try {
       record(entry, runner.vm().identity());
@@ -46,7 +46,7 @@ final class VmLocator {
   }
 
   /// Like [#connect], but records nothing.
-  Runner find(VmRegistry.Entry entry) throws IOException {
+  Runner find(RegisteredVm entry) throws IOException {
     String id = entry.id();
     if (id != null) {
       try {
@@ -81,10 +81,10 @@ final class VmLocator {
     OTHER_DISKS
   }
 
-  private Match match(VmRegistry.Entry entry, String address) throws IOException {
+  private Match match(RegisteredVm entry, String address) throws IOException {
     try (Runner runner = connect(entry, address)) {
       VmIdentity identity = runner.vm().identity();
-      for (VmRegistry.Entry other : registry.all()) {
+      for (RegisteredVm other : catalog.all()) {
         if (identity != null
             && !other.name().equals(entry.name())
             && isAt(other, address, identity)) {
@@ -100,16 +100,16 @@ final class VmLocator {
   }
 
   /// True if a record has this identity in the hypervisor of this address.
-  static boolean isAt(VmRegistry.Entry entry, String address, VmIdentity identity) {
+  static boolean isAt(RegisteredVm entry, String address, VmIdentity identity) {
     return identity.id().equals(entry.id())
         && VmConnector.addressBeside(entry.guestAddress(), identity.id())
             .equals(VmConnector.addressBeside(address, identity.id()));
   }
 
-  private boolean hasRecordedDisk(VmRegistry.Entry entry, RunningVm vm) throws IOException {
+  private boolean hasRecordedDisk(RegisteredVm entry, RunningVm vm) throws IOException {
     for (VmDisk disk : vm.disks()) {
       LayerRow layer = disk.writable() ? files.layer(disk.file()) : null;
-      if (layer != null && registry.had(entry, layer.disk())) {
+      if (layer != null && catalog.had(entry, layer.disk())) {
         return true;
       }
     }
@@ -119,7 +119,7 @@ final class VmLocator {
   }
 
   /// The address of the VM that has a recorded disk; null if none has.
-  private @Nullable String search(VmRegistry.Entry entry) throws IOException {
+  private @Nullable String search(RegisteredVm entry) throws IOException {
     List<String> found = new ArrayList<>();
     if (!entry.recordedDisks().isEmpty()) {
       for (String id :
@@ -140,17 +140,17 @@ final class VmLocator {
     return found.isEmpty() ? null : found.getFirst();
   }
 
-  private static Runner connect(VmRegistry.Entry entry, String address) throws VmException {
-    return VmConnector.connect(new VmRegistry.Entry(entry.name(), address));
+  private static Runner connect(RegisteredVm entry, String address) throws VmException {
+    return VmConnector.connect(new RegisteredVm(entry.name(), address));
   }
 
-  private void record(VmRegistry.Entry entry, @Nullable VmIdentity identity) throws IOException {
+  private void record(RegisteredVm entry, @Nullable VmIdentity identity) throws IOException {
     if (identity == null) {
       return;
     }
     String address = VmConnector.addressBeside(entry.guestAddress(), identity.name());
     if (!identity.id().equals(entry.id()) || !address.equals(entry.guestAddress())) {
-      registry.identify(entry.name(), identity.id(), address);
+      catalog.identify(entry.name(), identity.id(), address);
     }
   }
 }

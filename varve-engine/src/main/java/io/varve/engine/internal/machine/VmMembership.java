@@ -17,12 +17,12 @@ import org.jspecify.annotations.Nullable;
 public final class VmMembership {
   private final Context context;
   private final VmConnections connections;
-  private final VmRegistry registry;
+  private final VmCatalog catalog;
 
   public VmMembership(Context context) {
     this.context = context;
     this.connections = new VmConnections(context.config().home());
-    this.registry = new VmRegistry(context);
+    this.catalog = new VmCatalog(context);
   }
 
   /// The names of a disk's VMs, including those of other homes. Reads only the disk's pool.
@@ -31,7 +31,7 @@ public final class VmMembership {
     Set<@Nullable UUID> own = new HashSet<>();
     for (VmConnection vm : connections.all()) {
       own.add(vm.id());
-      if (vm.address() != null && registry.catalog().had(vm, disk)) {
+      if (vm.address() != null && catalog.had(vm, disk)) {
         names.add(vm.name());
       }
     }
@@ -44,7 +44,7 @@ public final class VmMembership {
   }
 
   /// Lists a VM's disks, omitting those in pools that are unknown, or hidden from the caller.
-  public VmDirectory.Listing of(VmRegistry.Entry vm) {
+  public VmDirectory.Listing of(RegisteredVm vm) {
     List<String> disks = new ArrayList<>();
     List<String> lost = new ArrayList<>();
     for (RecordedDisk disk : vm.recordedDisks()) {
@@ -68,18 +68,18 @@ public final class VmMembership {
   /// with a lost disk keeps its record, so that the loss is still reported.
   public void recordAddresses(List<String> vms) throws IOException {
     for (String name : vms) {
-      VmRegistry.Entry vm = registry.find(name).orElse(null);
+      RegisteredVm vm = catalog.find(name).orElse(null);
       // A guest requests a served disk by name, so it does not follow a rename.
       if (vm == null
           || vm.isDamaged()
           || ServerAddress.is(vm.address())
           || !vm.address().equals(vm.guestAddress())
-          || !registry.catalog().isComplete(name)) {
+          || !catalog.isComplete(name)) {
         continue;
       }
       VmDirectory.Listing now = of(vm);
       if (now.lost().isEmpty()) {
-        registry.recordDisks(name, now.disks());
+        catalog.recordDisks(name, now.disks());
       }
     }
   }

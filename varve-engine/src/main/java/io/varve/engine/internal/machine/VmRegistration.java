@@ -31,21 +31,21 @@ public final class VmRegistration {
     this.connector = connector;
   }
 
-  public void add(VmRegistry.Entry vm) throws IOException {
-    VmRegistry registry = connector.registry();
-    boolean expected = registry.isExpected(vm.name());
-    if (expected || registry.find(vm.name()).map(VmRegistry.Entry::isDamaged).orElse(true)) {
+  public void add(RegisteredVm vm) throws IOException {
+    VmCatalog catalog = connector.catalog();
+    boolean expected = catalog.paths().isExpected(vm.name());
+    if (expected || catalog.find(vm.name()).map(RegisteredVm::isDamaged).orElse(true)) {
       requireNotRegistered(vm, disks(vm));
     }
     if (expected) {
-      registry.move(vm);
+      catalog.move(vm);
     } else {
-      registry.add(vm);
+      catalog.add(vm);
     }
   }
 
   /// The writable disks of a running VM; empty if it does not respond.
-  private List<VmDisk> disks(VmRegistry.Entry vm) throws IOException {
+  private List<VmDisk> disks(RegisteredVm vm) throws IOException {
     for (long left = STARTUP_TIMEOUT.dividedBy(POLL_INTERVAL); ; left--) {
       try (Runner runner = connector.open(vm)) {
         return running(runner);
@@ -70,8 +70,8 @@ public final class VmRegistration {
 
   /// Two VMs never write to the same file at once, so a registered VM that has one of these disks
   /// open is the same VM.
-  private void requireNotRegistered(VmRegistry.Entry vm, List<VmDisk> disks) throws IOException {
-    for (VmRegistry.Entry known : connector.registry().all()) {
+  private void requireNotRegistered(RegisteredVm vm, List<VmDisk> disks) throws IOException {
+    for (RegisteredVm known : connector.catalog().all()) {
       if (!known.name().equals(vm.name()) && (hasAddress(known, vm) || hasAny(known, disks))) {
 
         throw new AlreadyExistsException(
@@ -83,10 +83,10 @@ public final class VmRegistration {
   }
 
   /// A domain is compared by its UUID: the recorded name may belong to another domain by now.
-  private boolean hasAddress(VmRegistry.Entry known, VmRegistry.Entry vm) throws IOException {
+  private boolean hasAddress(RegisteredVm known, RegisteredVm vm) throws IOException {
     if (known.hasDefinition() && vm.hasDefinition()) {
       try (Runner old = connector.connectGuest(known.name());
-          Runner added = VmConnector.connect(new VmRegistry.Entry(vm.name(), vm.guestAddress()))) {
+          Runner added = VmConnector.connect(new RegisteredVm(vm.name(), vm.guestAddress()))) {
         VmIdentity identity = added.vm().identity();
         return identity != null
             && connector
@@ -100,7 +100,7 @@ public final class VmRegistration {
     return known.address().equals(vm.address());
   }
 
-  private boolean hasAny(VmRegistry.Entry known, List<VmDisk> disks) throws IOException {
+  private boolean hasAny(RegisteredVm known, List<VmDisk> disks) throws IOException {
     if (disks.isEmpty()) {
       return false;
     }

@@ -4,10 +4,10 @@ package io.varve.engine.internal.relocate;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
 import io.varve.engine.StoreException;
+import io.varve.engine.internal.machine.RegisteredVm;
 import io.varve.engine.internal.machine.Runner;
 import io.varve.engine.internal.machine.VmConnector;
 import io.varve.engine.internal.machine.VmDisks;
-import io.varve.engine.internal.machine.VmRegistry;
 import io.varve.engine.internal.pool.PoolSite;
 import io.varve.engine.model.AdoptReport;
 import io.varve.engine.vm.DiskReference;
@@ -40,7 +40,7 @@ public final class AdoptedVms {
   public AdoptedVms(VmConnector connector, VmDisks vmDisks, AdoptReport plan) throws IOException {
     this.connector = connector;
     this.vmDisks = vmDisks;
-    for (VmRegistry.Entry entry : connector.registry().all()) {
+    for (RegisteredVm entry : connector.catalog().all()) {
       if (!entry.hasDefinition()) {
         continue;
       }

@@ -62,7 +62,7 @@ final class DiskMoves {
   }
 
   Relocation moveVm(String vm) throws IOException {
-    connector.registry().requireListed(vm);
+    connector.catalog().requireListed(vm);
     PoolSite to = RelocationsImpl.virtualPool(resolver, pool);
     recover(to);
     RelocationsImpl.requireFinished(vmDisks, vm, dryRun);

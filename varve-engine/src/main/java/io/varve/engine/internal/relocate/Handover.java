@@ -70,7 +70,7 @@ public final class Handover {
     }
   }
 
-  /// @param vm its name in the registry
+  /// @param vm its name in the catalog
   /// @param from the file that the device has before
   /// @param to a qcow2 file
   public record Device(String vm, String name, Path from, Path to) {}
@@ -364,7 +364,7 @@ public final class Handover {
   ///
   /// @throws BusyException if libvirt and QEMU disagree
   public Outcome settle(VmConnector connector) throws IOException {
-    if (connector.registry().find(vm).isEmpty()) {
+    if (connector.catalog().find(vm).isEmpty()) {
       if (isWritten(to) || (hasBegunPivot() && isWritten(from))) {
         throw new BusyException(
             ProblemCode.BUSY,

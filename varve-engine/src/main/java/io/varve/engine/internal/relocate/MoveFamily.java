@@ -13,8 +13,8 @@ import io.varve.engine.internal.journal.Journal;
 import io.varve.engine.internal.journal.StepListOperation;
 import io.varve.engine.internal.journal.Steps;
 import io.varve.engine.internal.machine.RecordedDisk;
+import io.varve.engine.internal.machine.RegisteredVm;
 import io.varve.engine.internal.machine.VmConnector;
-import io.varve.engine.internal.machine.VmRegistry;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.Fence;
 import io.varve.engine.internal.pool.LayerFiles;
@@ -256,11 +256,11 @@ public final class MoveFamily extends StepListOperation<MoveFamily.Moved> {
   private void recordVms(FamilyRows rows, PoolSite to) throws IOException {
     Map<UUID, String> moved = new HashMap<>();
     rows.disks().forEach(disk -> moved.put(disk.id(), to.row().name() + "/" + disk.name()));
-    for (VmRegistry.Entry vm : connector.registry().all()) {
+    for (RegisteredVm vm : connector.catalog().all()) {
       List<RecordedDisk> disks = vm.recordedDisks();
       if (disks.stream().anyMatch(disk -> moved.containsKey(disk.id()))) {
         connector
-            .registry()
+            .catalog()
             .recordDisks(
                 vm.name(),
                 disks.stream().map(disk -> moved.getOrDefault(disk.id(), disk.address())).toList());

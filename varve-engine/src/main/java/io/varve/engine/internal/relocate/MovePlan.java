@@ -12,9 +12,10 @@ import io.varve.engine.catalog.SnapshotRow;
 import io.varve.engine.internal.job.OperationRunner;
 import io.varve.engine.internal.lifecycle.RestoreRow;
 import io.varve.engine.internal.machine.NextStartGuard;
+import io.varve.engine.internal.machine.RegisteredVm;
 import io.varve.engine.internal.machine.Runner;
+import io.varve.engine.internal.machine.VmCatalog;
 import io.varve.engine.internal.machine.VmConnector;
-import io.varve.engine.internal.machine.VmRegistry;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.LayerFiles;
 import io.varve.engine.internal.pool.PoolSite;
@@ -178,9 +179,9 @@ final class MovePlan {
   }
 
   private void findVms() throws IOException {
-    VmRegistry registry = connector.registry();
-    for (VmRegistry.Entry vm : registry.all()) {
-      boolean had = rows.disks().stream().anyMatch(disk -> registry.had(vm, disk.id()));
+    VmCatalog catalog = connector.catalog();
+    for (RegisteredVm vm : catalog.all()) {
+      boolean had = rows.disks().stream().anyMatch(disk -> catalog.had(vm, disk.id()));
       if (had || vm.hasDefinition()) {
         try (Runner runner = connector.connectGuest(vm.name())) {
           findDevices(runner);

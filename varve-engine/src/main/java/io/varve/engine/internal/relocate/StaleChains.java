@@ -15,9 +15,9 @@ import io.varve.engine.internal.job.JobRunner;
 import io.varve.engine.internal.job.OperationRunner;
 import io.varve.engine.internal.journal.Journal;
 import io.varve.engine.internal.machine.ChainRefresh;
+import io.varve.engine.internal.machine.RegisteredVm;
 import io.varve.engine.internal.machine.Runner;
 import io.varve.engine.internal.machine.VmConnector;
-import io.varve.engine.internal.machine.VmRegistry;
 import io.varve.engine.internal.merge.ActiveLayerSwitch;
 import io.varve.engine.internal.merge.ReclaimJob;
 import io.varve.engine.internal.pool.Context;
@@ -216,7 +216,7 @@ public final class StaleChains {
     OwnFiles files = new OwnFiles(context);
     List<Stale> found = new ArrayList<>();
     Map<UUID, HeldSpace> scans = new HashMap<>();
-    for (VmRegistry.Entry entry : connector.registry().all()) {
+    for (RegisteredVm entry : connector.catalog().all()) {
       if (!entry.hasHypervisor()) {
         continue;
       }
@@ -235,7 +235,7 @@ public final class StaleChains {
       } catch (VmGoneException _) {
         // It has no file open.
       } catch (VmException e) {
-        if (disks.stream().anyMatch(disk -> connector.registry().had(entry, disk))) {
+        if (disks.stream().anyMatch(disk -> connector.catalog().had(entry, disk))) {
           context.warn(
               "cannot check whether VM '%s' has deleted layers open".formatted(entry.name()), e);
         }

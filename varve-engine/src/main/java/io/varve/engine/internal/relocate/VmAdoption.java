@@ -10,10 +10,10 @@ import io.varve.engine.VarveException;
 import io.varve.engine.Vms;
 import io.varve.engine.internal.job.OperationRunner;
 import io.varve.engine.internal.journal.Journal;
+import io.varve.engine.internal.machine.RegisteredVm;
 import io.varve.engine.internal.machine.Runner;
 import io.varve.engine.internal.machine.VmConnector;
 import io.varve.engine.internal.machine.VmDisks;
-import io.varve.engine.internal.machine.VmRegistry;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.Fence;
 import io.varve.engine.internal.pool.PoolSite;
@@ -73,7 +73,7 @@ final class VmAdoption {
   Relocation run() throws IOException {
     PoolSite site = RelocationsImpl.virtualPool(resolver, spec.pool());
     VmConnector.requireAddress(spec.address());
-    VmRegistry.Entry known;
+    RegisteredVm known;
     String name;
     try (Runner runner = connect(spec.address())) {
       Handover.storageOf(runner);
@@ -118,8 +118,8 @@ final class VmAdoption {
   }
 
   /// A record has no identity until its VM has been reached.
-  private VmRegistry.@Nullable Entry registered(VmIdentity identity) throws IOException {
-    List<VmRegistry.Entry> all = connector.registry().all();
+  private @Nullable RegisteredVm registered(VmIdentity identity) throws IOException {
+    List<RegisteredVm> all = connector.catalog().all();
     return connector
         .registered(spec.address(), identity)
         .or(() ->
@@ -131,7 +131,7 @@ final class VmAdoption {
 
   private Runner connect(String name) throws IOException {
     try {
-      return VmConnector.connect(new VmRegistry.Entry(name, spec.address()));
+      return VmConnector.connect(new RegisteredVm(name, spec.address()));
     } catch (VmGoneException e) {
       throw new NotFoundException(
           ProblemCode.VM_NOT_FOUND,
@@ -140,7 +140,7 @@ final class VmAdoption {
     }
   }
 
-  private String name(VmRegistry.@Nullable Entry known, VmIdentity identity) throws IOException {
+  private String name(@Nullable RegisteredVm known, VmIdentity identity) throws IOException {
     String wanted = spec.name();
     if (known != null) {
       if (wanted != null && !wanted.equals(known.name())) {
@@ -155,7 +155,7 @@ final class VmAdoption {
         wanted == null
             ? FreeNames.derive(identity.name(), new HashSet<>())
             : Names.check("VM", wanted);
-    if (connector.registry().find(name).isPresent()) {
+    if (connector.catalog().find(name).isPresent()) {
       throw new AlreadyExistsException(
           ProblemCode.VM_EXISTS,
           "another VM is registered as '%s'".formatted(name),
@@ -229,7 +229,7 @@ final class VmAdoption {
             runner.vm().program(),
             members,
             List.of(),
-            connector.registry().catalog().id(runner.name()).orElse(null));
+            connector.catalog().id(runner.name()).orElse(null));
     VmStateWriter state =
         VmStateWriter.begin(
             StateFolder.of(context, first.site())

@@ -86,7 +86,7 @@ final class VmRelease {
   }
 
   Relocation run(boolean dryRun) throws IOException {
-    connector.registry().requireListed(vm);
+    connector.catalog().requireListed(vm);
     RelocationsImpl.requireFinished(vmDisks, vm, dryRun);
     findDevices();
     requireDirectory();
@@ -111,7 +111,7 @@ final class VmRelease {
     }
     if (!dryRun) {
       protection.end(vm, released);
-      connector.registry().catalog().forget(vm);
+      connector.catalog().forget(vm);
     }
     return new Relocation(vm, !dryRun, disks, excluded, notes);
   }
@@ -152,7 +152,7 @@ final class VmRelease {
         }
       }
       findPendingDevices(runner, files);
-      connector.registry().catalog().requirePools(vm);
+      connector.catalog().requirePools(vm);
     }
   }
 

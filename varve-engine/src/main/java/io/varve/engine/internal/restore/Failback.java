@@ -10,10 +10,10 @@ import io.varve.engine.internal.diff.CopyOfSnapshot;
 import io.varve.engine.internal.lifecycle.GenerationRow;
 import io.varve.engine.internal.lifecycle.ReplicaRow;
 import io.varve.engine.internal.lifecycle.RestoreRow;
+import io.varve.engine.internal.machine.RegisteredVm;
 import io.varve.engine.internal.machine.VmCatalog;
 import io.varve.engine.internal.machine.VmConnector;
 import io.varve.engine.internal.machine.VmLinks;
-import io.varve.engine.internal.machine.VmRegistry;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.Fence;
 import io.varve.engine.internal.pool.LayerFiles;
@@ -284,7 +284,7 @@ final class Failback {
 
   /// The address of the domain to redefine.
   private String domain() throws IOException {
-    VmRegistry.Entry entry = vm == null ? null : connector.registry().find(vm.name()).orElse(null);
+    RegisteredVm entry = vm == null ? null : connector.catalog().find(vm.name()).orElse(null);
     if (machine == null
         || entry == null
         || !entry.hasDefinition()

@@ -10,8 +10,8 @@ import io.varve.engine.VarveException;
 import io.varve.engine.Vms;
 import io.varve.engine.catalog.PoolRow;
 import io.varve.engine.internal.journal.Args;
+import io.varve.engine.internal.machine.RegisteredVm;
 import io.varve.engine.internal.machine.VmConnector;
-import io.varve.engine.internal.machine.VmRegistry;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.Problems;
 import io.varve.engine.internal.tree.Resolver;
@@ -71,7 +71,7 @@ public final class VerificationsImpl implements Verifications {
     if (spec.pool() != null) {
       resolver.pool(spec.pool());
     }
-    Optional<VmRegistry.Entry> entry = connector.registry().find(spec.vm());
+    Optional<RegisteredVm> entry = connector.catalog().find(spec.vm());
     List<String> disks =
         entry.isEmpty()
             ? List.of()
@@ -82,7 +82,7 @@ public final class VerificationsImpl implements Verifications {
                 .toList();
     String own =
         entry
-            .map(VmRegistry.Entry::guestAddress)
+            .map(RegisteredVm::guestAddress)
             .filter(address -> address.startsWith("libvirt:") && address.contains("#"))
             .map(address -> address.substring("libvirt:".length(), address.indexOf('#')))
             .orElse(SYSTEM_LIBVIRT);

@@ -220,7 +220,7 @@ final class VmRestore implements OverlaySwitch.Host {
 
   private void requireFreeNames() throws IOException {
     String cure = "Restore it under another name with --as NAME, or in place with --failback.";
-    if (machine != null && connector.registry().find(spec.name()).isPresent()) {
+    if (machine != null && connector.catalog().find(spec.name()).isPresent()) {
       throw new AlreadyExistsException(
           ProblemCode.VM_EXISTS, "VM '" + spec.name() + "' already exists", cure);
     }
@@ -476,7 +476,7 @@ final class VmRestore implements OverlaySwitch.Host {
       }
     }
     resumeIfPaused();
-    if (connector.registry().find(spec.name()).isEmpty()) {
+    if (connector.catalog().find(spec.name()).isEmpty()) {
       new RestoredIdentity(context, spec, point.vm()).reserveId();
       services.vms().add(spec.name(), address);
     }

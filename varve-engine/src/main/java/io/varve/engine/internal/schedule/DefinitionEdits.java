@@ -4,10 +4,10 @@ package io.varve.engine.internal.schedule;
 import io.varve.engine.DiskAddress;
 import io.varve.engine.RefusedException;
 import io.varve.engine.Snapshots;
+import io.varve.engine.internal.machine.RegisteredVm;
 import io.varve.engine.internal.machine.Runner;
 import io.varve.engine.internal.machine.VmConnector;
 import io.varve.engine.internal.machine.VmFirmware;
-import io.varve.engine.internal.machine.VmRegistry;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.Problems;
 import io.varve.engine.internal.state.SavedVmState;
@@ -26,7 +26,7 @@ public record DefinitionEdits(Context context, VmConnector connector, Snapshots 
   /// snapshot of one of its disks. A snapshot of the disk alone is not compared.
   public boolean isEdited(String vm, Resolver.Found disk) {
     return Problems.guard(() -> {
-      VmRegistry.Entry entry = connector.registry().find(vm).orElse(null);
+      RegisteredVm entry = connector.catalog().find(vm).orElse(null);
       SavedVmState state = entry == null ? null : state(current(disk));
       if (entry == null || state == null) {
         return false;
@@ -35,9 +35,9 @@ public record DefinitionEdits(Context context, VmConnector connector, Snapshots 
       try (Runner runner = connector.connectGuest(vm)) {
         return (saved != null
                 && (!state.record().vm().equals(vm) || runner.vm().isEditedSince(saved)))
-            || VmFirmware.of(connector.registry(), vm, runner.vm()).differsFrom(state.files());
+            || VmFirmware.of(connector.catalog(), vm, runner.vm()).differsFrom(state.files());
       } catch (VmGoneException _) {
-        return VmFirmware.recorded(connector.registry(), vm).differsFrom(state.files());
+        return VmFirmware.recorded(connector.catalog(), vm).differsFrom(state.files());
       } catch (VmException e) {
         // A new snapshot could not save the definition either.
         context.warn("the definition of VM '%s' was not checked for edits".formatted(vm), e);
@@ -55,7 +55,7 @@ public record DefinitionEdits(Context context, VmConnector connector, Snapshots 
   public Optional<RefusedException> incomplete(String vm, @Nullable SnapshotView snapshot) {
     return Problems.guard(() -> {
       SavedVmState state = state(snapshot);
-      if (snapshot == null || state == null || connector.registry().find(vm).isEmpty()) {
+      if (snapshot == null || state == null || connector.catalog().find(vm).isEmpty()) {
         return Optional.empty();
       }
       try {

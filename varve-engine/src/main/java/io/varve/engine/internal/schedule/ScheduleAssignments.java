@@ -12,7 +12,6 @@ import io.varve.engine.internal.lifecycle.ScheduleRow;
 import io.varve.engine.internal.lifecycle.ScheduleRule;
 import io.varve.engine.internal.machine.RemovedVms;
 import io.varve.engine.internal.machine.VmCatalog;
-import io.varve.engine.internal.machine.VmRegistry;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.PoolSite;
 import io.varve.engine.internal.pool.Problems;
@@ -69,16 +68,16 @@ final class ScheduleAssignments {
     this.context = context;
   }
 
-  static ScheduleAssignments resolve(Context context, VmRegistry registry, Vms vms) {
-    return resolve(context, registry, vms::list);
+  static ScheduleAssignments resolve(Context context, VmCatalog catalog, Vms vms) {
+    return resolve(context, catalog, vms::list);
   }
 
   /// @param vms called only if there is a schedule
   static ScheduleAssignments resolve(
-      Context context, VmRegistry registry, Supplier<List<VmView>> vms) {
+      Context context, VmCatalog catalog, Supplier<List<VmView>> vms) {
     ScheduleAssignments all = new ScheduleAssignments(context);
     context.read(CatalogTx::pools).stream().map(PoolSite::new).forEach(all::readPool);
-    all.readVms(registry.catalog());
+    all.readVms(catalog);
     if (!all.bySubject.isEmpty()) {
       all.assignVms(vms);
     }

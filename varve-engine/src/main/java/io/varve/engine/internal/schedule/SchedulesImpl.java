@@ -11,7 +11,7 @@ import io.varve.engine.internal.lifecycle.CreatorRights;
 import io.varve.engine.internal.lifecycle.RemarkRow;
 import io.varve.engine.internal.lifecycle.ScheduleRow;
 import io.varve.engine.internal.lifecycle.ScheduleRule;
-import io.varve.engine.internal.machine.VmRegistry;
+import io.varve.engine.internal.machine.VmCatalog;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.PoolSite;
 import io.varve.engine.internal.pool.Problems;
@@ -45,13 +45,13 @@ public final class SchedulesImpl implements Schedules, VmSchedules {
   private final Context context;
   private final EngineServices services;
   private final Resolver resolver;
-  private final VmRegistry vms;
+  private final VmCatalog vms;
 
   public SchedulesImpl(Context context, EngineServices services) {
     this.context = context;
     this.services = services;
     this.resolver = new Resolver(context);
-    this.vms = new VmRegistry(context);
+    this.vms = new VmCatalog(context);
   }
 
   @Override
@@ -73,7 +73,7 @@ public final class SchedulesImpl implements Schedules, VmSchedules {
 
   private boolean exists(ScheduleSubject subject) throws IOException {
     if (subject.kind() == ScheduleSubject.Kind.VM) {
-      return vms.catalog().hasSchedule(subject.name());
+      return vms.hasSchedule(subject.name());
     }
     Key key = key(subject);
     context.requireCurrent(key.site);
@@ -85,7 +85,7 @@ public final class SchedulesImpl implements Schedules, VmSchedules {
   /// @param rule null to delete the schedule
   private void store(ScheduleSubject subject, @Nullable String rule) throws IOException {
     if (subject.kind() == ScheduleSubject.Kind.VM) {
-      vms.catalog().setSchedule(subject.name(), rule);
+      vms.setSchedule(subject.name(), rule);
       return;
     }
 
@@ -122,7 +122,7 @@ public final class SchedulesImpl implements Schedules, VmSchedules {
             "List the schedules: varve schedule list.");
       }
       if (subject.kind() == ScheduleSubject.Kind.VM) {
-        vms.catalog().requirePools(subject.name());
+        vms.requirePools(subject.name());
       }
 
       // First, because another schedule may apply to the disks once this one is gone.

@@ -10,7 +10,7 @@ import io.varve.engine.internal.lifecycle.RemarkRow;
 import io.varve.engine.internal.lifecycle.ScheduleRow;
 import io.varve.engine.internal.lifecycle.ScheduleRunRow;
 import io.varve.engine.internal.machine.NextStartGuard;
-import io.varve.engine.internal.machine.VmRegistry;
+import io.varve.engine.internal.machine.VmCatalog;
 import io.varve.engine.internal.metadata.ClusterRow;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.EngineCall;
@@ -49,7 +49,7 @@ final class UpkeepRun {
 
   private final Context context;
   private final EngineServices services;
-  private final VmRegistry vms;
+  private final VmCatalog vms;
   private final ScheduledSnapshots take;
   private final SnapshotPruner delete;
   private final UpkeepReporter events;
@@ -63,7 +63,7 @@ final class UpkeepRun {
   UpkeepRun(
       Context context,
       EngineServices services,
-      VmRegistry vms,
+      VmCatalog vms,
       UpkeepReporter events,
       boolean dryRun) {
     this.context = context;
@@ -265,7 +265,7 @@ final class UpkeepRun {
             unit.label(),
             List.of(),
             "left to the home that registered VM '%s'. %s"
-                .formatted(vm.name(), VmRegistry.connectHint(vm.name())));
+                .formatted(vm.name(), VmCatalog.connectHint(vm.name())));
       }
     }
     return own;
@@ -321,9 +321,7 @@ final class UpkeepRun {
       ClockJumps clock = clocks.get(site.row().id());
       if (clock != null) {
         events.attempt(
-            site,
-            "expired snapshots were not deleted",
-            () -> delete.expired(site, clock, vms.catalog()));
+            site, "expired snapshots were not deleted", () -> delete.expired(site, clock, vms));
       }
     }
   }

@@ -5,8 +5,9 @@ import io.varve.engine.DiskAddress;
 import io.varve.engine.internal.attach.AttachmentRows;
 import io.varve.engine.internal.attach.AttachmentStore;
 import io.varve.engine.internal.job.OperationRunner;
+import io.varve.engine.internal.machine.RegisteredVm;
+import io.varve.engine.internal.machine.VmCatalog;
 import io.varve.engine.internal.machine.VmConnector;
-import io.varve.engine.internal.machine.VmRegistry;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.Problems;
 import io.varve.engine.internal.tree.Resolver;
@@ -57,10 +58,10 @@ final class AttachmentsImpl implements Attachments {
     return Problems.guard(
             () -> {
               UUID id = resolver.disk(disk).disk().id();
-              VmRegistry registry = connector.registry();
-              return registry.all().stream().filter(vm -> registry.had(vm, id)).findFirst();
+              VmCatalog catalog = connector.catalog();
+              return catalog.all().stream().filter(vm -> catalog.had(vm, id)).findFirst();
             })
-        .map(VmRegistry.Entry::name)
+        .map(RegisteredVm::name)
         .orElse(null);
   }
 

@@ -6,10 +6,10 @@ import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
 import io.varve.engine.internal.job.OperationRunner;
 import io.varve.engine.internal.machine.GuestMarker;
+import io.varve.engine.internal.machine.RegisteredVm;
 import io.varve.engine.internal.machine.Runner;
 import io.varve.engine.internal.machine.ServedGuests;
 import io.varve.engine.internal.machine.VmConnector;
-import io.varve.engine.internal.machine.VmRegistry;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.Problems;
 import io.varve.engine.internal.space.SnapshotViews;
@@ -63,7 +63,7 @@ public final class GuestHostImpl implements GuestHost {
 
     private <T> T ask(Question<T> question) {
       return Problems.guard(() -> {
-        try (Runner runner = VmConnector.connect(new VmRegistry.Entry(address, address))) {
+        try (Runner runner = VmConnector.connect(new RegisteredVm(address, address))) {
           return question.of(runner.vm());
         }
       });
@@ -83,7 +83,7 @@ public final class GuestHostImpl implements GuestHost {
 
     @Override
     public boolean isGone() {
-      try (Runner runner = VmConnector.connect(new VmRegistry.Entry(address, address))) {
+      try (Runner runner = VmConnector.connect(new RegisteredVm(address, address))) {
         return runner.vm().state() == VmState.OFF;
       } catch (VmException e) {
         return e instanceof VmGoneException;

@@ -90,8 +90,8 @@ record VmServing(Context context, VmConnector connector) {
   }
 
   private Runner connect(String vm) throws IOException {
-    connector.registry().requireListed(vm);
-    if (!connector.registry().require(vm).hasDefinition()) {
+    connector.catalog().requireListed(vm);
+    if (!connector.catalog().require(vm).hasDefinition()) {
       throw undefined(vm);
     }
     return connector.connectGuest(vm);

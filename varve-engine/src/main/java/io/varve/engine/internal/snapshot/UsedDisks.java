@@ -5,10 +5,10 @@ import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
 import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.internal.job.OperationRunner;
+import io.varve.engine.internal.machine.RegisteredVm;
 import io.varve.engine.internal.machine.Runner;
 import io.varve.engine.internal.machine.ServedGuests;
 import io.varve.engine.internal.machine.VmConnector;
-import io.varve.engine.internal.machine.VmRegistry;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.Fence;
 import io.varve.engine.internal.tree.Layers;
@@ -84,7 +84,7 @@ public final class UsedDisks {
 
   /// The command that reverts the disk's VM, preceded by the one that registers it if necessary.
   private String restart(String disk, String target) throws IOException {
-    for (VmRegistry.Entry vm : connector.registry().all()) {
+    for (RegisteredVm vm : connector.catalog().all()) {
       if (vm.recordedDisks().stream().anyMatch(seen -> seen.address().equals(disk))) {
         String revert = "varve vm revert " + vm.name() + "@" + target + " --restart";
         return servedGuests.isReached(vm)

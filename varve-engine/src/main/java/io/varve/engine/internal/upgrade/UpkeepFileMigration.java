@@ -69,7 +69,7 @@ public final class UpkeepFileMigration implements MigrationStep {
           lines -> toRows(context, site, lines));
     }
     migrateHomeFile(context, folder.resolve(HOME_FILE.toString()), lines -> toHome(context, lines));
-    new VmCatalog(context).converge(site.row().name());
+    new VmCatalog(context).publisher().converge(site.row().name());
   }
 
   /// Stores the lines, and returns those that it does not understand.

@@ -15,9 +15,10 @@ import io.varve.engine.internal.journal.Journal;
 import io.varve.engine.internal.journal.StepListOperation;
 import io.varve.engine.internal.journal.Steps;
 import io.varve.engine.internal.machine.CloneDiskNames;
+import io.varve.engine.internal.machine.RegisteredVm;
 import io.varve.engine.internal.machine.Runner;
+import io.varve.engine.internal.machine.VmCatalog;
 import io.varve.engine.internal.machine.VmConnector;
-import io.varve.engine.internal.machine.VmRegistry;
 import io.varve.engine.internal.open.LayerUse;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.PoolLocks;
@@ -171,7 +172,7 @@ public final class CloneVm extends StepListOperation<CloneVm.Batch> {
   /// The UEFI variables in the snapshot. TPM state identifies one VM and is never copied.
   List<Firmware> firmware(String vm, String clone, @Nullable SavedVmState state)
       throws IOException {
-    Path original = connector.registry().filePath(vm, FIRMWARE).orElse(null);
+    Path original = connector.catalog().paths().filePath(vm, FIRMWARE).orElse(null);
     if (state == null || original == null) {
       return List.of();
     }
@@ -188,7 +189,7 @@ public final class CloneVm extends StepListOperation<CloneVm.Batch> {
   /// Completes the registration of a clone.
   void recordDisks(String clone, List<String> addresses, boolean defined) throws IOException {
     step("record");
-    connector.registry().recordDisks(clone, addresses);
+    connector.catalog().recordDisks(clone, addresses);
     if (defined) {
       // Connecting records its UUID, which identifies it after a rename.
       connector.connect(clone).close();
@@ -287,7 +288,7 @@ public final class CloneVm extends StepListOperation<CloneVm.Batch> {
     // A VM of this name whose definition has other disks was created by someone else.
     if (address != null && (defined || !batch.stored) && isRecordOf(clone, address, own)) {
       step("unregister");
-      connector.registry().catalog().forget(clone);
+      connector.catalog().forget(clone);
     }
     if (defined && address != null) {
       step("undefine");
@@ -309,13 +310,13 @@ public final class CloneVm extends StepListOperation<CloneVm.Batch> {
   private boolean keep(
       Batch batch, String clone, List<Resolver.Found> own, @Nullable String definition)
       throws IOException {
-    VmRegistry registry = connector.registry();
-    if (registry.all().stream().anyMatch(vm -> hasAny(vm, own))) {
+    VmCatalog catalog = connector.catalog();
+    if (catalog.all().stream().anyMatch(vm -> hasAny(vm, own))) {
       return true;
     }
     if (definition != null) {
-      if (registry.find(clone).isEmpty()) {
-        registry.add(new VmRegistry.Entry(clone, definition));
+      if (catalog.find(clone).isEmpty()) {
+        catalog.add(new RegisteredVm(clone, definition));
       }
       if (isRecordOf(clone, definition, own)) {
         recordDisks(clone, own.stream().map(Resolver.Found::address).toList(), true);
@@ -337,15 +338,15 @@ public final class CloneVm extends StepListOperation<CloneVm.Batch> {
     return false;
   }
 
-  private boolean hasAny(VmRegistry.Entry vm, List<Resolver.Found> own) {
-    return own.stream().anyMatch(disk -> connector.registry().had(vm, disk.disk().id()));
+  private boolean hasAny(RegisteredVm vm, List<Resolver.Found> own) {
+    return own.stream().anyMatch(disk -> connector.catalog().had(vm, disk.disk().id()));
   }
 
   /// True if the record of this name is the one that the operation added.
   private boolean isRecordOf(String clone, String address, List<Resolver.Found> own)
       throws IOException {
     return connector
-        .registry()
+        .catalog()
         .find(clone)
         .filter(vm -> vm.address().equals(address))
         .filter(vm -> vm.recordedDisks().isEmpty() || hasAny(vm, own))
@@ -356,7 +357,7 @@ public final class CloneVm extends StepListOperation<CloneVm.Batch> {
   private boolean isDefined(String clone, String address, List<Resolver.Found> own)
       throws IOException {
     OwnFiles files = new OwnFiles(context);
-    try (Runner runner = VmConnector.connect(new VmRegistry.Entry(clone, address))) {
+    try (Runner runner = VmConnector.connect(new RegisteredVm(clone, address))) {
       for (VmDisk device : runner.vm().disks()) {
         Resolver.Found found = files.disk(device.file());
         if (found != null

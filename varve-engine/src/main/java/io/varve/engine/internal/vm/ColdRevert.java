@@ -320,7 +320,7 @@ public final class ColdRevert extends StepListOperation<ColdRevert.Reverting> {
   }
 
   private VmFactory factory(String vm) throws IOException {
-    return VmConnector.factory(connector.registry().require(vm).guestAddress());
+    return VmConnector.factory(connector.catalog().require(vm).guestAddress());
   }
 
   private NewVm newVm(SavedVmState state, Coverage coverage, boolean trusted, List<VmFile> files)
@@ -373,7 +373,7 @@ public final class ColdRevert extends StepListOperation<ColdRevert.Reverting> {
           e.cure(),
           e);
     }
-    VarveException missing = connector.registry().catalog().unavailable(it.vm);
+    VarveException missing = connector.catalog().unavailable(it.vm);
     if (missing != null) {
       throw new BusyException(ProblemCode.BUSY, missing.reason(), missing.cure(), missing);
     }

@@ -121,7 +121,7 @@ public final class ComputeVmSnapshots {
   private SwitchOutcome take(
       Runner runner, List<LiveDisk> disks, String name, VmSnapshotSpec spec, PendingRemark remark)
       throws IOException {
-    connector.registry().recordFiles(runner.name(), runner.vm().files());
+    connector.catalog().paths().recordFiles(runner.name(), runner.vm().files());
     List<Resolver.Found> found = disks.stream().map(LiveDisk::found).toList();
     VmStateCapture.Draft state = stateCapture.ofRunning(runner, found, name, spec.asked());
     SwitchOutcome outcome =

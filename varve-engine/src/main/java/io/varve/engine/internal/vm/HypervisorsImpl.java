@@ -5,10 +5,10 @@ import io.varve.engine.BusyException;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
 import io.varve.engine.internal.machine.LayerLimits;
+import io.varve.engine.internal.machine.RegisteredVm;
 import io.varve.engine.internal.machine.Runner;
 import io.varve.engine.internal.machine.VmConnector;
 import io.varve.engine.internal.machine.VmDisks;
-import io.varve.engine.internal.machine.VmRegistry;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.Problems;
 import io.varve.engine.internal.pool.Waits;
@@ -51,7 +51,7 @@ public record HypervisorsImpl(Context context, VmConnector connector, VmDisks di
             .warning("the domains of the system's libvirt are left out: this user has no access");
       }
       Set<String> registered = new HashSet<>();
-      for (VmRegistry.Entry vm : connector.registry().all()) {
+      for (RegisteredVm vm : connector.catalog().all()) {
         if (vm.hasDefinition()) {
           hypervisors.add(VmConnector.addressBeside(vm.guestAddress(), "*"));
           registered.add(Objects.requireNonNullElse(vm.id(), vm.guestAddress()));
@@ -74,7 +74,7 @@ public record HypervisorsImpl(Context context, VmConnector connector, VmDisks di
   @Override
   public int safeLayers(String address) {
     return Problems.guard(() -> {
-      try (Runner runner = VmConnector.connect(new VmRegistry.Entry(address, address))) {
+      try (Runner runner = VmConnector.connect(new RegisteredVm(address, address))) {
         return new LayerLimits(context.config()).of(runner.vm());
       }
     });
@@ -88,7 +88,7 @@ public record HypervisorsImpl(Context context, VmConnector connector, VmDisks di
       disks.requireFinished(vm);
       VmState state = state(vm);
       if (state == VmState.OFF) {
-        VmConnector.factory(connector.registry().require(vm).guestAddress()).start();
+        VmConnector.factory(connector.catalog().require(vm).guestAddress()).start();
       } else if (state != VmState.RUNNING) {
         throw new RefusedException(
             ProblemCode.VM_REFUSED,
@@ -146,8 +146,8 @@ public record HypervisorsImpl(Context context, VmConnector connector, VmDisks di
   }
 
   private void requireDefined(String vm) throws IOException {
-    connector.registry().requireListed(vm);
-    if (!connector.registry().require(vm).hasDefinition()) {
+    connector.catalog().requireListed(vm);
+    if (!connector.catalog().require(vm).hasDefinition()) {
       throw new RefusedException(
           ProblemCode.VM_REFUSED,
           "VM '" + vm + "' is not a libvirt domain, so Varve cannot start or stop it",

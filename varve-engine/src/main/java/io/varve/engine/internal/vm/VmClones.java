@@ -12,12 +12,12 @@ import io.varve.engine.Vms;
 import io.varve.engine.catalog.DiskRow;
 import io.varve.engine.internal.clone.ClonesImpl;
 import io.varve.engine.internal.machine.CloneDiskNames;
+import io.varve.engine.internal.machine.RegisteredVm;
 import io.varve.engine.internal.machine.Runner;
 import io.varve.engine.internal.machine.ServedFiles;
 import io.varve.engine.internal.machine.VmConnector;
 import io.varve.engine.internal.machine.VmDisks;
 import io.varve.engine.internal.machine.VmFirmware;
-import io.varve.engine.internal.machine.VmRegistry;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.Ownership;
 import io.varve.engine.internal.pool.PoolAccess;
@@ -95,7 +95,7 @@ final class VmClones {
   /// @param left its other writable devices
   /// @param served the protocol of those `devices` that come from the server
   private record Original(
-      VmRegistry.Entry entry,
+      RegisteredVm entry,
       Map<String, Resolver.Found> devices,
       List<Resolver.Found> inPools,
       Set<String> left,
@@ -107,7 +107,7 @@ final class VmClones {
 
   List<VmCloneOutcome> make(String vm, @Nullable String snapshot, List<String> names, boolean full)
       throws IOException {
-    connector.registry().requireListed(vm);
+    connector.catalog().requireListed(vm);
     disks.settle(vm);
     Original original = original(vm);
     requireFree(names);
@@ -164,7 +164,7 @@ final class VmClones {
         if (disk.writable() && found != null) {
           devices.put(disk.device(), found);
         } else if (disk.writable()) {
-          connector.registry().catalog().requirePools(name);
+          connector.catalog().requirePools(name);
           disks.requireOutside(name, disk);
           left.add(disk.device());
         }
@@ -187,7 +187,7 @@ final class VmClones {
     if (devices.isEmpty()) {
       throw VmDisks.noneInPools(name, List.of());
     }
-    return new Original(connector.registry().require(name), devices, inPools, left, served);
+    return new Original(connector.catalog().require(name), devices, inPools, left, served);
   }
 
   private void requireFree(List<String> names) throws IOException {
@@ -203,7 +203,7 @@ final class VmClones {
             "the name '" + name + "' is given twice",
             "Give each clone its own name.");
       }
-      if (connector.registry().all().stream().anyMatch(entry -> entry.name().equals(name))) {
+      if (connector.catalog().all().stream().anyMatch(entry -> entry.name().equals(name))) {
         throw new AlreadyExistsException(
             ProblemCode.VM_EXISTS, "VM '" + name + "' already exists", "Choose another name.");
       }
@@ -239,7 +239,8 @@ final class VmClones {
     if (state != null && hasFirmware(state)) {
       // The copies go beside the original's file, and recovery finds them there.
       connector
-          .registry()
+          .catalog()
+          .paths()
           .addFiles(batch.vm(), VmFirmware.of(connector, batch.vm()).placesFor(state.files()));
     }
     for (String name : batch.names()) {
@@ -367,11 +368,11 @@ final class VmClones {
             });
 
     operation.step("register");
-    VmRegistry.Entry entry = new VmRegistry.Entry(copy.name(), address);
+    RegisteredVm entry = new RegisteredVm(copy.name(), address);
     if (defined) {
-      connector.registry().add(entry);
+      connector.catalog().add(entry);
     } else {
-      connector.registry().expect(entry, copy.files());
+      connector.catalog().expect(entry, copy.files());
     }
     operation.recordDisks(
         copy.name(), disks.values().stream().map(made -> made.disk().address()).toList(), defined);

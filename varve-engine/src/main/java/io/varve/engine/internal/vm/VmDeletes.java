@@ -12,12 +12,13 @@ import io.varve.engine.internal.disk.DisksImpl;
 import io.varve.engine.internal.job.OperationRunner;
 import io.varve.engine.internal.machine.Definitions;
 import io.varve.engine.internal.machine.LiveDisk;
+import io.varve.engine.internal.machine.RegisteredVm;
 import io.varve.engine.internal.machine.Runner;
 import io.varve.engine.internal.machine.ServedFiles;
+import io.varve.engine.internal.machine.VmCatalog;
 import io.varve.engine.internal.machine.VmConnector;
 import io.varve.engine.internal.machine.VmDisks;
 import io.varve.engine.internal.machine.VmProtection;
-import io.varve.engine.internal.machine.VmRegistry;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.snapshot.SnapshotDeletes;
 import io.varve.engine.internal.snapshot.SnapshotTrash;
@@ -167,9 +168,9 @@ public final class VmDeletes {
   }
 
   Map<DiskAddress, DeletePreview> preview(String vm) throws IOException {
-    connector.registry().requireListed(vm);
+    connector.catalog().requireListed(vm);
     Map<DiskAddress, DeletePreview> previews = new LinkedHashMap<>();
-    for (Resolver.Found disk : disksOfStoppedVm(connector.registry().require(vm))) {
+    for (Resolver.Found disk : disksOfStoppedVm(connector.catalog().require(vm))) {
       DiskAddress address = DiskAddress.parse(disk.address());
       previews.put(address, preview(address));
     }
@@ -192,8 +193,8 @@ public final class VmDeletes {
     if (spec.grace() != null) {
       SnapshotTrash.requirePossible(spec.grace());
     }
-    connector.registry().requireListed(vm);
-    VmRegistry.Entry entry = connector.registry().require(vm);
+    connector.catalog().requireListed(vm);
+    RegisteredVm entry = connector.catalog().require(vm);
     disks.settle(vm);
     disks.recordedDisks(entry).forEach(this::recover);
     List<Resolver.Found> own = disksOfStoppedVm(entry);
@@ -216,12 +217,12 @@ public final class VmDeletes {
     if (spec.undefine()) {
       undefine(vm, true);
     }
-    for (Path file : connector.registry().createdFiles(vm)) {
+    for (Path file : connector.catalog().paths().createdFiles(vm)) {
       if (!Files.exists(file) || !ImageUse.of(file).read()) {
         Files.deleteIfExists(file);
       }
     }
-    connector.registry().catalog().forget(vm);
+    connector.catalog().forget(vm);
     return outcomes;
   }
 
@@ -267,7 +268,7 @@ public final class VmDeletes {
   }
 
   /// Returns the writable pool disks of a VM. Refuses a VM that is running or has a managed save.
-  private List<Resolver.Found> disksOfStoppedVm(VmRegistry.Entry entry) throws IOException {
+  private List<Resolver.Found> disksOfStoppedVm(RegisteredVm entry) throws IOException {
     List<Resolver.Found> own = new ArrayList<>();
     try (Runner runner = connector.connectGuest(entry.name())) {
       if (runner.vm().state() != VmState.OFF) {
@@ -285,7 +286,7 @@ public final class VmDeletes {
           continue;
         }
         if (disk.writable()) {
-          connector.registry().catalog().requirePools(entry.name());
+          connector.catalog().requirePools(entry.name());
         }
         if (disk.writable() && Files.exists(disk.file()) && !disks.isDeleted(disk)) {
           disks.requireOutside(entry.name(), disk);
@@ -293,16 +294,16 @@ public final class VmDeletes {
       }
       return own;
     } catch (VmGoneException _) {
-      connector.registry().catalog().requireComplete(entry.name());
+      connector.catalog().requireComplete(entry.name());
       return disks.recordedDisks(entry);
     }
   }
 
   /// A clone that an earlier version defined may have a disk of its original.
   private void requireNotShared(String vm, Resolver.Found disk) throws IOException {
-    VmRegistry registry = connector.registry();
-    for (VmRegistry.Entry other : registry.all()) {
-      if (!other.name().equals(vm) && registry.had(other, disk.disk().id()) && has(other, disk)) {
+    VmCatalog catalog = connector.catalog();
+    for (RegisteredVm other : catalog.all()) {
+      if (!other.name().equals(vm) && catalog.had(other, disk.disk().id()) && has(other, disk)) {
         throw new RefusedException(
             ProblemCode.VM_REFUSED,
             "disk '%s' is also a disk of VM '%s'".formatted(disk.address(), other.name()),
@@ -311,7 +312,7 @@ public final class VmDeletes {
     }
   }
 
-  private boolean has(VmRegistry.Entry vm, Resolver.Found disk) throws IOException {
+  private boolean has(RegisteredVm vm, Resolver.Found disk) throws IOException {
     try (Runner runner = connector.connectGuest(vm.name())) {
       for (VmDisk each : servedFiles.withLocal(runner.vm())) {
         Resolver.Found found = disks.disk(each);

@@ -115,12 +115,13 @@ public final class VmFileRestore {
   /// no stored definition. A recorded path whose folder is gone is of no use to the VM.
   List<VmFile> places(String vm, SavedVmState state) throws IOException {
     try (Runner runner = connector.connectGuest(vm)) {
-      return VmFirmware.of(connector.registry(), vm, runner.vm()).placesFor(state.files());
+      return VmFirmware.of(connector.catalog(), vm, runner.vm()).placesFor(state.files());
     } catch (VmGoneException _) {
       List<VmFile> destinations = new ArrayList<>();
       for (VmFile saved : state.files()) {
         connector
-            .registry()
+            .catalog()
+            .paths()
             .filePath(vm, saved.name())
             .filter(destination -> Files.isDirectory(destination.resolveSibling(".")))
             .ifPresent(destination -> destinations.add(new VmFile(saved.name(), destination)));

@@ -57,7 +57,7 @@ record VmRollbacksImpl(
   public VmView inspect(String vm) {
     return Problems.guard(() -> {
       disks.settle(null);
-      return views.inspect(connector.registry().requireListed(vm));
+      return views.inspect(connector.catalog().requireListed(vm));
     });
   }
 
@@ -164,7 +164,7 @@ record VmRollbacksImpl(
               : runSingleStep(machine, plan, snapshot, single, atRest);
       Step step = plan.steps().getFirst();
       VmView view =
-          views.view(connector.registry().require(vm)).withExcluded(plan.machine().excluded());
+          views.view(connector.catalog().require(vm)).withExcluded(plan.machine().excluded());
       if (step == Step.SERVER_RESET) {
         // The guest reconnects to its disks only once it boots.
         view = view.withStatus(VmStatus.valueOf(machine.state().name()));

@@ -55,7 +55,7 @@ public final class VmStateCapture {
     Runner runner = null;
     try {
       runner = connector.connectGuest(vm);
-      connector.registry().addFiles(vm, runner.vm().files());
+      connector.catalog().paths().addFiles(vm, runner.vm().files());
       return runner;
     } catch (IOException | RuntimeException e) {
       if (runner != null) {
@@ -107,7 +107,7 @@ public final class VmStateCapture {
     }
 
     private List<VmFile> recordedFiles() throws IOException {
-      return VmFirmware.recorded(connector.registry(), vm).files();
+      return VmFirmware.recorded(connector.catalog(), vm).files();
     }
 
     @Override
@@ -172,7 +172,7 @@ public final class VmStateCapture {
     }
     String program = known == null ? null : known.program();
     return new StateRecord(id, vm, name, when, asked, null, program, members, List.of())
-        .withVmId(connector.registry().catalog().id(vm).orElse(null));
+        .withVmId(connector.catalog().id(vm).orElse(null));
   }
 
   private VmStateWriter begin(

@@ -3,12 +3,12 @@ package io.varve.engine.internal.vm;
 
 import io.varve.engine.VarveException;
 import io.varve.engine.internal.machine.Machine;
+import io.varve.engine.internal.machine.RegisteredVm;
 import io.varve.engine.internal.machine.Runner;
 import io.varve.engine.internal.machine.ServedGuests;
 import io.varve.engine.internal.machine.VmConnector;
 import io.varve.engine.internal.machine.VmDisks;
 import io.varve.engine.internal.machine.VmRedaction;
-import io.varve.engine.internal.machine.VmRegistry;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.EngineCall;
 import io.varve.engine.internal.pool.Problems;
@@ -44,31 +44,31 @@ public final class VmViews {
     this.snapshots = snapshots;
   }
 
-  VmView view(VmRegistry.Entry known) throws IOException {
+  VmView view(RegisteredVm known) throws IOException {
     return VmRedaction.redact(context, view(known, snapshots.byMember(), true));
   }
 
   /// Like [#view], but does not update the VM's recorded address and disks.
-  VmView inspect(VmRegistry.Entry known) throws IOException {
+  VmView inspect(RegisteredVm known) throws IOException {
     return VmRedaction.redact(context, view(known, snapshots.byMember(), false));
   }
 
-  List<VmView> views(List<VmRegistry.Entry> entries) throws IOException {
+  List<VmView> views(List<RegisteredVm> entries) throws IOException {
     Map<UUID, SavedVmState> states = entries.isEmpty() ? Map.of() : snapshots.byMember();
     List<VmView> views = new ArrayList<>();
-    for (VmRegistry.Entry entry : entries) {
+    for (RegisteredVm entry : entries) {
       views.add(VmRedaction.redact(context, view(entry, states, true)));
     }
     return views;
   }
 
-  private VmView view(VmRegistry.Entry known, Map<UUID, SavedVmState> states, boolean records)
+  private VmView view(RegisteredVm known, Map<UUID, SavedVmState> states, boolean records)
       throws IOException {
     String name = known.name();
     try (Runner runner = records ? connector.connectGuest(name) : connector.findGuest(name)) {
       Machine machine = disks.read(runner);
       // Connecting records the new address of a renamed VM.
-      VmRegistry.Entry entry = connector.registry().require(name);
+      RegisteredVm entry = connector.catalog().require(name);
       boolean throughServer = !entry.address().equals(entry.guestAddress());
       if (records && entry.hasDefinition() && !throughServer) {
         disks.recordDisks(machine);
@@ -93,7 +93,7 @@ public final class VmViews {
           machine.unmanaged());
     } catch (IOException | RuntimeException e) {
       return unreachable(
-          connector.registry().find(name).orElse(known),
+          connector.catalog().find(name).orElse(known),
           Problems.of(e),
           e instanceof VmGoneException,
           states);
@@ -107,11 +107,11 @@ public final class VmViews {
 
   /// @param gone nothing listens at its address: it is off, unless a program has one of its disks
   private VmView unreachable(
-      VmRegistry.Entry entry, VarveException problem, boolean gone, Map<UUID, SavedVmState> states)
+      RegisteredVm entry, VarveException problem, boolean gone, Map<UUID, SavedVmState> states)
       throws IOException {
     List<Resolver.Found> last = disks.recordedDisks(entry);
     List<VmDiskView> views = new ArrayList<>();
-    VarveException unavailable = connector.registry().catalog().unavailable(entry.name());
+    VarveException unavailable = connector.catalog().unavailable(entry.name());
     boolean off = gone && !last.isEmpty() && unavailable == null;
     for (Resolver.Found disk : last) {
       Path file = disk.site().file(Layers.active(context, disk.disk()));

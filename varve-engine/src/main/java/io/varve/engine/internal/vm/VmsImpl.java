@@ -17,6 +17,7 @@ import io.varve.engine.internal.machine.LiveDisk;
 import io.varve.engine.internal.machine.Machine;
 import io.varve.engine.internal.machine.MachineDisk;
 import io.varve.engine.internal.machine.NextStartGuard;
+import io.varve.engine.internal.machine.RegisteredVm;
 import io.varve.engine.internal.machine.Runner;
 import io.varve.engine.internal.machine.ServedFiles;
 import io.varve.engine.internal.machine.VmCatalog;
@@ -25,7 +26,6 @@ import io.varve.engine.internal.machine.VmDisks;
 import io.varve.engine.internal.machine.VmLayerCounts;
 import io.varve.engine.internal.machine.VmProtection;
 import io.varve.engine.internal.machine.VmRegistration;
-import io.varve.engine.internal.machine.VmRegistry;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.EngineCall;
 import io.varve.engine.internal.pool.FreeSpaceGuard;
@@ -163,15 +163,15 @@ public final class VmsImpl implements Vms {
     Names.check("VM", name);
     return Problems.guard(() -> {
       VmConnector.requireAddress(address);
-      vmRegistration.add(new VmRegistry.Entry(name, address));
+      vmRegistration.add(new RegisteredVm(name, address));
       disks.settle(name);
       disks.updateAddress(name);
-      VmView view = view(connector.registry().require(name));
+      VmView view = view(connector.catalog().require(name));
       if (view.status() == VmStatus.UNREACHABLE
           && view.disks().isEmpty()
-          && catalog().joinByName(name)) {
+          && catalog().publisher().joinByName(name)) {
         protection.resume(name);
-        return view(connector.registry().require(name));
+        return view(connector.catalog().require(name));
       }
 
       // An unrecognized file may belong to an unfinished operation, or to an unavailable pool.
@@ -181,12 +181,12 @@ public final class VmsImpl implements Vms {
         Optional.ofNullable(addressOf(disk, view))
             .ifPresentOrElse(inPools::add, () -> outside.add(disk));
       }
-      catalog().joinByDisks(name, inPools);
+      catalog().publisher().joinByDisks(name, inPools);
       boolean answered = view.program() != null;
       if (answered
           && outside.stream().noneMatch(disk -> disks.isLayer(disk.file()))
           && (outside.isEmpty() || catalog().unavailable(name) == null)) {
-        connector.registry().recordDisks(name, inPools);
+        connector.catalog().recordDisks(name, inPools);
       }
       protection.resume(name);
       return view;
@@ -208,16 +208,16 @@ public final class VmsImpl implements Vms {
   }
 
   private VmCatalog catalog() {
-    return connector.registry().catalog();
+    return connector.catalog();
   }
 
   @Override
   public void recover() {
     Problems.guard(() -> {
-      for (VmRegistry.Entry entry : connector.registry().all()) {
+      for (RegisteredVm entry : connector.catalog().all()) {
         disks.settle(entry.name());
       }
-      catalog().converge(null);
+      catalog().publisher().converge(null);
       return true;
     });
   }
@@ -225,7 +225,7 @@ public final class VmsImpl implements Vms {
   @Override
   public void remove(String name) {
     Problems.guard(() -> {
-      connector.registry().requireListed(name);
+      connector.catalog().requireListed(name);
       disks.requireFinished(name);
       if (context.rows().isRestricted()) {
         catalog().requirePools(name);
@@ -239,7 +239,7 @@ public final class VmsImpl implements Vms {
   public List<VmView> list() {
     return Problems.guard(() -> {
       disks.settle(null);
-      return EngineCall.asOneLook(() -> views.views(connector.registry().listed()));
+      return EngineCall.asOneLook(() -> views.views(connector.catalog().listed()));
     });
   }
 
@@ -247,11 +247,11 @@ public final class VmsImpl implements Vms {
   public VmView show(String name) {
     return Problems.guard(() -> {
       disks.settle(null);
-      return view(connector.registry().requireListed(name));
+      return view(connector.catalog().requireListed(name));
     });
   }
 
-  private VmView view(VmRegistry.Entry entry) throws IOException {
+  private VmView view(RegisteredVm entry) throws IOException {
     return views.view(entry);
   }
 
@@ -380,7 +380,7 @@ public final class VmsImpl implements Vms {
       throws IOException {
     List<Resolver.Found> served = machine.writtenBy(MachineDisk.Writer.SERVER, found);
     try (Runner writer = connector.connect(machine.name())) {
-      connector.registry().recordFiles(machine.name(), writer.vm().files());
+      connector.catalog().paths().recordFiles(machine.name(), writer.vm().files());
       if (machine.isServed() || served.isEmpty()) {
         return takeLive.take(writer, live(machine, writer, found), snapshot, spec, true, remark);
       }
@@ -489,7 +489,7 @@ public final class VmsImpl implements Vms {
   public VmView resume(String name) {
     return Problems.guard(() -> {
       vmRevert.resume(name);
-      return view(connector.registry().require(name));
+      return view(connector.catalog().require(name));
     });
   }
 

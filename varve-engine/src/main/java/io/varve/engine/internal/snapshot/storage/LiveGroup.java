@@ -8,9 +8,9 @@ import io.varve.engine.internal.journal.Args;
 import io.varve.engine.internal.journal.IntentGroup;
 import io.varve.engine.internal.journal.Steps;
 import io.varve.engine.internal.machine.GuestMarker;
+import io.varve.engine.internal.machine.RegisteredVm;
 import io.varve.engine.internal.machine.Runner;
 import io.varve.engine.internal.machine.VmConnector;
-import io.varve.engine.internal.machine.VmRegistry;
 import io.varve.engine.internal.open.OldLayer;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.EngineCall;
@@ -253,11 +253,7 @@ final class LiveGroup {
 
   /// True if the VM's disks are, or were, open in Varve's server.
   boolean isServed(VmConnector connector) throws IOException {
-    return connector
-        .registry()
-        .find(args.text("vm"))
-        .filter(VmRegistry.Entry::isServed)
-        .isPresent();
+    return connector.catalog().find(args.text("vm")).filter(RegisteredVm::isServed).isPresent();
   }
 
   /// True if the disks' server was killed.
@@ -371,7 +367,7 @@ final class LiveGroup {
 
   /// A guest cannot be thawed until the server has its disk open. The server then thaws it.
   private void thawServed(VmConnector connector) throws IOException {
-    VmRegistry.Entry vm = connector.registry().find(args.text("vm")).orElse(null);
+    RegisteredVm vm = connector.catalog().find(args.text("vm")).orElse(null);
     if (vm != null
         && vm.isServed()
         && vm.hasHypervisor()

@@ -1,0 +1,64 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.engine.internal.machine;
+
+import io.varve.engine.vm.VmException;
+import java.util.List;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
+
+/// A registered VM.
+///
+/// @param address `scheme:where`, see [io.varve.engine.vm.VmLink]; empty if this home has no
+///   connection to it
+/// @param id see [io.varve.engine.vm.VmIdentity]; null until the VM has been reached, and for kinds
+///   of VM that have none
+/// @param disks reads [#recordedDisks] from the VM's pools
+public record RegisteredVm(
+    String name, String address, @Nullable String id, Supplier<List<RecordedDisk>> disks) {
+  public RegisteredVm(String name, String address) {
+    this(name, address, null, List::of);
+  }
+
+  /// The disks that it had when it was last reached.
+  public List<RecordedDisk> recordedDisks() {
+    return disks.get();
+  }
+
+  /// The VM's address in its hypervisor, even if Varve serves its disks.
+  public String guestAddress() {
+    GuestAddress served = GuestAddress.parse(address);
+    return served == null ? address : served.guest();
+  }
+
+  /// True if requests for its disks go to a server.
+  public boolean isServed() {
+    return ServerAddress.is(address);
+  }
+
+  /// False if it is registered only by the disks that a server has open for it.
+  public boolean hasHypervisor() {
+    return !ServerAddress.is(guestAddress());
+  }
+
+  /// True if its hypervisor stores a definition that names its disks.
+  public boolean hasDefinition() {
+    return VmLinks.storesDefinitions(guestAddress());
+  }
+
+  /// True if its file is empty or malformed. Such a VM is listed as unreachable, and can be removed
+  /// or added again; other VMs are not affected.
+  public boolean isDamaged() {
+    return address.startsWith(VmConnections.DAMAGED);
+  }
+
+  public void requireIntact() throws VmException {
+    if (isDamaged()) {
+      throw new VmException(
+          "the record of VM '%s' is empty or damaged: %s"
+              .formatted(name, address.substring(VmConnections.DAMAGED.length())),
+          ("Register it again: varve vm add %s --libvirt DOMAIN, or --qmp SOCKET. Or remove the"
+                  + " record: varve vm remove %s.")
+              .formatted(name, name));
+    }
+  }
+}
