@@ -31,6 +31,7 @@ import io.varve.engine.internal.disk.DataImpl;
 import io.varve.engine.internal.integrity.IntegrityImpl;
 import io.varve.engine.internal.machine.NextStartGuard;
 import io.varve.engine.internal.machine.VmCatalog;
+import io.varve.engine.internal.machine.VmConnector;
 import io.varve.engine.internal.metadata.MetadataLogs;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.Problems;
@@ -214,6 +215,11 @@ public final class Engine
   }
 
   @Override
+  public Varve forCommand(ProgressListener progress, Set<String> pools) {
+    return new Engine(parts.with(parts.context().forRequest(progress, pools).forCommand()), true);
+  }
+
+  @Override
   public List<String> poolsWithDisk(String name) {
     return parts
         .context()
@@ -393,6 +399,7 @@ public final class Engine
   @Override
   public void close() {
     if (!isView) {
+      VmConnector.closeIdle();
       parts.spaces().close();
       parts.context().rows().close();
     }

@@ -35,7 +35,6 @@ import io.varve.engine.internal.machine.GivenDisks;
 import io.varve.engine.internal.machine.LiveDisk;
 import io.varve.engine.internal.machine.ServedFiles;
 import io.varve.engine.internal.machine.ServedGuests;
-import io.varve.engine.internal.machine.VmCatalog;
 import io.varve.engine.internal.machine.VmConnector;
 import io.varve.engine.internal.machine.VmDisks;
 import io.varve.engine.internal.machine.VmLayerCounts;
@@ -91,7 +90,6 @@ import io.varve.engine.internal.space.DiskViews;
 import io.varve.engine.internal.space.LayerSpaces;
 import io.varve.engine.internal.space.SnapshotViews;
 import io.varve.engine.internal.space.TreeViews;
-import io.varve.engine.internal.tree.OwnFiles;
 import io.varve.engine.internal.tree.Resolver;
 import io.varve.engine.internal.vm.CloneVm;
 import io.varve.engine.internal.vm.ColdRevert;
@@ -169,7 +167,7 @@ public record EngineComponents(
   private static EngineComponents of(
       Context context, OpenSessions sessions, LayerSpaces spaces, DiskWriters writers) {
     Resolver resolver = new Resolver(context);
-    VmConnector connector = new VmConnector(new VmCatalog(context), new OwnFiles(context), writers);
+    VmConnector connector = new VmConnector(context, writers);
     Journal journal = new Journal(context);
     Definitions definitions = new Definitions(context, connector);
     JobRunner jobs =

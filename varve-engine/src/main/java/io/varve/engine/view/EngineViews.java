@@ -13,11 +13,15 @@ public interface EngineViews {
     return (EngineViews) engine;
   }
 
-  /// A view for one request. It is cheap, and closing it does nothing.
+  /// A view with its own listener. It is cheap, and closing it does nothing.
   ///
   /// @param progress receives the progress and warnings of calls on the view
   /// @param pools the names of the only pools that exist in the view; empty for all pools
   Varve view(ProgressListener progress, Set<String> pools);
+
+  /// Like [#view], for one command. Its calls share what they have read about the host's VMs, so a
+  /// list of VMs may be half a minute old. An operation always reads its own VM again.
+  Varve forCommand(ProgressListener progress, Set<String> pools);
 
   /// The names of the pools that have a disk of this name. Opens no image.
   List<String> poolsWithDisk(String name);

@@ -1,13 +1,37 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.vm;
 
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /// A VM for the duration of one operation: the writer of its disks, its guest, and its definition.
 /// Nothing is cached between operations.
 
 public interface RunningVm extends DiskWriter, GuestControl {
+  /// Reads all its devices. A driver overrides this to read each definition only once.
+  default VmDescription describe() throws VmException {
+    VmState state = state();
+    List<VmDisk> disks = disks();
+    Map<String, Integer> counted = new HashMap<>();
+    for (VmDisk disk : disks) {
+      counted.put(disk.device(), countedLayers(disk));
+    }
+    return new VmDescription(
+        state,
+        identity(),
+        stored() != null,
+        state == VmState.OFF ? managedSave() : null,
+        disks,
+        served(),
+        nonFileDisks(),
+        references(),
+        storedDevices(),
+        counted,
+        Map.of());
+  }
+
   /// Its remaining disks. Every disk that has a medium is in exactly one of [#disks()], [#served()]
   /// and this list; a driver lists a disk here if it does not understand the source.
   default List<NonFileDisk> nonFileDisks() throws VmException {

@@ -57,4 +57,7 @@ public interface VmLink {
   default Optional<VmFactory.Summary> summarize(String definition) throws VmException {
     return Optional.empty();
   }
+
+  /// Closes the connections that the driver keeps for reuse.
+  default void closeIdle() {}
 }

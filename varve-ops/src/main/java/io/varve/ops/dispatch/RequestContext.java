@@ -19,6 +19,7 @@ import java.io.IOException;
 import java.io.InputStream;
 import java.nio.file.Path;
 import java.time.InstantSource;
+import java.util.HashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
@@ -39,6 +40,7 @@ final class RequestContext implements OperationContext, ProgressListener {
   private final Observer observer;
   private final Set<String> warnings = new LinkedHashSet<>();
   private final Set<String> pools = new TreeSet<>();
+  private final Map<Set<String>, Varve> restricted = new HashMap<>();
   private @Nullable Varve view;
 
   RequestContext(Dispatcher.Environment host, AuditLog audit, Caller caller, Observer observer) {
@@ -56,7 +58,7 @@ final class RequestContext implements OperationContext, ProgressListener {
   @Override
   public synchronized Varve varve() {
     if (view == null) {
-      view = EngineViews.of(host.engine().get()).view(this, caller.pools());
+      view = EngineViews.of(host.engine().get()).forCommand(this, caller.pools());
       Cluster cluster = cluster().orElse(null);
       if (cluster != null) {
         Router.connect(view, cluster);
@@ -66,8 +68,11 @@ final class RequestContext implements OperationContext, ProgressListener {
   }
 
   @Override
-  public Varve varve(Set<String> only) {
-    return only.isEmpty() ? varve() : EngineViews.of(varve()).view(this, only);
+  public synchronized Varve varve(Set<String> only) {
+    return only.isEmpty()
+        ? varve()
+        : restricted.computeIfAbsent(
+            Set.copyOf(only), _ -> EngineViews.of(varve()).forCommand(this, only));
   }
 
   @Override

@@ -35,7 +35,7 @@ final class Daemon {
     T run() throws VmException, LibvirtException;
   }
 
-  private static final Executor THREADS =
+  static final Executor THREADS =
       Executors.newCachedThreadPool(Thread.ofPlatform().daemon().name("libvirt").factory());
 
   private final String uri;

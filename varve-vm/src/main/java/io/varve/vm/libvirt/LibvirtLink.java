@@ -24,6 +24,7 @@ public final class LibvirtLink implements VmLink {
   private static final long RECENT = Duration.ofSeconds(10).toNanos();
 
   private final Daemon.Patience patience;
+  private final IdleConnections idle = new IdleConnections();
 
   /// When a daemon was last given up, by URI.
   private final Map<String, Long> hung = new ConcurrentHashMap<>();
@@ -45,18 +46,71 @@ public final class LibvirtLink implements VmLink {
   public RunningVm connect(String where) throws VmException {
     DomainAddress address = DomainAddress.parse(where);
     Daemon daemon = daemon(address);
-    LibvirtConnection connection = open(daemon);
     try {
-      LibvirtDomain domain = daemon.answer(() -> lookUp(connection, address));
-      return new LibvirtVm(new Domain(domain.name(), address.uri(), connection, domain), daemon);
+      return begin(
+          daemon,
+          connection -> {
+            LibvirtDomain domain = lookUp(connection, address);
+            return new LibvirtVm(
+                new Domain(domain.name(), address.uri(), connection, domain), daemon, idle);
+          });
     } catch (LibvirtException e) {
-      connection.close();
       if (e.code() == LibvirtException.NO_DOMAIN) {
         throw new VmGoneException(
             "libvirt has no domain '" + address.domain() + "' at " + address.uri(), e);
       }
       throw new VmException("cannot reach '" + where + "': " + e.getMessage(), Refusal.cure(e), e);
     }
+  }
+
+  /// A request that changes nothing. If it succeeds, it takes over the connection.
+  private interface Query<T> {
+    T run(LibvirtConnection connection) throws LibvirtException;
+  }
+
+  /// Runs a query on the idle connection. If there is none, or the daemon has closed it, as in a
+  /// restart, the query runs on a new one.
+  private <T> T begin(Daemon daemon, Query<T> query) throws VmException, LibvirtException {
+    LibvirtConnection reused = idle.take(daemon.uri());
+    if (reused != null) {
+      try {
+        return run(daemon, reused, query);
+      } catch (LibvirtException e) {
+        if (e.code() == LibvirtException.NO_DOMAIN) {
+          throw e;
+        }
+      }
+    }
+    return run(daemon, open(daemon), query);
+  }
+
+  private <T> T run(Daemon daemon, LibvirtConnection connection, Query<T> query)
+      throws VmException, LibvirtException {
+    try {
+      return daemon.answer(() -> query.run(connection));
+    } catch (NoAnswerException e) {
+      throw recordHang(daemon, e);
+    } catch (LibvirtException e) {
+      if (e.code() == LibvirtException.NO_DOMAIN) {
+        idle.add(daemon.uri(), connection);
+      } else {
+        IdleConnections.close(connection);
+      }
+      throw e;
+    }
+  }
+
+  private NoAnswerException recordHang(Daemon daemon, NoAnswerException e) {
+    // An interrupt says nothing about the daemon, and must not fail the calls of other threads.
+    if (!Thread.currentThread().isInterrupted()) {
+      hung.put(daemon.uri(), System.nanoTime());
+    }
+    return e;
+  }
+
+  @Override
+  public void closeIdle() {
+    idle.closeAll();
   }
 
   static LibvirtDomain lookUp(LibvirtConnection connection, DomainAddress address)
@@ -82,15 +136,16 @@ public final class LibvirtLink implements VmLink {
   @Override
   public List<VmIdentity> identities(String where) throws VmException {
     Daemon daemon = daemon(DomainAddress.parse(where));
-    LibvirtConnection connection = open(daemon);
     try {
-      return daemon.answer(() -> {
-        try (connection) {
-          return connection.domainNames().entrySet().stream()
-              .map(each -> new VmIdentity(each.getKey(), each.getValue()))
-              .toList();
-        }
-      });
+      return begin(
+          daemon,
+          connection -> {
+            Map<String, String> names = connection.domainNames();
+            idle.add(daemon.uri(), connection);
+            return names.entrySet().stream()
+                .map(each -> new VmIdentity(each.getKey(), each.getValue()))
+                .toList();
+          });
     } catch (LibvirtException e) {
       throw new VmException("cannot list libvirt's domains: " + e.getMessage(), Refusal.cure(e), e);
     }
@@ -131,11 +186,7 @@ public final class LibvirtLink implements VmLink {
     try {
       return daemon.answer(() -> LibvirtConnection.open(daemon.uri()));
     } catch (NoAnswerException e) {
-      // An interrupt says nothing about the daemon, and must not fail the calls of other threads.
-      if (!Thread.currentThread().isInterrupted()) {
-        hung.put(daemon.uri(), System.nanoTime());
-      }
-      throw e;
+      throw recordHang(daemon, e);
     } catch (LibvirtException e) {
       String cure = Refusal.cure(e);
       throw new VmException(

@@ -21,6 +21,7 @@ import io.varve.engine.vm.StoredVm;
 import io.varve.engine.vm.SwitchOrder;
 import io.varve.engine.vm.SwitchOutcome;
 import io.varve.engine.vm.VmCopy;
+import io.varve.engine.vm.VmDescription;
 import io.varve.engine.vm.VmDisk;
 import io.varve.engine.vm.VmException;
 import io.varve.engine.vm.VmFile;
@@ -32,7 +33,6 @@ import io.varve.ffi.libvirt.LibvirtException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.InstantSource;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import org.jspecify.annotations.Nullable;
@@ -41,18 +41,30 @@ import org.jspecify.annotations.Nullable;
 final class LibvirtVm implements RunningVm {
   private final Domain domain;
   private final Daemon daemon;
+  private final IdleConnections idle;
+  private boolean closed;
 
-  LibvirtVm(Domain domain, Daemon daemon) {
+  LibvirtVm(Domain domain, Daemon daemon, IdleConnections idle) {
+    this.idle = idle;
     this.domain = domain;
     this.daemon = daemon;
   }
 
+  /// After [#close], the connection may belong to another thread.
+  private void requireOpen() {
+    if (closed) {
+      throw new IllegalStateException("the connection is closed");
+    }
+  }
+
   private <T> T answer(Daemon.Call<T> question) throws VmException {
+    requireOpen();
     return refused(() -> daemon.answer(() -> refused(question)));
   }
 
   /// For orders that move the memory of a guest.
   private <T> T answerAtLength(Daemon.Call<T> order) throws VmException {
+    requireOpen();
     return refused(() -> daemon.answer(() -> refused(order), Daemon.Patience.WITHOUT_END));
   }
 
@@ -71,12 +83,13 @@ final class LibvirtVm implements RunningVm {
   }
 
   @Override
-  public List<VmDisk> disks() throws VmException {
-    return answer(domain::ofGuest).disks().stream().flatMap(disk -> local(disk).stream()).toList();
+  public VmDescription describe() throws VmException {
+    return answer(new DomainDevices(domain)::describe);
   }
 
-  private static Optional<VmDisk> local(DefinedDisk disk) {
-    return disk.file().map(file -> new VmDisk(disk.device(), file, disk.writable()));
+  @Override
+  public List<VmDisk> disks() throws VmException {
+    return DomainDevices.files(answer(domain::ofGuest));
   }
 
   @Override
@@ -86,55 +99,19 @@ final class LibvirtVm implements RunningVm {
 
   @Override
   public List<DiskReference> references() throws VmException {
-    return answer(() -> {
-      List<DiskReference> references = new ArrayList<>();
-      if (domain.calls().persistent()) {
-        references.addAll(references(new StoredDefinition(domain).read(), false));
-        new SavedDefinition(domain)
-            .read()
-            .ifPresent(saved -> references.addAll(references(saved, true)));
-      }
-      return references;
-    });
-  }
-
-  private static List<DiskReference> references(Definition definition, boolean saved) {
-    List<DiskReference> references = new ArrayList<>();
-    for (DefinedDisk disk : definition.disks()) {
-      List<Path> backing = disk.chain().stream().skip(1).toList();
-      local(disk).ifPresent(file -> references.add(new DiskReference(file, saved, backing)));
-    }
-    return references;
+    return answer(new DomainDevices(domain)::references);
   }
 
   @Override
   public StoredDevices storedDevices() throws VmException {
-    return answer(() -> {
-      if (!domain.calls().persistent()) {
-        return StoredDevices.NONE;
-      }
-      Definition stored = new StoredDefinition(domain).read();
-      return new StoredDevices(
-          stored.disks().stream().flatMap(disk -> disk.served().stream()).toList(),
-          stored.nonFileDisks());
-    });
+    return describe().storedDevices();
   }
 
   @Override
   public @Nullable ManagedSave managedSave() throws VmException {
-    DomainAddress address = new DomainAddress(daemon.uri(), domain.name());
-    if (!answer(new SavedDefinition(domain)::exists)) {
-      return null;
-    }
-    String discard = address.virsh("managedsave-remove");
-    // libvirt then reports a save to a file, which protects the disks that the hook cannot check.
-    if (!served().isEmpty()
-        || disks().stream()
-            .anyMatch(
-                disk -> disk.writable() && !disk.file().resolveSibling("").endsWith("layers"))) {
-      discard += " && " + address.virsh("start --paused") + " && " + address.virsh("destroy");
-    }
-    return new ManagedSave(address.virsh("start"), discard);
+    return answer(new SavedDefinition(domain)::read)
+        .map(new DomainDevices(domain)::managedSave)
+        .orElse(null);
   }
 
   @Override
@@ -269,9 +246,7 @@ final class LibvirtVm implements RunningVm {
 
   @Override
   public List<ServedDisk> served() throws VmException {
-    return answer(domain::ofGuest).disks().stream()
-        .flatMap(disk -> disk.served().stream())
-        .toList();
+    return DomainDevices.served(answer(domain::ofGuest));
   }
 
   @Override
@@ -539,18 +514,11 @@ final class LibvirtVm implements RunningVm {
 
   @Override
   public void close() {
-    if (daemon.isLost()) {
-      // Another thread is in a call still.
-      return;
-    }
-    try {
-      daemon.answer(() -> {
-        domain.calls().close();
-        domain.connection().close();
-        return true;
-      });
-    } catch (VmException | LibvirtException _) {
-      // The daemon ends the connection when this program does.
+    // If the daemon was given up, another thread is still in a call on this connection.
+    if (!closed && !daemon.isLost()) {
+      closed = true;
+      domain.calls().close();
+      idle.add(daemon.uri(), domain.connection());
     }
   }
 }

@@ -90,7 +90,7 @@ public final class VmDirectoryImpl implements VmDirectory {
       for (RemovedVms.Removed vm : new RemovedVms(context).all()) {
         List<String> parts = protection.parts(vm.name(), List.of());
         if (!parts.isEmpty()) {
-          Listing listing = membership.of(new RegisteredVm(vm.name(), "", null, vm::disks));
+          Listing listing = membership.of(new RegisteredVm(vm.name(), "", null, null, vm::disks));
           all.add(new Suspended(vm.name(), vm.id(), parts, listing.disks()));
         }
       }

@@ -83,7 +83,7 @@ public final class GuestsImpl implements Guests {
     return Problems.guard(() -> {
       vmDisks.requireFinished(vm);
       catalog.requirePools(vm);
-      try (Runner runner = connector.connectGuest(vm)) {
+      try (Runner runner = connector.hypervisor(vm)) {
         if (catalog.require(vm).hasHypervisor()) {
           return inventory(vmDisks.read(runner));
         }
@@ -137,7 +137,7 @@ public final class GuestsImpl implements Guests {
   @Override
   public <T> T call(String guest, T ifGone, Request<T> request) {
     return Problems.guard(() -> {
-      try (Runner runner = VmConnector.connect(new RegisteredVm(guest, guest))) {
+      try (Runner runner = VmConnector.hypervisor(guest, guest)) {
         return request.run(runner.vm());
       } catch (VmGoneException _) {
         return ifGone;
@@ -152,7 +152,7 @@ public final class GuestsImpl implements Guests {
     Problems.guard(() -> {
       // A VM that has not connected to the server yet reports no disks.
       catalog.publisher().joinByName(vm);
-      try (Runner runner = connector.connectGuest(vm)) {
+      try (Runner runner = connector.hypervisor(vm)) {
         catalog.paths().recordFiles(vm, runner.vm().files());
       } catch (VmGoneException _) {
         // Its next snapshot records them.

@@ -112,7 +112,7 @@ final class PortableVms {
   }
 
   VmPower power(String name) throws IOException {
-    try (Runner guest = connector.connectGuest(name)) {
+    try (Runner guest = connector.hypervisor(name)) {
       if (guest.vm().state() != VmState.OFF) {
         return VmPower.RUNNING;
       }
@@ -133,7 +133,7 @@ final class PortableVms {
   Optional<PortableVm> describe(String name) throws IOException {
     // The disks of a missing pool would look like local files.
     catalog.requirePools(name);
-    try (Runner runner = connector.connectGuest(name)) {
+    try (Runner runner = connector.hypervisor(name)) {
       StoredVm stored = runner.vm().stored();
       return stored == null ? Optional.empty() : describe(name, runner.vm(), stored.definition());
     } catch (VmGoneException _) {
@@ -290,7 +290,7 @@ final class PortableVms {
     if (server == null || vm.exports().isEmpty()) {
       return;
     }
-    try (Runner runner = VmConnector.connect(new RegisteredVm(vm.name(), vm.address()))) {
+    try (Runner runner = VmConnector.hypervisor(vm.name(), vm.address())) {
       Objects.requireNonNull(runner.vm().stored()).useServer(DiskWriters.nbdSocket(server));
     }
   }
@@ -299,7 +299,7 @@ final class PortableVms {
   private void requireNoNamesake(PortableVm vm) throws IOException {
     boolean taken =
         catalog.find(vm.name()).filter(own -> !own.guestAddress().equals(vm.address())).isPresent();
-    try (Runner runner = VmConnector.connect(new RegisteredVm(vm.name(), vm.address()))) {
+    try (Runner runner = VmConnector.hypervisor(vm.name(), vm.address())) {
       boolean same =
           runner.vm().served().stream().anyMatch(disk -> vm.exports().contains(disk.name()));
       for (VmDisk disk : runner.vm().disks()) {
@@ -375,7 +375,7 @@ final class PortableVms {
   }
 
   private boolean usesSharedDisk(String address) throws IOException {
-    try (Runner guest = VmConnector.connect(new RegisteredVm(address, address))) {
+    try (Runner guest = VmConnector.hypervisor(address, address)) {
       for (VmDisk disk : guest.vm().disks()) {
         LayerRow layer = new OwnFiles(context).layer(disk.file());
         if (layer != null && isShared(layer.disk())) {
@@ -449,7 +449,7 @@ final class PortableVms {
     String address =
         id == null ? entry.guestAddress() : VmConnector.addressBeside(entry.guestAddress(), id);
     try {
-      return VmConnector.connect(new RegisteredVm(name, address));
+      return VmConnector.hypervisor(name, address);
     } catch (VmGoneException _) {
       return null;
     }

@@ -128,7 +128,7 @@ public final class Resize extends StepListOperation<Resize.Resized> {
       LayerFiles.claim(file).close();
       return false;
     } catch (ImageInUseException e) {
-      try (Runner runner = connector.hypervisorHolding(file, e)) {
+      try (Runner runner = connector.search().hypervisorHolding(file, e)) {
         grow(runner, found, active, newSize);
         return true;
       }
@@ -230,7 +230,7 @@ public final class Resize extends StepListOperation<Resize.Resized> {
     if (!ImageUse.of(file).written()) {
       return;
     }
-    try (Runner runner = connector.connectGuest(name)) {
+    try (Runner runner = connector.hypervisor(name)) {
       VmDisk disk = VmConnector.disk(runner, file).orElse(null);
       if (disk != null && runner.vm().state() != VmState.OFF) {
         runner.vm().awaitGrowth(disk);

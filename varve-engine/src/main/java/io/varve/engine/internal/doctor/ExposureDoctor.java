@@ -154,7 +154,7 @@ final class ExposureDoctor {
   }
 
   private void inspect(RegisteredVm vm) throws IOException {
-    try (Runner runner = connector.connectGuest(vm.name())) {
+    try (Runner runner = connector.hypervisor(vm.name())) {
       Set<VmDisk> devices = new HashSet<>(runner.vm().disks());
       runner.vm().references().forEach(reference -> devices.add(reference.disk()));
       for (VmDisk device : devices) {

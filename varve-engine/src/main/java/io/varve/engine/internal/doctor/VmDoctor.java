@@ -66,7 +66,7 @@ final class VmDoctor {
         checkRecordedDisks(entry);
         continue;
       }
-      try (Runner runner = connector.connectGuest(entry.name())) {
+      try (Runner runner = connector.hypervisor(entry.name())) {
         List<DiskReference> references = runner.vm().references();
         for (DiskReference reference : references) {
           // A repair changes both definitions if they name the same file.

@@ -50,7 +50,7 @@ public final class ChainRefresh {
     definitions.dropBackingFiles(site, family);
     if (site.virtual()
         && (!connector.writers().rows().local(site.row().id()).isEmpty()
-            || !connector.catalog().all().isEmpty())) {
+            || !connector.view().vms().isEmpty())) {
       for (DiskRow disk : context.read(tx -> tx.disksOfFamily(family))) {
         try {
           refresh(site, disk);
@@ -79,7 +79,7 @@ public final class ChainRefresh {
     if (!Files.exists(file) || !ImageUse.of(file).written()) {
       return;
     }
-    try (Runner runner = connector.of(file)) {
+    try (Runner runner = connector.search().of(file)) {
       VmDisk open = runner == null ? null : VmConnector.disk(runner, file).orElse(null);
       if (runner != null && open != null) {
         runner.vm().lookAgain(open, baseOf(active));

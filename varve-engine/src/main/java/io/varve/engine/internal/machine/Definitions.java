@@ -62,7 +62,9 @@ public final class Definitions {
   ///
   /// @throws BusyException if the definition of their VM could not be updated afterwards
   public void requireReachable(List<Resolver.Found> disks) throws IOException {
-    for (RegisteredVm entry : defined()) {
+    for (RegisteredVm entry :
+        defined(
+            connector.catalog().having(disks.stream().map(disk -> disk.disk().id()).toList()))) {
       List<Resolver.Found> idle =
           idle(
               disks.stream()
@@ -79,9 +81,8 @@ public final class Definitions {
   /// @throws RefusedException if a guest with a managed save has one of them, or one that `virsh
   ///   restore` would resume on it
   public void requireNotSaved(List<Resolver.Found> disks) throws IOException {
-    List<RegisteredVm> entries = defined();
-    List<Resolver.Found> idle = entries.isEmpty() ? List.of() : idle(disks);
-    for (RegisteredVm entry : idle.isEmpty() ? List.<RegisteredVm>of() : entries) {
+    List<Resolver.Found> idle = anyDefined() ? idle(disks) : List.of();
+    for (RegisteredVm entry : defined(connector.view().defining(idle))) {
       visit(
           entry,
           idle,
@@ -160,9 +161,9 @@ public final class Definitions {
     Path old = site.file(PoolSite.fileName(from));
     Path next = site.file(PoolSite.fileName(to));
     for (RegisteredVm entry :
-        Files.exists(next) ? connector.catalog().all() : List.<RegisteredVm>of()) {
+        Files.exists(next) ? connector.catalog().having(List.of(disk)) : List.<RegisteredVm>of()) {
       try {
-        if ((entry.hasDefinition() || !entry.isServed()) && connector.catalog().had(entry, disk)) {
+        if (entry.hasDefinition() || !entry.isServed()) {
           visit(
               entry,
               List.of(),
@@ -186,7 +187,7 @@ public final class Definitions {
   }
 
   private void followAll(List<Resolver.Found> moved) throws IOException {
-    List<RegisteredVm> entries = moved.isEmpty() ? List.of() : connector.catalog().all();
+    List<RegisteredVm> entries = connector.view().naming(moved);
     List<Resolver.Found> idle = entries.isEmpty() ? List.of() : idle(moved);
     List<String> failures = new ArrayList<>();
     for (RegisteredVm entry : entries) {
@@ -240,17 +241,16 @@ public final class Definitions {
   }
 
   /// Removes the backing files of a family's disks from definitions, since merges delete them.
-  void dropBackingFiles(PoolSite site, UUID family) throws IOException {
-    List<RegisteredVm> entries = site.virtual() ? defined() : List.of();
-    if (entries.isEmpty()) {
+  public void dropBackingFiles(PoolSite site, UUID family) throws IOException {
+    if (!site.virtual() || !anyDefined()) {
       return;
     }
-    List<Resolver.Found> idle =
-        idle(
-            context.read(tx -> tx.disksOfFamily(family)).stream()
-                .map(disk -> new Resolver.Found(site, disk))
-                .toList());
-    for (RegisteredVm entry : entries) {
+    List<Resolver.Found> disks =
+        context.read(tx -> tx.disksOfFamily(family)).stream()
+            .map(disk -> new Resolver.Found(site, disk))
+            .toList();
+    List<Resolver.Found> idle = idle(disks);
+    for (RegisteredVm entry : defined(connector.view().naming(disks))) {
       if (mayNameFiles(entry, idle)) {
         visit(entry, idle, vm -> dropBackingFiles(vm.vm(), family::equals));
       }
@@ -263,8 +263,11 @@ public final class Definitions {
   /// @throws BusyException if one could not be updated; the others were
   public void repairManagedSaves() throws IOException {
     List<String> failures = new ArrayList<>();
-    for (RegisteredVm entry : defined()) {
+    for (RegisteredVm entry : defined(connector.view().vms())) {
       try {
+        if (!mayBeSaved(entry)) {
+          continue;
+        }
         visit(
             entry,
             List.of(),
@@ -301,8 +304,21 @@ public final class Definitions {
     return !ServerAddress.is(entry.address()) || (entry.hasDefinition() && !idle.isEmpty());
   }
 
-  private List<RegisteredVm> defined() throws IOException {
-    return connector.catalog().all().stream().filter(RegisteredVm::hasDefinition).toList();
+  private static List<RegisteredVm> defined(List<RegisteredVm> vms) {
+    return vms.stream().filter(RegisteredVm::hasDefinition).toList();
+  }
+
+  private boolean anyDefined() throws IOException {
+    return connector.view().vms().stream().anyMatch(RegisteredVm::hasDefinition);
+  }
+
+  private boolean mayBeSaved(RegisteredVm vm) throws IOException {
+    try {
+      return connector.view().of(vm).description().managedSave() != null;
+    } catch (VmException _) {
+      // The visit decides whether the failure matters.
+      return true;
+    }
   }
 
   private boolean had(RegisteredVm entry, List<Resolver.Found> disks) {
@@ -312,8 +328,12 @@ public final class Definitions {
   /// @param idle an unreachable VM is an error if it had one of these disks
   private void visit(RegisteredVm entry, List<Resolver.Found> idle, Visitor visitor)
       throws IOException {
+    if (connector.catalog().find(entry.name()).isEmpty()) {
+      // It was removed during this command.
+      return;
+    }
     boolean reached = false;
-    try (Runner vm = connector.connectGuest(entry.name())) {
+    try (Runner vm = connector.hypervisor(entry.name())) {
       reached = true;
       visitor.visit(vm);
     } catch (VmGoneException _) {

@@ -156,13 +156,13 @@ public final class GivenDisks {
     if (entry == null) {
       return connectDomain(vm);
     }
-    return connector.connectGuest(vm);
+    return connector.hypervisor(vm);
   }
 
   /// An unregistered name may be a libvirt domain, or a typing error.
   private static Runner connectDomain(String vm) throws VmException {
     try {
-      return VmConnector.connect(new RegisteredVm(vm, LIBVIRT + vm));
+      return VmConnector.hypervisor(vm, LIBVIRT + vm);
     } catch (VmException e) {
       String cure = "Name a VM in that list, or a libvirt domain.";
       throw new VmException(

@@ -15,6 +15,7 @@ import java.util.List;
 import java.util.Optional;
 import java.util.Set;
 import java.util.TreeSet;
+import java.util.UUID;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -22,6 +23,7 @@ import org.jspecify.annotations.Nullable;
 /// A VM as resolved by [VmDisks]. Each of its drives that has a medium is in either `disks` or
 /// `unmanaged`. It holds no connection, because a QMP monitor accepts only one client.
 ///
+/// @param id its permanent ID; null until its disks have been recorded
 /// @param address that of a server if all its disks in pools are served, otherwise its hypervisor's
 /// @param defined its hypervisor stores a definition, from which it can be started
 /// @param disks those in pools, its files first
@@ -30,6 +32,7 @@ import org.jspecify.annotations.Nullable;
 /// @param exports the disks and snapshots that it gets from Varve's server
 public record Machine(
     String name,
+    @Nullable UUID id,
     String address,
     VmState state,
     @Nullable ManagedSave saved,
@@ -128,7 +131,8 @@ public record Machine(
   }
 
   Machine with(VmState newState, List<MachineDisk> newDisks, List<ExcludedDisk> others) {
-    return new Machine(name, address, newState, saved, defined, newDisks, others, devices, exports);
+    return new Machine(
+        name, id, address, newState, saved, defined, newDisks, others, devices, exports);
   }
 
   /// The devices that were added, removed or assigned another disk since `before`.
@@ -158,5 +162,10 @@ public record Machine(
 
   private boolean isUnmanaged(String device) {
     return unmanaged.stream().anyMatch(disk -> disk.device().equals(device));
+  }
+
+  Machine withId(@Nullable UUID assigned) {
+    return new Machine(
+        name, assigned, address, state, saved, defined, disks, unmanaged, devices, exports);
   }
 }

@@ -11,8 +11,8 @@ import io.varve.engine.internal.tree.Resolver;
 import io.varve.engine.model.ExcludedDisk;
 import io.varve.engine.vm.DiskReference;
 import io.varve.engine.vm.NonFileDisk;
-import io.varve.engine.vm.RunningVm;
 import io.varve.engine.vm.ServedDisk;
+import io.varve.engine.vm.VmDescription;
 import io.varve.engine.vm.VmDisk;
 import io.varve.engine.vm.VmIdentity;
 import io.varve.engine.vm.VmState;
@@ -28,8 +28,10 @@ import java.util.Set;
 record MachineReader(Context context, VmConnector connector, ServedFiles servedFiles) {
   /// @param guest connected to the hypervisor, or to the server if the VM's hypervisor is unknown
   Machine read(Runner guest) throws IOException {
-    RegisteredVm entry = connector.catalog().require(guest.name());
-    RunningVm vm = guest.vm();
+    return read(connector.catalog().require(guest.name()), guest.vm().describe());
+  }
+
+  Machine read(RegisteredVm entry, VmDescription vm) throws IOException {
     VmState state = vm.state();
     List<VmDisk> files = vm.disks();
     List<ServedDisk> served = vm.served();
@@ -72,10 +74,11 @@ record MachineReader(Context context, VmConnector connector, ServedFiles servedF
     }
     return new Machine(
         entry.name(),
+        entry.vmId(),
         address(entry, vm, opensLayers ? List.of() : exports, files.isEmpty()),
         state,
-        state == VmState.OFF ? vm.managedSave() : null,
-        vm.stored() != null,
+        vm.managedSave(),
+        vm.defined(),
         List.copyOf(disks),
         List.copyOf(unmanaged),
         List.copyOf(devices),
@@ -86,6 +89,7 @@ record MachineReader(Context context, VmConnector connector, ServedFiles servedF
   Machine ofGone(RegisteredVm entry, List<Resolver.Found> recorded) {
     return new Machine(
         entry.name(),
+        entry.vmId(),
         entry.address(),
         VmState.OFF,
         null,
@@ -119,7 +123,7 @@ record MachineReader(Context context, VmConnector connector, ServedFiles servedF
   /// Returns the VM's address, with its current name in the hypervisor and the server of these
   /// exports. A VM that reports no disks at all keeps its recorded server.
   private String address(
-      RegisteredVm entry, RunningVm vm, List<ServedDisk> exports, boolean noFiles)
+      RegisteredVm entry, VmDescription vm, List<ServedDisk> exports, boolean noFiles)
       throws IOException {
     VmIdentity identity = entry.hasDefinition() ? vm.identity() : null;
     String guest =
@@ -147,7 +151,7 @@ record MachineReader(Context context, VmConnector connector, ServedFiles servedF
 
   /// The disks that a running VM gets only at its next start.
   private static List<ExcludedDisk> pending(
-      RunningVm vm, List<VmDisk> open, List<ServedDisk> served) throws IOException {
+      VmDescription vm, List<VmDisk> open, List<ServedDisk> served) {
     Set<String> devices = new HashSet<>();
     open.forEach(disk -> devices.add(disk.device()));
     served.forEach(disk -> devices.add(disk.device()));

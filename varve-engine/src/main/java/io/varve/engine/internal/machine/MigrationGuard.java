@@ -46,7 +46,7 @@ public final class MigrationGuard {
           || connector.catalog().find(vm).isEmpty()) {
         continue;
       }
-      try (Runner guest = connector.connectGuest(vm)) {
+      try (Runner guest = connector.hypervisor(vm)) {
         check(guest, disk, owner);
       } catch (VmGoneException _) {
         // It is off, so it cannot be migrating.

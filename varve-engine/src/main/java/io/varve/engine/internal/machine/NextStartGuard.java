@@ -32,7 +32,8 @@ public record NextStartGuard(Context context, VmConnector connector) {
   ///   snapshot would invalidate the file of `virsh save`
   public void requireForSnapshot(List<Resolver.Found> disks, boolean unattended)
       throws IOException {
-    for (RegisteredVm entry : connector.catalog().all()) {
+    for (RegisteredVm entry :
+        connector.catalog().having(disks.stream().map(disk -> disk.disk().id()).toList())) {
       List<Resolver.Found> affected = new ArrayList<>();
       for (Resolver.Found disk : entry.hasDefinition() ? disks : List.<Resolver.Found>of()) {
         if (disk.site().virtual()
@@ -54,7 +55,7 @@ public record NextStartGuard(Context context, VmConnector connector) {
     if (connector.catalog().find(vm).filter(RegisteredVm::hasDefinition).isEmpty()) {
       return false;
     }
-    try (Runner runner = connector.connectGuest(vm)) {
+    try (Runner runner = connector.hypervisor(connector.catalog().require(vm))) {
       return isSavedToFile(runner.vm(), disks);
     } catch (VmGoneException _) {
       return false;
@@ -121,7 +122,7 @@ public record NextStartGuard(Context context, VmConnector connector) {
   }
 
   private void check(String vm, List<Resolver.Found> disks, boolean unattended) throws IOException {
-    try (Runner runner = connector.connectGuest(vm)) {
+    try (Runner runner = connector.hypervisor(connector.catalog().require(vm))) {
       List<Resolver.Found> deep =
           disks.stream().filter(disk -> depth(disk) >= LayerLimits.LOWEST).toList();
       for (Resolver.Found disk : deep.isEmpty() ? deep : openedAsFiles(runner.vm(), deep)) {

@@ -3,10 +3,9 @@ package io.varve.engine.internal.machine;
 
 import io.varve.engine.model.ExcludedDisk;
 import io.varve.engine.vm.NonFileDisk;
-import io.varve.engine.vm.RunningVm;
 import io.varve.engine.vm.ServedDisk;
 import io.varve.engine.vm.StoredDevices;
-import io.varve.engine.vm.VmException;
+import io.varve.engine.vm.VmDescription;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
@@ -16,7 +15,7 @@ public final class PendingDevices {
   private PendingDevices() {}
 
   /// @param attached the names of the disks that the guest has now, as files or from a server
-  public static List<ExcludedDisk> of(RunningVm vm, Set<String> attached) throws VmException {
+  public static List<ExcludedDisk> of(VmDescription vm, Set<String> attached) {
     StoredDevices stored = vm.storedDevices();
     List<ExcludedDisk> pending = new ArrayList<>();
     for (ServedDisk disk : stored.served()) {

@@ -3,6 +3,7 @@ package io.varve.engine.internal.machine;
 
 import io.varve.engine.vm.VmException;
 import java.util.List;
+import java.util.UUID;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
@@ -12,11 +13,16 @@ import org.jspecify.annotations.Nullable;
 ///   connection to it
 /// @param id see [io.varve.engine.vm.VmIdentity]; null until the VM has been reached, and for kinds
 ///   of VM that have none
+/// @param vmId the ID of its rows; null until it has a disk in a pool, and without a connection
 /// @param disks reads [#recordedDisks] from the VM's pools
 public record RegisteredVm(
-    String name, String address, @Nullable String id, Supplier<List<RecordedDisk>> disks) {
+    String name,
+    String address,
+    @Nullable String id,
+    @Nullable UUID vmId,
+    Supplier<List<RecordedDisk>> disks) {
   public RegisteredVm(String name, String address) {
-    this(name, address, null, List::of);
+    this(name, address, null, null, List::of);
   }
 
   /// The disks that it had when it was last reached.

@@ -26,7 +26,7 @@ public final class RemovedVms {
 
   public RemovedVms(Context context) {
     this.catalog = new VmCatalog(context);
-    this.connections = new VmConnections(context.config().home());
+    this.connections = new VmConnections(context);
     this.rows = new VmRows(context);
   }
 

@@ -56,7 +56,7 @@ public final class ServedGuests {
     if (address == null) {
       return VmState.OFF;
     }
-    try (Runner runner = VmConnector.connect(new RegisteredVm(address.guest(), address.guest()))) {
+    try (Runner runner = VmConnector.hypervisor(address.guest(), address.guest())) {
       return runner.vm().state();
     } catch (VmException _) {
       return VmState.OFF;
@@ -112,7 +112,7 @@ public final class ServedGuests {
   }
 
   public static boolean has(String address, List<String> disks, Path socket) {
-    try (Runner runner = VmConnector.connect(new RegisteredVm(address, address))) {
+    try (Runner runner = VmConnector.hypervisor(address, address)) {
       return inUse(runner.vm(), socket).containsAll(disks);
     } catch (IOException | RuntimeException _) {
       // It is not running, or does not respond.

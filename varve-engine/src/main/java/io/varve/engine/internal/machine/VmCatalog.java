@@ -24,6 +24,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.Set;
 import java.util.TreeMap;
 import java.util.UUID;
 import java.util.function.BiConsumer;
@@ -41,7 +42,7 @@ public final class VmCatalog {
 
   public VmCatalog(Context context) {
     this.context = context;
-    this.connections = new VmConnections(context.config().home());
+    this.connections = new VmConnections(context);
     this.rows = new VmRows(context);
   }
 
@@ -58,6 +59,25 @@ public final class VmCatalog {
     return connections.all().stream().flatMap(vm -> entry(vm).stream()).toList();
   }
 
+  /// Like [#all], as this command first read them.
+  List<RegisteredVm> cached() throws IOException {
+    return connections.cached().stream().flatMap(vm -> entry(vm).stream()).toList();
+  }
+
+  /// The connected VMs that had one of these disks when they were last reached. Reads only the
+  /// pools of the disks.
+  public List<RegisteredVm> having(Collection<UUID> disks) throws IOException {
+    List<VmConnection> all = disks.isEmpty() ? List.of() : connections.cached();
+    Set<UUID> listed = all.isEmpty() ? Set.of() : rows.listing(disks);
+    return all.stream()
+        .filter(vm ->
+            vm.id() != null && vm.disks() == null
+                ? listed.contains(vm.id())
+                : disks.stream().anyMatch(disk -> had(vm, disk)))
+        .flatMap(vm -> entry(vm).stream())
+        .toList();
+  }
+
   /// The VMs that the caller may see, connected or not, by name.
   public List<RegisteredVm> listed() throws IOException {
     List<RegisteredVm> entries = new ArrayList<>();
@@ -69,7 +89,7 @@ public final class VmCatalog {
     unconnected()
         .forEach((name, record) -> {
           if (!record.isRemoved()) {
-            entries.add(new RegisteredVm(name, "", null, record::disks));
+            entries.add(new RegisteredVm(name, "", null, null, record::disks));
           }
         });
     entries.sort(Comparator.comparing(RegisteredVm::name));
@@ -78,7 +98,8 @@ public final class VmCatalog {
 
   private Optional<RegisteredVm> entry(VmConnection vm) {
     return Optional.ofNullable(vm.address())
-        .map(address -> new RegisteredVm(vm.name(), address, vm.identity(), () -> disks(vm)));
+        .map(address ->
+            new RegisteredVm(vm.name(), address, vm.identity(), vm.id(), () -> disks(vm)));
   }
 
   /// Finds a connected VM. `varve serve` is found by its address.

@@ -5,6 +5,7 @@ import io.varve.engine.Names;
 import io.varve.engine.file.AtomicFile;
 import io.varve.engine.file.RecordFolder;
 import io.varve.engine.internal.journal.Args;
+import io.varve.engine.internal.pool.Context;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -13,6 +14,7 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
+import org.jspecify.annotations.Nullable;
 
 /// The folder `vms` of the home: a [VmConnection] for each VM, and the host paths of its other
 /// files. Each file is replaced atomically.
@@ -21,9 +23,30 @@ final class VmConnections {
   static final String DAMAGED = "damaged:";
 
   private final RecordFolder folder;
+  private final Context context;
 
-  VmConnections(Path home) {
-    this.folder = new RecordFolder(home.resolve("vms"), "");
+  private static final class Listing {
+    private volatile @Nullable List<VmConnection> all;
+  }
+
+  VmConnections(Context context) {
+    this.context = context;
+    this.folder = new RecordFolder(context.config().home().resolve("vms"), "");
+  }
+
+  /// Like [#all], but reads the folder again only after this command has changed it.
+  List<VmConnection> cached() throws IOException {
+    Listing listing = context.cache().get(Listing.class, Listing::new);
+    List<VmConnection> all = listing.all;
+    if (all == null) {
+      all = List.copyOf(all());
+      listing.all = all;
+    }
+    return all;
+  }
+
+  private void changed() {
+    context.cache().remove(Listing.class);
   }
 
   /// Sorted by name.
@@ -57,10 +80,12 @@ final class VmConnections {
   /// @throws FileAlreadyExistsException if the name is taken
   void create(VmConnection vm) throws IOException {
     folder.create(vm.name(), vm.encode());
+    changed();
   }
 
   void write(VmConnection vm) throws IOException {
     folder.write(vm.name(), vm.encode());
+    changed();
   }
 
   /// Crash-safe: at every step the VM has exactly one name, and its paths are stored under that
@@ -70,6 +95,7 @@ final class VmConnections {
     copy(ownFiles(name), ownFiles(newName));
     copy(clone(name), clone(newName));
     AtomicFile.of(folder.file(name)).renameTo(newName);
+    changed();
     deletePaths(name);
   }
 
@@ -82,6 +108,7 @@ final class VmConnections {
   void delete(String name) throws IOException {
     deletePaths(name);
     folder.delete(name);
+    changed();
   }
 
   void deletePaths(String name) throws IOException {

@@ -18,6 +18,7 @@ import io.varve.engine.internal.tree.OwnFiles;
 import io.varve.engine.internal.tree.Resolver;
 import io.varve.engine.model.ExcludedDisk;
 import io.varve.engine.vm.ServedDisk;
+import io.varve.engine.vm.VmDescription;
 import io.varve.engine.vm.VmDisk;
 import io.varve.engine.vm.VmException;
 import io.varve.engine.vm.VmGoneException;
@@ -86,7 +87,7 @@ public final class VmDisks {
   /// The IDs of the layers that a VM has open as its disks, derived from their file names.
   private Set<UUID> layers(String vm) throws IOException {
     Set<UUID> layers = new HashSet<>();
-    try (Runner runner = connector.connect(vm)) {
+    try (Runner runner = connector.writer(vm)) {
       for (VmDisk disk : runner.vm().disks()) {
         PoolSite.layerOf(disk.file()).ifPresent(layers::add);
       }
@@ -137,7 +138,7 @@ public final class VmDisks {
     boolean interrupted = EngineCall.unfinished(vm) != null && !entry.recordedDisks().isEmpty();
     return EngineCall.asOneLook(() -> {
       Machine machine;
-      try (Runner guest = connector.findGuest(vm)) {
+      try (Runner guest = connector.hypervisor(connector.catalog().require(vm))) {
         machine = query(guest);
       } catch (VmGoneException e) {
         return interrupted ? reader.ofGone(entry, recordedDisks(entry)) : ofGone(entry, e);
@@ -160,7 +161,7 @@ public final class VmDisks {
     settle(vm);
     return EngineCall.asOneLook(() -> {
       Machine machine;
-      try (Runner guest = connector.connectGuest(vm)) {
+      try (Runner guest = connector.hypervisor(vm)) {
         machine = query(guest);
       } catch (VmGoneException e) {
         return ofGone(connector.catalog().require(vm), e);
@@ -169,6 +170,7 @@ public final class VmDisks {
       requireNoHiddenDisk(machine);
       recordAddress(machine);
       connector.catalog().recordDisks(vm, addresses(machine));
+      machine = machine.withId(connector.catalog().require(vm).vmId());
       guests.reserve(requireDisks(machine));
       return machine.isServed() && !machine.exports().isEmpty()
           ? requireDisks(asServed(machine))
@@ -188,9 +190,14 @@ public final class VmDisks {
     return machine;
   }
 
-  /// Resolves a VM on a connection from [VmConnector#connectGuest], whatever disks it has.
+  /// Resolves a VM on a connection from [VmConnector#hypervisor(String)], whatever disks it has.
   public Machine read(Runner guest) throws IOException {
     return reader.read(guest);
+  }
+
+  /// Resolves a VM from what its hypervisor has reported, whatever disks it has.
+  public Machine read(RegisteredVm vm, VmDescription description) throws IOException {
+    return reader.read(vm, description);
   }
 
   /// Queries a VM again once its disks are locked, because a disk may have been attached during the
@@ -199,7 +206,7 @@ public final class VmDisks {
   /// @throws BusyException if its disks have changed
   public void requireUnchanged(Machine machine) throws IOException {
     List<String> changed;
-    try (Runner guest = connector.findGuest(machine.name())) {
+    try (Runner guest = connector.hypervisor(connector.catalog().require(machine.name()))) {
       changed = reader.read(guest).changesSince(machine);
     } catch (VmGoneException _) {
       // Plain QEMU that is off has only its recorded disks.
@@ -217,7 +224,7 @@ public final class VmDisks {
   /// A VM with served disks counts as running if a client has any of them open.
   private Machine asServed(Machine machine) throws IOException {
     VmState state;
-    try (Runner server = connector.open(new RegisteredVm(machine.name(), machine.address()))) {
+    try (Runner server = connector.writer(new RegisteredVm(machine.name(), machine.address()))) {
       state = server.vm().state();
     } catch (VmGoneException _) {
       return machine.with(VmState.OFF, machine.disks(), machine.unmanaged());
@@ -277,7 +284,7 @@ public final class VmDisks {
   /// Records whether a VM is reached through a server, after its definition has changed.
   public void updateAddress(String vm) throws IOException {
     Machine machine;
-    try (Runner guest = connector.connectGuest(vm)) {
+    try (Runner guest = connector.hypervisor(vm)) {
       machine = reader.read(guest);
     } catch (VmException _) {
       // The VM's view reports why it is unreachable.

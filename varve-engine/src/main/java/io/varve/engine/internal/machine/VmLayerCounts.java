@@ -5,7 +5,6 @@ import io.varve.engine.VarveException;
 import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.tree.Layers;
-import io.varve.engine.internal.tree.OwnFiles;
 import io.varve.engine.internal.tree.Resolver;
 import io.varve.engine.model.VmLayerCount;
 import io.varve.engine.vm.VmDisk;
@@ -13,6 +12,7 @@ import io.varve.engine.vm.VmException;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 
 /// See [io.varve.engine.Vms#layerCounts].
 public final class VmLayerCounts {
@@ -26,10 +26,10 @@ public final class VmLayerCounts {
 
   public List<VmLayerCount> all() throws IOException {
     List<VmLayerCount> counts = new ArrayList<>();
-    for (RegisteredVm entry : connector.catalog().all()) {
+    for (RegisteredVm entry : connector.view().vms()) {
       if (entry.address().startsWith("libvirt:")) {
-        try (Runner runner = connector.connect(entry.name())) {
-          counts.addAll(of(runner));
+        try {
+          counts.addAll(of(entry));
         } catch (VmException _) {
           // Reported by vm list, by doctor, and by any snapshot that is due.
         } catch (IOException | VarveException e) {
@@ -40,24 +40,29 @@ public final class VmLayerCounts {
     return counts;
   }
 
-  private List<VmLayerCount> of(Runner runner) throws IOException {
+  private List<VmLayerCount> of(RegisteredVm vm) throws IOException {
+    HostView.Observation seen = connector.view().of(vm);
     List<VmLayerCount> counts = new ArrayList<>();
-    for (VmDisk disk : runner.vm().disks()) {
-      Resolver.Found found = new OwnFiles(context).disk(disk.file());
-      if (found != null && found.site().virtual()) {
+    for (Map.Entry<VmDisk, Resolver.Found> each : seen.disks().entrySet()) {
+      Resolver.Found found = each.getValue();
+      if (found.site().virtual()) {
         LayerRow active = Layers.active(context, found.disk());
         int depth = context.read(tx -> Layers.chain(tx, active)).size();
-        int counted = Math.max(depth, runner.vm().countedLayers(disk));
+        int counted = Math.max(depth, seen.description().countedLayers(each.getKey()));
         counts.add(
             new VmLayerCount(
-                runner.name(),
-                found.address(),
-                counted,
-                depth,
-                runner.vm().mostLayers(),
-                new LayerLimits(context.config()).of(runner.vm())));
+                vm.name(), found.address(), counted, depth, seen.mostLayers(), limit(vm, seen)));
       }
     }
     return counts;
+  }
+
+  private int limit(RegisteredVm vm, HostView.Observation seen) throws IOException {
+    if (seen.safeLayers() == seen.mostLayers()) {
+      return seen.safeLayers();
+    }
+    try (Runner guest = connector.hypervisor(vm)) {
+      return new LayerLimits(context.config()).of(guest.vm());
+    }
   }
 }

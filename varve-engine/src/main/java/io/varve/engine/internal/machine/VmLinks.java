@@ -13,11 +13,20 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.ServiceLoader;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.stream.Stream;
 
 /// The available hypervisor drivers, loaded on first use.
-public final class VmLinks {
+final class VmLinks {
+  private static final Set<VmLink> USED = ConcurrentHashMap.newKeySet();
+
   private VmLinks() {}
+
+  /// Loads no driver.
+  static void closeIdle() {
+    USED.forEach(VmLink::closeIdle);
+  }
 
   private static final class Found {
     static final Map<String, VmLink> BY_SCHEME = load();
@@ -40,6 +49,7 @@ public final class VmLinks {
           "'" + address + "' is not a VM address",
           "Write one of " + String.join(", ", schemes()));
     }
+    USED.add(link);
     return link;
   }
 
@@ -62,12 +72,12 @@ public final class VmLinks {
   }
 
   /// Returns the factory for the VM at an address such as `libvirt:shop`. See [VmLink#factory].
-  public static VmFactory factory(String address) throws VmException {
+  static VmFactory factory(String address) throws VmException {
     return of(address).factory(address.substring(address.indexOf(':') + 1));
   }
 
   /// Empty if no driver recognizes the definition. See [VmLink#summarize].
-  public static Optional<VmFactory.Summary> summarize(String definition) throws VmException {
+  static Optional<VmFactory.Summary> summarize(String definition) throws VmException {
     for (VmLink link : Found.BY_SCHEME.values()) {
       Optional<VmFactory.Summary> summary = link.summarize(definition);
       if (summary.isPresent()) {
@@ -77,7 +87,7 @@ public final class VmLinks {
     return Optional.empty();
   }
 
-  public static RunningVm connect(String address) throws VmException {
+  static RunningVm connect(String address) throws VmException {
     return of(address).connect(address.substring(address.indexOf(':') + 1));
   }
 

@@ -36,13 +36,11 @@ final class VmLocator {
     Runner runner = find(entry);
     try {
       record(entry, runner.vm().identity());
-    } catch (IOException e) {
-      // A full file system must not block the deletes that free it. The next connection retries.
-      LOGGER.log(
-          System.Logger.Level.WARNING,
-          "cannot record the identity of VM '%s': %s".formatted(entry.name(), e.getMessage()));
+      return runner;
+    } catch (VmException e) {
+      runner.close();
+      throw e;
     }
-    return runner;
   }
 
   /// Like [#connect], but records nothing.
@@ -141,16 +139,23 @@ final class VmLocator {
   }
 
   private static Runner connect(RegisteredVm entry, String address) throws VmException {
-    return VmConnector.connect(new RegisteredVm(entry.name(), address));
+    return VmConnector.hypervisor(entry.name(), address);
   }
 
-  private void record(RegisteredVm entry, @Nullable VmIdentity identity) throws IOException {
+  void record(RegisteredVm entry, @Nullable VmIdentity identity) {
     if (identity == null) {
       return;
     }
     String address = VmConnector.addressBeside(entry.guestAddress(), identity.name());
     if (!identity.id().equals(entry.id()) || !address.equals(entry.guestAddress())) {
-      catalog.identify(entry.name(), identity.id(), address);
+      try {
+        catalog.identify(entry.name(), identity.id(), address);
+      } catch (IOException e) {
+        // A full file system must not block the deletes that free it. The next connection retries.
+        LOGGER.log(
+            System.Logger.Level.WARNING,
+            "cannot record the identity of VM '%s': %s".formatted(entry.name(), e.getMessage()));
+      }
     }
   }
 }

@@ -21,7 +21,7 @@ public final class VmMembership {
 
   public VmMembership(Context context) {
     this.context = context;
-    this.connections = new VmConnections(context.config().home());
+    this.connections = new VmConnections(context);
     this.catalog = new VmCatalog(context);
   }
 

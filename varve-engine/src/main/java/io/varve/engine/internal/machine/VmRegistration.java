@@ -47,7 +47,7 @@ public final class VmRegistration {
   /// The writable disks of a running VM; empty if it does not respond.
   private List<VmDisk> disks(RegisteredVm vm) throws IOException {
     for (long left = STARTUP_TIMEOUT.dividedBy(POLL_INTERVAL); ; left--) {
-      try (Runner runner = connector.open(vm)) {
+      try (Runner runner = connector.writer(vm)) {
         return running(runner);
       } catch (VmGoneException _) {
         if (left == 0) {
@@ -72,7 +72,7 @@ public final class VmRegistration {
   /// open is the same VM.
   private void requireNotRegistered(RegisteredVm vm, List<VmDisk> disks) throws IOException {
     for (RegisteredVm known : connector.catalog().all()) {
-      if (!known.name().equals(vm.name()) && (hasAddress(known, vm) || hasAny(known, disks))) {
+      if (!known.name().equals(vm.name()) && isSame(known, vm, disks)) {
 
         throw new AlreadyExistsException(
             ProblemCode.VM_EXISTS,
@@ -83,28 +83,36 @@ public final class VmRegistration {
   }
 
   /// A domain is compared by its UUID: the recorded name may belong to another domain by now.
-  private boolean hasAddress(RegisteredVm known, RegisteredVm vm) throws IOException {
-    if (known.hasDefinition() && vm.hasDefinition()) {
-      try (Runner old = connector.connectGuest(known.name());
-          Runner added = VmConnector.connect(new RegisteredVm(vm.name(), vm.guestAddress()))) {
-        VmIdentity identity = added.vm().identity();
-        return identity != null
-            && connector
-                .registered(vm.guestAddress(), identity)
-                .filter(same -> same.name().equals(old.name()))
-                .isPresent();
+  private boolean isSame(RegisteredVm known, RegisteredVm vm, List<VmDisk> disks)
+      throws IOException {
+    if (known.hasDefinition()
+        && vm.hasDefinition()
+        && hypervisorOf(known).equals(hypervisorOf(vm))) {
+      try {
+        VmIdentity old;
+        try (Runner guest = connector.hypervisor(known)) {
+          old = guest.vm().identity();
+        }
+        connector.identify(known, old);
+        try (Runner added = VmConnector.hypervisor(vm.name(), vm.guestAddress())) {
+          return old != null && old.equals(added.vm().identity());
+        }
       } catch (VmException _) {
-        // Only the addresses can be compared.
+        // Only the addresses and the disks can be compared.
       }
     }
-    return known.address().equals(vm.address());
+    return known.address().equals(vm.address()) || hasAny(known, disks);
+  }
+
+  private static String hypervisorOf(RegisteredVm vm) {
+    return VmConnector.addressBeside(vm.guestAddress(), "*");
   }
 
   private boolean hasAny(RegisteredVm known, List<VmDisk> disks) throws IOException {
     if (disks.isEmpty()) {
       return false;
     }
-    try (Runner runner = connector.connect(known.name())) {
+    try (Runner runner = connector.writer(known.name())) {
       for (VmDisk disk : disks) {
         if (runner.vm().state() != VmState.OFF
             && VmConnector.disk(runner, disk.file()).isPresent()) {

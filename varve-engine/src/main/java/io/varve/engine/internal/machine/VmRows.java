@@ -3,6 +3,7 @@ package io.varve.engine.internal.machine;
 
 import io.varve.engine.VarveException;
 import io.varve.engine.catalog.CatalogTx;
+import io.varve.engine.catalog.DiskRow;
 import io.varve.engine.catalog.PoolRow;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.PoolSite;
@@ -77,17 +78,29 @@ final class VmRows {
   boolean has(UUID vm, UUID disk) {
     return context.read(tx ->
         tx.disk(disk)
-            .flatMap(row ->
-                VmRow.ROWS
-                    .in(tx, row.pool())
-                    .get(vm)
-                    .filter(each ->
-                        each.disks().stream()
-                            .anyMatch(its ->
-                                its.id() == null
-                                    ? its.name().equals(row.name())
-                                    : disk.equals(its.id()))))
+            .flatMap(row -> VmRow.ROWS.in(tx, row.pool()).get(vm).filter(each -> lists(each, row)))
             .isPresent());
+  }
+
+  /// The IDs of the VMs for which [#has] is true with one of these disks.
+  Set<UUID> listing(Collection<UUID> disks) {
+    return context.read(tx -> {
+      Set<UUID> vms = new HashSet<>();
+      disks.stream()
+          .flatMap(id -> tx.disk(id).stream())
+          .collect(Collectors.groupingBy(DiskRow::pool))
+          .forEach((pool, wanted) ->
+              VmRow.ROWS.in(tx, pool).list().stream()
+                  .filter(vm -> wanted.stream().anyMatch(disk -> lists(vm, disk)))
+                  .forEach(vm -> vms.add(vm.id())));
+      return vms;
+    });
+  }
+
+  private static boolean lists(VmRow vm, DiskRow disk) {
+    return vm.disks().stream()
+        .anyMatch(
+            its -> its.id() == null ? its.name().equals(disk.name()) : disk.id().equals(its.id()));
   }
 
   /// The pools of these disks in order; empty if one of them is not known here.

@@ -156,7 +156,8 @@ public final class ActiveLayerSwitch {
 
   private @Nullable Runner writerOf(PoolSite site, LayerRow active) throws IOException {
     Path file = site.file(active);
-    Runner writer = Files.exists(file) && ImageUse.of(file).written() ? connector.of(file) : null;
+    Runner writer =
+        Files.exists(file) && ImageUse.of(file).written() ? connector.search().of(file) : null;
     if (writer != null && !writer.vm().switchesForMerges()) {
       writer.close();
       return null;

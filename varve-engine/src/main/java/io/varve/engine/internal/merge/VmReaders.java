@@ -173,7 +173,7 @@ public final class VmReaders {
   }
 
   private boolean hasVm(Path active) throws IOException {
-    try (Runner writer = connector.of(active)) {
+    try (Runner writer = connector.search().of(active)) {
       return writer != null && !writer.isServer();
     }
   }

@@ -48,7 +48,8 @@ public final class MetadataLogs implements Rows {
             config,
             locks,
             new MetadataLogs(new OpenLogs(config, locks, migration), null),
-            new AtomicReference<>());
+            new AtomicReference<>(),
+            null);
     context.set(created);
     return created;
   }

@@ -22,11 +22,22 @@ import org.jspecify.annotations.Nullable;
 ///
 /// @param rows the metadata of all pools
 /// @param otherHosts set once the host is known to be in a cluster
+/// @param command shared by the calls of one command; null if each engine call has its own cache
 public record Context(
     EngineConfig config,
     PoolLocks locks,
     Rows rows,
-    AtomicReference<@Nullable OtherHosts> otherHosts) {
+    AtomicReference<@Nullable OtherHosts> otherHosts,
+    @Nullable CommandCache command) {
+
+  public CommandCache cache() {
+    return command == null ? EngineCall.cache() : command;
+  }
+
+  public Context forCommand() {
+    return new Context(config, locks, rows, otherHosts, new CommandCache());
+  }
+
   /// Runs a transaction. If `work` changes rows that are outdated by then, it starts over.
   public <T> T read(Catalog.Work<T> work) {
     return rows.inTransaction(work);
@@ -46,7 +57,7 @@ public record Context(
   /// @param pools the names of the only pools that it sees; empty for all
   public Context forRequest(ProgressListener progress, Set<String> pools) {
     Rows visible = pools.isEmpty() ? rows : rows.restrictedTo(Set.copyOf(pools)::contains);
-    return new Context(config.withProgress(progress), locks, visible, otherHosts);
+    return new Context(config.withProgress(progress), locks, visible, otherHosts, null);
   }
 
   /// The pools for a listing that will also read their files. Warns about each pool whose file

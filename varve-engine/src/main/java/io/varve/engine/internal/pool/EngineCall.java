@@ -37,12 +37,15 @@ public final class EngineCall {
   private final Map<Object, VarveException> unfinished;
 
   private final AtomicReference<@Nullable VarveException> lostLock;
+  private final CommandCache cache;
 
   private EngineCall(
       @Nullable Set<Object> named,
       Map<String, VmException> silent,
       Map<Object, VarveException> unfinished,
-      AtomicReference<@Nullable VarveException> lostLock) {
+      AtomicReference<@Nullable VarveException> lostLock,
+      CommandCache cache) {
+    this.cache = cache;
     this.lostLock = lostLock;
     this.named = named;
     this.silent = silent;
@@ -53,7 +56,15 @@ public final class EngineCall {
     return NOW.isBound()
         ? NOW.get()
         : new EngineCall(
-            null, new ConcurrentHashMap<>(), new ConcurrentHashMap<>(), new AtomicReference<>());
+            null,
+            new ConcurrentHashMap<>(),
+            new ConcurrentHashMap<>(),
+            new AtomicReference<>(),
+            new CommandCache());
+  }
+
+  static CommandCache cache() {
+    return now().cache;
   }
 
   /// Runs a call, or joins the enclosing one.
@@ -80,7 +91,8 @@ public final class EngineCall {
   public static <T> T naming(Set<Object> subjects, Problems.Body<T> body) throws IOException {
     EngineCall outer = now();
     EngineCall inner =
-        new EngineCall(Set.copyOf(subjects), outer.silent, outer.unfinished, outer.lostLock);
+        new EngineCall(
+            Set.copyOf(subjects), outer.silent, outer.unfinished, outer.lostLock, outer.cache);
     return ScopedValue.where(NOW, inner).call(body::run);
   }
 

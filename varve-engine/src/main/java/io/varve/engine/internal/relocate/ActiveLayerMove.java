@@ -90,7 +90,7 @@ final class ActiveLayerMove implements Closeable {
     discard();
     if (handover != null && ImageUse.of(source).written()) {
       CopyTarget.create(to, target, layer, source, layer);
-      try (Runner runner = connector.connectGuest(handover.vm())) {
+      try (Runner runner = connector.hypervisor(handover.vm())) {
         handover.copy(runner, true);
       }
       mirroring = true;
@@ -104,7 +104,7 @@ final class ActiveLayerMove implements Closeable {
 
   void complete() throws IOException {
     if (handover != null && found != Handover.Outcome.UNKNOWN && (claim != null || mirroring)) {
-      try (Runner runner = connector.connectGuest(handover.vm())) {
+      try (Runner runner = connector.hypervisor(handover.vm())) {
         handover.complete(runner, mirroring);
       }
     }

@@ -44,7 +44,7 @@ public final class AdoptedVms {
       if (!entry.hasDefinition()) {
         continue;
       }
-      try (Runner runner = connector.connectGuest(entry.name())) {
+      try (Runner runner = connector.hypervisor(entry.name())) {
         for (DiskReference reference : runner.vm().references()) {
           find(entry.name(), reference.disk(), plan.files());
         }
@@ -87,7 +87,7 @@ public final class AdoptedVms {
         Path file = report.files().get(use.index()).to();
         layers.add(new NewLayer(use.device(), file, PoolSite.layerOf(file).orElseThrow()));
       }
-      try (Runner runner = connector.connectGuest(vm)) {
+      try (Runner runner = connector.hypervisor(vm)) {
         runner.vm().moved(layers);
         vmDisks.recordDisks(vmDisks.read(runner));
       } catch (VmException e) {

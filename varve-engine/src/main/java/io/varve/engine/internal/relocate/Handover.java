@@ -336,7 +336,7 @@ public final class Handover {
 
   /// Like [#updateDefinition(Runner)], unless the VM no longer exists.
   public void updateDefinition(VmConnector connector) throws IOException {
-    try (Runner runner = connector.connectGuest(vm)) {
+    try (Runner runner = connector.hypervisor(vm)) {
       updateDefinition(runner);
     } catch (VmGoneException _) {
       // It has no definition.
@@ -373,7 +373,7 @@ public final class Handover {
       }
       return withoutVm();
     }
-    try (Runner runner = connector.connectGuest(vm)) {
+    try (Runner runner = connector.hypervisor(vm)) {
       Outcome outcome = inspect(runner);
       if (outcome == Outcome.SWITCHED && journal.phase() != Phase.SWITCHED) {
         redirect(runner);

@@ -183,7 +183,7 @@ final class MovePlan {
     for (RegisteredVm vm : catalog.all()) {
       boolean had = rows.disks().stream().anyMatch(disk -> catalog.had(vm, disk.id()));
       if (had || vm.hasDefinition()) {
-        try (Runner runner = connector.connectGuest(vm.name())) {
+        try (Runner runner = connector.hypervisor(vm.name())) {
           findDevices(runner);
         } catch (VmGoneException _) {
           // It is off, and has no definition to update.

@@ -105,7 +105,7 @@ public final class StaleChains {
   void refreshAdopted(String vm) {
     try {
       List<Stale> found = new ArrayList<>();
-      try (Runner runner = connector.connectGuest(vm)) {
+      try (Runner runner = connector.hypervisor(vm)) {
         for (VmDisk device :
             runner.vm().state() == VmState.OFF ? List.<VmDisk>of() : runner.vm().disks()) {
           Resolver.Found disk = new OwnFiles(context).disk(device.file());
@@ -220,7 +220,7 @@ public final class StaleChains {
       if (!entry.hasHypervisor()) {
         continue;
       }
-      try (Runner runner = connector.connectGuest(entry.name())) {
+      try (Runner runner = connector.hypervisor(entry.name())) {
         for (VmDisk device :
             runner.vm().state() == VmState.OFF ? List.<VmDisk>of() : runner.vm().disks()) {
           Resolver.Found disk = files.disk(device.file());
@@ -342,7 +342,7 @@ public final class StaleChains {
   /// @param anySize copy the active layer even if it is large
   private boolean reopen(String vm, Resolver.Found disk, boolean anySize) throws IOException {
     Path active = activeFile(disk);
-    try (Runner runner = connector.connectGuest(vm)) {
+    try (Runner runner = connector.hypervisor(vm)) {
       VmDisk device = VmConnector.disk(runner, active).orElse(null);
       if (device == null
           || (!isStale(runner, device, disk)
@@ -374,7 +374,7 @@ public final class StaleChains {
   /// Connects again, because a failed operation has closed the connection.
   private void pruneAccessRules(Runner used) {
     used.close();
-    try (Runner runner = connector.connectGuest(used.name())) {
+    try (Runner runner = connector.hypervisor(used.name())) {
       VmStorage storage = runner.vm().storage();
       if (storage != null) {
         storage.pruneAccessRules();

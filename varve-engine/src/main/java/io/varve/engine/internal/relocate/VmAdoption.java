@@ -131,7 +131,7 @@ final class VmAdoption {
 
   private Runner connect(String name) throws IOException {
     try {
-      return VmConnector.connect(new RegisteredVm(name, spec.address()));
+      return VmConnector.hypervisor(name, spec.address());
     } catch (VmGoneException e) {
       throw new NotFoundException(
           ProblemCode.VM_NOT_FOUND,
@@ -171,7 +171,7 @@ final class VmAdoption {
       List<UUID> rest = unlocked.subList(1, unlocked.size());
       return operations.inPool(site, unlocked.getFirst(), () -> adopt(site, name, scan, rest));
     }
-    try (Runner runner = connector.connectGuest(name)) {
+    try (Runner runner = connector.hypervisor(name)) {
       new AdoptVmDisks(context, journal, connector).adopt(site, runner, scan);
     }
     return true;
@@ -179,7 +179,7 @@ final class VmAdoption {
 
   private void finish(String name, VmScan scan) throws IOException {
     Map<String, Resolver.Found> disks = new LinkedHashMap<>();
-    try (Runner runner = connector.connectGuest(name)) {
+    try (Runner runner = connector.hypervisor(name)) {
       vmDisks.recordDisks(vmDisks.read(runner));
       for (VmDisk device : runner.vm().disks()) {
         Resolver.Found found = new OwnFiles(context).disk(device.file());
@@ -191,7 +191,7 @@ final class VmAdoption {
     operations.onDisks(
         disks.values().stream().map(disk -> DiskAddress.parse(disk.address())).toList(),
         _ -> {
-          try (Runner runner = connector.connectGuest(name)) {
+          try (Runner runner = connector.hypervisor(name)) {
             new ForeignSnapshots(Handover.storageOf(runner).snapshots())
                 .takeOver(context, runner, disks);
             saveState(runner, scan, disks);

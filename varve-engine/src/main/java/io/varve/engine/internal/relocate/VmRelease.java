@@ -118,7 +118,7 @@ final class VmRelease {
 
   private void findDevices() throws IOException {
     OwnFiles files = new OwnFiles(context);
-    try (Runner runner = connector.connectGuest(vm)) {
+    try (Runner runner = connector.hypervisor(vm)) {
       VmStorage storage = Handover.storageOf(runner);
       NextStartGuard.requireNotSavedToFile(runner);
       for (ServedDisk served : runner.vm().served()) {
@@ -204,7 +204,7 @@ final class VmRelease {
       throws IOException {
     List<ReleaseDisks.Item> items = new ArrayList<>();
     List<Relocation.Disk> disks = new ArrayList<>();
-    try (Runner runner = connector.connectGuest(vm)) {
+    try (Runner runner = connector.hypervisor(vm)) {
       boolean off = runner.vm().state() == VmState.OFF;
       for (VmDisk device : devices.keySet()) {
         boolean running = !off && !pending.contains(device);

@@ -155,7 +155,7 @@ public final class VmScan implements Closeable {
     Set<String> attached = new HashSet<>();
     runner.vm().disks().forEach(disk -> attached.add(disk.device()));
     runner.vm().served().forEach(disk -> attached.add(disk.device()));
-    excluded.addAll(PendingDevices.of(runner.vm(), attached));
+    excluded.addAll(PendingDevices.of(runner.vm().describe(), attached));
     for (DiskReference reference : runner.vm().references()) {
       VmDisk disk = reference.disk();
       if (attached.add(disk.device())) {

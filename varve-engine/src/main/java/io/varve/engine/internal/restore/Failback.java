@@ -13,7 +13,6 @@ import io.varve.engine.internal.lifecycle.RestoreRow;
 import io.varve.engine.internal.machine.RegisteredVm;
 import io.varve.engine.internal.machine.VmCatalog;
 import io.varve.engine.internal.machine.VmConnector;
-import io.varve.engine.internal.machine.VmLinks;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.Fence;
 import io.varve.engine.internal.pool.LayerFiles;
@@ -112,7 +111,7 @@ final class Failback {
     List<VmCloneChange> changes =
         address == null
             ? List.of()
-            : VmLinks.factory(address).preview(newVm(disk -> site.file(disk.name())));
+            : VmConnector.factory(address).preview(newVm(disk -> site.file(disk.name())));
     Stream.concat(reader.limitations().stream(), point.warnings().stream()).forEach(this::warn);
     List<ReplicaSnapshot> missing = missing(inventory);
     if (!dryRun) {
@@ -125,12 +124,12 @@ final class Failback {
       keepDiverged();
       revert(targets);
       if (address != null) {
-        VmLinks.factory(address).define(newVm(disk -> services.disks().path(addressOf(disk))));
+        VmConnector.factory(address).define(newVm(disk -> services.disks().path(addressOf(disk))));
       }
       context.step("failback", "generation");
       new RestoredIdentity(context, spec, point.vm()).recordGeneration(disks);
       if (address != null && spec.mode() == Restores.Mode.START) {
-        VmLinks.factory(address).start();
+        VmConnector.factory(address).start();
       }
     }
     return new Restores.Plan(

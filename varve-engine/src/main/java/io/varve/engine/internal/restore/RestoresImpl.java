@@ -12,7 +12,6 @@ import io.varve.engine.catalog.PoolRow;
 import io.varve.engine.internal.journal.Args;
 import io.varve.engine.internal.lifecycle.RestoreRow;
 import io.varve.engine.internal.machine.VmConnector;
-import io.varve.engine.internal.machine.VmLinks;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.Fence;
 import io.varve.engine.internal.pool.LayerFiles;
@@ -301,7 +300,7 @@ public final class RestoresImpl implements Restores {
   /// Leaves a domain of that name alone if it has none of the restore's files.
   private static void undefine(String address, RestoreOverlays overlays, List<Path> active)
       throws IOException {
-    try (RunningVm vm = VmLinks.connect(address)) {
+    try (RunningVm vm = VmConnector.hypervisor(address, address).vm()) {
       StoredVm stored = vm.stored();
       if (stored == null
           || vm.disks().stream()

@@ -8,7 +8,7 @@ import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
 import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.internal.machine.FirmwareCoverage;
-import io.varve.engine.internal.machine.VmLinks;
+import io.varve.engine.internal.machine.VmConnector;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.EmptyLayer;
 import io.varve.engine.internal.pool.Fence;
@@ -60,7 +60,7 @@ record TemporaryClone(Context context, BootableSnapshot snapshot, Verifications.
     // The same for each test of a VM, so that the next one replaces whatever libvirt still has.
     UUID id = UUID.nameUUIDFromBytes(("verify " + site.row().id() + spec.vm()).getBytes(UTF_8));
     VmFactory factory =
-        VmLinks.factory(
+        VmConnector.factory(
             "libvirt:%s#varve-verify-%s".formatted(libvirt, id.toString().substring(0, 8)));
     List<String> lacking = lacking(factory.summarize(definition));
     if (!lacking.isEmpty()) {

@@ -12,7 +12,6 @@ import io.varve.engine.VarveException;
 import io.varve.engine.internal.lifecycle.RestoreRow;
 import io.varve.engine.internal.machine.Runner;
 import io.varve.engine.internal.machine.VmConnector;
-import io.varve.engine.internal.machine.VmLinks;
 import io.varve.engine.internal.metadata.ClusterRow;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.Fence;
@@ -153,7 +152,7 @@ final class VmRestore implements OverlaySwitch.Host {
   }
 
   static VmFactory.Summary summarize(Restores.Spec spec, String definition) throws VmException {
-    return VmLinks.factory(address(spec, spec.name())).summarize(definition);
+    return VmConnector.factory(address(spec, spec.name())).summarize(definition);
   }
 
   /// Refuses what cannot succeed, before anything is changed.
@@ -338,7 +337,7 @@ final class VmRestore implements OverlaySwitch.Host {
   }
 
   private void switchDisks() throws IOException {
-    try (Runner runner = new Runner(spec.name(), VmLinks.connect(address))) {
+    try (Runner runner = VmConnector.hypervisor(spec.name(), address)) {
       overlaySwitch(runner).run();
     }
   }
@@ -448,7 +447,7 @@ final class VmRestore implements OverlaySwitch.Host {
 
   private void resumeIfPaused() throws IOException {
     if (row.pausedGuest()) {
-      try (Runner runner = new Runner(spec.name(), VmLinks.connect(address))) {
+      try (Runner runner = VmConnector.hypervisor(spec.name(), address)) {
         overlaySwitch(runner).resume();
       }
     }
@@ -457,7 +456,7 @@ final class VmRestore implements OverlaySwitch.Host {
   /// Nothing is deleted until the domain is known to name only the restored disks.
   private void register() throws IOException {
     List<NewLayer> layers = new ArrayList<>();
-    try (RunningVm vm = VmLinks.connect(address)) {
+    try (RunningVm vm = VmConnector.hypervisor(address, address).vm()) {
       for (int i = 0; i < point.disks().size(); i++) {
         Path active = services.disks().path(disk(i));
         if (vm.disks().stream().noneMatch(each -> each.file().equals(active))) {
@@ -498,7 +497,7 @@ final class VmRestore implements OverlaySwitch.Host {
 
   /// Empty if the domain does not exist.
   private List<Path> domainFiles() throws IOException {
-    try (RunningVm vm = VmLinks.connect(address)) {
+    try (RunningVm vm = VmConnector.hypervisor(address, address).vm()) {
       return vm.disks().stream().map(VmDisk::file).toList();
     } catch (VmGoneException _) {
       return List.of();
@@ -506,7 +505,7 @@ final class VmRestore implements OverlaySwitch.Host {
   }
 
   private VmFactory factory() throws VmException {
-    return VmLinks.factory(address);
+    return VmConnector.factory(address);
   }
 
   private NewVm newVm(IntFunction<Path> file) {

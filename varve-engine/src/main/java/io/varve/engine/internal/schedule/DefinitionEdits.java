@@ -32,7 +32,7 @@ public record DefinitionEdits(Context context, VmConnector connector, Snapshots 
         return false;
       }
       String saved = entry.hasDefinition() ? state.bootDefinition() : null;
-      try (Runner runner = connector.connectGuest(vm)) {
+      try (Runner runner = connector.hypervisor(entry)) {
         return (saved != null
                 && (!state.record().vm().equals(vm) || runner.vm().isEditedSince(saved)))
             || VmFirmware.of(connector.catalog(), vm, runner.vm()).differsFrom(state.files());

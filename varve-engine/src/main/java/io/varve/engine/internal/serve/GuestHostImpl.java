@@ -6,7 +6,6 @@ import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
 import io.varve.engine.internal.job.OperationRunner;
 import io.varve.engine.internal.machine.GuestMarker;
-import io.varve.engine.internal.machine.RegisteredVm;
 import io.varve.engine.internal.machine.Runner;
 import io.varve.engine.internal.machine.ServedGuests;
 import io.varve.engine.internal.machine.VmConnector;
@@ -63,7 +62,7 @@ public final class GuestHostImpl implements GuestHost {
 
     private <T> T ask(Question<T> question) {
       return Problems.guard(() -> {
-        try (Runner runner = VmConnector.connect(new RegisteredVm(address, address))) {
+        try (Runner runner = VmConnector.hypervisor(address, address)) {
           return question.of(runner.vm());
         }
       });
@@ -83,7 +82,7 @@ public final class GuestHostImpl implements GuestHost {
 
     @Override
     public boolean isGone() {
-      try (Runner runner = VmConnector.connect(new RegisteredVm(address, address))) {
+      try (Runner runner = VmConnector.hypervisor(address, address)) {
         return runner.vm().state() == VmState.OFF;
       } catch (VmException e) {
         return e instanceof VmGoneException;

@@ -94,7 +94,7 @@ record VmServing(Context context, VmConnector connector) {
     if (!connector.catalog().require(vm).hasDefinition()) {
       throw undefined(vm);
     }
-    return connector.connectGuest(vm);
+    return connector.hypervisor(vm);
   }
 
   private static StoredVm stored(Runner runner) throws IOException {

@@ -100,7 +100,7 @@ public final class UsedDisks {
   RefusedException refusal(Resolver.Found found, @Nullable String target, ImageInUseException e)
       throws IOException {
     Path file = found.site().file(Layers.active(context, found.disk()));
-    try (Runner runner = connector.holding(file, e)) {
+    try (Runner runner = connector.search().holding(file, e)) {
       if (runner.isServer()) {
         return served(found, target, e);
       }

@@ -192,7 +192,7 @@ public final class CloneVm extends StepListOperation<CloneVm.Batch> {
     connector.catalog().recordDisks(clone, addresses);
     if (defined) {
       // Connecting records its UUID, which identifies it after a rename.
-      connector.connect(clone).close();
+      connector.writer(clone).close();
     }
   }
 
@@ -357,7 +357,7 @@ public final class CloneVm extends StepListOperation<CloneVm.Batch> {
   private boolean isDefined(String clone, String address, List<Resolver.Found> own)
       throws IOException {
     OwnFiles files = new OwnFiles(context);
-    try (Runner runner = VmConnector.connect(new RegisteredVm(clone, address))) {
+    try (Runner runner = VmConnector.hypervisor(clone, address)) {
       for (VmDisk device : runner.vm().disks()) {
         Resolver.Found found = files.disk(device.file());
         if (found != null

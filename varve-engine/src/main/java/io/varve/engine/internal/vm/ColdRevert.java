@@ -258,7 +258,7 @@ public final class ColdRevert extends StepListOperation<ColdRevert.Reverting> {
   /// The guest is paused first, so that the snapshot has every write.
   private void keep(Reverting it, Vms vms) throws IOException {
     if (it.pauses) {
-      try (Runner guest = connector.connectGuest(it.vm)) {
+      try (Runner guest = connector.hypervisor(it.vm)) {
         guest.vm().pause();
       }
     }
@@ -267,7 +267,7 @@ public final class ColdRevert extends StepListOperation<ColdRevert.Reverting> {
 
   /// Also waits until the server has closed the disks. If it keeps one, the revert refuses.
   private void powerOff(Machine machine, List<Step> done) throws IOException {
-    try (Runner guest = connector.connectGuest(machine.name())) {
+    try (Runner guest = connector.hypervisor(machine.name())) {
       guest.vm().powerOff();
     }
     done.add(Step.POWER_OFF);
@@ -354,7 +354,7 @@ public final class ColdRevert extends StepListOperation<ColdRevert.Reverting> {
 
   /// After a failure that the caller sees, a VM that was powered off stays off.
   private void recover(Reverting it, boolean crashed) throws IOException {
-    try (Runner guest = connector.connectGuest(it.vm)) {
+    try (Runner guest = connector.hypervisor(it.vm)) {
       VmState state = guest.vm().state();
       if (state == VmState.PAUSED && it.pauses) {
         guest.vm().resume();

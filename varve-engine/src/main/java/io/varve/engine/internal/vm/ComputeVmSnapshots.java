@@ -113,7 +113,7 @@ public final class ComputeVmSnapshots {
     if (!machine.runs()) {
       return takeOffline(vm, disks, name, machine.atRest(), remark);
     }
-    try (Runner runner = connector.connect(vm)) {
+    try (Runner runner = connector.writer(vm)) {
       return take(runner, live(runner, disks), name, spec, remark);
     }
   }
@@ -192,7 +192,7 @@ public final class ComputeVmSnapshots {
       // The snapshot was replaced after the revert had been planned.
       throw RevertPlan.noMemoryToLoad(vm, name);
     }
-    try (Runner runner = connector.connect(vm)) {
+    try (Runner runner = connector.writer(vm)) {
       if (spec.restart()) {
         VmFileRestore.requireSame(runner.vm(), vm, name, state);
       }
@@ -218,7 +218,7 @@ public final class ComputeVmSnapshots {
 
   /// How much memory is written to the first disk's image while the guest is paused.
   long memoryBytes(String vm) throws IOException {
-    try (Runner runner = connector.connect(vm)) {
+    try (Runner runner = connector.writer(vm)) {
       return runner.vm().inside().memoryBytes();
     }
   }

@@ -74,7 +74,7 @@ public record HypervisorsImpl(Context context, VmConnector connector, VmDisks di
   @Override
   public int safeLayers(String address) {
     return Problems.guard(() -> {
-      try (Runner runner = VmConnector.connect(new RegisteredVm(address, address))) {
+      try (Runner runner = VmConnector.hypervisor(address, address)) {
         return new LayerLimits(context.config()).of(runner.vm());
       }
     });
@@ -103,7 +103,7 @@ public record HypervisorsImpl(Context context, VmConnector connector, VmDisks di
   public void shutDown(String vm, Duration timeout) {
     Problems.guard(() -> {
       requireDefined(vm);
-      try (Runner guest = connector.connectGuest(vm)) {
+      try (Runner guest = connector.hypervisor(vm)) {
         if (guest.vm().state() != VmState.OFF) {
           guest.vm().requestShutdown();
         }
@@ -127,7 +127,7 @@ public record HypervisorsImpl(Context context, VmConnector connector, VmDisks di
   public void powerOff(String vm) {
     Problems.guard(() -> {
       requireDefined(vm);
-      try (Runner guest = connector.connectGuest(vm)) {
+      try (Runner guest = connector.hypervisor(vm)) {
         if (guest.vm().state() != VmState.OFF) {
           guest.vm().powerOff();
         }
@@ -137,7 +137,7 @@ public record HypervisorsImpl(Context context, VmConnector connector, VmDisks di
   }
 
   private VmState state(String vm) throws IOException {
-    try (Runner guest = connector.connectGuest(vm)) {
+    try (Runner guest = connector.hypervisor(vm)) {
       return guest.vm().state();
     } catch (VmGoneException _) {
       // A transient domain disappears when it stops.

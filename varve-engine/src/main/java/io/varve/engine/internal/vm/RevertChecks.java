@@ -142,7 +142,7 @@ record RevertChecks(
 
   private void requireSwitchable(String vm, List<Resolver.Found> disks, String snapshot)
       throws IOException {
-    try (Runner guest = connector.findGuest(vm)) {
+    try (Runner guest = connector.hypervisor(connector.catalog().require(vm))) {
       List<VmDisk> open = new ArrayList<>();
       for (Resolver.Found disk : disks) {
         open.add(LiveDisk.of(context, guest, disk).open());
@@ -187,7 +187,7 @@ record RevertChecks(
   /// @throws RefusedException if it lacks one, which the VM would lose when it is powered off
   private List<MachineDisk> atNextStart(Machine machine) throws IOException {
     List<MachineDisk> next = new ArrayList<>();
-    try (Runner guest = connector.findGuest(machine.name())) {
+    try (Runner guest = connector.hypervisor(connector.catalog().require(machine.name()))) {
       for (MachineDisk disk : machine.disks()) {
         List<String> devices = storedDevices(guest.vm(), disk);
         if (devices.isEmpty()) {

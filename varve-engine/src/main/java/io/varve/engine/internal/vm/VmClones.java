@@ -154,7 +154,7 @@ final class VmClones {
     List<Resolver.Found> inPools = new ArrayList<>();
     Set<String> left = new LinkedHashSet<>();
     Map<String, String> served = new LinkedHashMap<>();
-    try (Runner runner = connector.connectGuest(name)) {
+    try (Runner runner = connector.hypervisor(name)) {
       RunningVm vm = runner.vm();
       for (VmDisk disk : servedFiles.withLocal(vm)) {
         Resolver.Found found = disks.disk(disk);
@@ -416,7 +416,7 @@ final class VmClones {
   /// @param none the result for plain QEMU and for transient domains
   private <T> T withDefinition(Original original, T none, DefinitionCall<T> call)
       throws IOException {
-    try (Runner runner = connector.connectGuest(original.entry.name())) {
+    try (Runner runner = connector.hypervisor(original.entry.name())) {
       StoredVm stored = runner.vm().stored();
       return stored == null ? none : call.run(stored);
     } catch (VmGoneException _) {

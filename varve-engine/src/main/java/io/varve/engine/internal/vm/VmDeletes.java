@@ -134,7 +134,7 @@ public final class VmDeletes {
     if (disks.values().stream().anyMatch(disk -> disk.site().virtual())) {
       return outcomes;
     }
-    try (Runner runner = connector.connect(vm)) {
+    try (Runner runner = connector.writer(vm)) {
       if (runner.vm().state() == VmState.OFF || !runner.vm().inside().deletesFromAll()) {
         return outcomes;
       }
@@ -245,7 +245,7 @@ public final class VmDeletes {
 
   /// @param now false to only check that it is possible
   private void undefine(String vm, boolean now) throws IOException {
-    try (Runner runner = connector.connectGuest(vm)) {
+    try (Runner runner = connector.hypervisor(vm)) {
       StoredVm stored = runner.vm().stored();
       if (stored == null) {
         throw noDefinition(vm);
@@ -270,7 +270,7 @@ public final class VmDeletes {
   /// Returns the writable pool disks of a VM. Refuses a VM that is running or has a managed save.
   private List<Resolver.Found> disksOfStoppedVm(RegisteredVm entry) throws IOException {
     List<Resolver.Found> own = new ArrayList<>();
-    try (Runner runner = connector.connectGuest(entry.name())) {
+    try (Runner runner = connector.hypervisor(entry.name())) {
       if (runner.vm().state() != VmState.OFF) {
         throw new RefusedException(
             ProblemCode.VM_RUNS, "VM '" + entry.name() + "' is running", "Shut it down first.");
@@ -313,7 +313,7 @@ public final class VmDeletes {
   }
 
   private boolean has(RegisteredVm vm, Resolver.Found disk) throws IOException {
-    try (Runner runner = connector.connectGuest(vm.name())) {
+    try (Runner runner = connector.hypervisor(vm.name())) {
       for (VmDisk each : servedFiles.withLocal(runner.vm())) {
         Resolver.Found found = disks.disk(each);
         if (found != null && found.disk().id().equals(disk.disk().id())) {

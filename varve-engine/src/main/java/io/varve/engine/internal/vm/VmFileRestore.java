@@ -114,7 +114,7 @@ public final class VmFileRestore {
   /// The paths of the VM's files, including those that it has lost, or the recorded ones if it has
   /// no stored definition. A recorded path whose folder is gone is of no use to the VM.
   List<VmFile> places(String vm, SavedVmState state) throws IOException {
-    try (Runner runner = connector.connectGuest(vm)) {
+    try (Runner runner = connector.hypervisor(vm)) {
       return VmFirmware.of(connector.catalog(), vm, runner.vm()).placesFor(state.files());
     } catch (VmGoneException _) {
       List<VmFile> destinations = new ArrayList<>();

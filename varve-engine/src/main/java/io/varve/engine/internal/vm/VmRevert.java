@@ -116,7 +116,7 @@ public final class VmRevert {
     String keepAs = spec.keepAs() == null ? preRevertName : spec.keepAs();
     List<String> warnings = new ArrayList<>();
     if (runs) {
-      try (Runner runner = connector.connect(vm)) {
+      try (Runner runner = connector.writer(vm)) {
         VmFileRestore.requireSame(runner.vm(), vm, snapshot, state);
         List<LiveDisk> live = new ArrayList<>();
         for (Resolver.Found disk : disks) {
@@ -217,7 +217,7 @@ public final class VmRevert {
   /// A resumed guest continues at the time of its snapshot. Warns if its agent cannot correct that.
   void setClock(String vm) throws IOException {
     String reason = "the VM is paused";
-    try (Runner guest = connector.connectGuest(vm)) {
+    try (Runner guest = connector.hypervisor(vm)) {
       if (guest.vm().state() == VmState.RUNNING) {
         guest.vm().setClock(context.config().clock());
         return;
@@ -235,7 +235,7 @@ public final class VmRevert {
   }
 
   private boolean startsServed(String vm) throws IOException {
-    try (Runner runner = connector.connectGuest(vm)) {
+    try (Runner runner = connector.hypervisor(vm)) {
       return runner.vm().state() == VmState.OFF && !runner.vm().served().isEmpty();
     } catch (VmGoneException _) {
       // The error is reported when the memory is loaded.
@@ -327,7 +327,7 @@ public final class VmRevert {
   }
 
   private void load(String vm, SavedMemory memory) throws IOException {
-    try (Runner runner = connector.connectGuest(vm)) {
+    try (Runner runner = connector.hypervisor(vm)) {
       runner.vm().goOn(memory);
     } catch (VmGoneException e) {
       throw new RefusedException(

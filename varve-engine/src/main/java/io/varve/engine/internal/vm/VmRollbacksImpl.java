@@ -125,7 +125,7 @@ record VmRollbacksImpl(
     if (!machine.defined()) {
       return false;
     }
-    try (Runner guest = connector.findGuest(machine.name())) {
+    try (Runner guest = connector.hypervisor(connector.catalog().require(machine.name()))) {
       return !guest.vm().firmware().isEmpty();
     }
   }
@@ -186,7 +186,7 @@ record VmRollbacksImpl(
       throws IOException {
     String vm = machine.name();
     if (plan.steps().contains(Step.SERVER_RESET)) {
-      try (Runner server = connector.connect(vm)) {
+      try (Runner server = connector.writer(vm)) {
         if (server.vm().revert(vm, snapshot, spec.keepAs())) {
           return List.of();
         }

@@ -54,7 +54,7 @@ public final class VmStateCapture {
   private @Nullable Runner connectOrNull(String vm) throws IOException {
     Runner runner = null;
     try {
-      runner = connector.connectGuest(vm);
+      runner = connector.hypervisor(vm);
       connector.catalog().paths().addFiles(vm, runner.vm().files());
       return runner;
     } catch (IOException | RuntimeException e) {

@@ -2,9 +2,10 @@
 package io.varve.engine.internal.vm;
 
 import io.varve.engine.VarveException;
+import io.varve.engine.internal.machine.HostView;
 import io.varve.engine.internal.machine.Machine;
+import io.varve.engine.internal.machine.RecordedDisk;
 import io.varve.engine.internal.machine.RegisteredVm;
-import io.varve.engine.internal.machine.Runner;
 import io.varve.engine.internal.machine.ServedGuests;
 import io.varve.engine.internal.machine.VmConnector;
 import io.varve.engine.internal.machine.VmDisks;
@@ -18,7 +19,6 @@ import io.varve.engine.internal.tree.Resolver;
 import io.varve.engine.model.VmDiskView;
 import io.varve.engine.model.VmStatus;
 import io.varve.engine.model.VmView;
-import io.varve.engine.vm.ServedDisk;
 import io.varve.engine.vm.VmDisk;
 import io.varve.engine.vm.VmGoneException;
 import io.varve.image.storage.ImageUse;
@@ -44,40 +44,55 @@ public final class VmViews {
     this.snapshots = snapshots;
   }
 
+  private enum Mode {
+    /// Uses the host view.
+    LIST,
+    SHOW,
+    /// Writes nothing.
+    PREVIEW
+  }
+
   VmView view(RegisteredVm known) throws IOException {
-    return VmRedaction.redact(context, view(known, snapshots.byMember(), true));
+    return VmRedaction.redact(context, view(known, snapshots.byMember(), Mode.SHOW));
   }
 
   /// Like [#view], but does not update the VM's recorded address and disks.
   VmView inspect(RegisteredVm known) throws IOException {
-    return VmRedaction.redact(context, view(known, snapshots.byMember(), false));
+    return VmRedaction.redact(context, view(known, snapshots.byMember(), Mode.PREVIEW));
   }
 
   List<VmView> views(List<RegisteredVm> entries) throws IOException {
     Map<UUID, SavedVmState> states = entries.isEmpty() ? Map.of() : snapshots.byMember();
     List<VmView> views = new ArrayList<>();
     for (RegisteredVm entry : entries) {
-      views.add(VmRedaction.redact(context, view(entry, states, true)));
+      views.add(VmRedaction.redact(context, view(entry, states, Mode.LIST)));
     }
     return views;
   }
 
-  private VmView view(RegisteredVm known, Map<UUID, SavedVmState> states, boolean records)
+  private VmView view(RegisteredVm known, Map<UUID, SavedVmState> states, Mode mode)
       throws IOException {
     String name = known.name();
-    try (Runner runner = records ? connector.connectGuest(name) : connector.findGuest(name)) {
-      Machine machine = disks.read(runner);
-      // Connecting records the new address of a renamed VM.
+    try {
       RegisteredVm entry = connector.catalog().require(name);
-      boolean throughServer = !entry.address().equals(entry.guestAddress());
-      if (records && entry.hasDefinition() && !throughServer) {
-        disks.recordDisks(machine);
+      HostView.Observation seen = mode == Mode.LIST ? connector.view().cached(entry) : null;
+      Machine machine = seen == null ? null : disks.read(entry, seen.description());
+      // Only a new observation may change the record.
+      if (seen == null || machine == null || !isRecorded(entry, machine)) {
+        seen = connector.view().read(entry);
+        if (mode != Mode.PREVIEW) {
+          connector.identify(entry, seen.description().identity());
+          entry = connector.catalog().require(name);
+        }
+        machine = disks.read(entry, seen.description());
+        if (mode != Mode.PREVIEW && entry.hasDefinition() && !entry.isServed()) {
+          disks.recordDisks(machine);
+        }
       }
+      boolean throughServer = !entry.address().equals(entry.guestAddress());
       String problem = EngineCall.unfinished(name);
       String cure = EngineCall.cure(name);
-      if (problem == null
-          && machine.exports().stream().anyMatch(ServedDisk::isVhost)
-          && !runner.vm().sharesMemory()) {
+      if (problem == null && !machine.exports().isEmpty() && seen.lacksSharedMemory()) {
         problem = "it has a vhost-user disk but no shared memory, so its guest hangs on that disk";
         cure = "Start it with the memory options that 'varve attach DISK --vhost' prints.";
       }
@@ -85,8 +100,8 @@ public final class VmViews {
           name,
           entry.address(),
           machine.saved() == null ? VmStatus.valueOf(machine.state().name()) : VmStatus.SAVED,
-          throughServer && machine.runs() ? "varve serve" : runner.vm().program(),
-          machine.devices().stream().map(device -> view(machine, device)).toList(),
+          throughServer && machine.runs() ? "varve serve" : seen.program(),
+          devices(machine),
           snapshots.of(machine.found(), states),
           problem,
           cure,
@@ -98,6 +113,20 @@ public final class VmViews {
           e instanceof VmGoneException,
           states);
     }
+  }
+
+  private static boolean isRecorded(RegisteredVm entry, Machine machine) {
+    return entry.guestAddress().equals(machine.guestAddress())
+        && entry
+            .recordedDisks()
+            .equals(
+                machine.found().stream()
+                    .map(disk -> new RecordedDisk(disk.address(), disk.disk().id()))
+                    .toList());
+  }
+
+  private static List<VmDiskView> devices(Machine machine) {
+    return machine.devices().stream().map(device -> view(machine, device)).toList();
   }
 
   private static VmDiskView view(Machine machine, VmDisk device) {

@@ -379,7 +379,7 @@ public final class VmsImpl implements Vms {
       PendingRemark remark)
       throws IOException {
     List<Resolver.Found> served = machine.writtenBy(MachineDisk.Writer.SERVER, found);
-    try (Runner writer = connector.connect(machine.name())) {
+    try (Runner writer = connector.writer(machine.name())) {
       connector.catalog().paths().recordFiles(machine.name(), writer.vm().files());
       if (machine.isServed() || served.isEmpty()) {
         return takeLive.take(writer, live(machine, writer, found), snapshot, spec, true, remark);

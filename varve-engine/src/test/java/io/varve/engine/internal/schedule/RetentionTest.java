@@ -23,7 +23,8 @@ class RetentionTest {
 
   @Test
   void theLatestSnapshotStaysIfTheClockWasBehindAndLaterAhead(@TempDir Path home) {
-    Context context = new Context(EngineConfig.of(home, new MemoryCatalog()), null, null, null);
+    Context context =
+        new Context(EngineConfig.of(home, new MemoryCatalog()), null, null, null, null);
     List<RetentionCandidate> all = List.of(takenAt(100), takenAt(101), takenAt(50), takenAt(900));
 
     assertThat(

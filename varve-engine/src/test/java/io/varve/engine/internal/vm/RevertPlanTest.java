@@ -137,6 +137,7 @@ class RevertPlanTest {
     boolean served = facts.contains("served");
     return new Machine(
         "shop",
+        null,
         served ? "serve:api.sock#p/a,p/b" : "fake:shop",
         facts.contains("off") ? VmState.OFF : VmState.RUNNING,
         facts.contains("saved") ? new ManagedSave("start", "discard") : null,

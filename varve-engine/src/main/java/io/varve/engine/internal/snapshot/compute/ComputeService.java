@@ -159,6 +159,6 @@ public final class ComputeService {
   }
 
   private Runner holding(Resolver.Found found, ImageInUseException e) throws IOException {
-    return connector.holding(found.site().file(Layers.active(context, found.disk())), e);
+    return connector.search().holding(found.site().file(Layers.active(context, found.disk())), e);
   }
 }

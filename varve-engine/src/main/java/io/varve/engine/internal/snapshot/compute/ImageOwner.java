@@ -53,7 +53,7 @@ final class ImageOwner {
       }
       return loaded;
     } catch (ImageInUseException e) {
-      try (Runner runner = connector.holding(file, e)) {
+      try (Runner runner = connector.search().holding(file, e)) {
         if (crashed && quiesce) {
           runner.vm().recover(List.of(), true);
         }
@@ -67,7 +67,7 @@ final class ImageOwner {
     if (vm == null) {
       return false;
     }
-    try (Runner runner = connector.connect(vm)) {
+    try (Runner runner = connector.writer(vm)) {
       return runner.vm().inside().settle();
     } catch (VmException | NotFoundException _) {
       // The caller checks the image locks next.
@@ -77,7 +77,7 @@ final class ImageOwner {
 
   /// Makes the VM that has the image open discard a request's result, which is recorded elsewhere.
   void forget() throws IOException {
-    try (Runner runner = connector.of(file)) {
+    try (Runner runner = connector.search().of(file)) {
       if (runner != null) {
         forget(runner);
       }
@@ -109,7 +109,7 @@ final class ImageOwner {
       open.snapshots().delete(entry);
       open.flush();
     } catch (ImageInUseException e) {
-      try (Runner runner = connector.holding(file, e)) {
+      try (Runner runner = connector.search().holding(file, e)) {
         VmDisk disk = VmConnector.disk(runner, file).orElseThrow(() -> e);
         runner.vm().inside().delete(disk, entry.name(), entry.id());
       }

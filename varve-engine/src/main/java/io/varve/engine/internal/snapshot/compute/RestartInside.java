@@ -110,7 +110,7 @@ public final class RestartInside extends StepListOperation<RestartInside.Restart
   }
 
   private void giveBack(Restarted it, NewLayer image) throws IOException {
-    try (Runner runner = connector.connect(it.vm)) {
+    try (Runner runner = connector.writer(it.vm)) {
       runner.vm().inside().giveBack(List.of(image));
     } catch (VmGoneException | NotFoundException _) {
       // The VM opens the images in their current state when it is next started.

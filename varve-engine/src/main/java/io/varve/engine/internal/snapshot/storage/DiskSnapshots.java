@@ -75,7 +75,7 @@ public final class DiskSnapshots {
       takeSnapshot.take(found, name, automatic, remark);
     } catch (ImageInUseException e) {
       Path file = found.site().file(Layers.active(context, found.disk()));
-      try (Runner runner = connector.holding(file, e)) {
+      try (Runner runner = connector.search().holding(file, e)) {
         LiveDisk disk = LiveDisk.of(context, runner, found);
         takeLive.takeOne(runner, disk, name, automatic, remark);
       }

@@ -227,7 +227,7 @@ final class LiveGroup {
   ///
   /// @throws BusyException if the VM does not respond, and the image locks are inconclusive
   private @Nullable Path currentFile(VmConnector connector, String device) throws IOException {
-    try (Runner runner = connector.connect(writerName(connector))) {
+    try (Runner runner = connector.writer(writerName(connector))) {
       return runner.vm().disks().stream()
           .filter(disk -> disk.device().equals(device))
           .map(VmDisk::file)
@@ -295,7 +295,7 @@ final class LiveGroup {
   /// Waits until the VM has finished the request, because libvirt continues a request whose sender
   /// has died. If the VM is unreachable, its image locks decide.
   void settle(VmConnector connector) throws IOException {
-    try (Runner runner = connector.connect(writerName(connector))) {
+    try (Runner runner = connector.writer(writerName(connector))) {
       try {
         runner.vm().recover(List.of(), false);
       } catch (VmGoneException | NoAnswerException _) {
@@ -311,7 +311,7 @@ final class LiveGroup {
   /// Points the VM's stored definition at this disk's new layer, without backing files.
   void follow(VmConnector connector) throws IOException {
     List<NewLayer> layers = left().stream().filter(this::isThis).map(LiveGroup::layer).toList();
-    try (Runner runner = connector.connect(writerName(connector))) {
+    try (Runner runner = connector.writer(writerName(connector))) {
       runner.vm().moved(layers);
     } catch (VmGoneException | NotFoundException _) {
       // There is no definition to update.
@@ -354,7 +354,7 @@ final class LiveGroup {
     if (!open && !thaw) {
       return;
     }
-    try (Runner runner = connector.connect(writerName(connector))) {
+    try (Runner runner = connector.writer(writerName(connector))) {
       runner.vm().recover(unused, thaw);
     } catch (IOException | NotFoundException e) {
       // A VM that has exited has no open files and no paused guest. One that is no longer
@@ -378,7 +378,7 @@ final class LiveGroup {
 
   /// True if the VM is off and has a definition to start it from.
   boolean isOff(VmConnector connector) throws IOException {
-    try (Runner runner = connector.connect(writerName(connector))) {
+    try (Runner runner = connector.writer(writerName(connector))) {
       return runner.vm().state() == VmState.OFF;
     } catch (VmGoneException | NotFoundException _) {
       return false;

@@ -76,7 +76,7 @@ public final class RestartLater extends StepListOperation<RestartLater.Start> {
   }
 
   private void start(PoolSite site, Start it) throws IOException {
-    try (Runner runner = connector.connect(it.vm)) {
+    try (Runner runner = connector.writer(it.vm)) {
       VmState state = runner.vm().state();
       if (state == VmState.PAUSED) {
         runner.vm().recover(List.of(), false);

@@ -263,7 +263,7 @@ public final class RevertLive extends StepListOperation<RevertLive.Reverted> {
       return;
     }
     if (group.isMeant()) {
-      try (Runner runner = connector.connect(group.left().getFirst().args().text("vm"))) {
+      try (Runner runner = connector.writer(group.left().getFirst().args().text("vm"))) {
         start(runner.vm(), layers);
       }
     } else {
@@ -293,7 +293,7 @@ public final class RevertLive extends StepListOperation<RevertLive.Reverted> {
         left.add(layer);
       }
     }
-    try (Runner runner = connector.connect(it.vm)) {
+    try (Runner runner = connector.writer(it.vm)) {
       if (runner.vm().state() == VmState.OFF) {
         if (!holdsAnything(group)) {
           List<NewLayer> layers = group.layersLeft();

@@ -1,0 +1,100 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.vm.libvirt;
+
+import io.varve.engine.vm.DiskReference;
+import io.varve.engine.vm.ManagedSave;
+import io.varve.engine.vm.ServedDisk;
+import io.varve.engine.vm.StoredDevices;
+import io.varve.engine.vm.VmDescription;
+import io.varve.engine.vm.VmDisk;
+import io.varve.engine.vm.VmIdentity;
+import io.varve.engine.vm.VmState;
+import io.varve.ffi.libvirt.LibvirtException;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.HashMap;
+/// Reads the disks of a domain from its live, stored and saved definitions.
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+
+record DomainDevices(Domain domain) {
+
+  VmDescription describe() throws LibvirtException {
+    VmState state = domain.state();
+    Optional<Definition> stored = stored();
+    Optional<Definition> saved =
+        state == VmState.OFF ? new SavedDefinition(domain).read() : Optional.empty();
+    Definition live = state == VmState.OFF && stored.isPresent() ? stored.get() : domain.now();
+    Definition guest = saved.orElse(live);
+    Map<String, List<Path>> chains = new HashMap<>();
+    live.disks().forEach(disk -> chains.put(disk.device(), disk.chain()));
+    Map<String, Integer> counted = new HashMap<>();
+    chains.forEach((device, chain) -> counted.put(device, chain.size()));
+    return new VmDescription(
+        state,
+        new VmIdentity(domain.calls().uuid(), domain.name()),
+        stored.isPresent(),
+        saved.map(this::managedSave).orElse(null),
+        files(guest),
+        served(guest),
+        guest.nonFileDisks(),
+        references(stored, saved),
+        stored
+            .map(it -> new StoredDevices(served(it), it.nonFileDisks()))
+            .orElse(StoredDevices.NONE),
+        counted,
+        chains);
+  }
+
+  private Optional<Definition> stored() throws LibvirtException {
+    return domain.calls().persistent()
+        ? Optional.of(new StoredDefinition(domain).read())
+        : Optional.empty();
+  }
+
+  List<DiskReference> references() throws LibvirtException {
+    return references(stored(), new SavedDefinition(domain).read());
+  }
+
+  private static List<DiskReference> references(
+      Optional<Definition> stored, Optional<Definition> saved) {
+    List<DiskReference> references = new ArrayList<>();
+    stored.ifPresent(definition -> addReferences(definition, false, references));
+    saved.ifPresent(definition -> addReferences(definition, true, references));
+    return references;
+  }
+
+  private static void addReferences(
+      Definition definition, boolean saved, List<DiskReference> references) {
+    for (DefinedDisk disk : definition.disks()) {
+      List<Path> backing = disk.chain().stream().skip(1).toList();
+      file(disk).ifPresent(file -> references.add(new DiskReference(file, saved, backing)));
+    }
+  }
+
+  static List<VmDisk> files(Definition definition) {
+    return definition.disks().stream().flatMap(disk -> file(disk).stream()).toList();
+  }
+
+  private static Optional<VmDisk> file(DefinedDisk disk) {
+    return disk.file().map(file -> new VmDisk(disk.device(), file, disk.writable()));
+  }
+
+  static List<ServedDisk> served(Definition definition) {
+    return definition.disks().stream().flatMap(disk -> disk.served().stream()).toList();
+  }
+
+  ManagedSave managedSave(Definition saved) {
+    DomainAddress address = new DomainAddress(domain.uri(), domain.name());
+    String discard = address.virsh("managedsave-remove");
+    // libvirt then reports a save to a file, which protects the disks that the hook cannot check.
+    if (!served(saved).isEmpty()
+        || files(saved).stream()
+            .anyMatch(
+                disk -> disk.writable() && !disk.file().resolveSibling("").endsWith("layers"))) {
+      discard += " && " + address.virsh("start --paused") + " && " + address.virsh("destroy");
+    }
+    return new ManagedSave(address.virsh("start"), discard);
+  }
+}
