@@ -26,14 +26,11 @@ import java.nio.file.StandardOpenOption;
 import java.nio.file.attribute.FileTime;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.util.ArrayList;
-import java.util.Comparator;
-import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.UUID;
-import java.util.concurrent.ConcurrentHashMap;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
@@ -49,10 +46,6 @@ public record StateFolder(
     Path root, Path like, PoolSite site, PoolLocks locks, @Nullable Fence staged) {
   public static final String NAME = "states";
   private static final int MAX_COPY_RETRIES = 5;
-
-  /// Caches the records of complete states, which never change. A server would otherwise read
-  /// thousands of them for each operation.
-  private static final Map<Path, Map<Path, StateRecord>> RECORD_CACHE = new ConcurrentHashMap<>();
 
   /// The folder for VMs whose first disk is in this pool.
   public static StateFolder of(Context context, PoolSite site) {
@@ -272,12 +265,12 @@ public record StateFolder(
     Path file = completed(state.id()).resolve(SavedVmState.RECORD);
     byte[] text = state.encode().getBytes(StandardCharsets.UTF_8);
     locks.withAnyFence(site, fence -> fence.write(file, text));
-    RECORD_CACHE.remove(root);
+    StateListing.invalidate(root);
   }
 
   /// The complete states whose first disk is one of these.
   public List<SavedVmState> startingWith(Set<UUID> disks) throws IOException {
-    RECORD_CACHE.remove(root);
+    StateListing.invalidate(root);
     return all().stream()
         .filter(state ->
             state.record().disks().stream().limit(1).anyMatch(it -> disks.contains(it.disk())))
@@ -306,69 +299,25 @@ public record StateFolder(
     }
   }
 
-  /// The complete states, oldest first, except the [#unreadable] ones.
+  /// The complete states, oldest first, except the unreadable ones.
   public List<SavedVmState> all() throws IOException {
-    Map<Path, StateRecord> before = RECORD_CACHE.getOrDefault(root, Map.of());
-    Map<Path, StateRecord> now = new HashMap<>();
-    for (Path folder : folders(false)) {
-      StateRecord record = before.get(folder);
-      SavedVmState state = record == null ? read(folder) : new SavedVmState(record, folder);
-      if (state != null) {
-        now.put(folder, state.record());
-      }
-    }
-    if (now.isEmpty()) {
-      RECORD_CACHE.remove(root);
-    } else {
-      RECORD_CACHE.put(root, now);
-    }
-    return sorted(now.entrySet().stream().map(e -> new SavedVmState(e.getValue(), e.getKey())));
+    return StateListing.read(root).complete();
   }
 
   /// The disk space of all states, including unfinished ones.
   public long allocatedBytes() throws IOException {
     long bytes = 0;
-    for (SavedVmState state : all()) {
+    StateListing listing = StateListing.read(root);
+    for (SavedVmState state : listing.complete()) {
       bytes += state.allocatedBytes();
     }
-    for (SavedVmState state : unfinished()) {
+    for (SavedVmState state : listing.unfinished()) {
       bytes += state.allocatedBytes();
     }
     return bytes;
   }
 
-  /// The folders of complete states that [#all] omits, because their record is damaged, unreadable
-  /// or of a newer version.
-  List<Path> unreadable() throws IOException {
-    return folders(false).stream()
-        .filter(folder -> !RECORD_CACHE.getOrDefault(root, Map.of()).containsKey(folder))
-        .filter(folder -> !Files.notExists(folder.resolve(SavedVmState.RECORD)))
-        .filter(folder -> Files.isDirectory(folder) && read(folder) == null)
-        .toList();
-  }
-
-  /// States that are being written, or that a crashed process left.
-  List<SavedVmState> unfinished() throws IOException {
-    return sorted(folders(true).stream().map(StateFolder::read).flatMap(Stream::ofNullable));
-  }
-
-  private List<Path> folders(boolean unfinished) throws IOException {
-    return Files.isDirectory(root)
-        ? files(root).stream()
-            .filter(folder -> folder.toString().endsWith(PoolSite.UNFINISHED) == unfinished)
-            .toList()
-        : List.of();
-  }
-
-  private static List<SavedVmState> sorted(Stream<SavedVmState> states) {
-    return states
-        .sorted(
-            Comparator.comparingLong((SavedVmState state) -> state.record().takenMillis())
-                .thenComparing(state -> state.record().id()))
-        .toList();
-  }
-
-  private static @Nullable SavedVmState read(Path folder) {
+  static @Nullable SavedVmState read(Path folder) {
     try {
       StateRecord record =
           StateRecord.decode(Files.readString(folder.resolve(SavedVmState.RECORD)));

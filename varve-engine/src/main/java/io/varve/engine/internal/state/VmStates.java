@@ -9,6 +9,7 @@ import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.PoolSite;
 import io.varve.engine.internal.pool.UnknownReaders;
 import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -45,8 +46,9 @@ public final class VmStates {
   public List<SavedVmState> all() throws IOException {
     List<SavedVmState> states = new ArrayList<>();
     for (StateFolder folder : folders()) {
-      states.addAll(folder.all());
-      for (Path unreadable : folder.unreadable()) {
+      StateListing listing = StateListing.read(folder.root());
+      states.addAll(listing.complete());
+      for (Path unreadable : listing.unreadable()) {
         String warning =
             "the VM state in "
                 + unreadable
@@ -60,7 +62,24 @@ public final class VmStates {
 
   /// The state that a disk's snapshot belongs to.
   public Optional<SavedVmState> of(UUID snapshot) throws IOException {
-    return all().stream().filter(state -> snapshots(state).contains(snapshot)).findFirst();
+    for (StateFolder folder : folders()) {
+      Optional<SavedVmState> known = find(StateListing.latest(folder.root()).complete(), snapshot);
+      if (known.isPresent() && Files.isDirectory(known.get().folder())) {
+        return known;
+      }
+    }
+    return find(all(), snapshot);
+  }
+
+  private static Optional<SavedVmState> find(List<SavedVmState> states, UUID snapshot) {
+    for (SavedVmState state : states) {
+      for (StateRecord.Member member : state.record().disks()) {
+        if (member.snapshot().equals(snapshot)) {
+          return Optional.of(state);
+        }
+      }
+    }
+    return Optional.empty();
   }
 
   /// Deletes unusable states after snapshots of a locked family were deleted. A state loses its
@@ -68,12 +87,13 @@ public final class VmStates {
   /// snapshot that can be undeleted counts as existing.
   public void sweep(UUID family) throws IOException {
     for (StateFolder folder : folders()) {
-      for (SavedVmState state : folder.unfinished()) {
+      StateListing listing = StateListing.read(folder.root());
+      for (SavedVmState state : listing.unfinished()) {
         if (isAbandoned(state, family)) {
           settle(folder, state);
         }
       }
-      List<SavedVmState> completed = folder.all();
+      List<SavedVmState> completed = listing.complete();
       Set<UUID> existing = snapshots(completed);
       for (SavedVmState state : completed) {
         if (!existing.containsAll(snapshots(state))) {
