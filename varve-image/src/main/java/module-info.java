@@ -22,6 +22,8 @@ module io.varve.image {
   exports io.varve.image.chain.side;
   exports io.varve.image.foreign;
   exports io.varve.image.op;
+  exports io.varve.image.process to
+      io.varve.engine;
   exports io.varve.image.qcow2.bitmap;
   exports io.varve.image.qcow2.check;
   exports io.varve.image.qcow2.compress;

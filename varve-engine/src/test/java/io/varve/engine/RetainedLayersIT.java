@@ -7,8 +7,8 @@ import static io.varve.engine.TestBed.at;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.varve.engine.internal.metadata.MetadataLogs;
-import io.varve.engine.internal.pool.HeldSpace;
 import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.readers.HeldSpace;
 import io.varve.engine.model.DoctorSpec;
 import io.varve.engine.model.JobState;
 import io.varve.engine.model.SnapshotKindChoice;

@@ -68,6 +68,7 @@ class LayeringTest {
       List.of(
           ".host",
           ".pool",
+          ".readers",
           ".row",
           ".metadata",
           ".journal",
@@ -76,6 +77,7 @@ class LayeringTest {
           ".tree",
           ".attach",
           ".machine",
+          ".guard",
           ".job",
           ".open",
           ".space",
@@ -88,6 +90,7 @@ class LayeringTest {
           ".clone",
           ".vm",
           ".relocate",
+          ".refresh",
           ".doctor",
           ".diff",
           ".schedule",

@@ -28,8 +28,8 @@ import io.varve.engine.internal.cluster.SharedPoolsImpl;
 import io.varve.engine.internal.cluster.TakeoversImpl;
 import io.varve.engine.internal.diff.DiffsImpl;
 import io.varve.engine.internal.disk.DataImpl;
+import io.varve.engine.internal.guard.NextStartGuard;
 import io.varve.engine.internal.integrity.IntegrityImpl;
-import io.varve.engine.internal.machine.NextStartGuard;
 import io.varve.engine.internal.machine.VmCatalog;
 import io.varve.engine.internal.machine.VmConnector;
 import io.varve.engine.internal.metadata.MetadataLogs;
@@ -309,7 +309,7 @@ public final class Engine
         parts.imageFiles(),
         parts.vmProtection(),
         vms,
-        parts.staleChains());
+        parts.staleChains()::refreshAdopted);
   }
 
   @Override

@@ -26,6 +26,10 @@ public interface OwnJobs {
   /// or a timer has started first.
   List<JobView> runOnly(List<UUID> jobs);
 
+  /// Like [#runOnly], for the merges of snapshots that Varve took for itself. It pauses a guest to
+  /// free their space only if upkeep would.
+  List<JobView> runIncidental(List<UUID> jobs);
+
   /// Runs one job, regardless of its time window. Waits for it if it is running elsewhere.
   JobView runNow(UUID job);
 }

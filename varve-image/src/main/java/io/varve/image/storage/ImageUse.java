@@ -29,8 +29,6 @@ public record ImageUse(boolean read, boolean written) {
 
   /// The processes that hold image locks on it, as far as they are visible in `/proc`.
   public static List<Long> holders(Path image) throws IOException {
-    return LockHolders.processes(FileKey.of(image)).stream()
-        .map(process -> Long.valueOf(process.getFileName().toString()))
-        .toList();
+    return LockHolders.processes(FileKey.of(image));
   }
 }

@@ -1,21 +1,24 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.image.storage;
 
+import io.varve.image.process.Descriptor;
+import io.varve.image.process.ProcessFiles;
 import java.io.IOException;
-import java.nio.file.AccessDeniedException;
-import java.nio.file.DirectoryIteratorException;
-import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
-import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Collection;
+import java.util.HashMap;
 import java.util.HashSet;
 import java.util.LinkedHashSet;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 
 /// The processes that hold image locks on a file, found by scanning every descriptor in `/proc`.
 ///
@@ -25,7 +28,6 @@ import java.util.stream.Stream;
 /// proves nothing: see [#explainsAllReaders].
 final class LockHolders {
   private static final int NAMED = 3;
-  private static final Path SELF = Path.of("/proc", Long.toString(ProcessHandle.current().pid()));
 
   /// Device and inode, first byte and last byte of a granted lock. A waiting one has `->` in front.
   private static final Pattern LOCK =
@@ -36,7 +38,26 @@ final class LockHolders {
   private static final Pattern POSIX_IMAGE_LOCK =
       Pattern.compile("\\d+: POSIX .* [12]0\\d [12]0\\d$", Pattern.MULTILINE);
 
-  private final Set<Path> processes = new LinkedHashSet<>();
+  /// The result of a full scan. It only selects the processes that later scans start with.
+  private record Index(Set<Long> scanned, Map<FileKey, Set<Long>> byFile, long nanos) {
+    private static final long MAX_AGE_NANOS = Duration.ofSeconds(30).toNanos();
+
+    boolean covers(FileKey file) {
+      return byFile.containsKey(file) && System.nanoTime() - nanos < MAX_AGE_NANOS;
+    }
+
+    boolean mayHold(long process, FileKey file) {
+      return process == ProcessFiles.SELF
+          || !scanned.contains(process)
+          || byFile.getOrDefault(file, Set.of()).contains(process);
+    }
+  }
+
+  private static volatile @Nullable Index lastFullScan;
+
+  private final Map<FileKey, Set<Long>> byFile = new HashMap<>();
+  private @Nullable Boolean explained;
+  private final Set<Long> processes = new LinkedHashSet<>();
 
   /// The file as lock lists name it. On Btrfs and overlayfs that is not the device of `stat`.
   private final Set<String> names = new HashSet<>();
@@ -48,28 +69,47 @@ final class LockHolders {
 
   /// Such as `qemu-nbd (process 4711)`, several with commas, or empty if nothing was found.
   static String describe(FileKey file) {
-    List<Path> found = processes(file);
+    List<Long> found = processes(file);
     String more = found.size() > NAMED ? " and " + (found.size() - NAMED) + " more" : "";
     return found.stream().limit(NAMED).map(LockHolders::nameOf).collect(Collectors.joining(", "))
         + more;
   }
 
-  /// The `/proc` directories of the holders that this process may inspect.
-  static List<Path> processes(FileKey file) {
+  /// The holders that this process may inspect.
+  static List<Long> processes(FileKey file) {
     return scan(file).processes();
   }
 
+  /// Scans the processes that had the file at the last full scan, and those started since. If they
+  /// do not explain its locks, scans all processes.
   static LockHolders scan(FileKey file) {
-    LockHolders holders = new LockHolders();
-    try (DirectoryStream<Path> processes = Files.newDirectoryStream(Path.of("/proc"), "[0-9]*")) {
-      processes.forEach(process -> holders.scan(process, file));
-    } catch (IOException | DirectoryIteratorException _) {
-      // No /proc: the remaining holders are hidden, which explainsAllReaders reports.
+    List<Long> all;
+    try {
+      all = ProcessFiles.processes();
+    } catch (IOException _) {
+      // No /proc: all holders are hidden, which explainsAllReaders reports.
+      return new LockHolders();
     }
+    Index index = lastFullScan;
+    if (index != null && index.covers(file)) {
+      LockHolders likely =
+          scan(file, all.stream().filter(each -> index.mayHold(each, file)).toList());
+      if (likely.explainsAllReaders()) {
+        return likely;
+      }
+    }
+    LockHolders holders = scan(file, all);
+    lastFullScan = new Index(Set.copyOf(all), holders.byFile, System.nanoTime());
     return holders;
   }
 
-  List<Path> processes() {
+  static LockHolders scan(FileKey file, Collection<Long> processes) {
+    LockHolders holders = new LockHolders();
+    ProcessFiles.of(processes).descriptors().forEach(each -> holders.scanDescriptor(each, file));
+    return holders;
+  }
+
+  List<Long> processes() {
     return List.copyOf(processes);
   }
 
@@ -78,8 +118,15 @@ final class LockHolders {
   /// `/proc/locks` lists the OFD locks of all processes of this host, so its count reveals a hidden
   /// reader beside a visible one. A lock of another host is noticed only if no other process is
   /// visible.
-  boolean explainsAllReaders() throws IOException {
-    if (processes.stream().allMatch(SELF::equals)) {
+  boolean explainsAllReaders() {
+    if (explained == null) {
+      explained = matchesLockList();
+    }
+    return explained;
+  }
+
+  private boolean matchesLockList() {
+    if (processes.stream().allMatch(process -> process == ProcessFiles.SELF)) {
       return false;
     }
     long visible = readLocks.stream().filter(names::contains).count();
@@ -88,30 +135,40 @@ final class LockHolders {
       String all;
       try {
         all = Files.readString(Path.of("/proc/locks"));
-      } catch (NoSuchFileException | AccessDeniedException _) {
+      } catch (IOException _) {
+        // Nothing then excludes a hidden reader.
+
         return false;
       }
-      if (readLocksIn(all).filter(names::contains).count() > visible) {
+      if (all.lines()
+              .filter(this::mentionsFile)
+              .flatMap(LockHolders::readLocksIn)
+              .filter(names::contains)
+              .count()
+          > visible) {
         return false;
       }
     }
     return true;
   }
 
-  private void scan(Path process, FileKey file) {
-    try (DirectoryStream<Path> infos = Files.newDirectoryStream(process.resolve("fdinfo"))) {
-      infos.forEach(info -> scanDescriptor(process, info, file));
-    } catch (IOException | DirectoryIteratorException _) {
-      // The process has ended or is hidden. explainsAllReaders reports the latter.
+  private boolean mentionsFile(String line) {
+    for (String name : names) {
+      if (line.contains(name)) {
+        return true;
+      }
     }
+    return false;
   }
 
-  private void scanDescriptor(Path process, Path info, FileKey file) {
+  private void scanDescriptor(Descriptor descriptor, FileKey file) {
     try {
-      String text = Files.readString(info);
+      String text = descriptor.info();
       if (text.contains("OFDLCK") || POSIX_IMAGE_LOCK.matcher(text).find()) {
-        if (FileKey.of(process.resolve("fd").resolve(info.getFileName())).equals(file)) {
-          processes.add(process);
+        FileKey locked = FileKey.of(descriptor.path());
+        byFile.computeIfAbsent(locked, _ -> new HashSet<>()).add(descriptor.process());
+        if (locked.equals(file)) {
+          processes.add(descriptor.process());
           LOCK.matcher(text).results().forEach(lock -> names.add(lock.group(1)));
         }
         readLocksIn(text).forEach(readLocks::add);
@@ -131,13 +188,15 @@ final class LockHolders {
         .map(lock -> lock.group(1));
   }
 
-  private static String nameOf(Path process) {
-    String pid = process.getFileName().toString();
-    if (process.equals(SELF)) {
+  private static String nameOf(long pid) {
+    if (pid == ProcessFiles.SELF) {
       return "this process";
     }
     try {
-      return Files.readString(process.resolve("comm")).strip() + " (process " + pid + ")";
+      return Files.readString(ProcessFiles.folder(pid).resolve("comm")).strip()
+          + " (process "
+          + pid
+          + ")";
     } catch (IOException _) {
       return "process " + pid;
     }

@@ -59,10 +59,10 @@ public final class OtherReaders {
     return true;
   }
 
-  private static boolean anyWithout(Set<Path> readers, List<Path> others) throws IOException {
+  private static boolean anyWithout(Set<Long> readers, List<Path> others) throws IOException {
     for (Path other : others) {
       if (!readers.isEmpty() && Files.exists(other)) {
-        readers.removeAll(LockHolders.processes(FileKey.of(other)));
+        readers.removeAll(LockHolders.scan(FileKey.of(other), readers).processes());
       }
     }
     return !readers.isEmpty();

@@ -20,13 +20,13 @@ import io.varve.engine.Varve;
 import io.varve.engine.VarveException;
 import io.varve.engine.model.CopyOutcome;
 import io.varve.engine.model.ScheduleSubject;
+import io.varve.engine.view.OwnJobs;
 import io.varve.engine.view.VmDirectory;
 import io.varve.ops.Addresses;
 import io.varve.ops.Handlers;
 import io.varve.ops.NameFilter;
 import io.varve.ops.OperationContext;
 import io.varve.ops.Page;
-import io.varve.ops.job.QueuedJobs;
 import io.varve.ops.peer.Destination;
 import io.varve.ops.peer.ReplicaLinks;
 import io.varve.ops.repository.RepositoryTarget;
@@ -117,8 +117,8 @@ public final class CopyHandlers {
       }
       throw failures.iterator().next();
     }
-    QueuedJobs.run(
-        varve, results.sent().stream().flatMap(each -> each.jobs().stream()).toList(), false);
+    OwnJobs.of(varve)
+        .runIncidental(results.sent().stream().flatMap(each -> each.jobs().stream()).toList());
 
     List<FailedTransfer> failed = new ArrayList<>();
     results

@@ -7,7 +7,6 @@ import io.varve.engine.NotFoundException;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
 import io.varve.engine.VarveException;
-import io.varve.engine.catalog.DiskRow;
 import io.varve.engine.catalog.JobRow;
 import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.catalog.PoolRow;
@@ -21,7 +20,7 @@ import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.PoolSite;
 import io.varve.engine.internal.pool.Problems;
 import io.varve.engine.internal.pool.Waits;
-import io.varve.engine.internal.relocate.StaleChains;
+import io.varve.engine.internal.refresh.StaleChains;
 import io.varve.engine.internal.snapshot.SnapshotTrash;
 import io.varve.engine.internal.space.HeldAccounts;
 import io.varve.engine.internal.space.MergedFiles;
@@ -50,7 +49,6 @@ import java.util.function.BooleanSupplier;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
 import java.util.function.UnaryOperator;
-import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /// The operations on jobs.
@@ -114,7 +112,7 @@ public final class JobsImpl implements Jobs, OwnJobs {
   }
 
   private JobView run(UUID job, boolean await) throws IOException {
-    Set<UUID> disks = disksOf(List.of(job));
+    Set<UUID> disks = chains.disksOfJobs(List.of(job));
     JobRow row = await ? runner.runOrAwait(job, true) : runner.run(job, true);
     // A compaction waits for VMs that have not reopened their chains.
     if (chains.refresh(disks)
@@ -158,18 +156,6 @@ public final class JobsImpl implements Jobs, OwnJobs {
     });
   }
 
-  /// The disks whose chains these jobs may change. A flatten moves some to another family.
-  private Set<UUID> disksOf(List<UUID> jobs) {
-    return context.read(tx ->
-        jobs.stream()
-            .flatMap(id -> tx.job(id).stream())
-            .map(JobRow::family)
-            .distinct()
-            .flatMap(family -> tx.disksOfFamily(family).stream())
-            .map(DiskRow::id)
-            .collect(Collectors.toSet()));
-  }
-
   private boolean isUnwritten(LayerRow layer) {
     PoolRow pool = context.read(tx -> tx.pool(layer.pool())).orElse(null);
     return pool != null
@@ -178,7 +164,7 @@ public final class JobsImpl implements Jobs, OwnJobs {
 
   @Override
   public List<JobView> runWith(List<UUID> jobs) {
-    return runInFamilies(jobs, _ -> true, Set.of());
+    return runInFamilies(jobs, _ -> true, Set.of(), (disks, _) -> chains.refresh(disks));
   }
 
   @Override
@@ -192,27 +178,40 @@ public final class JobsImpl implements Jobs, OwnJobs {
 
   @Override
   public List<JobView> runOnly(List<UUID> jobs) {
+    return runOwn(jobs, chains::refreshDeleted);
+  }
+
+  @Override
+  public List<JobView> runIncidental(List<UUID> jobs) {
+    return runOwn(jobs, (disks, _) -> chains.refreshDue(disks));
+  }
+
+  private interface Refresh {
+    void after(Set<UUID> disks, Set<UUID> jobs) throws IOException;
+  }
+
+  private List<JobView> runOwn(List<UUID> jobs, Refresh refresh) {
     Set<UUID> own = new HashSet<>(jobs);
     Predicate<JobRow> wanted =
         row ->
             own.contains(row.id())
                 || (row.state().ready() && context.read(tx -> JobLayers.isObsolete(tx, row)));
-    return JobCollector.into(own, () -> runInFamilies(jobs, wanted, own));
+    return JobCollector.into(own, () -> runInFamilies(jobs, wanted, own, refresh));
   }
 
   private List<JobView> runInFamilies(
-      List<UUID> jobs, Predicate<JobRow> wanted, Set<UUID> awaited) {
+      List<UUID> jobs, Predicate<JobRow> wanted, Set<UUID> awaited, Refresh refresh) {
     return Problems.guard(() -> {
       Set<UUID> families = new HashSet<>();
       jobs.forEach(
           id -> context.read(tx -> tx.job(id)).ifPresent(job -> families.add(job.family())));
-      Set<UUID> disks = disksOf(jobs);
+      Set<UUID> disks = chains.disksOfJobs(jobs);
       Set<UUID> run =
           new HashSet<>(
               runner.runAll(row -> families.contains(row.family()) && wanted.test(row), awaited));
       // Another runner may have completed some of them already.
       run.addAll(awaited);
-      chains.refresh(disks);
+      refresh.after(disks, run);
       return views(run);
     });
   }
@@ -282,7 +281,7 @@ public final class JobsImpl implements Jobs, OwnJobs {
       List<String> ids, AtomicReference<@Nullable UUID> here, BooleanSupplier over)
       throws IOException {
     List<UUID> jobs = ids.stream().map(id -> find(id).id()).toList();
-    Set<UUID> disks = disksOf(jobs);
+    Set<UUID> disks = chains.disksOfJobs(jobs);
     while (anyLeft(jobs, here, over) && !over.getAsBoolean()) {
       Waits.pause(context.config(), BETWEEN_TRIES);
     }

@@ -31,7 +31,7 @@ import io.varve.engine.internal.pool.PoolFile;
 import io.varve.engine.internal.pool.PoolLocks;
 import io.varve.engine.internal.pool.PoolSite;
 import io.varve.engine.internal.pool.Problems;
-import io.varve.engine.internal.relocate.StaleChains;
+import io.varve.engine.internal.refresh.StaleChains;
 import io.varve.engine.internal.snapshot.SnapshotTrash;
 import io.varve.engine.internal.space.HeldAccounts;
 import io.varve.engine.internal.tree.DevicePools;

@@ -2,9 +2,9 @@
 package io.varve.engine.internal.cluster;
 
 import io.varve.engine.DiskAddress;
+import io.varve.engine.internal.guard.Definitions;
 import io.varve.engine.internal.job.OperationRunner;
 import io.varve.engine.internal.lifecycle.PendingRemark;
-import io.varve.engine.internal.machine.Definitions;
 import io.varve.engine.internal.machine.VmConnector;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.snapshot.DiskMoments;

@@ -3,13 +3,13 @@ package io.varve.engine.internal.cluster;
 
 import io.varve.engine.DiskAddress;
 import io.varve.engine.internal.attach.OwnerRows;
-import io.varve.engine.internal.machine.Definitions;
+import io.varve.engine.internal.guard.Definitions;
 import io.varve.engine.internal.machine.RecordedDisk;
 import io.varve.engine.internal.machine.VmConnector;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.EngineCall;
-import io.varve.engine.internal.pool.LayerReaders;
 import io.varve.engine.internal.pool.Problems;
+import io.varve.engine.internal.readers.LayerReaders;
 import io.varve.engine.internal.tree.Resolver;
 import io.varve.engine.internal.vm.VmsImpl;
 import io.varve.engine.shared.DiskOwner;

@@ -9,7 +9,7 @@ import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
 import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.internal.attach.OwnerRows;
-import io.varve.engine.internal.machine.Definitions;
+import io.varve.engine.internal.guard.Definitions;
 import io.varve.engine.internal.machine.DiskWriters;
 import io.varve.engine.internal.machine.RecordedDisk;
 import io.varve.engine.internal.machine.RegisteredVm;

@@ -2,9 +2,9 @@
 package io.varve.engine.internal.diff;
 
 import io.varve.engine.internal.disk.MakeDisk;
+import io.varve.engine.internal.guard.Definitions;
 import io.varve.engine.internal.job.OperationRunner;
 import io.varve.engine.internal.journal.Journal;
-import io.varve.engine.internal.machine.Definitions;
 import io.varve.engine.internal.merge.Reaper;
 import io.varve.engine.internal.open.Sources;
 import io.varve.engine.internal.pool.Context;

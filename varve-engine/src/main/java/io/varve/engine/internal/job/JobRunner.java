@@ -8,11 +8,10 @@ import io.varve.engine.StoreException;
 import io.varve.engine.catalog.JobRow;
 import io.varve.engine.catalog.PoolRow;
 import io.varve.engine.internal.attach.OwnerRows;
+import io.varve.engine.internal.guard.SaveRecords;
 import io.varve.engine.internal.journal.Args;
 import io.varve.engine.internal.journal.Journal;
-import io.varve.engine.internal.machine.ChainRefresh;
 import io.varve.engine.internal.machine.DiskWriters;
-import io.varve.engine.internal.machine.SaveRecords;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.JobWaitException;
 import io.varve.engine.internal.pool.PoolLocks;
@@ -51,14 +50,14 @@ public final class JobRunner {
 
   private final Context context;
   private final Journal journal;
-  private final ChainRefresh refresh;
+  private final ChainListener refresh;
   private final LockConflicts conflicts;
   private final OwnerRows owners;
   private final DiskWriters writers;
   private final Map<String, JobKind> kinds = new HashMap<>();
 
   /// @param refresh notified when a job has changed a family's chains
-  public JobRunner(Context context, Journal journal, ChainRefresh refresh, DiskWriters writers) {
+  public JobRunner(Context context, Journal journal, ChainListener refresh, DiskWriters writers) {
     this.conflicts = new LockConflicts(context, writers);
     this.owners = new OwnerRows(context, writers.rows());
     this.writers = writers;

@@ -2,11 +2,11 @@
 package io.varve.engine.internal.job;
 
 import io.varve.engine.DiskAddress;
+import io.varve.engine.internal.guard.AttachmentGuard;
+import io.varve.engine.internal.guard.Definitions;
+import io.varve.engine.internal.guard.SaveRecords;
 import io.varve.engine.internal.journal.Journal;
-import io.varve.engine.internal.machine.AttachmentGuard;
-import io.varve.engine.internal.machine.Definitions;
 import io.varve.engine.internal.machine.DiskWriters;
-import io.varve.engine.internal.machine.SaveRecords;
 import io.varve.engine.internal.metadata.ClusterRow;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.EngineCall;

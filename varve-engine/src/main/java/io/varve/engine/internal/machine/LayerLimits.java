@@ -23,7 +23,7 @@ import java.util.List;
 /// is noticed.
 public record LayerLimits(EngineConfig config) {
   /// No hypervisor has a lower limit.
-  static final int LOWEST = 25;
+  public static final int LOWEST = 25;
 
   private static final String FILE = "layer-trial";
   private static final String STARTS = "starts";

@@ -98,7 +98,7 @@ public record Machine(
 
   public void requireNotSaved() {
     if (saved != null) {
-      throw Definitions.refusal(name, saved, "the contents of its disks");
+      throw savedRefusal(name, saved, "the contents of its disks");
     }
   }
 
@@ -167,5 +167,14 @@ public record Machine(
   Machine withId(@Nullable UUID assigned) {
     return new Machine(
         name, assigned, address, state, saved, defined, disks, unmanaged, devices, exports);
+  }
+
+  /// @param what the data that the saved memory depends on, for the message
+  public static RefusedException savedRefusal(String vm, ManagedSave saved, String what) {
+    return new RefusedException(
+        ProblemCode.VM_RUNS,
+        "VM '%s' has a managed save, and its saved memory depends on %s".formatted(vm, what),
+        "Start the VM (%s) and shut it down. Or discard the saved memory, which equals a power failure: %s"
+            .formatted(saved.startCommand(), saved.discardCommand()));
   }
 }

@@ -43,6 +43,9 @@ import org.jspecify.annotations.Nullable;
 /// The job takes a snapshot and deletes it at once. The writer continues in a new layer, and the
 /// job merges only frozen layers. The merged layer stays beneath the new one: see [DeferredMerges].
 public final class ActiveLayerSwitch {
+  /// Before a refresh, a larger active layer is frozen, so that libvirt copies an empty one.
+  public static final long LARGEST_COPY = 64L << 20;
+
   /// Takes an automatic snapshot of a disk that its writer has open, under the family's lock.
   @FunctionalInterface
   public interface LiveSnapshot {

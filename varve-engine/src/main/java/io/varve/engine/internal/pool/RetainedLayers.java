@@ -63,7 +63,7 @@ public final class RetainedLayers {
   }
 
   /// The number of a file's names, without the one in `retained/`.
-  static int names(PoolSite site, Path file) throws IOException {
+  public static int names(PoolSite site, Path file) throws IOException {
     int links = (Integer) Files.getAttribute(file, "unix:nlink");
     return links > 0 && site.virtual() && Files.exists(linkOf(site, FileStat.of(file).inode()))
         ? links - 1

@@ -21,6 +21,7 @@ import io.varve.engine.model.Relocation;
 import io.varve.engine.model.VmAdoptSpec;
 import java.io.IOException;
 import java.nio.file.Path;
+import java.util.function.Consumer;
 
 /// Implements [Relocations].
 public final class RelocationsImpl implements Relocations {
@@ -33,7 +34,7 @@ public final class RelocationsImpl implements Relocations {
   private final ImageFiles imageFiles;
   private final VmProtection protection;
   private final Vms vms;
-  private final StaleChains chains;
+  private final Consumer<String> refreshAdopted;
 
   public RelocationsImpl(
       Context context,
@@ -45,7 +46,7 @@ public final class RelocationsImpl implements Relocations {
       ImageFiles imageFiles,
       VmProtection protection,
       Vms vms,
-      StaleChains chains) {
+      Consumer<String> refreshAdopted) {
     this.context = context;
     this.journal = journal;
     this.resolver = resolver;
@@ -55,7 +56,7 @@ public final class RelocationsImpl implements Relocations {
     this.imageFiles = imageFiles;
     this.protection = protection;
     this.vms = vms;
-    this.chains = chains;
+    this.refreshAdopted = refreshAdopted;
   }
 
   @Override
@@ -66,7 +67,7 @@ public final class RelocationsImpl implements Relocations {
               .run();
       String vm = result.vm();
       if (result.done() && vm != null && !result.disks().isEmpty()) {
-        chains.refreshAdopted(vm);
+        refreshAdopted.accept(vm);
       }
       return result;
     });

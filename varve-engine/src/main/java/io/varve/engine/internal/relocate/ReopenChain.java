@@ -34,7 +34,7 @@ import java.util.concurrent.atomic.AtomicReference;
 /// libvirt does that only at the pivot of a block copy. So the active layer is copied to a sibling,
 /// which replaces it. The [Handover] is the commit point.
 public final class ReopenChain extends StepListOperation<ReopenChain.Reopened> {
-  static final String NAME = "chain-reopen";
+  public static final String NAME = "chain-reopen";
   private static final long CATCH_UP_BYTES = 4L << 30;
 
   /// @param layer the active layer
@@ -49,7 +49,7 @@ public final class ReopenChain extends StepListOperation<ReopenChain.Reopened> {
   }
 
   /// The caller holds the family's lock, and has called [#requirePossible].
-  void reopen(Runner runner, Resolver.Found found, String device) throws IOException {
+  public void reopen(Runner runner, Resolver.Found found, String device) throws IOException {
     PoolSite site = found.site();
     DiskRow disk = found.disk();
     Path active = site.file(Layers.active(context, disk));
@@ -92,7 +92,7 @@ public final class ReopenChain extends StepListOperation<ReopenChain.Reopened> {
   }
 
   /// @throws BusyException if the disk cannot be switched safely now
-  static void requirePossible(Runner runner, String device, Path active) throws IOException {
+  public static void requirePossible(Runner runner, String device, Path active) throws IOException {
     VmStorage storage = Objects.requireNonNull(runner.vm().storage());
     for (VmStorage.Drive drive : storage.drives()) {
       String name = drive.disk().device();

@@ -7,7 +7,7 @@ import io.varve.engine.Names;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
 import io.varve.engine.catalog.SnapshotRow;
-import io.varve.engine.internal.machine.NextStartGuard;
+import io.varve.engine.internal.guard.NextStartGuard;
 import io.varve.engine.internal.machine.PendingDevices;
 import io.varve.engine.internal.machine.Runner;
 import io.varve.engine.internal.pool.Context;

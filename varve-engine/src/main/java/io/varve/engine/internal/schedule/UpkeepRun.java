@@ -3,13 +3,13 @@ package io.varve.engine.internal.schedule;
 
 import io.varve.engine.catalog.CatalogTx;
 import io.varve.engine.catalog.IntentRow;
+import io.varve.engine.internal.guard.NextStartGuard;
 import io.varve.engine.internal.journal.Args;
 import io.varve.engine.internal.lifecycle.ClockJumps;
 import io.varve.engine.internal.lifecycle.ClockRow;
 import io.varve.engine.internal.lifecycle.RemarkRow;
 import io.varve.engine.internal.lifecycle.ScheduleRow;
 import io.varve.engine.internal.lifecycle.ScheduleRunRow;
-import io.varve.engine.internal.machine.NextStartGuard;
 import io.varve.engine.internal.machine.VmCatalog;
 import io.varve.engine.internal.metadata.ClusterRow;
 import io.varve.engine.internal.pool.Context;

@@ -4,8 +4,8 @@ package io.varve.engine.internal.snapshot;
 import io.varve.engine.catalog.DiskRow;
 import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.internal.attach.AttachmentRows;
-import io.varve.engine.internal.machine.ChainRefresh;
 import io.varve.engine.internal.machine.VmMembership;
+import io.varve.engine.internal.merge.ActiveLayerSwitch;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.LayerFiles;
 import io.varve.engine.internal.pool.PoolSite;
@@ -76,7 +76,7 @@ final class DeleteNotes {
           && above.contains(row.id())
           && isWritten(site.file(row))
           && !new AttachmentRows(context).isWritten(site, row)) {
-        long copy = Math.min(Files.size(site.file(row)), ChainRefresh.LARGEST_COPY);
+        long copy = Math.min(Files.size(site.file(row)), ActiveLayerSwitch.LARGEST_COPY);
         List<String> vms = new VmMembership(context).vmsOf(disk.id());
         String user = vms.isEmpty() ? "" : " by VM '" + String.join("' or '", vms) + "'";
         notes.add(

@@ -10,8 +10,8 @@ import io.varve.engine.RefusedException;
 import io.varve.engine.catalog.DiskRow;
 import io.varve.engine.internal.disk.DisksImpl;
 import io.varve.engine.internal.job.OperationRunner;
-import io.varve.engine.internal.machine.Definitions;
 import io.varve.engine.internal.machine.LiveDisk;
+import io.varve.engine.internal.machine.Machine;
 import io.varve.engine.internal.machine.RegisteredVm;
 import io.varve.engine.internal.machine.Runner;
 import io.varve.engine.internal.machine.ServedFiles;
@@ -277,7 +277,7 @@ public final class VmDeletes {
       }
       ManagedSave saved = runner.vm().managedSave();
       if (saved != null) {
-        throw Definitions.refusal(entry.name(), saved, "the contents of its disks");
+        throw Machine.savedRefusal(entry.name(), saved, "the contents of its disks");
       }
       for (VmDisk disk : servedFiles.withLocal(runner.vm())) {
         Resolver.Found found = disk.writable() ? disks.disk(disk) : null;

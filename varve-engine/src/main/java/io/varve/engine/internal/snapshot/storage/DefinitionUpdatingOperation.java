@@ -3,9 +3,9 @@ package io.varve.engine.internal.snapshot.storage;
 
 import io.varve.engine.StoreException;
 import io.varve.engine.catalog.DiskRow;
+import io.varve.engine.internal.guard.Definitions;
 import io.varve.engine.internal.journal.Intent;
 import io.varve.engine.internal.journal.JournaledOperation;
-import io.varve.engine.internal.machine.Definitions;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.PoolSite;
 import io.varve.engine.internal.tree.Resolver;

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.snapshot.storage;
 
+import io.varve.engine.internal.guard.Definitions;
+import io.varve.engine.internal.guard.NextStartGuard;
 import io.varve.engine.internal.lifecycle.PendingRemark;
-import io.varve.engine.internal.machine.Definitions;
 import io.varve.engine.internal.machine.LiveDisk;
-import io.varve.engine.internal.machine.NextStartGuard;
 import io.varve.engine.internal.machine.Runner;
 import io.varve.engine.internal.machine.VmConnector;
 import io.varve.engine.internal.pool.Context;

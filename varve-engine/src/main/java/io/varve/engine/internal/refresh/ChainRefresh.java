@@ -1,9 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
-package io.varve.engine.internal.machine;
+package io.varve.engine.internal.refresh;
 
 import io.varve.engine.VarveException;
 import io.varve.engine.catalog.DiskRow;
 import io.varve.engine.catalog.LayerRow;
+import io.varve.engine.internal.guard.Definitions;
+import io.varve.engine.internal.job.ChainListener;
+import io.varve.engine.internal.machine.Runner;
+import io.varve.engine.internal.machine.VmConnector;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.PoolSite;
 import io.varve.engine.internal.tree.Resolver;
@@ -16,9 +20,7 @@ import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 
 /// Updates VMs and their definitions when a job changes a backing chain.
-public final class ChainRefresh {
-  /// A larger active layer is frozen first, so that libvirt copies an empty one.
-  public static final long LARGEST_COPY = 64L << 20;
+public final class ChainRefresh implements ChainListener {
 
   private static final System.Logger LOGGER = System.getLogger("io.varve.engine");
 
@@ -32,9 +34,7 @@ public final class ChainRefresh {
     this.definitions = definitions;
   }
 
-  /// Call before a job deletes layers of this family.
-  ///
-  /// @throws io.varve.engine.BusyException if a VM might not start afterwards
+  @Override
   public void prepare(PoolSite site, UUID family) throws IOException {
     definitions.requireNotMigrating(
         context.read(tx -> tx.disksOfFamily(family)).stream()
@@ -43,8 +43,9 @@ public final class ChainRefresh {
     definitions.dropBackingFiles(site, family);
   }
 
-  /// Call after the job. Running VMs reopen their chains, which frees the space of deleted layers.
-  /// libvirt cannot do that without a pause, so the command refreshes its VMs after its last job.
+  /// Running VMs reopen their chains, which frees the space of deleted layers. libvirt cannot do
+  /// that without a pause, so the command refreshes its VMs after its last job.
+  @Override
   public void merged(PoolSite site, UUID family) throws IOException {
     // A VM may have been saved while the job ran.
     definitions.dropBackingFiles(site, family);

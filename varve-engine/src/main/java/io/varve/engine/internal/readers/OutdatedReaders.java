@@ -1,17 +1,23 @@
 // SPDX-License-Identifier: Apache-2.0
-package io.varve.engine.internal.pool;
+package io.varve.engine.internal.readers;
 
 import io.varve.engine.catalog.LayerRow;
+import io.varve.engine.internal.pool.Context;
+import io.varve.engine.internal.pool.JobWaitException;
+import io.varve.engine.internal.pool.LayerFiles;
+import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.Problems;
 import io.varve.image.EncryptionException;
 import io.varve.image.UnsupportedImageException;
 import io.varve.image.WrongFormatException;
+import io.varve.image.process.Descriptor;
+import io.varve.image.process.ProcessFiles;
 import io.varve.image.qcow2.format.VarveIdentity;
 import io.varve.image.storage.FileKey;
 import io.varve.image.storage.ImageUse;
 import io.varve.image.storage.OtherReaders;
 import java.io.IOException;
 import java.nio.file.Files;
-import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
@@ -60,7 +66,7 @@ public final class OutdatedReaders {
     Path file = site.file(layer);
     for (long process : OtherReaders.any(file) ? ImageUse.holders(file) : List.<Long>of()) {
       List<OpenLayer> left =
-          process == ProcessHandle.current().pid() ? new ArrayList<>() : openLayers(site, process);
+          process == ProcessFiles.SELF ? new ArrayList<>() : openLayers(site, process);
       Deque<UUID> parents = new ArrayDeque<>(List.of(layer.id()));
       while (!parents.isEmpty()) {
         UUID parent = parents.remove();
@@ -81,22 +87,20 @@ public final class OutdatedReaders {
 
   private static List<OpenLayer> openLayers(PoolSite site, long process) throws IOException {
     List<OpenLayer> layers = new ArrayList<>();
-    Path folder = Path.of("/proc", Long.toString(process));
-    try {
-      for (Path info : LayerFiles.list(folder.resolve("fdinfo"))) {
-        inspect(site, info, folder.resolve("fd").resolve(info.getFileName()))
-            .ifPresent(layers::add);
-      }
-    } catch (NoSuchFileException _) {
-      // The process has exited.
+    ProcessFiles open = ProcessFiles.of(process);
+    if (!open.complete()) {
+      throw new JobWaitException("cannot inspect the images that process " + process + " has open");
+    }
+    for (Descriptor descriptor : open.descriptors()) {
+      inspect(site, descriptor).ifPresent(layers::add);
     }
     return layers;
   }
 
-  private static Optional<OpenLayer> inspect(PoolSite site, Path info, Path descriptor)
-      throws IOException {
+  private static Optional<OpenLayer> inspect(PoolSite site, Descriptor open) throws IOException {
+    Path descriptor = open.path();
     try {
-      if (!READ_LOCK.matcher(Files.readString(info)).find()
+      if (!READ_LOCK.matcher(open.info()).find()
           || FileKey.of(descriptor).device() != FileKey.of(site.folder()).device()) {
         return Optional.empty();
       }
@@ -112,7 +116,7 @@ public final class OutdatedReaders {
       return Optional.empty();
     } catch (IOException e) {
       // Unless it has been closed since the listing, nothing proves what it reads.
-      if (Files.exists(info)) {
+      if (open.isOpen()) {
         throw new JobWaitException(
             "cannot inspect an image that a process has open: " + Problems.reason(e));
       }

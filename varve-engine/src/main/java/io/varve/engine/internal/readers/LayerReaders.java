@@ -1,17 +1,19 @@
 // SPDX-License-Identifier: Apache-2.0
-package io.varve.engine.internal.pool;
+package io.varve.engine.internal.readers;
 
 import io.varve.engine.catalog.LayerRow;
+import io.varve.engine.internal.pool.Context;
+import io.varve.engine.internal.pool.PoolLocks;
+import io.varve.engine.internal.pool.PoolSite;
 import io.varve.engine.shared.OtherHosts;
 import io.varve.engine.shared.OtherHosts.Readers;
+import io.varve.image.process.Descriptor;
+import io.varve.image.process.ProcessFiles;
 import io.varve.image.storage.FileKey;
 import io.varve.image.storage.OtherReaders;
 import java.io.IOException;
-import java.nio.file.DirectoryIteratorException;
-import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
 import java.util.UUID;
@@ -50,18 +52,17 @@ public final class LayerReaders {
 
   /// See [io.varve.engine.shared.Owners#readers].
   public static Readers scan(UUID layer, UUID above, boolean includeSelf) throws IOException {
-    String self = Long.toString(ProcessHandle.current().pid());
+
     Readers found = Readers.NONE;
-    try (DirectoryStream<Path> processes = Files.newDirectoryStream(Path.of("/proc"), "[0-9]*")) {
-      for (Path process : processes) {
-        List<String> open = includeSelf || !process.endsWith(self) ? openFiles(process) : List.of();
-        if (open.contains(PoolSite.fileName(layer))) {
-          // Varve opens the layers of a long chain on demand, and holds a lock on the pool.
-          if (count(open, layer) > count(open, above) && !open.contains(PoolLocks.LOCK_FILE)) {
-            return Readers.FOREIGN;
-          }
-          found = Readers.KNOWN;
+    for (long process : ProcessFiles.processes()) {
+      List<String> open =
+          includeSelf || process != ProcessFiles.SELF ? openFiles(process) : List.of();
+      if (open.contains(PoolSite.fileName(layer))) {
+        // Varve opens the layers of a long chain on demand, and holds a lock on the pool.
+        if (count(open, layer) > count(open, above) && !open.contains(PoolLocks.LOCK_FILE)) {
+          return Readers.FOREIGN;
         }
+        found = Readers.KNOWN;
       }
     }
     return found;
@@ -92,13 +93,13 @@ public final class LayerReaders {
   /// replaced or deleted.
   public static boolean anyWithFormerFile(PoolSite site, LayerRow layer) throws IOException {
     long device = FileKey.of(site.folder()).device();
-    for (Path process : processesWith(layer)) {
-      for (Path descriptor : descriptors(process)) {
+    for (long process : processesWith(layer)) {
+      for (Descriptor descriptor : ProcessFiles.of(process).descriptors()) {
         String name = nameOf(descriptor);
         try {
           if (PoolSite.layerOf(Path.of(name)).isPresent()
-              && FileKey.of(descriptor).device() == device
-              && !Files.isSameFile(descriptor, Files.readSymbolicLink(descriptor))) {
+              && FileKey.of(descriptor.path()).device() == device
+              && !Files.isSameFile(descriptor.path(), descriptor.name())) {
             return true;
           }
         } catch (IOException _) {
@@ -110,36 +111,21 @@ public final class LayerReaders {
     return false;
   }
 
-  private static List<Path> processesWith(LayerRow layer) throws IOException {
-    String self = Long.toString(ProcessHandle.current().pid());
-    List<Path> found = new ArrayList<>();
-    try (DirectoryStream<Path> processes = Files.newDirectoryStream(Path.of("/proc"), "[0-9]*")) {
-      for (Path process : processes) {
-        if (!process.endsWith(self) && count(openFiles(process), layer.id()) > 0) {
-          found.add(process);
-        }
-      }
-    }
-    return found;
+  private static List<Long> processesWith(LayerRow layer) throws IOException {
+    return ProcessFiles.processes().stream()
+        .filter(
+            process -> process != ProcessFiles.SELF && count(openFiles(process), layer.id()) > 0)
+        .toList();
   }
 
-  private static List<String> openFiles(Path process) {
-    return descriptors(process).stream().map(LayerReaders::nameOf).toList();
+  /// A hidden process has none, and then explains no lock.
+  private static List<String> openFiles(long process) {
+    return ProcessFiles.of(process).descriptors().stream().map(LayerReaders::nameOf).toList();
   }
 
-  private static List<Path> descriptors(Path process) {
-    List<Path> all = new ArrayList<>();
-    try (DirectoryStream<Path> descriptors = Files.newDirectoryStream(process.resolve("fd"))) {
-      descriptors.forEach(all::add);
-    } catch (IOException | DirectoryIteratorException _) {
-      // It has ended or is hidden, and then explains no lock.
-    }
-    return all;
-  }
-
-  private static String nameOf(Path descriptor) {
+  private static String nameOf(Descriptor descriptor) {
     try {
-      return String.valueOf(Files.readSymbolicLink(descriptor).getFileName()).replace(DELETED, "");
+      return String.valueOf(descriptor.name().getFileName()).replace(DELETED, "");
     } catch (IOException _) {
       // Closed in the meantime.
       return "";

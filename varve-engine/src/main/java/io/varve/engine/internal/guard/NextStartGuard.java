@@ -1,9 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
-package io.varve.engine.internal.machine;
+package io.varve.engine.internal.guard;
 
 import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
 import io.varve.engine.catalog.LayerRow;
+import io.varve.engine.internal.machine.LayerLimits;
+import io.varve.engine.internal.machine.RegisteredVm;
+import io.varve.engine.internal.machine.Runner;
+import io.varve.engine.internal.machine.VmConnector;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.tree.Layers;
 import io.varve.engine.internal.tree.OwnFiles;

@@ -1,10 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
-package io.varve.engine.internal.machine;
+package io.varve.engine.internal.guard;
 
 import io.varve.engine.BusyException;
 import io.varve.engine.DiskAddress;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.internal.attach.OwnerRows;
+import io.varve.engine.internal.machine.Runner;
+import io.varve.engine.internal.machine.VmConnector;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.tree.Layers;
 import io.varve.engine.internal.tree.Resolver;

@@ -1,16 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
-package io.varve.engine.internal.pool;
+package io.varve.engine.internal.readers;
 
+import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.RetainedLayers;
 import io.varve.ffi.Errno;
 import io.varve.ffi.FileStat;
 import io.varve.ffi.SystemCallException;
+import io.varve.image.process.Descriptor;
+import io.varve.image.process.ProcessFiles;
 import java.io.IOException;
-import java.nio.file.DirectoryIteratorException;
-import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
-import java.util.ArrayList;
 import java.util.Collection;
 import java.util.Collections;
 import java.util.HashMap;
@@ -44,18 +45,17 @@ public final class HeldSpace {
     HeldSpace held = new HeldSpace();
     if (site.virtual()) {
       Path root = site.root().toRealPath();
-      pids.forEach(pid -> held.addProcess(site, root, pid));
+      List<Path> folders = List.of(root.resolve(PoolSite.LAYERS), root.resolve(PoolSite.WORK));
+      ProcessFiles open = ProcessFiles.of(pids);
+      held.complete = open.complete();
+      open.descriptors().forEach(descriptor -> held.add(site, folders, descriptor));
     }
     return held;
   }
 
   /// Scans every process that this user may inspect, and the files kept for other hosts.
   public static HeldSpace scanHost(PoolSite site) throws IOException {
-    List<Long> pids = new ArrayList<>();
-    try (DirectoryStream<Path> processes = Files.newDirectoryStream(Path.of("/proc"), "[0-9]*")) {
-      processes.forEach(process -> pids.add(Long.valueOf(process.getFileName().toString())));
-    }
-    HeldSpace held = scan(site, pids);
+    HeldSpace held = scan(site, ProcessFiles.processes());
     for (Path file : RetainedLayers.list(site)) {
       held.addRetained(site, file);
     }
@@ -115,6 +115,16 @@ public final class HeldSpace {
     return bytesByInode.values().stream().mapToLong(Long::longValue).sum();
   }
 
+  /// The bytes that are held by the other processes that have this file open.
+  public long bytesBeside(Path file) throws IOException {
+    Set<Long> others = new HashSet<>(processes(FileStat.of(file).inode()));
+    others.remove(ProcessFiles.SELF);
+    return bytesByInode.entrySet().stream()
+        .filter(each -> !Collections.disjoint(others, processes(each.getKey())))
+        .mapToLong(Map.Entry::getValue)
+        .sum();
+  }
+
   public int files() {
     return bytesByInode.size();
   }
@@ -124,39 +134,24 @@ public final class HeldSpace {
     return complete;
   }
 
-  private void addProcess(PoolSite site, Path root, long pid) {
-    Path folder = Path.of("/proc", Long.toString(pid), "fd");
-    try (DirectoryStream<Path> descriptors = Files.newDirectoryStream(folder)) {
-      for (Path descriptor : descriptors) {
-        addDescriptor(site, root, pid, descriptor);
-      }
-    } catch (IOException | DirectoryIteratorException _) {
-      // A process that has ended holds nothing.
-      complete &= Files.notExists(folder);
-    }
-  }
-
-  private void addDescriptor(PoolSite site, Path root, long pid, Path descriptor)
-      throws IOException {
+  private void add(PoolSite site, List<Path> folders, Descriptor descriptor) {
     try {
-      Path name = Files.readSymbolicLink(descriptor);
-      boolean inPool =
-          name.startsWith(root.resolve(PoolSite.LAYERS))
-              || name.startsWith(root.resolve(PoolSite.WORK));
-      if (inPool) {
-        FileStat stat = FileStat.of(descriptor);
-        processesByInode.computeIfAbsent(stat.inode(), _ -> new HashSet<>()).add(pid);
+      Path name = descriptor.name();
+      if (folders.stream().anyMatch(name::startsWith)) {
+        FileStat stat = FileStat.of(descriptor.path());
+        processesByInode
+            .computeIfAbsent(stat.inode(), _ -> new HashSet<>())
+            .add(descriptor.process());
         if (stat.isRegularFile()
-            && isDeleted(site, descriptor, String.valueOf(name.getFileName()))) {
+            && isDeleted(site, descriptor.path(), String.valueOf(name.getFileName()))) {
           bytesByInode.put(stat.inode(), stat.blocks() * BLOCK);
         }
       }
-    } catch (NoSuchFileException _) {
-      // Closed in the meantime.
-    } catch (SystemCallException e) {
-      if (e.errno() != Errno.ENOENT) {
-        throw e;
-      }
+    } catch (IOException e) {
+      // Unless it has been closed in the meantime.
+      complete &=
+          e instanceof NoSuchFileException
+              || (e instanceof SystemCallException call && call.errno() == Errno.ENOENT);
     }
   }
 

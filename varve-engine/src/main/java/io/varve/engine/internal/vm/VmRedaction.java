@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-package io.varve.engine.internal.machine;
+package io.varve.engine.internal.vm;
 
+import io.varve.engine.internal.machine.ServerAddress;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.HiddenPools;
 import io.varve.engine.model.ExcludedDisk;

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-package io.varve.engine.internal.machine;
+package io.varve.engine.internal.guard;
 
 import io.varve.engine.BusyException;
 import io.varve.engine.ProblemCode;
@@ -7,6 +7,10 @@ import io.varve.engine.RefusedException;
 import io.varve.engine.StoreException;
 import io.varve.engine.catalog.DiskRow;
 import io.varve.engine.catalog.LayerRow;
+import io.varve.engine.internal.machine.Machine;
+import io.varve.engine.internal.machine.RegisteredVm;
+import io.varve.engine.internal.machine.Runner;
+import io.varve.engine.internal.machine.VmConnector;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.PoolSite;
 import io.varve.engine.internal.tree.Layers;
@@ -91,7 +95,7 @@ public final class Definitions {
             boolean inFile = saved == null && NextStartGuard.isSavedToFile(vm.vm());
             for (Resolver.Found disk : idle) {
               if (saved != null && has(vm.vm(), disk)) {
-                throw refusal(vm.name(), saved, "disk '" + disk.address() + "'");
+                throw Machine.savedRefusal(vm.name(), saved, "disk '" + disk.address() + "'");
               }
               if (inFile && has(vm.vm(), disk)) {
                 new NextStartGuard(context, connector).requireForChange(vm, disk);
@@ -99,15 +103,6 @@ public final class Definitions {
             }
           });
     }
-  }
-
-  /// @param what the data that the saved memory depends on, for the message
-  public static RefusedException refusal(String vm, ManagedSave saved, String what) {
-    return new RefusedException(
-        ProblemCode.VM_RUNS,
-        "VM '%s' has a managed save, and its saved memory depends on %s".formatted(vm, what),
-        "Start the VM (%s) and shut it down. Or discard the saved memory, which equals a power failure: %s"
-            .formatted(saved.startCommand(), saved.discardCommand()));
   }
 
   private boolean has(RunningVm vm, Resolver.Found disk) throws IOException {
@@ -301,7 +296,7 @@ public final class Definitions {
 
   /// A VM with served disks names layer files only if it also has disks that are not served.
   private static boolean mayNameFiles(RegisteredVm entry, List<Resolver.Found> idle) {
-    return !ServerAddress.is(entry.address()) || (entry.hasDefinition() && !idle.isEmpty());
+    return !entry.isServed() || (entry.hasDefinition() && !idle.isEmpty());
   }
 
   private static List<RegisteredVm> defined(List<RegisteredVm> vms) {

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-package io.varve.engine.internal.machine;
+package io.varve.engine.internal.guard;
 
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 
