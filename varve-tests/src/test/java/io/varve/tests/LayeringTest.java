@@ -27,14 +27,14 @@ import java.util.Set;
 import java.util.UUID;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/// The rooms that each room may use. A rule that finds nothing to check passes: a package may still
-/// be empty.
+/// The dependencies that each module and package may have. A rule that matches no class fails.
 class LayeringTest {
   private static final JavaClasses CLASSES =
       new ClassFileImporter()
@@ -155,9 +155,8 @@ class LayeringTest {
     }
   }
 
-  /// A restore creates VMs that are not registered yet, so it uses their drivers directly.
   @ParameterizedTest
-  @CsvSource({"ServerAddress, upgrade", "GuestAddress, upgrade", "VmLinks, restore"})
+  @CsvSource({"ServerAddress, upgrade", "GuestAddress, upgrade"})
   void onlyTheMachinePackageInterpretsAddresses(String type, String exception) {
     String engine = "io.varve.engine.internal.";
     assertThat(CLASSES.contain(engine + "machine." + type)).isTrue();
@@ -168,6 +167,42 @@ class LayeringTest {
         .dependOnClassesThat()
         .haveFullyQualifiedName(engine + "machine." + type)
         .check(CLASSES);
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    "io.varve.engine.vm.VmLink, connect, .*[.]VmLinks",
+    "io.varve.engine.internal.machine.VmLinks, connect, .*[.](VmConnector|GuestMarker)",
+    "io.varve.ffi.libvirt.LibvirtConnection, open, io.varve.vm.libvirt[.].*"
+  })
+  void onlyTheConnectorAndTheDriversConnectToHypervisors(
+      String type, String method, String callers) {
+    assertThat(CLASSES.get(type).getMethod(method, String.class).getAccessesToSelf())
+        .extracting(call -> call.getOriginOwner().getName())
+        .isNotEmpty()
+        .allMatch(name -> name.matches(callers));
+  }
+
+  @Test
+  void onlyTheEngineUsesItsComponents() {
+    assertThat(
+            CLASSES.get("io.varve.engine.internal.EngineComponents").getDirectDependenciesToSelf())
+        .extracting(use -> use.getOriginClass().getSimpleName())
+        .containsOnly("Engine");
+  }
+
+  /// The public packages are released, and cannot be split.
+  @Test
+  void noInternalPackageOfTheEngineHasMoreThanFortyFiles() {
+    Map<String, Long> files =
+        CLASSES.stream()
+            .filter(type ->
+                type.isTopLevelClass() && type.getPackageName().startsWith("io.varve.engine."))
+            .filter(type -> !type.getPackageName().equals("io.varve.engine.model"))
+            .collect(Collectors.groupingBy(JavaClass::getPackageName, Collectors.counting()));
+    assertThat(files)
+        .isNotEmpty()
+        .allSatisfy((name, count) -> assertThat(count).as(name).isLessThanOrEqualTo(40));
   }
 
   /// The engine does I/O through a `Context`, or in methods that declare an `IOException`.
@@ -348,6 +383,6 @@ class LayeringTest {
   }
 
   private static void check(ArchRule rule) {
-    rule.allowEmptyShould(true).check(CLASSES);
+    rule.check(CLASSES);
   }
 }

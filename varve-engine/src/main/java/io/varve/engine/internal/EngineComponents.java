@@ -37,7 +37,6 @@ import io.varve.engine.internal.machine.ServedGuests;
 import io.varve.engine.internal.machine.VmConnector;
 import io.varve.engine.internal.machine.VmDisks;
 import io.varve.engine.internal.machine.VmProtection;
-import io.varve.engine.internal.machine.VmRegistration;
 import io.varve.engine.internal.merge.ActiveLayerSwitch;
 import io.varve.engine.internal.merge.Compaction;
 import io.varve.engine.internal.merge.DeferredMerges;
@@ -93,11 +92,13 @@ import io.varve.engine.internal.tree.Resolver;
 import io.varve.engine.internal.vm.CloneVm;
 import io.varve.engine.internal.vm.ColdRevert;
 import io.varve.engine.internal.vm.ComputeVmSnapshots;
+import io.varve.engine.internal.vm.VmClones;
 import io.varve.engine.internal.vm.VmDeletes;
 import io.varve.engine.internal.vm.VmFileRestore;
-import io.varve.engine.internal.vm.VmLayerCounts;
 import io.varve.engine.internal.vm.VmRevert;
+import io.varve.engine.internal.vm.VmRollbacksImpl;
 import io.varve.engine.internal.vm.VmSnapshots;
+import io.varve.engine.internal.vm.VmSnapshotter;
 import io.varve.engine.internal.vm.VmStateCapture;
 import io.varve.engine.internal.vm.VmViews;
 import io.varve.engine.internal.vm.VmsImpl;
@@ -293,16 +294,8 @@ public record EngineComponents(
     return parts;
   }
 
-  VmRegistration vmRegistration() {
-    return new VmRegistration(context, connector);
-  }
-
   ServedGuests servedGuests() {
     return new ServedGuests(connector);
-  }
-
-  VmLayerCounts vmLayerCounts() {
-    return new VmLayerCounts(context, connector);
   }
 
   GivenDisks givenDisks() {
@@ -477,29 +470,46 @@ public record EngineComponents(
   }
 
   VmsImpl vms() {
+    VmDisks disks = vmDisks();
+    VmSnapshots snapshots = vmSnapshots();
+    VmViews views = vmViews();
+    VmRevert vmRevert = vmRevert();
+    ComputeVmSnapshots inside = computeVmSnapshots();
+    VmSnapshotter snapshotter =
+        new VmSnapshotter(
+            context,
+            resolver,
+            operations,
+            connector,
+            disks,
+            snapshotViews,
+            takeSnapshot,
+            takeLive,
+            inside,
+            vmStateCapture());
     return new VmsImpl(
         context,
-        resolver,
-        operations,
-        snapshotViews,
-        takeSnapshot,
         connector,
-        definitions,
-        takeLive,
-        diskMoments(),
-        vmRegistration(),
-        vmLayerCounts(),
-        coldRevert(),
-        vmDisks(),
-        servedFiles(),
-        vmRevert(),
-        vmSnapshots(),
-        vmViews(),
-        computeVmSnapshots(),
+        disks,
+        views,
+        snapshotter,
+        new VmRollbacksImpl(
+            context,
+            operations,
+            connector,
+            disks,
+            snapshots,
+            vmRevert,
+            inside,
+            coldRevert(),
+            views,
+            snapshotter),
+        vmRevert,
+        new VmClones(
+            context, connector, servedFiles(), cloneVm(), clones(), snapshotter, disks, snapshots),
         vmDeletes(),
-        vmStateCapture(),
-        clones(),
-        cloneVm(),
+        snapshots,
+        diskMoments(),
         vmProtection());
   }
 

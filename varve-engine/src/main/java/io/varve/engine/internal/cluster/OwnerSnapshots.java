@@ -93,7 +93,7 @@ public final class OwnerSnapshots {
                 taken.reached(),
                 Duration.ZERO,
                 taken.troubles()))
-        .orElseGet(() -> vms.take(vm, name, spec, excluded, remark));
+        .orElseGet(() -> vms.snapshotter().take(vm, name, spec, excluded, remark));
   }
 
   /// See [Owners#take].
@@ -106,7 +106,8 @@ public final class OwnerSnapshots {
     } else if (vm == null) {
       snapshots.take(order.disk(), name, SnapshotKindChoice.AUTO, remark);
     } else {
-      VmSnapshotOutcome outcome = vms.take(vm, name, order.spec(), order.excluded(), remark);
+      VmSnapshotOutcome outcome =
+          vms.snapshotter().take(vm, name, order.spec(), order.excluded(), remark);
       return new Taken(
           name,
           outcome.disks().stream().map(view -> DiskAddress.parseDisk(view.disk())).toList(),

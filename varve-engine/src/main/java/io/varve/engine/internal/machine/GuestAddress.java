@@ -42,7 +42,7 @@ public record GuestAddress(String server, String guest) {
 
   /// Queries the hypervisor for the VM's state and served disks.
   Seen inspect() throws VmException {
-    try (RunningVm vm = VmLinks.connect(guest)) {
+    try (RunningVm vm = VmConnector.hypervisor(guest, guest).vm()) {
       return new Seen(
           vm.state(),
           vm.served().stream()

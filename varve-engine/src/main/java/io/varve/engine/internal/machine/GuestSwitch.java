@@ -32,11 +32,12 @@ import org.jspecify.annotations.Nullable;
 ///
 /// A [GuestMarker] records what the guest needs if this process dies.
 public record GuestSwitch(GuestAddress address, DiskWriter server, RunningVm guest) {
-  /// Creates the switch for a VM that is registered by its hypervisor's address.
+
   public static GuestSwitch of(VmConnector connector, Runner server, Runner guest)
       throws IOException {
-    String hypervisor = connector.catalog().require(guest.name()).address();
-    return new GuestSwitch(new GuestAddress(server.name(), hypervisor), server.vm(), guest.vm());
+    RegisteredVm vm = connector.catalog().require(guest.name());
+    String address = ServerAddress.server(server.isServer() ? server.name() : vm.address());
+    return new GuestSwitch(new GuestAddress(address, vm.guestAddress()), server.vm(), guest.vm());
   }
 
   private interface Switch {

@@ -153,7 +153,8 @@ public final class VmConnector {
 
   private Runner open(RegisteredVm entry) throws VmException {
     return connect(
-        entry, entry.isServed() ? address -> ServedVm.connect(writers, address) : VmLinks::connect);
+        entry,
+        entry.isServed() ? address -> ServerDisks.connect(writers, address) : VmLinks::connect);
   }
 
   private Runner changing(Runner connection) {

@@ -205,8 +205,16 @@ public final class VmDisks {
   ///
   /// @throws BusyException if its disks have changed
   public void requireUnchanged(Machine machine) throws IOException {
+    RegisteredVm vm = connector.catalog().require(machine.name());
+    if (machine.id() != null && !machine.id().equals(vm.vmId())) {
+      throw new BusyException(
+          ProblemCode.CONFLICT,
+          "the name '%s' was given to another VM while Varve waited for its disks"
+              .formatted(vm.name()),
+          "Nothing was changed. Check the VMs: varve vm list");
+    }
     List<String> changed;
-    try (Runner guest = connector.hypervisor(connector.catalog().require(machine.name()))) {
+    try (Runner guest = connector.hypervisor(vm)) {
       changed = reader.read(guest).changesSince(machine);
     } catch (VmGoneException _) {
       // Plain QEMU that is off has only its recorded disks.

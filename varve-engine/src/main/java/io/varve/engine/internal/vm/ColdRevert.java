@@ -9,7 +9,6 @@ import io.varve.engine.Pause;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
 import io.varve.engine.VarveException;
-import io.varve.engine.Vms;
 import io.varve.engine.catalog.SnapshotRow;
 import io.varve.engine.integrity.Damage;
 import io.varve.engine.internal.integrity.KnownDamage;
@@ -189,7 +188,7 @@ public final class ColdRevert extends StepListOperation<ColdRevert.Reverting> {
       RevertPlan plan,
       String snapshot,
       Spec spec,
-      Vms vms,
+      VmSnapshotter snapshotter,
       OfflineRevert offline,
       Consumer<List<VmCloneChange>> changes)
       throws IOException {
@@ -215,7 +214,7 @@ public final class ColdRevert extends StepListOperation<ColdRevert.Reverting> {
           for (Step step : plan.steps()) {
             Steps.Work work =
                 switch (step) {
-                  case KEEP -> () -> keep(it, vms);
+                  case KEEP -> () -> keep(it, snapshotter);
                   case POWER_OFF -> () -> powerOff(plan.machine(), done);
                   case REVERT ->
                       () -> {
@@ -256,13 +255,13 @@ public final class ColdRevert extends StepListOperation<ColdRevert.Reverting> {
   }
 
   /// The guest is paused first, so that the snapshot has every write.
-  private void keep(Reverting it, Vms vms) throws IOException {
+  private void keep(Reverting it, VmSnapshotter snapshotter) throws IOException {
     if (it.pauses) {
       try (Runner guest = connector.hypervisor(it.vm)) {
         guest.vm().pause();
       }
     }
-    vms.snapshot(it.vm, Objects.requireNonNull(it.keep), VmSnapshotSpec.FORCED);
+    snapshotter.take(it.vm, Objects.requireNonNull(it.keep), VmSnapshotSpec.FORCED);
   }
 
   /// Also waits until the server has closed the disks. If it keeps one, the revert refuses.

@@ -8,7 +8,6 @@ import io.varve.engine.Names;
 import io.varve.engine.NotFoundException;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.VarveException;
-import io.varve.engine.Vms;
 import io.varve.engine.catalog.DiskRow;
 import io.varve.engine.internal.clone.ClonesImpl;
 import io.varve.engine.internal.machine.CloneDiskNames;
@@ -59,29 +58,29 @@ import org.jspecify.annotations.Nullable;
 
 /// Clones VMs from a VM snapshot: the disks, the UEFI variables, the definition and Varve's record,
 /// in this order. [CloneVm] journals these steps and recovers them.
-final class VmClones {
+public final class VmClones {
   private final Context context;
   private final VmConnector connector;
   private final ServedFiles servedFiles;
-  private final Vms vms;
+  private final VmSnapshotter snapshotter;
   private final VmDisks disks;
   private final VmSnapshots states;
   private final ClonesImpl clones;
   private final CloneVm operation;
 
-  VmClones(
+  public VmClones(
       Context context,
       VmConnector connector,
       ServedFiles servedFiles,
       CloneVm operation,
       ClonesImpl clones,
-      Vms vms,
+      VmSnapshotter snapshotter,
       VmDisks disks,
       VmSnapshots states) {
     this.context = context;
     this.connector = connector;
     this.servedFiles = servedFiles;
-    this.vms = vms;
+    this.snapshotter = snapshotter;
     this.disks = disks;
     this.states = states;
     this.clones = clones;
@@ -233,7 +232,7 @@ final class VmClones {
   private List<VmCloneOutcome> make(Original original, CloneVm.Batch batch) throws IOException {
     if (batch.taken()) {
       operation.step("snapshot");
-      vms.snapshot(batch.vm(), batch.snapshot(), VmSnapshotSpec.PLAIN);
+      snapshotter.take(batch.vm(), batch.snapshot(), VmSnapshotSpec.PLAIN);
     }
     SavedVmState state = states.state(original.inPools, batch.snapshot()).orElse(null);
     if (state != null && hasFirmware(state)) {

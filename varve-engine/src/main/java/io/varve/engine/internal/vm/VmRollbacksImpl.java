@@ -3,7 +3,6 @@ package io.varve.engine.internal.vm;
 
 import io.varve.engine.DiskAddress;
 import io.varve.engine.Names;
-import io.varve.engine.Vms;
 import io.varve.engine.internal.job.OperationRunner;
 import io.varve.engine.internal.machine.Machine;
 import io.varve.engine.internal.machine.Runner;
@@ -27,9 +26,7 @@ import java.util.ArrayList;
 import java.util.List;
 
 /// Gathers the facts for a [RevertPlan], and previews or executes it.
-///
-/// @param vms takes the snapshots and builds the views
-record VmRollbacksImpl(
+public record VmRollbacksImpl(
     Context context,
     OperationRunner operations,
     VmConnector connector,
@@ -39,7 +36,7 @@ record VmRollbacksImpl(
     ComputeVmSnapshots compute,
     ColdRevert cold,
     VmViews views,
-    Vms vms)
+    VmSnapshotter snapshotter)
     implements VmRollbacks {
   @Override
   public String definition(String vm, String snapshot) {
@@ -160,7 +157,7 @@ record VmRollbacksImpl(
       VmRevertSpec single = new VmRevertSpec(spec.keepAs(), spec.restart());
       List<String> warnings =
           plan.steps().size() > 1
-              ? cold.run(machine, plan, snapshot, spec, vms, offline, changes::addAll)
+              ? cold.run(machine, plan, snapshot, spec, snapshotter, offline, changes::addAll)
               : runSingleStep(machine, plan, snapshot, single, atRest);
       Step step = plan.steps().getFirst();
       VmView view =

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.vm;
 
+import io.varve.engine.DiskAddress;
 import io.varve.engine.NotFoundException;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
@@ -312,7 +313,9 @@ public final class VmSnapshots {
   }
 
   /// The VM snapshot that a disk's snapshot belongs to.
-  Optional<VmSnapshotView> of(UUID snapshot) throws IOException {
+  Optional<VmSnapshotView> of(DiskAddress address) throws IOException {
+    UUID snapshot =
+        snapshotViews.show(new Resolver(context).disk(address.diskOnly()), address).id();
     Optional<SavedVmState> state = states.of(snapshot);
     if (state.isEmpty()) {
       return Optional.empty();

@@ -4,22 +4,11 @@ package io.varve.engine.internal.vm;
 import io.varve.engine.DiskAddress;
 import io.varve.engine.DiskMoment;
 import io.varve.engine.Names;
-import io.varve.engine.ProblemCode;
-import io.varve.engine.RefusedException;
 import io.varve.engine.Vms;
-import io.varve.engine.catalog.SnapshotRow;
-import io.varve.engine.internal.clone.ClonesImpl;
 import io.varve.engine.internal.guard.Definitions;
-import io.varve.engine.internal.guard.NextStartGuard;
-import io.varve.engine.internal.integrity.OutsideChanges;
-import io.varve.engine.internal.job.OperationRunner;
 import io.varve.engine.internal.lifecycle.PendingRemark;
-import io.varve.engine.internal.machine.LiveDisk;
 import io.varve.engine.internal.machine.Machine;
-import io.varve.engine.internal.machine.MachineDisk;
 import io.varve.engine.internal.machine.RegisteredVm;
-import io.varve.engine.internal.machine.Runner;
-import io.varve.engine.internal.machine.ServedFiles;
 import io.varve.engine.internal.machine.VmCatalog;
 import io.varve.engine.internal.machine.VmConnector;
 import io.varve.engine.internal.machine.VmDisks;
@@ -27,24 +16,13 @@ import io.varve.engine.internal.machine.VmProtection;
 import io.varve.engine.internal.machine.VmRegistration;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.EngineCall;
-import io.varve.engine.internal.pool.FreeSpaceGuard;
-import io.varve.engine.internal.pool.PoolSite;
 import io.varve.engine.internal.pool.Problems;
 import io.varve.engine.internal.snapshot.DiskMoments;
-import io.varve.engine.internal.snapshot.storage.TakeLiveSnapshot;
-import io.varve.engine.internal.snapshot.storage.TakeSnapshot;
-import io.varve.engine.internal.space.SnapshotViews;
-import io.varve.engine.internal.state.VmStateWriter;
-import io.varve.engine.internal.tree.FreeNames;
 import io.varve.engine.internal.tree.OwnFiles;
-import io.varve.engine.internal.tree.Policy;
 import io.varve.engine.internal.tree.Resolver;
-import io.varve.engine.model.Consistency;
 import io.varve.engine.model.DeleteOutcome;
 import io.varve.engine.model.DeletePreview;
-import io.varve.engine.model.ExcludedDisk;
 import io.varve.engine.model.SnapshotRemark;
-import io.varve.engine.model.SnapshotView;
 import io.varve.engine.model.VmCloneOutcome;
 import io.varve.engine.model.VmDeleteSpec;
 import io.varve.engine.model.VmDiskView;
@@ -55,9 +33,6 @@ import io.varve.engine.model.VmSnapshotSpec;
 import io.varve.engine.model.VmSnapshotView;
 import io.varve.engine.model.VmStatus;
 import io.varve.engine.model.VmView;
-import io.varve.engine.policy.Verb;
-import io.varve.engine.vm.ManagedSave;
-import io.varve.engine.vm.SwitchOutcome;
 import io.varve.engine.vm.VmRollbacks;
 import java.io.IOException;
 import java.time.Duration;
@@ -70,99 +45,27 @@ import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /// Implements [Vms].
-public final class VmsImpl implements Vms {
-  private final Context context;
-  private final Resolver resolver;
-  private final OperationRunner operations;
-  private final SnapshotViews snapshotViews;
-  private final TakeSnapshot takeSnapshot;
-  private final VmConnector connector;
-  private final Definitions definitions;
-  private final TakeLiveSnapshot takeLive;
-  private final VmRegistration vmRegistration;
-  private final VmLayerCounts vmLayerCounts;
-  private final VmRollbacksImpl rollbacks;
-  private final ServedFiles servedFiles;
-  private final VmStateCapture vmStateCapture;
-  private final ClonesImpl clones;
-  private final CloneVm cloneVm;
-  private final VmDisks disks;
-  private final VmSnapshots snapshots;
-  private final VmViews views;
-  private final VmRevert vmRevert;
-  private final FreeNames names;
-  private final ComputeVmSnapshots computeSnapshots;
-  private final DiskMoments moments;
-  private final VmDeletes deletes;
-  private final VmProtection protection;
-
-  public VmsImpl(
-      Context context,
-      Resolver resolver,
-      OperationRunner operations,
-      SnapshotViews snapshotViews,
-      TakeSnapshot takeSnapshot,
-      VmConnector connector,
-      Definitions definitions,
-      TakeLiveSnapshot takeLive,
-      DiskMoments moments,
-      VmRegistration vmRegistration,
-      VmLayerCounts vmLayerCounts,
-      ColdRevert cold,
-      VmDisks disks,
-      ServedFiles servedFiles,
-      VmRevert vmRevert,
-      VmSnapshots snapshots,
-      VmViews views,
-      ComputeVmSnapshots computeSnapshots,
-      VmDeletes deletes,
-      VmStateCapture vmStateCapture,
-      ClonesImpl clones,
-      CloneVm cloneVm,
-      VmProtection protection) {
-    this.protection = protection;
-    this.context = context;
-    this.resolver = resolver;
-    this.operations = operations;
-    this.snapshotViews = snapshotViews;
-    this.takeSnapshot = takeSnapshot;
-    this.connector = connector;
-    this.definitions = definitions;
-    this.takeLive = takeLive;
-    this.vmRegistration = vmRegistration;
-    this.vmLayerCounts = vmLayerCounts;
-    this.rollbacks =
-        new VmRollbacksImpl(
-            context,
-            operations,
-            connector,
-            disks,
-            snapshots,
-            vmRevert,
-            computeSnapshots,
-            cold,
-            views,
-            this);
-    this.servedFiles = servedFiles;
-    this.vmStateCapture = vmStateCapture;
-    this.clones = clones;
-    this.cloneVm = cloneVm;
-    this.disks = disks;
-    this.snapshots = snapshots;
-    this.views = views;
-    this.vmRevert = vmRevert;
-    this.names = new FreeNames(context);
-    this.computeSnapshots = computeSnapshots;
-    this.moments = moments;
-    this.deletes = deletes;
-  }
+public record VmsImpl(
+    Context context,
+    VmConnector connector,
+    VmDisks disks,
+    VmViews views,
+    VmSnapshotter snapshotter,
+    VmRollbacksImpl rollbacks,
+    VmRevert vmRevert,
+    VmClones clones,
+    VmDeletes deletes,
+    VmSnapshots snapshots,
+    DiskMoments moments,
+    VmProtection protection)
+    implements Vms {
 
   @Override
   public VmView add(String name, String address) {
     Names.check("VM", name);
     return Problems.guard(() -> {
       VmConnector.requireAddress(address);
-      vmRegistration.add(new RegisteredVm(name, address));
+      new VmRegistration(context, connector).add(new RegisteredVm(name, address));
       disks.settle(name);
       disks.updateAddress(name);
       VmView view = view(connector.catalog().require(name));
@@ -262,7 +165,7 @@ public final class VmsImpl implements Vms {
   @Override
   public VmSnapshotOutcome snapshot(
       String name, String snapshot, VmSnapshotSpec spec, Set<DiskAddress> excluded) {
-    return take(name, snapshot, spec, excluded, PendingRemark.NONE);
+    return snapshotter.take(name, snapshot, spec, excluded, PendingRemark.NONE);
   }
 
   @Override
@@ -273,169 +176,7 @@ public final class VmsImpl implements Vms {
       Set<DiskAddress> excluded,
       SnapshotRemark remark) {
     Instant now = context.config().clock().instant();
-    return take(name, snapshot, spec, excluded, PendingRemark.of(remark, now));
-  }
-
-  public VmSnapshotOutcome take(
-      String name,
-      String snapshot,
-      VmSnapshotSpec spec,
-      Set<DiskAddress> excluded,
-      PendingRemark remark) {
-    Names.check("snapshot", snapshot);
-    return Problems.guard(() ->
-        EngineCall.asOneLook(() -> {
-          Machine machine = disks.of(name);
-          VmSnapshotOutcome outcome =
-              new FirmwareGuard(context, connector, name)
-                  .around(spec, remark, () -> takeAll(machine, snapshot, spec, excluded, remark));
-          if (spec.memory()) {
-            watchLayers(machine, outcome.name());
-          }
-          return outcome;
-        }));
-  }
-
-  private void watchLayers(Machine machine, String snapshot) throws IOException {
-    for (Resolver.Found disk : machine.found()) {
-      SnapshotRow row = context.read(tx -> tx.snapshot(disk.disk().id(), snapshot)).orElse(null);
-      if (row != null && disk.site().virtual()) {
-        new OutsideChanges(context, disk.site()).watch(row.layer());
-      }
-    }
-  }
-
-  private VmSnapshotOutcome takeAll(
-      Machine machine,
-      String snapshot,
-      VmSnapshotSpec spec,
-      Set<DiskAddress> excluded,
-      PendingRemark remark)
-      throws IOException {
-    String name = machine.name();
-    List<DiskAddress> included =
-        machine.addresses().stream().filter(disk -> !excluded.contains(disk)).toList();
-    if (included.isEmpty() || (spec.memory() && !excluded.isEmpty())) {
-      throw new RefusedException(
-          ProblemCode.VM_REFUSED,
-          "a snapshot of VM '%s' needs %s"
-              .formatted(
-                  name, spec.memory() ? "all disks to save its memory" : "at least one disk"),
-          "Exclude fewer disks.");
-    }
-    ManagedSave saved = machine.saved();
-    if (saved != null && (spec.memory() || spec.quiesce())) {
-      throw new RefusedException(
-          ProblemCode.VM_REFUSED,
-          "VM '%s' has a managed save, and %s needs a running guest"
-              .formatted(name, spec.memory() ? "--memory" : "--quiesce"),
-          "Omit the option for a crash-consistent snapshot, or start the VM: "
-              + saved.startCommand());
-    }
-    if (!machine.runs() && spec.quiesce()) {
-      throw new RefusedException(
-          ProblemCode.VM_REFUSED,
-          "VM '" + name + "' is off, so its file systems cannot be frozen",
-          "Omit --quiesce: a guest that was shut down has flushed its file systems.");
-    }
-    if (machine.runs() && spec.memory()) {
-      machine.requireForMemory(
-          "Move those disks into a pool (varve disk adopt, import or register), or omit --memory.");
-    }
-    return operations.onDisks(
-        included,
-        found -> {
-          disks.requireUnchanged(machine);
-          boolean external = ComputeVmSnapshots.isFor(name, found);
-          for (Resolver.Found disk : found) {
-            names.require(disk, snapshot);
-          }
-          if (!spec.force()) {
-            new NextStartGuard(context, connector).requireForSnapshot(found, remark.isUnattended());
-          }
-          List<PoolSite> sites = found.stream().map(Resolver.Found::site).distinct().toList();
-          sites.forEach(site -> FreeSpaceGuard.requireForLayer(context, site));
-          if (external) {
-            SwitchOutcome outcome =
-                computeSnapshots.take(name, found, snapshot, spec, machine, remark);
-            return outcome(name, found, snapshot, machine, outcome);
-          }
-          sites.forEach(site -> Policy.require(context, site, Verb.STORAGE_SNAPSHOT));
-          SwitchOutcome outcome =
-              machine.runs()
-                  ? takeRunning(machine, found, snapshot, spec, remark)
-                  : takeOffline(name, found, snapshot, machine.atRest(), remark);
-          return outcome(name, found, snapshot, machine, outcome);
-        });
-  }
-
-  /// Groups the disks by writer. A VM's address leads to the server only if that writes them all.
-  private SwitchOutcome takeRunning(
-      Machine machine,
-      List<Resolver.Found> found,
-      String snapshot,
-      VmSnapshotSpec spec,
-      PendingRemark remark)
-      throws IOException {
-    List<Resolver.Found> served = machine.writtenBy(MachineDisk.Writer.SERVER, found);
-    try (Runner writer = connector.writer(machine.name())) {
-      connector.catalog().paths().recordFiles(machine.name(), writer.vm().files());
-      if (machine.isServed() || served.isEmpty()) {
-        return takeLive.take(writer, live(machine, writer, found), snapshot, spec, true, remark);
-      }
-      List<LiveDisk> files =
-          live(machine, writer, machine.writtenBy(MachineDisk.Writer.HYPERVISOR, found));
-      try (Runner server = connector.serverOf(machine.name(), served.getFirst())) {
-        return takeLive.takeMixed(
-            writer, files, server, live(machine, server, served), snapshot, spec, remark);
-      }
-    }
-  }
-
-  private List<LiveDisk> live(Machine machine, Runner writer, List<Resolver.Found> found)
-      throws IOException {
-    List<LiveDisk> live = new ArrayList<>();
-    for (Resolver.Found disk : found) {
-      String device = machine.disk(disk).orElseThrow().device();
-      live.add(new LiveDisk(disk, LiveDisk.of(context, writer, disk).open(), device));
-    }
-    return live;
-  }
-
-  private SwitchOutcome takeOffline(
-      String name,
-      List<Resolver.Found> found,
-      String snapshot,
-      Consistency reached,
-      PendingRemark remark)
-      throws IOException {
-    VmStateCapture.Draft state = vmStateCapture.ofOff(name, found, snapshot, reached);
-    takeSnapshot.takeAll(found, snapshot, remark, state);
-    return new SwitchOutcome(0, false, Duration.ZERO, state.troubles());
-  }
-
-  private VmSnapshotOutcome outcome(
-      String name,
-      List<Resolver.Found> found,
-      String snapshot,
-      Machine machine,
-      SwitchOutcome outcome)
-      throws IOException {
-    List<Resolver.Found> now =
-        found.stream()
-            .map(disk -> resolver.again(disk.disk().id(), DiskAddress.parse(disk.address())))
-            .toList();
-    List<SnapshotView> views = snapshotViews.created(now, snapshot);
-    Consistency reached = machine.runs() ? VmStateWriter.reached(outcome) : machine.atRest();
-    return new VmSnapshotOutcome(
-        name,
-        snapshot,
-        views,
-        machine.excluded().stream().map(ExcludedDisk::device).toList(),
-        reached,
-        outcome.pause(),
-        outcome.troubles(),
-        machine.excluded());
+    return snapshotter.take(name, snapshot, spec, excluded, PendingRemark.of(remark, now));
   }
 
   @Override
@@ -443,10 +184,6 @@ public final class VmsImpl implements Vms {
     VmRollbacks.Spec plain =
         new VmRollbacks.Spec(spec.keepAs(), false, spec.restart(), false, false);
     return rollbacks.run(name, snapshot, plain).vm();
-  }
-
-  public VmRollbacks rollbacks() {
-    return rollbacks;
   }
 
   /// Reverts disks that the server has withdrawn from a waiting guest.
@@ -458,9 +195,7 @@ public final class VmsImpl implements Vms {
   @Override
   public List<VmCloneOutcome> clone(
       String name, @Nullable String snapshot, List<String> newNames, boolean full) {
-    return Problems.guard(() ->
-        new VmClones(context, connector, servedFiles, cloneVm, clones, this, disks, snapshots)
-            .make(name, snapshot, newNames, full));
+    return Problems.guard(() -> clones.make(name, snapshot, newNames, full));
   }
 
   @Override
@@ -494,13 +229,13 @@ public final class VmsImpl implements Vms {
 
   @Override
   public List<VmLayerCount> layerCounts() {
-    return Problems.guard(() -> EngineCall.asOneLook(vmLayerCounts::all));
+    return Problems.guard(() -> EngineCall.asOneLook(new VmLayerCounts(context, connector)::all));
   }
 
   @Override
   public void repairManagedSaves() {
     Problems.guard(() -> {
-      definitions.repairManagedSaves();
+      new Definitions(context, connector).repairManagedSaves();
       return true;
     });
   }
@@ -515,15 +250,12 @@ public final class VmsImpl implements Vms {
     return Problems.guard(() -> {
       Machine machine = disks.look(name);
       boolean external = machine.found().stream().noneMatch(disk -> disk.site().virtual());
-      return external && machine.runs() ? computeSnapshots.memoryBytes(name) : 0;
+      return external && machine.runs() ? snapshotter.computeSnapshots().memoryBytes(name) : 0;
     });
   }
 
   @Override
   public Optional<VmSnapshotView> stateOf(DiskAddress snapshot) {
-    return Problems.guard(() -> {
-      Resolver.Found found = resolver.disk(snapshot.diskOnly());
-      return snapshots.of(snapshotViews.show(found, snapshot).id());
-    });
+    return Problems.guard(() -> snapshots.of(snapshot));
   }
 }

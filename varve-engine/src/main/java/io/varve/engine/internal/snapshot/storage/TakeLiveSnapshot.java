@@ -125,9 +125,9 @@ public final class TakeLiveSnapshot extends StepListOperation<TakeLiveSnapshot.T
     SwitchOutcome switchTo(List<NewLayer> layers, SwitchOrder request) throws IOException;
   }
 
-  /// Takes a snapshot of a whole VM that has both served disks and file disks. Each writer's disks
+  /// Takes a snapshot of a whole VM that has served disks, and possibly files. Each writer's disks
   /// form a separate [LiveGroup]. The VM state belongs to the served disks, which switch last.
-  public SwitchOutcome takeMixed(
+  public SwitchOutcome takeServed(
       Runner guest,
       List<LiveDisk> files,
       Runner server,
@@ -141,10 +141,12 @@ public final class TakeLiveSnapshot extends StepListOperation<TakeLiveSnapshot.T
     GuestSwitch both = GuestSwitch.of(connector, server, guest);
     Switcher switcher =
         (layers, request) ->
-            both.run(
-                layers.subList(0, served.size()),
-                layers.subList(served.size(), layers.size()),
-                request);
+            files.isEmpty() && !spec.quiesce() && !spec.memory()
+                ? server.vm().switchTo(layers, request)
+                : both.run(
+                    layers.subList(0, served.size()),
+                    layers.subList(served.size(), layers.size()),
+                    request);
     return take(guest, ready, switcher, name, spec, true, false, remark);
   }
 

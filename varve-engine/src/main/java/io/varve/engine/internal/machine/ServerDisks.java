@@ -2,7 +2,6 @@
 package io.varve.engine.internal.machine;
 
 import io.varve.engine.Pause;
-import io.varve.engine.vm.FirmwareStore;
 import io.varve.engine.vm.InsideSnapshots;
 import io.varve.engine.vm.NewLayer;
 import io.varve.engine.vm.RunningVm;
@@ -19,10 +18,9 @@ import java.time.Duration;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/// A VM that spans two processes: a server writes its disks, and a hypervisor, whose address may be
-/// unknown, runs its guest. A monitor accepts one connection at a time and the server needs it too,
-/// so the hypervisor is connected only on demand.
-final class ServedVm implements RunningVm {
+/// The disks that a server has open, or those of them that belong to one VM. It also stands for a
+/// VM that is registered only by its disks, and refuses whatever needs a hypervisor.
+final class ServerDisks implements RunningVm {
   private static final String SHUT_DOWN = "Shut the VM down, then try again.";
   private static final Duration POLL = Duration.ofMillis(50);
   private static final int MAX_POLLS = 200;
@@ -30,21 +28,15 @@ final class ServedVm implements RunningVm {
   private final ServingWriter writer;
   private final List<String> wanted;
   private final List<ServingWriter.Export> open;
-  private final @Nullable GuestAddress address;
   private final VmState state;
-  private @Nullable RunningVm guest;
 
-  private ServedVm(
-      ServingWriter writer,
-      List<String> wanted,
-      List<ServingWriter.Export> open,
-      @Nullable GuestAddress address,
-      VmState state) {
+  private ServerDisks(
+      ServingWriter writer, List<String> wanted, List<ServingWriter.Export> open, VmState state) {
+
     this.state = state;
     this.writer = writer;
     this.wanted = wanted;
     this.open = open;
-    this.address = address;
   }
 
   /// @param address see [ServerAddress]; a server's address alone selects all disks that it has
@@ -66,7 +58,7 @@ final class ServedVm implements RunningVm {
     }
     // If the VM is off, another client has its disks open, so it counts as running.
     VmState state = seen.state() == VmState.OFF ? VmState.RUNNING : seen.state();
-    return new ServedVm(writer, wanted, open, guest, state);
+    return new ServerDisks(writer, wanted, open, state);
   }
 
   /// Waits for a server that is starting. Otherwise a snapshot of the VM would omit disks.
@@ -86,13 +78,6 @@ final class ServedVm implements RunningVm {
     throw new VmException(
         "varve serve has just started, and has not opened all disks of the VM yet",
         "Try again in a moment.");
-  }
-
-  private RunningVm guest(GuestAddress known) throws VmException {
-    if (guest == null) {
-      guest = VmLinks.connect(known.guest());
-    }
-    return guest;
   }
 
   private List<String> names() {
@@ -126,20 +111,17 @@ final class ServedVm implements RunningVm {
 
   @Override
   public SwitchOutcome switchTo(List<NewLayer> layers, SwitchOrder request) throws VmException {
-    SwitchOutcome outcome =
-        address != null && (request.quiesce() || request.memory() != null)
-            ? new GuestSwitch(address, writer, guest(address)).run(layers, List.of(), request)
-            : writer.switchTo(layers, request);
-    return outcome.and(
-        wanted.stream()
-            .filter(disk -> !names().contains(disk))
-            .map(disk -> "Disk '" + disk + "' is left out: no client has it open.")
-            .toList());
+    return writer
+        .switchTo(layers, request)
+        .and(
+            wanted.stream()
+                .filter(disk -> !names().contains(disk))
+                .map(disk -> "Disk '" + disk + "' is left out: no client has it open.")
+                .toList());
   }
 
   @Override
   public boolean revert(String vm, String snapshot, @Nullable String keepAs) throws VmException {
-    close();
     writer.revert(vm, names(), snapshot, keepAs);
     return true;
   }
@@ -169,45 +151,26 @@ final class ServedVm implements RunningVm {
     throw new VmException("the server does not support compute snapshots", SHUT_DOWN);
   }
 
-  /// Saved memory depends on the hypervisor's version.
   @Override
-  public String program() throws VmException {
-    return address == null ? writer.program() : guest(address).program();
+  public String program() {
+    return writer.program();
   }
 
   @Override
-  public String definition() throws VmException {
-    return address == null ? program() : guest(address).definition();
+  public String definition() {
+    return program();
   }
 
   @Override
-  public String bootDefinition() throws VmException {
-    return address == null ? program() : guest(address).bootDefinition();
-  }
-
-  @Override
-  public List<VmFile> files() throws VmException {
-    return address == null ? List.of() : guest(address).files();
-  }
-
-  @Override
-  public List<FirmwareStore> firmware() throws VmException {
-    return address == null ? List.of() : guest(address).firmware();
+  public List<VmFile> files() {
+    return List.of();
   }
 
   @Override
   public void goOn(SavedMemory memory) throws VmException {
-    if (address == null) {
-      throw ServingWriter.noGuest("load its memory", "Start it normally.");
-    }
-    guest(address).goOn(memory);
+    throw ServingWriter.noGuest("load its memory", "Start it normally.");
   }
 
   @Override
-  public void close() {
-    if (guest != null) {
-      guest.close();
-      guest = null;
-    }
-  }
+  public void close() {}
 }

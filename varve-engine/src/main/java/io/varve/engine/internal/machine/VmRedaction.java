@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-package io.varve.engine.internal.vm;
+package io.varve.engine.internal.machine;
 
-import io.varve.engine.internal.machine.ServerAddress;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.HiddenPools;
 import io.varve.engine.model.ExcludedDisk;

@@ -1,0 +1,229 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.engine.internal.vm;
+
+import io.varve.engine.DiskAddress;
+import io.varve.engine.Names;
+import io.varve.engine.ProblemCode;
+import io.varve.engine.RefusedException;
+import io.varve.engine.catalog.SnapshotRow;
+import io.varve.engine.internal.guard.NextStartGuard;
+import io.varve.engine.internal.integrity.OutsideChanges;
+import io.varve.engine.internal.job.OperationRunner;
+import io.varve.engine.internal.lifecycle.PendingRemark;
+import io.varve.engine.internal.machine.LiveDisk;
+import io.varve.engine.internal.machine.Machine;
+import io.varve.engine.internal.machine.MachineDisk;
+import io.varve.engine.internal.machine.Runner;
+import io.varve.engine.internal.machine.VmConnector;
+import io.varve.engine.internal.machine.VmDisks;
+import io.varve.engine.internal.pool.Context;
+import io.varve.engine.internal.pool.EngineCall;
+import io.varve.engine.internal.pool.FreeSpaceGuard;
+import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.Problems;
+import io.varve.engine.internal.snapshot.storage.TakeLiveSnapshot;
+import io.varve.engine.internal.snapshot.storage.TakeSnapshot;
+import io.varve.engine.internal.space.SnapshotViews;
+import io.varve.engine.internal.state.VmStateWriter;
+import io.varve.engine.internal.tree.FreeNames;
+import io.varve.engine.internal.tree.Policy;
+/// Takes an atomic snapshot of the disks of a VM, with its definition and firmware state.
+import io.varve.engine.internal.tree.Resolver;
+import io.varve.engine.model.Consistency;
+import io.varve.engine.model.ExcludedDisk;
+import io.varve.engine.model.SnapshotView;
+import io.varve.engine.model.VmSnapshotOutcome;
+import io.varve.engine.model.VmSnapshotSpec;
+import io.varve.engine.policy.Verb;
+import io.varve.engine.vm.ManagedSave;
+import io.varve.engine.vm.SwitchOutcome;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Set;
+
+public record VmSnapshotter(
+    Context context,
+    Resolver resolver,
+    OperationRunner operations,
+    VmConnector connector,
+    VmDisks disks,
+    SnapshotViews snapshotViews,
+    TakeSnapshot takeSnapshot,
+    TakeLiveSnapshot takeLive,
+    ComputeVmSnapshots computeSnapshots,
+    VmStateCapture vmStateCapture) {
+
+  void take(String name, String snapshot, VmSnapshotSpec spec) {
+    take(name, snapshot, spec, Set.of(), PendingRemark.NONE);
+  }
+
+  public VmSnapshotOutcome take(
+      String name,
+      String snapshot,
+      VmSnapshotSpec spec,
+      Set<DiskAddress> excluded,
+      PendingRemark remark) {
+    Names.check("snapshot", snapshot);
+    return Problems.guard(() ->
+        EngineCall.asOneLook(() -> {
+          Machine machine = disks.of(name);
+          VmSnapshotOutcome outcome =
+              new FirmwareGuard(context, connector, name)
+                  .around(spec, remark, () -> takeAll(machine, snapshot, spec, excluded, remark));
+          if (spec.memory()) {
+            watchLayers(machine, outcome.name());
+          }
+          return outcome;
+        }));
+  }
+
+  private void watchLayers(Machine machine, String snapshot) throws IOException {
+    for (Resolver.Found disk : machine.found()) {
+      SnapshotRow row = context.read(tx -> tx.snapshot(disk.disk().id(), snapshot)).orElse(null);
+      if (row != null && disk.site().virtual()) {
+        new OutsideChanges(context, disk.site()).watch(row.layer());
+      }
+    }
+  }
+
+  private VmSnapshotOutcome takeAll(
+      Machine machine,
+      String snapshot,
+      VmSnapshotSpec spec,
+      Set<DiskAddress> excluded,
+      PendingRemark remark)
+      throws IOException {
+    String name = machine.name();
+    List<DiskAddress> included =
+        machine.addresses().stream().filter(disk -> !excluded.contains(disk)).toList();
+    if (included.isEmpty() || (spec.memory() && !excluded.isEmpty())) {
+      throw new RefusedException(
+          ProblemCode.VM_REFUSED,
+          "a snapshot of VM '%s' needs %s"
+              .formatted(
+                  name, spec.memory() ? "all disks to save its memory" : "at least one disk"),
+          "Exclude fewer disks.");
+    }
+    ManagedSave saved = machine.saved();
+    if (saved != null && (spec.memory() || spec.quiesce())) {
+      throw new RefusedException(
+          ProblemCode.VM_REFUSED,
+          "VM '%s' has a managed save, and %s needs a running guest"
+              .formatted(name, spec.memory() ? "--memory" : "--quiesce"),
+          "Omit the option for a crash-consistent snapshot, or start the VM: "
+              + saved.startCommand());
+    }
+    if (!machine.runs() && spec.quiesce()) {
+      throw new RefusedException(
+          ProblemCode.VM_REFUSED,
+          "VM '" + name + "' is off, so its file systems cannot be frozen",
+          "Omit --quiesce: a guest that was shut down has flushed its file systems.");
+    }
+    if (machine.runs() && spec.memory()) {
+      machine.requireForMemory(
+          "Move those disks into a pool (varve disk adopt, import or register), or omit --memory.");
+    }
+    return operations.onDisks(
+        included,
+        found -> {
+          disks.requireUnchanged(machine);
+          boolean external = ComputeVmSnapshots.isFor(name, found);
+          for (Resolver.Found disk : found) {
+            new FreeNames(context).require(disk, snapshot);
+          }
+          if (!spec.force()) {
+            new NextStartGuard(context, connector).requireForSnapshot(found, remark.isUnattended());
+          }
+          List<PoolSite> sites = found.stream().map(Resolver.Found::site).distinct().toList();
+          sites.forEach(site -> FreeSpaceGuard.requireForLayer(context, site));
+          if (external) {
+            SwitchOutcome outcome =
+                computeSnapshots.take(name, found, snapshot, spec, machine, remark);
+            return outcome(name, found, snapshot, machine, outcome);
+          }
+          sites.forEach(site -> Policy.require(context, site, Verb.STORAGE_SNAPSHOT));
+          SwitchOutcome outcome =
+              machine.runs()
+                  ? takeRunning(machine, found, snapshot, spec, remark)
+                  : takeOffline(name, found, snapshot, machine.atRest(), remark);
+          return outcome(name, found, snapshot, machine, outcome);
+        });
+  }
+
+  /// Groups the disks by writer. A VM's address leads to the server only if that writes them all.
+  private SwitchOutcome takeRunning(
+      Machine machine,
+      List<Resolver.Found> found,
+      String snapshot,
+      VmSnapshotSpec spec,
+      PendingRemark remark)
+      throws IOException {
+    List<Resolver.Found> served = machine.writtenBy(MachineDisk.Writer.SERVER, found);
+    String name = machine.name();
+    if (served.isEmpty() || !connector.catalog().require(name).hasHypervisor()) {
+      try (Runner writer = connector.writer(name)) {
+        connector.catalog().paths().recordFiles(name, writer.vm().files());
+        return takeLive.take(writer, live(machine, writer, found), snapshot, spec, true, remark);
+      }
+    }
+    try (Runner server =
+            machine.isServed()
+                ? connector.writer(name)
+                : connector.serverOf(name, served.getFirst());
+        Runner guest = connector.hypervisor(name)) {
+      connector.catalog().paths().recordFiles(name, guest.vm().files());
+      List<LiveDisk> files =
+          live(machine, guest, machine.writtenBy(MachineDisk.Writer.HYPERVISOR, found));
+      return takeLive.takeServed(
+          guest, files, server, live(machine, server, served), snapshot, spec, remark);
+    }
+  }
+
+  private List<LiveDisk> live(Machine machine, Runner writer, List<Resolver.Found> found)
+      throws IOException {
+    List<LiveDisk> live = new ArrayList<>();
+    for (Resolver.Found disk : found) {
+      String device = machine.disk(disk).orElseThrow().device();
+      live.add(new LiveDisk(disk, LiveDisk.of(context, writer, disk).open(), device));
+    }
+    return live;
+  }
+
+  private SwitchOutcome takeOffline(
+      String name,
+      List<Resolver.Found> found,
+      String snapshot,
+      Consistency reached,
+      PendingRemark remark)
+      throws IOException {
+    VmStateCapture.Draft state = vmStateCapture.ofOff(name, found, snapshot, reached);
+    takeSnapshot.takeAll(found, snapshot, remark, state);
+    return new SwitchOutcome(0, false, Duration.ZERO, state.troubles());
+  }
+
+  private VmSnapshotOutcome outcome(
+      String name,
+      List<Resolver.Found> found,
+      String snapshot,
+      Machine machine,
+      SwitchOutcome outcome)
+      throws IOException {
+    List<Resolver.Found> now =
+        found.stream()
+            .map(disk -> resolver.again(disk.disk().id(), DiskAddress.parse(disk.address())))
+            .toList();
+    List<SnapshotView> views = snapshotViews.created(now, snapshot);
+    Consistency reached = machine.runs() ? VmStateWriter.reached(outcome) : machine.atRest();
+    return new VmSnapshotOutcome(
+        name,
+        snapshot,
+        views,
+        machine.excluded().stream().map(ExcludedDisk::device).toList(),
+        reached,
+        outcome.pause(),
+        outcome.troubles(),
+        machine.excluded());
+  }
+}
