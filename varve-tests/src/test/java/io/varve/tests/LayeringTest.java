@@ -94,6 +94,7 @@ class LayeringTest {
           ".doctor",
           ".diff",
           ".schedule",
+          ".replication.source",
           ".replication",
           ".restore",
           ".upgrade",

@@ -20,7 +20,7 @@ import io.varve.engine.internal.machine.VmProtection;
 import io.varve.engine.internal.metadata.ClusterRow;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.Problems;
-import io.varve.engine.internal.replication.FollowFiles;
+import io.varve.engine.internal.replication.source.FollowFiles;
 import io.varve.engine.internal.restore.BootTestLabels;
 import io.varve.engine.internal.row.RowTable;
 import io.varve.engine.internal.tree.Resolver;

@@ -14,7 +14,7 @@ import io.varve.engine.internal.machine.VmProtection;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.HiddenPools;
 import io.varve.engine.internal.pool.PoolSite;
-import io.varve.engine.internal.replication.FollowFiles;
+import io.varve.engine.internal.replication.source.FollowFiles;
 import io.varve.engine.internal.restore.BootTestLabels;
 import io.varve.engine.internal.snapshot.ReplicaHolds;
 import io.varve.engine.internal.tree.Resolver;

@@ -5,7 +5,7 @@ import io.varve.engine.catalog.PoolRow;
 import io.varve.engine.internal.journal.Args;
 import io.varve.engine.internal.machine.VmCatalog;
 import io.varve.engine.internal.pool.Context;
-import io.varve.engine.internal.replication.FollowFiles;
+import io.varve.engine.internal.replication.source.FollowFiles;
 import io.varve.engine.internal.restore.BootTestLabels;
 import io.varve.engine.model.ScheduleSubject;
 import io.varve.engine.shared.SharedPools.Subject;

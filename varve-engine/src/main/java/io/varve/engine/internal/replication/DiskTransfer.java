@@ -8,6 +8,8 @@ import io.varve.engine.catalog.SnapshotRow;
 import io.varve.engine.internal.integrity.AcceptedChange;
 import io.varve.engine.internal.lifecycle.SourceId;
 import io.varve.engine.internal.metadata.ClusterRow;
+import io.varve.engine.internal.replication.source.ReplicationState;
+import io.varve.engine.internal.replication.source.SourceHistory;
 import io.varve.engine.internal.schedule.EngineServices;
 import io.varve.engine.internal.tree.Beneath;
 import io.varve.engine.internal.tree.Layers;

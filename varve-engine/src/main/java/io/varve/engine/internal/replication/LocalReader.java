@@ -18,6 +18,7 @@ import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.LayerFiles;
 import io.varve.engine.internal.pool.PoolSite;
 import io.varve.engine.internal.pool.Problems;
+import io.varve.engine.internal.replication.source.SourceHistory;
 import io.varve.engine.internal.state.SavedVmState;
 import io.varve.engine.internal.state.VmStates;
 import io.varve.engine.internal.tree.Layers;

@@ -9,6 +9,7 @@ import io.varve.engine.StoreException;
 import io.varve.engine.VarveException;
 import io.varve.engine.internal.lifecycle.SourceId;
 import io.varve.engine.internal.pool.Problems;
+import io.varve.engine.internal.replication.source.SourceHistory;
 import io.varve.engine.internal.schedule.EngineServices;
 import io.varve.engine.model.CopyOutcome;
 import io.varve.engine.model.SnapshotView;

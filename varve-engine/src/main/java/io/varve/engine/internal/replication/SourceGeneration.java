@@ -4,6 +4,7 @@ package io.varve.engine.internal.replication;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
 import io.varve.engine.VarveException;
+import io.varve.engine.internal.replication.source.SourceGroup;
 import io.varve.engine.internal.tree.Resolver;
 import io.varve.engine.model.ScheduleSubject;
 import io.varve.engine.model.VmView;

@@ -3,6 +3,7 @@ package io.varve.engine.internal.replication;
 
 import io.varve.engine.Diffs;
 import io.varve.engine.VarveException;
+import io.varve.engine.internal.replication.source.SourceHistory;
 import io.varve.engine.model.DiffSpec;
 import java.io.IOException;
 

@@ -8,7 +8,7 @@ import io.varve.engine.internal.metadata.MigrationStep;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.PoolSite;
 import io.varve.engine.internal.pool.SetAside;
-import io.varve.engine.internal.replication.FollowFiles;
+import io.varve.engine.internal.replication.source.FollowFiles;
 import io.varve.engine.model.Count;
 import io.varve.image.storage.Directories;
 import java.io.IOException;

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-package io.varve.engine.internal.replication;
+package io.varve.engine.internal.replication.source;
 
 import io.varve.engine.file.RecordFolder;
 import io.varve.engine.internal.journal.Args;

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-package io.varve.engine.internal.replication;
+package io.varve.engine.internal.replication.source;
 
 import io.varve.engine.Names;
 import io.varve.engine.catalog.CatalogTx;
@@ -48,7 +48,7 @@ public final class ReplicationState {
     return ReplicationRow.ROWS.in(tx, disk.disk().pool());
   }
 
-  boolean exists(Resolver.Found disk, String to) {
+  public boolean exists(Resolver.Found disk, String to) {
     return find(disk, to).isPresent();
   }
 
@@ -56,12 +56,12 @@ public final class ReplicationState {
     return find(disk, to).filter(ReplicationRow::followed).isPresent();
   }
 
-  @Nullable UUID base(Resolver.Found disk, String to) {
+  public @Nullable UUID base(Resolver.Found disk, String to) {
     return find(disk, to).map(ReplicationRow::base).orElse(null);
   }
 
   /// The name under which the disk was last sent; null if it is not known.
-  @Nullable String replicaName(Resolver.Found disk, String to) throws IOException {
+  public @Nullable String replicaName(Resolver.Found disk, String to) throws IOException {
     String name = find(disk, to).map(ReplicationRow::name).orElse("");
     if (Names.isValid(name)) {
       return name;
@@ -84,7 +84,7 @@ public final class ReplicationState {
   ///
   /// @param others the snapshots that it also has, except the ancestors of `base`
   /// @param current the replica has been moved to it
-  void replicated(
+  public void replicated(
       Resolver.Found disk,
       String to,
       String name,
@@ -103,7 +103,7 @@ public final class ReplicationState {
   }
 
   /// The snapshots that the receiver is known to have.
-  static Set<UUID> received(ReplicationRow row, SourceHistory history) {
+  public static Set<UUID> received(ReplicationRow row, SourceHistory history) {
     Set<UUID> ids = new HashSet<>(row.position().others());
     history.upTo(history.find(row.base())).forEach(view -> ids.add(view.id()));
     return ids;
@@ -111,19 +111,19 @@ public final class ReplicationState {
 
   /// The names of the snapshots on other branches than the current one that the receiver lacks.
   /// Those that were taken only to be replicated do not count.
-  List<String> omitted(Resolver.Found disk, SourceHistory history, Set<UUID> received) {
+  public List<String> omitted(Resolver.Found disk, SourceHistory history, Set<UUID> received) {
     List<SnapshotView> omitted = new ArrayList<>(history.besides(history.current()));
     omitted.removeIf(view -> received.contains(view.id()));
     omitted.removeAll(temporary(disk, omitted));
     return omitted.stream().map(SnapshotView::name).toList();
   }
 
-  void renamed(Resolver.Found disk, String to, String name) {
+  public void renamed(Resolver.Found disk, String to, String name) {
     change(disk, to, false, row -> row.withName(name));
   }
 
   /// @param followed record it even if the disk was never sent to this destination
-  void failed(Resolver.Found disk, String to, String why, boolean followed) {
+  public void failed(Resolver.Found disk, String to, String why, boolean followed) {
     change(
         disk, to, followed, row -> row.withProblem(why).withFollowed(followed || row.followed()));
   }
@@ -143,12 +143,12 @@ public final class ReplicationState {
     });
   }
 
-  void forget(Resolver.Found disk, String to) {
+  public void forget(Resolver.Found disk, String to) {
     context.write(tx -> table(tx, disk).delete(ReplicationRow.key(disk.disk().id(), to)));
   }
 
   /// Those of `snapshots` that were taken only to be replicated.
-  List<SnapshotView> temporary(Resolver.Found disk, List<SnapshotView> snapshots) {
+  public List<SnapshotView> temporary(Resolver.Found disk, List<SnapshotView> snapshots) {
     return context.read(tx ->
         snapshots.stream()
             .filter(
@@ -164,30 +164,30 @@ public final class ReplicationState {
 
   /// The timestamp that retention uses. For a snapshot that an older version received, `created` is
   /// the time of its arrival.
-  Instant taken(Resolver.Found disk, SnapshotView snapshot) {
+  public Instant taken(Resolver.Found disk, SnapshotView snapshot) {
     Instant recorded = context.read(tx -> remark(tx, disk, snapshot)).mark().taken();
     return recorded == null ? snapshot.created() : recorded;
   }
 
-  String description(Resolver.Found disk, SnapshotView snapshot) {
+  public String description(Resolver.Found disk, SnapshotView snapshot) {
     return context.read(tx -> remark(tx, disk, snapshot)).description();
   }
 
-  boolean sendsMemory(Resolver.Found disk, String to) {
+  public boolean sendsMemory(Resolver.Found disk, String to) {
     return find(disk, to).map(ReplicationRow::memory).orElse(false);
   }
 
-  void setMemory(Resolver.Found disk, String to, boolean memory) {
+  public void setMemory(Resolver.Found disk, String to, boolean memory) {
     change(disk, to, false, row -> row.withMemory(memory));
   }
 
   /// The snapshots that were sent at some time, even if the receiver has deleted them since.
-  Set<UUID> everSent(Resolver.Found disk, String to, SourceHistory history) {
+  public Set<UUID> everSent(Resolver.Found disk, String to, SourceHistory history) {
     return find(disk, to).map(row -> received(row, history)).orElse(Set.of());
   }
 
   /// True for a snapshot that no user took.
-  boolean isAutomatic(Resolver.Found disk, SnapshotView snapshot) {
+  public boolean isAutomatic(Resolver.Found disk, SnapshotView snapshot) {
     return context.read(tx -> remark(tx, disk, snapshot)).isAutomatic(snapshot.name());
   }
 

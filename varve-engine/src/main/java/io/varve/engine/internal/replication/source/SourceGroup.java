@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-package io.varve.engine.internal.replication;
+package io.varve.engine.internal.replication.source;
 
 import io.varve.engine.DiskAddress;
 import io.varve.engine.internal.tree.Resolver;
@@ -17,13 +17,13 @@ import org.jspecify.annotations.Nullable;
 /// @param disks those that are selected for replication
 /// @param all those that the group's snapshots cover, selected or not
 /// @param leftOut names the VM's disks that are not replicated, one sentence each
-record SourceGroup(
+public record SourceGroup(
     @Nullable VmView vm,
     List<Resolver.Found> disks,
     List<Resolver.Found> all,
     List<String> leftOut) {
   /// @param selected addresses of all disks that the run replicates
-  static SourceGroup of(
+  public static SourceGroup of(
       Resolver resolver, Resolver.Found disk, List<VmView> vms, Set<String> selected) {
     for (VmView vm : vms) {
       if (vm.disks().stream().anyMatch(each -> disk.address().equals(each.disk()))) {

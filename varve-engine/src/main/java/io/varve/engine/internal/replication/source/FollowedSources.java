@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-package io.varve.engine.internal.replication;
+package io.varve.engine.internal.replication.source;
 
 import io.varve.engine.Copies;
 import io.varve.engine.DiskAddress;
@@ -39,14 +39,14 @@ import java.util.function.Predicate;
 
 /// The pools, disks and VMs that this home's upkeep replicates. The destinations are stored in
 /// [FollowFiles]; a pool records only that a replica is followed.
-final class FollowedSources {
+public final class FollowedSources {
   private final Context context;
   private final EngineServices services;
   private final Schedules schedules;
   private final FollowFiles files;
   private final VmCatalog vms;
 
-  FollowedSources(Context context, EngineServices services, Schedules schedules) {
+  public FollowedSources(Context context, EngineServices services, Schedules schedules) {
     this.context = context;
     this.services = services;
     this.schedules = schedules;
@@ -74,7 +74,7 @@ final class FollowedSources {
   }
 
   /// @return false if it was followed already
-  boolean add(String what, String to) throws IOException {
+  public boolean add(String what, String to) throws IOException {
     ScheduleSubject subject = schedules.subject(what);
     UUID disk =
         subject.kind() == ScheduleSubject.Kind.DISK ? resolve(subject.name()).disk().id() : null;
@@ -99,7 +99,7 @@ final class FollowedSources {
 
   /// @param what may no longer exist
   /// @return false if it was not followed
-  boolean remove(String what, String to) throws IOException {
+  public boolean remove(String what, String to) throws IOException {
     try {
       return remove(to, schedules.subject(what).argument()::equals);
     } catch (NotFoundException e) {
@@ -124,7 +124,7 @@ final class FollowedSources {
   /// Records in the pool which of these disks this home follows to a destination.
   ///
   /// @param clear also record which it does not follow
-  void publish(List<Resolver.Found> disks, String to, boolean clear) throws IOException {
+  public void publish(List<Resolver.Found> disks, String to, boolean clear) throws IOException {
     files.bindVms(vms);
     Set<String> followed = new HashSet<>();
     matching(to, _ -> true).forEach(follow -> followed.addAll(view(follow).disks()));
@@ -148,7 +148,7 @@ final class FollowedSources {
         .toList();
   }
 
-  List<Copies.Followed> all() throws IOException {
+  public List<Copies.Followed> all() throws IOException {
     List<Copies.Followed> all = new ArrayList<>();
     Consumer<Path> damaged =
         file ->
@@ -171,7 +171,7 @@ final class FollowedSources {
 
   /// Tests whether a disk is followed to a destination. It uses the recorded disks of a VM, so that
   /// a listing does not connect to every VM.
-  BiPredicate<Resolver.Found, String> followed() throws IOException {
+  public BiPredicate<Resolver.Found, String> followed() throws IOException {
     Map<UUID, List<RecordedDisk>> recorded = vms.recordedDisks();
     Set<List<Object>> pairs = new HashSet<>();
     // Damaged files are reported by all().
@@ -192,7 +192,7 @@ final class FollowedSources {
   }
 
   /// True for a disk of one of the [RemovedVms].
-  boolean isSuspended(DiskRow disk) {
+  public boolean isSuspended(DiskRow disk) {
     return Problems.guard(() -> new RemovedVms(context).all()).stream()
         .flatMap(vm -> vm.disks().stream())
         .anyMatch(each -> disk.id().equals(each.id()));
@@ -242,7 +242,7 @@ final class FollowedSources {
   /// The addresses of a subject's disks.
   ///
   /// @throws RefusedException for a VM without a known disk in a pool
-  List<String> disks(String what) {
+  public List<String> disks(String what) {
     ScheduleSubject subject = schedules.subject(what);
     return switch (subject.kind()) {
       case DISK -> List.of(subject.name());

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-package io.varve.engine.internal.replication;
+package io.varve.engine.internal.replication.source;
 
 import io.varve.engine.DiskAddress;
 import io.varve.engine.internal.schedule.EngineServices;
@@ -17,15 +17,15 @@ import org.jspecify.annotations.Nullable;
 ///
 /// @param all its own snapshots, on every branch
 /// @param current the one that the disk is backed by; null if that is none of its own
-record SourceHistory(List<SnapshotView> all, @Nullable SnapshotView current) {
-  static SourceHistory of(EngineServices services, DiskAddress disk) {
+public record SourceHistory(List<SnapshotView> all, @Nullable SnapshotView current) {
+  public static SourceHistory of(EngineServices services, DiskAddress disk) {
     List<SnapshotView> all = services.snapshots().list(disk);
     return new SourceHistory(
         all, all.stream().filter(SnapshotView::current).reduce((_, last) -> last).orElse(null));
   }
 
   /// A snapshot and its ancestors on this disk, oldest first. Empty for null.
-  List<SnapshotView> upTo(@Nullable SnapshotView newest) {
+  public List<SnapshotView> upTo(@Nullable SnapshotView newest) {
     Map<String, SnapshotView> byName = new HashMap<>();
     all.forEach(view -> byName.put(view.name(), view));
     List<SnapshotView> branch = new ArrayList<>();
@@ -38,22 +38,22 @@ record SourceHistory(List<SnapshotView> all, @Nullable SnapshotView current) {
     return branch.reversed();
   }
 
-  List<SnapshotView> currentBranch() {
+  public List<SnapshotView> currentBranch() {
     return upTo(current);
   }
 
   /// The snapshots that are neither `newest` nor one of its ancestors.
-  List<SnapshotView> besides(@Nullable SnapshotView newest) {
+  public List<SnapshotView> besides(@Nullable SnapshotView newest) {
     Set<SnapshotView> branch = new HashSet<>(upTo(newest));
     return all.stream().filter(view -> !branch.contains(view)).toList();
   }
 
-  @Nullable SnapshotView find(@Nullable UUID id) {
+  public @Nullable SnapshotView find(@Nullable UUID id) {
     return all.stream().filter(view -> view.id().equals(id)).findFirst().orElse(null);
   }
 
   /// Compute snapshots are addressed by id, because QEMU allows duplicate names.
-  static DiskAddress address(SnapshotView view) {
+  public static DiskAddress address(SnapshotView view) {
     String id = view.internalId();
     return DiskAddress.parseDisk(view.disk()).at(id == null ? view.name() : "#" + id);
   }

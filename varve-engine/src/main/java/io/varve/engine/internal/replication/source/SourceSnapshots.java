@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-package io.varve.engine.internal.replication;
+package io.varve.engine.internal.replication.source;
 
 import io.varve.engine.Copies;
 import io.varve.engine.DiskAddress;
@@ -45,7 +45,7 @@ import org.jspecify.annotations.Nullable;
 
 /// Selects or takes the snapshot that a [SourceGroup] is replicated from, and deletes snapshots
 /// that were taken for replication once no replica needs them.
-final class SourceSnapshots {
+public final class SourceSnapshots {
   private static final DateTimeFormatter NAME =
       DateTimeFormatter.ofPattern("'copy-'yyyy-MM-dd-HHmmss");
 
@@ -60,13 +60,13 @@ final class SourceSnapshots {
   /// @param snapshots by the address of their disk; a disk without snapshots is missing
   /// @param upToDate they have the content that the disks had when they were selected
   /// @param failure why no snapshot could be taken; `snapshots` are the existing ones then
-  record Selection(
+  public record Selection(
       Map<String, SnapshotView> snapshots,
       boolean upToDate,
       List<String> warnings,
       @Nullable VarveException failure) {}
 
-  SourceSnapshots(Context context, EngineServices services, SourceGroup group) {
+  public SourceSnapshots(Context context, EngineServices services, SourceGroup group) {
     this.context = context;
     this.services = services;
     this.replication = new ReplicationState(context);
@@ -78,7 +78,8 @@ final class SourceSnapshots {
   }
 
   /// @param force take a snapshot even if the disks are unchanged
-  Selection select(Copies.Snapshotting policy, boolean force, HookRunner hooks) throws IOException {
+  public Selection select(Copies.Snapshotting policy, boolean force, HookRunner hooks)
+      throws IOException {
     group.disks().forEach(disk -> RestoreRow.requireComplete(context, disk.disk()));
     for (Resolver.Found disk : group.disks()) {
       // A commit empties the active layer, so that the disk looks unchanged.
@@ -137,7 +138,7 @@ final class SourceSnapshots {
 
   /// Why the selected snapshot lacks UEFI variables or TPM state of the VM, if it does. Its disks
   /// are replicated nevertheless. A schedule reports that itself, and replaces the snapshot.
-  Optional<RefusedException> incomplete(Selection selection, Copies.Snapshotting policy) {
+  public Optional<RefusedException> incomplete(Selection selection, Copies.Snapshotting policy) {
     String vm = group.atomicVm();
     return vm == null || (policy == Copies.Snapshotting.UNLESS_SCHEDULED && !selection.upToDate())
         ? Optional.empty()
@@ -201,7 +202,7 @@ final class SourceSnapshots {
 
   /// The scheduled snapshots between a followed destination's last backup and the selected one,
   /// oldest first. Their own backups have failed.
-  List<Selection> missed(Selection selection, String to) {
+  public List<Selection> missed(Selection selection, String to) {
     Resolver.Found first = group.disks().getFirst();
     SourceHistory history = SourceHistory.of(services, address(first));
     SnapshotView selected = selection.snapshots().get(first.address());
@@ -351,7 +352,7 @@ final class SourceSnapshots {
   ///
   /// @param keepOldest another host has continued from that one, and a failback starts there
   /// @return the merge jobs
-  List<UUID> deleteUnneeded(boolean keepOldest) throws IOException {
+  public List<UUID> deleteUnneeded(boolean keepOldest) throws IOException {
     Map<Resolver.Found, List<SnapshotView>> temporary = new LinkedHashMap<>();
     Set<String> needed = new HashSet<>();
     for (Resolver.Found disk : group.all()) {
