@@ -30,11 +30,19 @@ public record BackupList(List<Backup> backups, List<String> damage) {
   private static final String TAG = "varve";
 
   static BackupList read(ResticRepository repository, BlobReader blobs) {
-    List<Backup> backups = new ArrayList<>();
+    return read(repository, blobs, List.of());
+  }
+
+  /// @param known from an earlier listing. Their files never change, and are not read again
+  static BackupList read(ResticRepository repository, BlobReader blobs, List<Backup> known) {
+    Map<Id, Long> files = repository.list(ResticRepository.SNAPSHOTS);
+    List<Backup> backups = new ArrayList<>(known);
+    backups.removeIf(each -> !files.containsKey(Id.parse(each.id())));
     List<String> damage = new ArrayList<>();
     repository.readAll(
         ResticRepository.SNAPSHOTS,
-        repository.list(ResticRepository.SNAPSHOTS),
+        files,
+        backups.stream().map(each -> Id.parse(each.id())).collect(Collectors.toSet()),
         (id, file) -> {
           JsonNode json = Json.MAPPER.readTree(file);
           if (json.path("tags").valueStream().anyMatch(tag -> TAG.equals(tag.stringValue(null)))) {

@@ -12,7 +12,6 @@ import io.varve.backup.restic.Tree;
 import io.varve.engine.DamagedException;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
-import io.varve.engine.model.Count;
 import io.varve.engine.model.Keep;
 import io.varve.engine.model.Schedule;
 import io.varve.engine.replica.BackupTarget;
@@ -23,10 +22,8 @@ import java.io.IOException;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.HashMap;
-import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
-import java.util.Set;
 import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 
@@ -127,18 +124,8 @@ final class BackupWriter {
 
   /// Stores and indexes everything that the backup's tree refers to, and returns the tree's id.
   ///
-  /// @param damaged the packs whose chunks are uploaded again
-  Id upload(Manifest manifest, SharedLock lock, Set<Id> damaged) throws IOException {
-    Set<Id> lost = new HashSet<>();
-    BlobIndex index =
-        repository.readIndexOfExistingPacks(damaged, lost::add, environment.warnings());
-    if (!lost.isEmpty()) {
-      environment
-          .warnings()
-          .accept(
-              "%s has lost %s, so older backups may be incomplete; this one does not use them"
-                  .formatted(repository.location(), Count.of(lost.size(), "pack")));
-    }
+  /// @param index receives the new blobs
+  Id upload(Manifest manifest, SharedLock lock, BlobIndex index) throws IOException {
     try (BlobWriter writer = new BlobWriter(repository, index, lock, () -> report(done, total))) {
       try {
         return writer.finish(tree(manifest, index, writer), manifest.taken());

@@ -67,11 +67,18 @@ public final class Repository implements AutoCloseable {
   private final ResticRepository files;
   private final BlobReader blobs;
   private final @Nullable ObjectRetention retention;
+  private @Nullable WriteSession session;
+
+  /// The last listing for [#write]. It is current until a backup is written.
+  private BackupList listing = new BackupList(List.of(), List.of());
+
+  private boolean listingCurrent;
 
   /// @param bucket null for a directory
   private record Connection(ObjectStore store, @Nullable S3Store bucket) {
     static Connection to(RepositorySettings settings) {
-      Throttle throttle = settings.rate() == 0 ? Throttle.NONE : new RateLimit(settings.rate());
+      Throttle throttle =
+          settings.rate() == 0 ? Throttle.NONE : RateLimit.of(settings.location(), settings.rate());
       S3Settings s3 = settings.s3();
       if (s3 == null) {
         return new Connection(new DirectoryStore(Path.of(settings.location()), throttle), null);
@@ -235,14 +242,18 @@ public final class Repository implements AutoCloseable {
   }
 
   /// Writes a backup unless the source's newest one has the same snapshot, locks it, and then
-  /// deletes the source's expired backups.
+  /// deletes the source's expired backups. Consecutive calls share restic's lock until [#close].
   ///
   /// @param repair also upload what that newest backup has lost, which costs reading the index
   public Written write(BackupTarget.Source source, Retention rule, boolean repair, ZoneId zone)
       throws IOException {
-    BackupList list = list();
-    list.damage().forEach(environment.warnings);
-    List<Backup> history = new ArrayList<>(list.of(source.id()));
+    boolean fresh = !listingCurrent;
+    if (fresh) {
+      listing = BackupList.read(files, blobs, listing.backups());
+      listing.damage().forEach(environment.warnings);
+      listingCurrent = true;
+    }
+    List<Backup> history = new ArrayList<>(listing.of(source.id()));
     Backup previous = history.isEmpty() ? null : history.getLast();
     Succession succession = Succession.of(source, previous, entry.name());
     long generation = succession.generation();
@@ -257,14 +268,23 @@ public final class Repository implements AutoCloseable {
       return new Written(
           previous, new BackupTarget.Stored(false, Map.of(), List.of(), generation), expired);
     }
-    try (SharedLock lock = lock()) {
+    listingCurrent = false;
+    if (!fresh) {
+      // Only a new listing decides about succession and retention.
+      return write(source, rule, repair, zone);
+    }
+    if (session == null) {
+      session = new WriteSession(files, lock(), environment);
+    }
+    SharedLock lock = session.lock();
+    try {
       if (retention != null) {
         Objects.requireNonNull(connection.bucket).retainUploadsUntil(retention.nextDate());
       }
       manifest = manifest.withSequence(same ? sequence : sequence + 1);
       Set<Id> damaged = home.damagedPacks(entry);
       damaged.addAll(overwrittenPacks());
-      Id tree = writer.upload(manifest, lock, damaged);
+      Id tree = writer.upload(manifest, lock, session.index(damaged, previous));
       lock.confirm();
       if (previous != null && previous.tree().equals(tree.toString())) {
         backup = previous;
@@ -290,6 +310,9 @@ public final class Repository implements AutoCloseable {
         expired.remove(backup);
         expired.forEach(each -> files.delete(ResticRepository.SNAPSHOTS, Id.parse(each.id())));
       }
+    } catch (IOException | RuntimeException e) {
+      endSession();
+      throw e;
     }
     List<String> notes = new ArrayList<>(succession.notes());
     expired.forEach(each -> notes.add("deleted the expired backup " + each.label()));
@@ -368,8 +391,16 @@ public final class Repository implements AutoCloseable {
     }
   }
 
+  private void endSession() {
+    try (WriteSession _ = session) {
+      session = null;
+    }
+  }
+
   @Override
   public void close() {
-    connection.store.close();
+    try (ObjectStore _ = connection.store) {
+      endSession();
+    }
   }
 }

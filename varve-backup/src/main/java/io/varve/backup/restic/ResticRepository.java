@@ -248,10 +248,24 @@ public final class ResticRepository {
       Map<Id, Long> files,
       BiConsumer<Id, byte[]> reader,
       Consumer<String> damage) {
-    cache.retain(directory, files.keySet());
+    readAll(directory, files, Set.of(), reader, damage);
+  }
+
+  /// The same without the files that the caller has read before.
+  public void readAll(
+      String directory,
+      Map<Id, Long> files,
+      Set<Id> known,
+      BiConsumer<Id, byte[]> reader,
+      Consumer<String> damage) {
+    if (known.isEmpty()) {
+      cache.retain(directory, files.keySet());
+    }
+    Map<Id, Long> unread = new LinkedHashMap<>(files);
+    unread.keySet().removeAll(known);
     try (Tasks<Runnable> tasks =
         new Tasks<>("repository", PARALLEL_READS, PARALLEL_READS, Runnable::run, () -> {})) {
-      files.forEach((id, size) ->
+      unread.forEach((id, size) ->
           tasks.submit(() -> {
             try {
               byte[] json = read(directory, id, size);
