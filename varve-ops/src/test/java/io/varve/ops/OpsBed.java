@@ -14,6 +14,7 @@ import io.varve.engine.model.DiskSpec;
 import io.varve.engine.model.PoolSpec;
 import io.varve.ops.auth.Caller;
 import io.varve.ops.cluster.Membership;
+import io.varve.ops.dispatch.Contexts;
 import io.varve.ops.dispatch.Dispatcher;
 import java.io.ByteArrayInputStream;
 import java.io.IOException;
@@ -29,6 +30,7 @@ public final class OpsBed implements AutoCloseable {
 
   private final Path folder;
   private final Varve varve;
+  private final Dispatcher.Environment host;
   private final Dispatcher dispatcher;
 
   public OpsBed(Path folder) throws IOException {
@@ -43,9 +45,8 @@ public final class OpsBed implements AutoCloseable {
     Path home = Files.createDirectories(folder.resolve("home"));
     this.folder = folder;
     this.varve = Varve.open(EngineConfig.of(home, SqliteCatalog.ofHome(home)).withClock(clock));
-    this.dispatcher =
-        new Dispatcher(
-            new Dispatcher.Environment(() -> varve, home, clock, System.getenv(), membership));
+    this.host = new Dispatcher.Environment(() -> varve, home, clock, System.getenv(), membership);
+    this.dispatcher = new Dispatcher(host);
   }
 
   /// A caller with a token.
@@ -55,6 +56,10 @@ public final class OpsBed implements AutoCloseable {
 
   public Varve varve() {
     return varve;
+  }
+
+  public OperationContext context(Observer observer) {
+    return Contexts.of(host, ADMIN, observer);
   }
 
   public Dispatcher dispatcher() {

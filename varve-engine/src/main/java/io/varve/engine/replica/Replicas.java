@@ -4,6 +4,7 @@ package io.varve.engine.replica;
 import io.varve.engine.Copies;
 import io.varve.engine.DiskAddress;
 import io.varve.engine.Varve;
+import io.varve.engine.model.VmView;
 import java.io.Closeable;
 import java.io.InputStream;
 import java.io.OutputStream;
@@ -51,6 +52,22 @@ public interface Replicas {
       @Nullable String sender,
       InputStream in,
       OutputStream out);
+
+  /// Disks that are sent together: those of a VM, or a single one.
+  ///
+  /// @param initial one of them has never been sent to the destination
+  /// @param originals the disks to send first, so that the replicas of fast clones are clones too
+  record Group(@Nullable VmView vm, List<String> disks, boolean initial, List<String> originals) {}
+
+  /// Divides disks into groups, originals before their clones. Different threads may send the
+  /// groups through the same run. It does not contact the destination.
+  ///
+  /// @param listener receives the disks that cannot be sent
+  List<Group> groups(Copies.Run run, List<String> disks, String to, Copies.Listener listener);
+
+  /// Records the current ids and names of the followed disks and VMs, so that they stay followed
+  /// when they are renamed. Older versions and recreated disks lack the ids.
+  void bindFollowed();
 
   /// Like [Copies.Run#send], for a target outside any pool. Each VM becomes one backup.
   ///

@@ -105,7 +105,9 @@ public final class CopyHandlers {
     if (request.takeOver()) {
       round.takeOver();
     }
-    round.send(disks, to, backups, results);
+    try (ReplicationRound.Session session = round.connect(to, backups)) {
+      session.send(disks, results);
+    }
 
     Collection<VarveException> failures = results.failures().values();
     // If all disks have failed for the same reason, the request has.

@@ -9,6 +9,8 @@ import io.varve.engine.model.CopyView;
 import io.varve.engine.model.ScheduleSubject;
 import io.varve.engine.model.UpkeepEvent;
 import io.varve.engine.model.UpkeepEvent.Kind;
+import io.varve.engine.model.VmView;
+import io.varve.engine.replica.Replicas;
 import io.varve.engine.view.ReplicationLapse;
 import io.varve.engine.vm.VmRollbacks;
 import io.varve.image.words.ShellWord;
@@ -20,9 +22,12 @@ import io.varve.ops.peer.Destination;
 import io.varve.ops.repository.RepositoryTarget;
 import io.varve.ops.sharing.ReplicationClaims;
 import java.io.IOException;
+import java.util.ArrayDeque;
 import java.util.ArrayList;
-import java.util.HashSet;
+import java.util.Deque;
+import java.util.HashMap;
 import java.util.LinkedHashMap;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -31,56 +36,132 @@ import java.util.function.BiConsumer;
 import org.jspecify.annotations.Nullable;
 
 /// The replication step of upkeep: updates the replicas of everything that is followed.
+///
+/// One thread plans the transfers, and several may send them. Each of those keeps its connection
+/// for its next transfer, until it calls [#disconnect].
 public final class FollowedReplication {
-  private FollowedReplication() {}
+  private final OperationContext context;
+  private final @Nullable String pool;
+  private final BiConsumer<String, UpkeepEvent> events;
+  private final Map<Thread, Worker> workers = new HashMap<>();
+
+  /// Workers may share a claim, so claims are released only when no worker is left.
+  private final Deque<ReplicationClaims> claims = new ArrayDeque<>();
 
   /// @param pool only what is followed in this pool; null for all
   /// @param events receives each event with its destination
-  public static void run(
-      OperationContext context, @Nullable String pool, BiConsumer<String, UpkeepEvent> events)
-      throws IOException {
-    try (ReplicationClaims claims = new ReplicationClaims(context)) {
-      run(context, pool, claims, events);
+  public FollowedReplication(
+      OperationContext context, @Nullable String pool, BiConsumer<String, UpkeepEvent> events) {
+    this.context = context;
+    this.pool = pool;
+    this.events = events;
+  }
+
+  /// The update of one VM or disk at one destination.
+  public static final class Transfer {
+    private final Route route;
+    private final Replicas.Group group;
+
+    private Transfer(Route route, Replicas.Group group) {
+      this.route = route;
+      this.group = group;
+    }
+
+    public Destination to() {
+      return route.to;
+    }
+
+    public Replicas.Group group() {
+      return group;
     }
   }
 
-  private static List<Copies.Followed> claim(
-      List<Copies.Followed> all, ReplicationClaims claims, BiConsumer<String, UpkeepEvent> events) {
-    List<Copies.Followed> due = new ArrayList<>();
-    for (Copies.Followed each : all) {
-      Problem obstacle = claims.obstacle(each).orElse(null);
-      if (obstacle != null) {
-        String cure = Objects.requireNonNullElse(obstacle.cure(), "");
-        for (String disk : each.disks()) {
-          events.accept(each.to(), failure(disk, "this host " + obstacle.detail(), cure));
-        }
-      } else if (claims.claim(each)) {
-        due.add(each);
-      } else {
-        events.accept(each.to(), note(each.what(), "another host replicates it to " + each.to()));
+  /// What the transfers of one round to one destination share.
+  ///
+  /// @param follows those that include each disk
+  private record Route(
+      ReplicationRound round, Destination to, Map<String, List<Copies.Followed>> follows) {}
+
+  /// Lists the transfers, and reports what cannot be replicated. It contacts no destination.
+  public List<Transfer> plan() {
+    try {
+      Replicas.of(context.varve()).bindFollowed();
+    } catch (VarveException e) {
+      context.warn("replication would not follow a rename: " + e.reason());
+    }
+    Copies copies = context.varve().copies();
+    try (ReplicationClaims others = new ReplicationClaims(context)) {
+      reportUnfollowed(copies, others);
+    }
+    Map<Set<String>, List<Copies.Followed>> byRights = new LinkedHashMap<>();
+    // Unlimited ones first, because they can send a VM as a whole.
+    byRights.put(Set.of(), new ArrayList<>());
+    for (Copies.Followed each : copies.followed()) {
+      if (pool != null && !isIn(each, pool)) {
+        continue;
+      }
+      if (each.problem() != null) {
+        events.accept(each.to(), failure(each.what(), each.to(), each.problem(), cure(each)));
+      }
+      if (!each.disks().isEmpty()) {
+        byRights.computeIfAbsent(each.pools(), _ -> new ArrayList<>()).add(each);
       }
     }
-    return due;
+    Map<String, Map<String, List<Copies.Followed>>> planned = new HashMap<>();
+    List<Transfer> transfers = new ArrayList<>();
+    byRights.forEach(
+        (pools, due) -> transfers.addAll(plan(context.varve(pools).copies(), due, planned)));
+    return transfers;
   }
 
-  private static void run(
-      OperationContext context,
-      @Nullable String pool,
-      ReplicationClaims claims,
-      BiConsumer<String, UpkeepEvent> events)
-      throws IOException {
-    Copies copies = context.varve().copies();
-    List<Copies.Followed> due =
-        claim(
-            copies.followed().stream().filter(each -> pool == null || isIn(each, pool)).toList(),
-            claims,
-            events);
+  /// @param copies limited to the pools of the caller who stored `due`
+  /// @param planned [Route#follows] by destination; it is extended
+  private List<Transfer> plan(
+      Copies copies,
+      List<Copies.Followed> due,
+      Map<String, Map<String, List<Copies.Followed>>> planned) {
+    // Disks of a VM that are followed singly move together.
+    Map<String, List<String>> byDestination = new LinkedHashMap<>();
+    for (Copies.Followed each : due) {
+      for (String disk : each.disks()) {
+        List<Copies.Followed> follows =
+            planned
+                .computeIfAbsent(each.to(), _ -> new HashMap<>())
+                .computeIfAbsent(disk, _ -> new ArrayList<>());
+        if (follows.isEmpty()) {
+          byDestination.computeIfAbsent(each.to(), _ -> new ArrayList<>()).add(disk);
+        }
+        follows.add(each);
+      }
+    }
+    List<String> all = byDestination.values().stream().flatMap(List::stream).toList();
+    if (all.isEmpty()) {
+      return List.of();
+    }
+    ReplicationRound round =
+        new ReplicationRound(context, copies, all, Copies.Snapshotting.UNLESS_SCHEDULED, true);
+    round.useHooks(text ->
+        events.accept(
+            String.join(", ", byDestination.keySet()),
+            new UpkeepEvent(Kind.FAILED, "hooks", List.of(), text, "", 0, List.of())));
+    List<Transfer> transfers = new ArrayList<>();
+    byDestination.forEach((to, disks) -> {
+      Route route =
+          new Route(round, Destination.parse(to), Objects.requireNonNull(planned.get(to)));
+      round
+          .groups(disks, route.to, new Reporter(route.to, events))
+          .forEach(group -> transfers.add(new Transfer(route, group)));
+    });
+    return transfers;
+  }
+
+  private void reportUnfollowed(Copies copies, ReplicationClaims others) {
     // The other steps of upkeep report a pool that cannot be read.
     for (CopyView copy : copies.list((_, _) -> {})) {
       if (pool != null && !pool.equals(Addresses.pool(copy.disk()))) {
         continue;
       }
-      String missing = copy.followedElsewhere() ? claims.missingHost(copy).orElse(null) : null;
+      String missing = copy.followedElsewhere() ? others.missingHost(copy).orElse(null) : null;
       if (missing != null) {
         String reason = "only host '%s' can do that, and it is down".formatted(missing);
         String cure = "Start that host, or replicate to a destination that all hosts reach.";
@@ -93,31 +174,97 @@ public final class FollowedReplication {
             note(copy.disk(), TransferResults.followedElsewhere(copy.disk(), copy.to())));
       }
     }
-    Map<Set<String>, List<Copies.Followed>> byRights = new LinkedHashMap<>();
-    // Unlimited ones first, because they can send a VM as a whole.
-    byRights.put(Set.of(), new ArrayList<>());
-    for (Copies.Followed each : due) {
-      if (each.problem() != null) {
-        events.accept(each.to(), failure(each.what(), each.to(), each.problem(), cure(each)));
-      }
-      if (!each.disks().isEmpty()) {
-        reportUncoveredDisks(context, each, events);
-        byRights.computeIfAbsent(each.pools(), _ -> new ArrayList<>()).add(each);
-      }
-    }
+  }
 
-    Set<Pair> sent = new HashSet<>();
-    for (Map.Entry<Set<String>, List<Copies.Followed>> each : byRights.entrySet()) {
-      send(context, context.varve(each.getKey()).copies(), each.getValue(), sent, events);
+  public void send(Transfer transfer) throws IOException {
+    Worker worker = worker(transfer.route);
+    if (!worker.route.equals(transfer.route)) {
+      disconnect();
+      worker = worker(transfer.route);
+    }
+    worker.send(transfer.group);
+  }
+
+  private synchronized Worker worker(Route route) {
+    return workers.computeIfAbsent(Thread.currentThread(), _ -> new Worker(route));
+  }
+
+  /// Closes the calling thread's connection, if it has one.
+  public void disconnect() throws IOException {
+    Worker worker;
+    synchronized (this) {
+      worker = workers.remove(Thread.currentThread());
+    }
+    if (worker != null) {
+      try (ReplicationRound.Session _ = worker.session) {
+        release(worker.own);
+      }
     }
   }
 
-  private static void reportUncoveredDisks(
-      OperationContext context, Copies.Followed followed, BiConsumer<String, UpkeepEvent> events) {
+  private synchronized void release(ReplicationClaims own) {
+    claims.add(own);
+    while (workers.isEmpty() && !claims.isEmpty()) {
+      claims.remove().close();
+    }
+  }
+
+  /// The claims and the connection of one thread.
+  private final class Worker {
+    private final Route route;
+    private final ReplicationClaims own = new ReplicationClaims(context);
+    private final Map<String, Boolean> claimed = new HashMap<>();
+    private ReplicationRound.@Nullable Session session;
+
+    Worker(Route route) {
+      this.route = route;
+    }
+
+    void send(Replicas.Group group) throws IOException {
+      Set<String> disks = new LinkedHashSet<>();
+      for (String disk : group.disks()) {
+        for (Copies.Followed each : route.follows.getOrDefault(disk, List.of())) {
+          if (claimed.computeIfAbsent(each.what(), _ -> claim(each, group.vm()))) {
+            disks.add(disk);
+          }
+        }
+      }
+      if (!disks.isEmpty()) {
+        if (session == null) {
+          session = route.round.connect(route.to, RepositoryTarget.Options.SCHEDULED);
+        }
+        session.send(List.copyOf(disks), new Reporter(route.to, events));
+      }
+    }
+
+    private boolean claim(Copies.Followed followed, @Nullable VmView vm) {
+      String to = followed.to();
+      Problem obstacle = own.obstacle(followed).orElse(null);
+      if (obstacle != null) {
+        String cure = Objects.requireNonNullElse(obstacle.cure(), "");
+        for (String disk : followed.disks()) {
+          events.accept(to, failure(disk, "this host " + obstacle.detail(), cure));
+        }
+        return false;
+      }
+      if (!own.claim(followed)) {
+        events.accept(to, note(followed.what(), "another host replicates it to " + to));
+        return false;
+      }
+      reportUncoveredDisks(followed, vm);
+      return true;
+    }
+  }
+
+  /// @param known the VM of one of its disks, which two VMs may share
+  private void reportUncoveredDisks(Copies.Followed followed, @Nullable VmView known) {
     String vm = ScheduleSubject.nameOf(ScheduleSubject.Kind.VM, followed.what()).orElse(null);
     if (vm != null && followed.problem() == null) {
-      for (String device :
-          UncoveredDisks.of(context, VmRollbacks.of(context.varve()).inspect(vm))) {
+      VmView view =
+          known != null && known.name().equals(vm)
+              ? known
+              : VmRollbacks.of(context.varve()).inspect(vm);
+      for (String device : UncoveredDisks.notExcluded(context, view)) {
         events.accept(
             followed.to(),
             new UpkeepEvent(
@@ -139,43 +286,6 @@ public final class FollowedReplication {
     return failure(copy.disk(), copy.to(), ReplicationLapse.PROBLEM, cure);
   }
 
-  private record Pair(String disk, String destination) {}
-
-  /// @param copies limited to the pools of the caller who stored `due`
-  /// @param sent what this upkeep has sent already, and is extended
-  private static void send(
-      OperationContext context,
-      Copies copies,
-      List<Copies.Followed> due,
-      Set<Pair> sent,
-      BiConsumer<String, UpkeepEvent> events)
-      throws IOException {
-    // One batch for each destination, so that disks of a VM which are followed singly move
-    // together.
-    Map<String, List<String>> byDestination = new LinkedHashMap<>();
-    for (Copies.Followed each : due) {
-      for (String disk : each.disks()) {
-        if (sent.add(new Pair(disk, each.to()))) {
-          byDestination.computeIfAbsent(each.to(), _ -> new ArrayList<>()).add(disk);
-        }
-      }
-      recordDiskId(copies, each, events);
-    }
-
-    List<String> all = byDestination.values().stream().flatMap(List::stream).toList();
-    ReplicationRound run =
-        new ReplicationRound(context, copies, all, Copies.Snapshotting.UNLESS_SCHEDULED, true);
-    for (Map.Entry<String, List<String>> each : byDestination.entrySet()) {
-      Destination place = Destination.parse(each.getKey());
-      run.useHooks(text ->
-          events.accept(
-              each.getKey(),
-              new UpkeepEvent(Kind.FAILED, "hooks", List.of(), text, "", 0, List.of())));
-      run.send(
-          each.getValue(), place, RepositoryTarget.Options.SCHEDULED, new Reporter(place, events));
-    }
-  }
-
   private static String cure(Copies.Followed followed) {
     String what = ShellWord.of(followed.what());
     String to = ShellWord.of(followed.to());
@@ -186,19 +296,6 @@ public final class FollowedReplication {
                 .formatted(what, to)
             + ". Otherwise "
             + forget;
-  }
-
-  /// Following a disk again records its id, which older versions and recreated disks lack.
-  private static void recordDiskId(
-      Copies copies, Copies.Followed followed, BiConsumer<String, UpkeepEvent> events) {
-    try {
-      if (ScheduleSubject.nameOf(ScheduleSubject.Kind.DISK, followed.what()).isPresent()) {
-        copies.follow(followed.what(), followed.to(), true);
-      }
-    } catch (VarveException e) {
-      events.accept(
-          followed.to(), note(followed.what(), "a rename would not be followed: " + e.reason()));
-    }
   }
 
   /// A VM with one disk in the pool is replicated as a whole.

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.ops.copy;
 
+import io.varve.engine.CancelledException;
 import io.varve.engine.Copies;
 import io.varve.engine.DiskAddress;
 import io.varve.engine.VarveException;
@@ -11,8 +12,10 @@ import io.varve.ops.peer.Destination;
 import io.varve.ops.peer.PeerLink;
 import io.varve.ops.repository.RepositoryTarget;
 import io.varve.ops.sharing.SharedUpkeep;
+import java.io.Closeable;
 import java.io.IOException;
 import java.util.List;
+import java.util.function.BiConsumer;
 import java.util.function.Consumer;
 
 /// Opens a connection for each destination of a run, and records failures for `copy list`.
@@ -50,58 +53,65 @@ final class ReplicationRound {
     run.includeMemory(include);
   }
 
-  void send(
-      List<String> disks,
-      Destination place,
-      RepositoryTarget.Options backups,
-      Copies.Listener listener)
-      throws IOException {
-    Copies.Listener recording =
-        new Copies.Listener() {
-          @Override
-          public void sent(CopyOutcome outcome) {
-            listener.sent(outcome);
-          }
+  List<Replicas.Group> groups(List<String> disks, Destination place, Copies.Listener listener) {
+    return ((Replicas) copies).groups(run, disks, place.toString(), recording(place, listener));
+  }
 
-          @Override
-          public void failed(String disk, VarveException why) {
-            listener.failed(disk, why);
-            record(disk, place, why);
-          }
-        };
-    if (place.isRepository()) {
-      backUp(disks, place, backups, recording);
-      return;
+  /// A connection to one destination. For one thread.
+  record Session(BiConsumer<List<String>, Copies.Listener> sender, Closeable transport)
+      implements Closeable {
+    void send(List<String> disks, Copies.Listener listener) {
+      sender.accept(disks, listener);
     }
-    PeerLink.Connected link;
-    try {
-      link = PeerLink.toReceiver(context, copies, place, batch);
-    } catch (VarveException e) {
-      disks.forEach(disk -> recording.failed(disk, e));
-      return;
-    }
-    try (PeerLink _ = link.link();
-        Copies.Connection connection = link.client()) {
-      run.send(connection, disks, place.disk(), place.toString(), recording);
+
+    @Override
+    public void close() throws IOException {
+      transport.close();
     }
   }
 
-  private void backUp(
-      List<String> disks,
-      Destination place,
-      RepositoryTarget.Options options,
-      Copies.Listener listener)
-      throws IOException {
-    RepositoryTarget target;
+  /// If the destination cannot be reached, the session fails each disk without another attempt.
+  Session connect(Destination place, RepositoryTarget.Options backups) throws IOException {
+    String to = place.toString();
     try {
-      target = new RepositoryTarget(context, place.repository(), options);
+      if (place.isRepository()) {
+        RepositoryTarget target = new RepositoryTarget(context, place.repository(), backups);
+        return new Session(
+            (disks, listener) ->
+                ((Replicas) copies).backUp(run, disks, to, target, recording(place, listener)),
+            target::close);
+      }
+      PeerLink.Connected peer = PeerLink.toReceiver(context, copies, place, batch);
+      return new Session(
+          (disks, listener) ->
+              run.send(peer.client(), disks, place.disk(), to, recording(place, listener)),
+          () -> {
+            try (PeerLink _ = peer.link()) {
+              peer.client().close();
+            }
+          });
+    } catch (CancelledException e) {
+      throw e;
     } catch (VarveException e) {
-      disks.forEach(disk -> listener.failed(disk, e));
-      return;
+      return new Session(
+          (disks, listener) -> disks.forEach(disk -> recording(place, listener).failed(disk, e)),
+          () -> {});
     }
-    try (target) {
-      ((Replicas) copies).backUp(run, disks, place.toString(), target, listener);
-    }
+  }
+
+  private Copies.Listener recording(Destination place, Copies.Listener listener) {
+    return new Copies.Listener() {
+      @Override
+      public void sent(CopyOutcome outcome) {
+        listener.sent(outcome);
+      }
+
+      @Override
+      public void failed(String disk, VarveException why) {
+        listener.failed(disk, why);
+        record(disk, place, why);
+      }
+    };
   }
 
   private void record(String disk, Destination place, VarveException why) {

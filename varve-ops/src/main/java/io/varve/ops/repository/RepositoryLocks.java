@@ -15,7 +15,6 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
-import java.util.function.BiConsumer;
 import org.jspecify.annotations.Nullable;
 
 /// Extends the Object Lock of repositories, and reports its state without contacting them.
@@ -34,26 +33,6 @@ public final class RepositoryLocks {
     } catch (VarveException e) {
       RepositoryAccess.of(context).recordLockProblem(entry, e.reason());
       throw e;
-    }
-  }
-
-  /// The step of upkeep. It covers the objects that `restic prune` has written.
-  ///
-  /// @param failures receives each repository that is not protected, and why
-  public static void extendAll(
-      OperationContext context, BiConsumer<String, VarveException> failures) throws IOException {
-    Repositories home = RepositoryAccess.of(context);
-    for (String name : home.names()) {
-      try {
-        Repositories.Entry entry = home.get(name);
-        if (isLocked(entry)) {
-          extend(context, entry);
-        }
-      } catch (CancelledException e) {
-        throw e;
-      } catch (VarveException e) {
-        failures.accept(RepositoryAccess.PREFIX + name, e);
-      }
     }
   }
 

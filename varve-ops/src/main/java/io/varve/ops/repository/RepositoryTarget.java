@@ -11,6 +11,7 @@ import io.varve.engine.replica.BackupTarget;
 import io.varve.ops.OperationContext;
 import java.io.IOException;
 import java.time.ZoneId;
+import java.util.List;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
@@ -21,6 +22,7 @@ public final class RepositoryTarget implements BackupTarget, AutoCloseable {
   private final OperationContext context;
   private final Repository repository;
   private final Options options;
+  private @Nullable List<ScheduleView> schedules;
 
   /// @param keep a retention rule or [#KEEP_ALL]; null for that of the previous backup
   /// @param rate null for the repository's
@@ -67,7 +69,10 @@ public final class RepositoryTarget implements BackupTarget, AutoCloseable {
     if (previous != null) {
       return previous.manifest().keep();
     }
-    return context.varve().schedules().list().stream()
+    if (schedules == null) {
+      schedules = context.varve().schedules().list();
+    }
+    return schedules.stream()
         .map(ScheduleView::schedule)
         .filter(each -> source.state() != null && each.subject().kind() == ScheduleSubject.Kind.VM)
         .filter(each -> each.subject().name().equals(source.name()) && !each.keep().isNone())

@@ -9,47 +9,35 @@ import io.varve.api.schedule.UpkeepReport;
 import io.varve.engine.CancelledException;
 import io.varve.engine.Varve;
 import io.varve.engine.VarveException;
-import io.varve.engine.model.HeldOpen;
 import io.varve.engine.model.JobView;
-import io.varve.engine.model.PoolView;
 import io.varve.engine.model.UpkeepEvent;
-import io.varve.engine.recovery.Verifications;
 import io.varve.engine.view.VmDirectory;
 import io.varve.ops.OperationContext;
-import io.varve.ops.copy.FollowedReplication;
-import io.varve.ops.hook.Failure;
 import io.varve.ops.hook.HookCoverage;
-import io.varve.ops.hook.Notifier;
 import io.varve.ops.job.FreedSpace;
 import io.varve.ops.job.JobResults;
 import io.varve.ops.job.StalledJobs;
-import io.varve.ops.recovery.BackupVerification;
-import io.varve.ops.repository.RepositoryLocks;
-import io.varve.ops.scrub.BackgroundChecksums;
 import io.varve.ops.sharing.ClusterSettings;
 import io.varve.ops.sharing.SharedUpkeep;
 import io.varve.ops.vm.LibvirtWarnings;
 import java.io.IOException;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
-import java.util.Queue;
-import java.util.concurrent.CancellationException;
-import java.util.concurrent.ConcurrentLinkedQueue;
-import java.util.concurrent.ExecutionException;
-import java.util.concurrent.FutureTask;
-import java.util.concurrent.TimeUnit;
-import java.util.concurrent.TimeoutException;
 import org.jspecify.annotations.Nullable;
 
-/// One upkeep: schedules and retention first, then replication, jobs and checksums. Failures go to
-/// the home's hooks.
+/// One upkeep: schedules and retention first, then the [UpkeepWork]. Failures go to the home's
+/// hooks.
 final class UpkeepTask {
-  /// How often schedules are checked while replication and jobs run, which may take hours.
-  private static final int RECHECK_SECONDS = 60;
+  private static final Duration TICK = Duration.ofSeconds(5);
 
-  /// A scrub of one large layer may take hours too, and must not hold up replication.
-  private static final int RECHECKS_PER_REPLICATION = 5;
+  /// Schedules are checked every minute.
+  private static final int TICKS_PER_RECHECK = 12;
+
+  /// Everything else runs every 15 minutes, as under the timer. Replication must not run more
+  /// often, because it takes a snapshot of each running VM that has no schedule.
+  private static final int TICKS_PER_ROUND = 15 * TICKS_PER_RECHECK;
 
   private static final int EXIT_FAILED = 1;
   private static final int EXIT_TOO_FULL = 3;
@@ -58,53 +46,59 @@ final class UpkeepTask {
   private final Varve varve;
   private final @Nullable String pool;
   private final boolean dryRun;
-  private final UpkeepAudit audit;
-  private final List<UpkeepEvent> events = new ArrayList<>();
-  private final List<Failure> unsent = new ArrayList<>();
-  private volatile boolean scrubbing;
-
-  /// The result of the jobs and refreshes in each pool.
-  private final Queue<FreedSpace> reclaimed = new ConcurrentLinkedQueue<>();
+  private final Duration tick;
+  private final UpkeepLog log;
 
   UpkeepTask(RunUpkeep request, OperationContext context) {
+    this(request, context, TICK);
+  }
+
+  UpkeepTask(RunUpkeep request, OperationContext context, Duration tick) {
     this.context = context;
     this.varve = context.varve();
     this.pool = request.pool();
     this.dryRun = request.dryRun();
-    this.audit = new UpkeepAudit(context);
+    this.tick = tick;
+    this.log = new UpkeepLog(context, dryRun);
   }
 
   UpkeepReport run() throws IOException {
     List<Job> jobs;
     List<String> warnings = new ArrayList<>();
-    try {
+    UpkeepWork work = new UpkeepWork(context, pool, log);
+    try (work) {
       if (!dryRun) {
-        attempt("settings", this::refreshSettings);
+        log.attempt("settings", this::refreshSettings);
       }
       runSchedules();
-      attempt("VMs", this::reportSuspendedVms);
-      attempt("hooks", this::reportUnmatchedHooks);
-      sendNotifications();
-      List<JobView> run = dryRun ? List.of() : runLongWork();
+      log.attempt("VMs", this::reportSuspendedVms);
+      log.attempt("hooks", this::reportUnmatchedHooks);
+      log.sendNotifications();
+      if (!dryRun) {
+        runLongWork(work);
+      }
+      List<JobView> run = work.jobs();
       warnings.addAll(StalledJobs.warnings(run, context.clock().instant()));
       jobs = JobResults.of(varve, run);
       for (Job job : jobs) {
         if (job.needsAction()) {
-          notifyLater(job.subject(), "job %s: %s".formatted(job.shortId(), job.reason()), "");
+          log.notifyLater(job.subject(), "job %s: %s".formatted(job.shortId(), job.reason()), "");
         }
       }
     } catch (VarveException e) {
       if (!(e instanceof CancelledException)) {
-        notifyLater("upkeep", e.reason(), e.cure());
+        log.notifyLater("upkeep", e.reason(), e.cure());
       }
       throw e;
     } finally {
-      sendNotifications();
+      log.sendNotifications();
     }
-    boolean failed = happened(UpkeepEvent.Kind.FAILED) || jobs.stream().anyMatch(Job::needsAction);
-    int exitCode = failed ? EXIT_FAILED : happened(UpkeepEvent.Kind.FULL) ? EXIT_TOO_FULL : 0;
+    boolean failed =
+        log.happened(UpkeepEvent.Kind.FAILED) || jobs.stream().anyMatch(Job::needsAction);
+    int exitCode = failed ? EXIT_FAILED : log.happened(UpkeepEvent.Kind.FULL) ? EXIT_TOO_FULL : 0;
     warnings.addAll(LibvirtWarnings.nearLimit(varve, each -> pool == null || pool.equals(each)));
-    FreedSpace space = reclaimed.stream().reduce(FreedSpace.NONE, FreedSpace::plus);
+    FreedSpace space = work.freed();
+    List<UpkeepEvent> events = log.events();
     return new UpkeepReport(
         events.stream().map(ScheduleResults::of).toList(),
         jobs,
@@ -115,28 +109,28 @@ final class UpkeepTask {
         space.held());
   }
 
-  private void runSchedules() {
+  private List<UpkeepEvent> runSchedules() {
+    List<UpkeepEvent> events = new ArrayList<>();
     varve
         .schedules()
         .run(
             pool,
             dryRun,
             event -> {
-              report(event);
-              if (!dryRun) {
-                audit.scheduled(event);
-              }
+              events.add(event);
+              log.scheduled(event);
             },
-            SharedUpkeep.snapshotHooks(context, this::hookFailed));
+            SharedUpkeep.snapshotHooks(context, log::hookFailed));
     if (!dryRun && pool == null) {
       UpkeepRecord.write(context, true);
     }
+    return events;
   }
 
   private void refreshSettings() throws IOException {
     for (Problem each : ClusterSettings.refresh(context)) {
       String cure = Objects.requireNonNullElse(each.cure(), "");
-      report(
+      log.report(
           new UpkeepEvent(
               UpkeepEvent.Kind.FAILED, "settings", List.of(), each.detail(), cure, 0, List.of()));
     }
@@ -145,15 +139,15 @@ final class UpkeepTask {
   private void reportSuspendedVms() {
     for (VmDirectory.Suspended vm : VmDirectory.of(context.varve()).suspended()) {
       String text = vm.describe() + ". " + vm.cure();
-      report(
+      log.report(
           new UpkeepEvent(
               UpkeepEvent.Kind.NOTE, "VM " + vm.name(), List.of(), text, "", 0, List.of()));
     }
   }
 
   private void reportUnmatchedHooks() {
-    for (Hook hook : new HookCoverage(context).unmatched(this::hookFailed)) {
-      report(
+    for (Hook hook : new HookCoverage(context).unmatched(log::hookFailed)) {
+      log.report(
           new UpkeepEvent(
               hook.required() ? UpkeepEvent.Kind.FAILED : UpkeepEvent.Kind.NOTE,
               "hooks",
@@ -165,164 +159,25 @@ final class UpkeepTask {
     }
   }
 
-  private synchronized void notifyLater(String subject, String text, String cure) {
-    if (!dryRun) {
-      unsent.add(new Failure(subject, text, cure));
-    }
-  }
-
-  private void sendNotifications() {
-    List<Failure> failures;
-    synchronized (this) {
-      failures = List.copyOf(unsent);
-      unsent.clear();
-    }
-    Notifier.send(context, failures).forEach(this::hookFailed);
-  }
-
-  /// Is not passed on to the hooks, and is reported once.
-  private synchronized void hookFailed(String text) {
-    UpkeepEvent event =
-        new UpkeepEvent(UpkeepEvent.Kind.FAILED, "hooks", List.of(), text, "", 0, List.of());
-    if (!events.contains(event)) {
-      events.add(event);
-      context.event(ScheduleResults.of(event));
-    }
-  }
-
-  private List<JobView> runLongWork() throws IOException {
-    FutureTask<List<JobView>> work = new FutureTask<>(this::replicateAndRunJobs);
-    Thread.ofPlatform().name("jobs").start(work);
-    int rechecks = 0;
-    while (true) {
-      try {
-        return work.get(RECHECK_SECONDS, TimeUnit.SECONDS);
-      } catch (TimeoutException _) {
-        attempt("schedules", this::runSchedules);
-        if (scrubbing && ++rechecks % RECHECKS_PER_REPLICATION == 0) {
-          replicate();
-        }
-        sendNotifications();
-      } catch (InterruptedException _) {
-        work.cancel(true);
-        Thread.currentThread().interrupt();
-        throw new CancellationException("upkeep was interrupted");
-      } catch (ExecutionException e) {
-        switch (e.getCause()) {
-          case IOException cause -> throw cause;
-          case RuntimeException cause -> throw cause;
-          case Error cause -> throw cause;
-          case null, default -> throw new IllegalStateException(e);
-        }
+  /// The timer starts no upkeep while this one runs, so this one starts what becomes due.
+  private void runLongWork(UpkeepWork work) throws IOException {
+    work.submitAll();
+    for (long ticks = 1; !work.await(tick); ticks++) {
+      if (ticks % TICKS_PER_RECHECK == 0) {
+        boolean all = ticks % TICKS_PER_ROUND == 0;
+        work.guard(() -> log.attempt("schedules", () -> recheck(work, all)));
       }
+      log.sendNotifications();
     }
   }
 
-  private void replicate() throws IOException {
-    attempt(
-        "replication",
-        () ->
-            FollowedReplication.run(
-                context,
-                pool,
-                (to, event) -> {
-                  report(event);
-                  audit.replicated(to, event);
-                }));
-  }
-
-  private List<JobView> replicateAndRunJobs() throws IOException {
-    replicate();
-    if (pool == null) {
-      RepositoryLocks.extendAll(
-          context, (repository, e) -> failed(repository, "Object Lock was not extended: ", e));
+  private void recheck(UpkeepWork work, boolean all) throws IOException {
+    log.nextRound();
+    List<UpkeepEvent> events = runSchedules();
+    if (all) {
+      work.submitAll();
+    } else {
+      work.submitAfter(events);
     }
-    List<JobView> jobs = new ArrayList<>();
-    List<String> pools =
-        pool != null ? List.of(pool) : varve.pools().list().stream().map(PoolView::name).toList();
-    // One pool at a time, so that a damaged pool does not stop the others.
-    for (String each : pools) {
-      attempt(each, () -> jobs.addAll(runJobs(each)));
-    }
-    scrub();
-    attempt(
-        "boot tests",
-        () ->
-            Verifications.of(varve)
-                .runDue(
-                    pool,
-                    test -> SharedUpkeep.testsBoot(context, test),
-                    new BackupVerification(context),
-                    event -> {
-                      report(event);
-                      audit.scheduled(event);
-                    }));
-    return jobs;
-  }
-
-  private List<JobView> runJobs(String name) {
-    HeldOpen before = varve.space().heldOpen(name);
-    List<JobView> jobs = varve.jobs().runAll(name, (what, e) -> failed(name, what + ": ", e));
-    long deleted = jobs.stream().mapToLong(JobView::deletedBytes).sum();
-    reclaimed.add(FreedSpace.of(deleted, before, varve.space().heldOpen(name)));
-    return jobs;
-  }
-
-  private void scrub() throws IOException {
-    scrubbing = true;
-    for (String each : BackgroundChecksums.pools(varve)) {
-      if (pool == null || pool.equals(each)) {
-        attempt(
-            each,
-            () ->
-                BackgroundChecksums.upkeep(
-                    context,
-                    each,
-                    event -> {
-                      report(event);
-                      audit.scheduled(event);
-                    }));
-      }
-    }
-  }
-
-  private interface Step {
-    void run() throws IOException;
-  }
-
-  private void attempt(String subject, Step step) throws IOException {
-    try {
-      step.run();
-    } catch (CancelledException e) {
-      throw e;
-    } catch (VarveException e) {
-      failed(subject, "", e);
-    }
-  }
-
-  private void failed(String subject, String prefix, VarveException cause) {
-    UpkeepEvent event =
-        new UpkeepEvent(
-            UpkeepEvent.Kind.FAILED,
-            subject,
-            List.of(),
-            prefix + cause.reason(),
-            cause.cure(),
-            0,
-            List.of());
-    report(event);
-    audit.scheduled(event);
-  }
-
-  private synchronized void report(UpkeepEvent event) {
-    events.add(event);
-    context.event(ScheduleResults.of(event));
-    if (event.kind() == UpkeepEvent.Kind.FAILED || event.kind() == UpkeepEvent.Kind.FULL) {
-      notifyLater(event.subject(), event.text(), event.cure());
-    }
-  }
-
-  private synchronized boolean happened(UpkeepEvent.Kind kind) {
-    return events.stream().anyMatch(event -> event.kind() == kind);
   }
 }

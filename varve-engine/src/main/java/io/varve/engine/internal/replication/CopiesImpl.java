@@ -168,6 +168,19 @@ public final class CopiesImpl implements Copies, Replicas {
   }
 
   @Override
+  public List<Group> groups(Run run, List<String> disks, String to, Listener listener) {
+    return Problems.guard(() -> ((ReplicationRun) run).groups(disks, to, listener));
+  }
+
+  @Override
+  public void bindFollowed() {
+    Problems.guard(() -> {
+      follows.bind();
+      return true;
+    });
+  }
+
+  @Override
   public void backUp(
       Run run, List<String> disks, String to, BackupTarget target, Listener listener) {
     ((ReplicationRun) run).backUp(disks, to, target, listener);
@@ -290,7 +303,8 @@ public final class CopiesImpl implements Copies, Replicas {
   public void failed(DiskAddress disk, String to, String why) {
     Problems.guard(() -> {
       Resolver.Found found = dependencies.resolver().disk(disk);
-      replication.failed(found, to, why, follows.followed().test(found, to));
+      replication.failed(
+          found, to, why, replication.isFollowed(found, to) || follows.followed().test(found, to));
       return true;
     });
   }

@@ -7,6 +7,7 @@ import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
 import io.varve.engine.VarveException;
 import io.varve.engine.internal.lifecycle.GenerationRow;
+import io.varve.engine.internal.lifecycle.TransferPin;
 import io.varve.engine.internal.machine.VmCatalog;
 import io.varve.engine.internal.metadata.ClusterRow;
 import io.varve.engine.internal.pool.Context;
@@ -99,9 +100,13 @@ record GroupBackup(
 
   /// Backs up the scheduled snapshots that were missed, and then the selected one.
   ///
+  /// @param pin is released before unneeded snapshots are deleted
   /// @return the outcome for each disk
   List<CopyOutcome> store(
-      SourceSnapshots.Selection selection, SourceSnapshots snapshots, BackupTarget target)
+      SourceSnapshots.Selection selection,
+      SourceSnapshots snapshots,
+      TransferPin pin,
+      BackupTarget target)
       throws IOException {
     List<String> warnings = new ArrayList<>(group.leftOut());
     List<Written> written = new ArrayList<>();
@@ -118,6 +123,7 @@ record GroupBackup(
     written.add(write(selection, target));
     warnings.addAll(selection.warnings());
     written.forEach(each -> warnings.addAll(each.stored.notes()));
+    pin.close();
     List<UUID> jobs = List.of();
     try {
       jobs = Problems.guard(() -> snapshots.deleteUnneeded(false));

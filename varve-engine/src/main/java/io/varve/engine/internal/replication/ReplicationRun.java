@@ -13,11 +13,13 @@ import io.varve.engine.catalog.SnapshotRow;
 import io.varve.engine.internal.host.LocalHost;
 import io.varve.engine.internal.lifecycle.GenerationRow;
 import io.varve.engine.internal.lifecycle.SuccessionRow;
+import io.varve.engine.internal.lifecycle.TransferPin;
 import io.varve.engine.internal.machine.VmCatalog;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.Fence;
 import io.varve.engine.internal.pool.Problems;
 import io.varve.engine.internal.replication.source.FollowedSources;
+import io.varve.engine.internal.replication.source.ReplicationState;
 import io.varve.engine.internal.replication.source.SourceGroup;
 import io.varve.engine.internal.replication.source.SourceSnapshots;
 import io.varve.engine.internal.schedule.EngineServices;
@@ -25,38 +27,43 @@ import io.varve.engine.internal.schedule.HookRunner;
 import io.varve.engine.internal.tree.Beneath;
 import io.varve.engine.internal.tree.Resolver;
 import io.varve.engine.model.CopyOutcome;
+import io.varve.engine.model.VmDiskView;
 import io.varve.engine.model.VmView;
 import io.varve.engine.replica.BackupTarget;
+import io.varve.engine.replica.Replicas;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.Comparator;
 import java.util.HashMap;
-import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
 import java.util.UUID;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.BiConsumer;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /// One `disk send`, or the replication step of one upkeep. Each VM is snapshotted at most once,
-/// also if its disks go to several destinations. For one thread.
+/// also if its disks go to several destinations. Once it is configured, several threads may send
+/// through it, each over its own connection.
 final class ReplicationRun implements Copies.Run {
   private final ReplicationDependencies dependencies;
   private final EngineServices services;
   private final Schedules schedules;
-  private final Set<String> selected;
+  private final Set<String> selected = ConcurrentHashMap.newKeySet();
   private final Copies.Snapshotting policy;
 
   /// By the address of the group's first disk.
-  private final Map<String, SourceSnapshots.Selection> selections = new HashMap<>();
+  private final Map<String, SourceSnapshots.Selection> selections = new ConcurrentHashMap<>();
 
   private @Nullable Boolean memory;
   private boolean takeOver;
-  private @Nullable List<VmView> vms;
+  private @Nullable Map<String, VmView> vmsByDisk;
   private @Nullable Set<String> dailyDisks;
   private HookRunner hooks = HookRunner.NONE;
 
@@ -70,7 +77,7 @@ final class ReplicationRun implements Copies.Run {
     this.dependencies = dependencies;
     this.services = services;
     this.schedules = schedules;
-    this.selected = new HashSet<>(selected);
+    this.selected.addAll(selected);
     this.policy = policy;
   }
 
@@ -99,7 +106,11 @@ final class ReplicationRun implements Copies.Run {
     if (!(connection instanceof Sender sender)) {
       throw new IllegalArgumentException("the connection does not come from Copies.connect");
     }
-    eachBatch(disks, to, listener, batch -> new GroupTransfer(sender, batch, as, to).run(listener));
+    eachBatch(
+        disks,
+        to,
+        listener,
+        (batch, pin) -> new GroupTransfer(sender, batch, pin, as, to).run(listener));
   }
 
   /// See [io.varve.engine.replica.Replicas#backUp].
@@ -108,9 +119,9 @@ final class ReplicationRun implements Copies.Run {
         disks,
         to,
         listener,
-        batch -> {
+        (batch, pin) -> {
           try {
-            Problems.guard(() -> backUp(batch.group, to, target)).forEach(listener::sent);
+            Problems.guard(() -> backUp(batch.group, pin, to, target)).forEach(listener::sent);
           } catch (CancelledException e) {
             throw e;
           } catch (VarveException e) {
@@ -119,18 +130,14 @@ final class ReplicationRun implements Copies.Run {
         });
   }
 
-  private List<CopyOutcome> backUp(SourceGroup group, String to, BackupTarget target)
-      throws IOException {
+  private List<CopyOutcome> backUp(
+      SourceGroup group, TransferPin pin, String to, BackupTarget target) throws IOException {
     GroupBackup backup = new GroupBackup(dependencies, services, group, to, takeOver);
     backup.prepare();
     SourceSnapshots snapshots = new SourceSnapshots(dependencies.context(), services, group);
-    String key = group.disks().getFirst().address();
-    SourceSnapshots.Selection selection = selections.get(key);
-    if (selection == null) {
-      selection = snapshots.select(policy(group), false, hooks);
-      selections.put(key, selection);
-    }
-    List<CopyOutcome> outcomes = backup.store(selection, snapshots, target);
+    SourceSnapshots.Selection selection =
+        snapshots.pin(pin, to, () -> select(group, snapshots, false));
+    List<CopyOutcome> outcomes = backup.store(selection, snapshots, pin, target);
     VarveException noSnapshot = selection.failure();
     if (noSnapshot != null) {
       throw GroupTransfer.stale(noSnapshot);
@@ -142,8 +149,35 @@ final class ReplicationRun implements Copies.Run {
     return outcomes;
   }
 
-  private void eachBatch(
-      List<String> disks, String to, Copies.Listener listener, Consumer<Batch> transfer) {
+  private SourceSnapshots.Selection select(
+      SourceGroup group, SourceSnapshots snapshots, boolean force) throws IOException {
+    String key = group.disks().getFirst().address();
+    SourceSnapshots.Selection selection = selections.get(key);
+    if (selection == null || !snapshots.exists(selection)) {
+      selection = snapshots.select(policy(group), force, hooks);
+      selections.put(key, selection);
+    }
+    return selection;
+  }
+
+  /// See [Replicas#groups].
+  List<Replicas.Group> groups(List<String> disks, String to, Copies.Listener listener) {
+    ReplicationState state = new ReplicationState(dependencies.context());
+    List<Replicas.Group> groups = new ArrayList<>();
+    for (Batch batch : batches(disks, listener)) {
+      List<Resolver.Found> unsent =
+          batch.members.stream().filter(disk -> state.base(disk, to) == null).toList();
+      groups.add(
+          new Replicas.Group(
+              batch.group.vm(),
+              batch.members.stream().map(Resolver.Found::address).toList(),
+              !unsent.isEmpty(),
+              unsent.stream().flatMap(disk -> originals(disk).stream()).toList()));
+    }
+    return groups;
+  }
+
+  private List<Batch> batches(List<String> disks, Copies.Listener listener) {
     Map<String, Resolver.Found> left = new LinkedHashMap<>();
     for (String disk : disks) {
       try {
@@ -158,7 +192,7 @@ final class ReplicationRun implements Copies.Run {
     while (!left.isEmpty()) {
       Resolver.Found first = left.values().iterator().next();
       try {
-        SourceGroup group = SourceGroup.of(dependencies.resolver(), first, vms(), selected);
+        SourceGroup group = SourceGroup.of(dependencies.resolver(), first, vmOf(first), selected);
         List<Resolver.Found> members = new ArrayList<>();
         for (Resolver.Found disk : group.disks()) {
           if (left.remove(disk.address()) != null) {
@@ -174,11 +208,24 @@ final class ReplicationRun implements Copies.Run {
     }
     // The replica of a fast clone is cloned from that of its original.
     batches.sort(Comparator.comparingLong(batch -> cloneDepth(batch.members.getLast())));
-    batches.forEach(transfer);
+    return batches;
+  }
+
+  private void eachBatch(
+      List<String> disks,
+      String to,
+      Copies.Listener listener,
+      BiConsumer<Batch, TransferPin> transfer) {
+    List<Batch> batches = batches(disks, listener);
+    for (Batch batch : batches) {
+      try (TransferPin pin = new TransferPin()) {
+        transfer.accept(batch, pin);
+      }
+    }
 
     List<Resolver.Found> sent = batches.stream().flatMap(batch -> batch.members.stream()).toList();
     try {
-      new FollowedSources(dependencies.context(), services, schedules).publish(sent, to, false);
+      new FollowedSources(dependencies.context(), services, schedules).publishMissing(sent, to);
     } catch (IOException | VarveException e) {
       dependencies
           .context()
@@ -208,16 +255,23 @@ final class ReplicationRun implements Copies.Run {
     return outcomes.getFirst();
   }
 
-  private List<VmView> vms() {
-    if (vms == null) {
-      vms = services.vms().list();
+  private synchronized @Nullable VmView vmOf(Resolver.Found disk) {
+    if (vmsByDisk == null) {
+      Map<String, VmView> index = new HashMap<>();
+      for (VmView vm : services.vms().list()) {
+        vm.disks().stream()
+            .map(VmDiskView::disk)
+            .filter(Objects::nonNull)
+            .forEach(address -> index.putIfAbsent(address, vm));
+      }
+      vmsByDisk = index;
     }
-    return vms;
+    return vmsByDisk.get(disk.address());
   }
 
   /// The run's policy for one group. Received snapshots count as scheduled ones, and so may those
   /// of a schedule that has ended, so only a schedule that is in force is waited for.
-  private Copies.Snapshotting policy(SourceGroup group) {
+  private synchronized Copies.Snapshotting policy(SourceGroup group) {
     if (policy != Copies.Snapshotting.UNLESS_SCHEDULED) {
       return policy;
     }
@@ -229,12 +283,21 @@ final class ReplicationRun implements Copies.Run {
         : Copies.Snapshotting.IF_CHANGED;
   }
 
-  /// How many other disks a disk is backed by.
   private long cloneDepth(Resolver.Found disk) {
-    return dependencies.context().read(tx -> Beneath.of(tx, disk.disk())).stream()
-        .map(SnapshotRow::disk)
-        .distinct()
-        .count();
+    return originals(disk).size();
+  }
+
+  /// The addresses of the other disks that a disk is backed by.
+  private List<String> originals(Resolver.Found disk) {
+    return dependencies
+        .context()
+        .read(tx ->
+            Beneath.of(tx, disk.disk()).stream()
+                .map(SnapshotRow::disk)
+                .distinct()
+                .flatMap(id -> tx.disk(id).stream())
+                .map(row -> new Resolver.Found(disk.site(), row).address())
+                .toList());
   }
 
   /// @param members the disks of the group that go to this destination
@@ -252,9 +315,12 @@ final class ReplicationRun implements Copies.Run {
     private final Map<String, DiskTransfer> transfers = new LinkedHashMap<>();
     private final Map<String, VarveException> failures = new LinkedHashMap<>();
     private final String to;
+    private final TransferPin pin;
+    private SourceSnapshots.@Nullable Selection pinned;
     private SourceGeneration generation = SourceGeneration.NONE;
 
-    GroupTransfer(Sender sender, Batch batch, @Nullable String as, String to) {
+    GroupTransfer(Sender sender, Batch batch, TransferPin pin, @Nullable String as, String to) {
+      this.pin = pin;
       this.sender = sender;
       this.group = batch.group;
       this.to = to;
@@ -285,7 +351,8 @@ final class ReplicationRun implements Copies.Run {
       each((_, transfer) -> transfer.finish(vm == null ? "" : vm.name()));
       List<String> warnings = new ArrayList<>(group.leftOut());
       sendRest(warnings);
-      SourceSnapshots.Selection selection = selections.get(key());
+      pin.close();
+      SourceSnapshots.Selection selection = pinned;
       VarveException noSnapshot = selection == null ? null : selection.failure();
       if (noSnapshot != null) {
         transfers.keySet().forEach(disk -> failures.putIfAbsent(disk, stale(noSnapshot)));
@@ -390,18 +457,12 @@ final class ReplicationRun implements Copies.Run {
       });
     }
 
-    private String key() {
-      return group.disks().getFirst().address();
-    }
-
     private SourceSnapshots.Selection selection() throws IOException {
-      SourceSnapshots.Selection known = selections.get(key());
-      if (known == null) {
+      if (pinned == null) {
         boolean force = transfers.values().stream().anyMatch(DiskTransfer::needsNewSnapshot);
-        known = snapshots.select(policy(group), force, hooks);
-        selections.put(key(), known);
+        pinned = snapshots.pin(pin, to, () -> select(group, snapshots, force));
       }
-      return known;
+      return pinned;
     }
 
     private List<UUID> cleanUp(List<String> warnings) {

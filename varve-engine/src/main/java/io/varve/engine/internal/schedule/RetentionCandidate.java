@@ -7,6 +7,7 @@ import io.varve.engine.internal.lifecycle.RemarkRow;
 import io.varve.engine.internal.lifecycle.ReplicaRow;
 import io.varve.engine.internal.lifecycle.ReplicationRow;
 import io.varve.engine.internal.lifecycle.SuccessionRow;
+import io.varve.engine.internal.lifecycle.TransferPin;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.tree.Resolver;
 import io.varve.engine.model.SnapshotKind;
@@ -90,6 +91,7 @@ record RetentionCandidate(UUID id, String name, Instant taken, boolean needed, R
   /// The bases of the next replication, on the sender and on the receiver, and of a failback.
   private static Set<UUID> replicationBases(CatalogTx tx, UUID pool) {
     return Stream.of(
+            TransferPin.all().stream(),
             SuccessionRow.failbackBases(tx, pool),
             ReplicationRow.ROWS.in(tx, pool).list().stream().map(ReplicationRow::base),
             ReplicaRow.ROWS.in(tx, pool).list().stream().map(ReplicaRow::base))

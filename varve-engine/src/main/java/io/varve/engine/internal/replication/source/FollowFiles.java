@@ -12,7 +12,9 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
+import java.util.Optional;
 import java.util.UUID;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
@@ -64,6 +66,7 @@ public final class FollowFiles {
 
   /// Gives the file of each followed VM its id and its current name. Idempotent.
   public void bindVms(VmCatalog vms) throws IOException {
+    Map<UUID, String> connected = vms.connected();
     // Upkeep reports damaged files.
     for (Follow old : all(_ -> {})) {
       String named = ScheduleSubject.nameOf(ScheduleSubject.Kind.VM, old.subject).orElse(null);
@@ -71,9 +74,11 @@ public final class FollowFiles {
       if (id == null) {
         continue;
       }
+      Optional<String> name =
+          connected.containsKey(id) ? Optional.of(connected.get(id)) : vms.name(id);
       Follow bound =
           new Follow(
-              vms.name(id).map(vm -> ScheduleSubject.vm(vm).argument()).orElse(old.subject),
+              name.map(vm -> ScheduleSubject.vm(vm).argument()).orElse(old.subject),
               old.destination,
               null,
               id,

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.replication.source;
 
+import io.varve.engine.CancelledException;
 import io.varve.engine.Copies;
 import io.varve.engine.DiskAddress;
 import io.varve.engine.NotFoundException;
@@ -26,6 +27,7 @@ import io.varve.engine.model.VmView;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
@@ -55,9 +57,9 @@ public final class FollowedSources {
   }
 
   /// The subject by its current name. If a followed disk was deleted, its name is followed.
-  private String subject(FollowFiles.Follow follow) {
+  private String subject(FollowFiles.Follow follow, Map<UUID, String> connected) {
     if (follow.vm() != null) {
-      return vmName(follow.vm())
+      return vmName(follow.vm(), connected)
           .map(vm -> ScheduleSubject.vm(vm).argument())
           .orElse(follow.subject());
     }
@@ -69,8 +71,10 @@ public final class FollowedSources {
         : ScheduleSubject.disk(pool.name() + "/" + disk.name()).argument();
   }
 
-  private Optional<String> vmName(UUID id) {
-    return Problems.guard(() -> vms.listedName(id));
+  /// @param connected see [VmCatalog#connected]; read once for all follows
+  private Optional<String> vmName(UUID id, Map<UUID, String> connected) {
+    return Optional.ofNullable(connected.get(id))
+        .or(() -> Problems.guard(() -> vms.listedName(id)));
   }
 
   /// @return false if it was followed already
@@ -116,7 +120,10 @@ public final class FollowedSources {
     List<FollowFiles.Follow> same = matching(to, subject);
     for (FollowFiles.Follow follow : same) {
       files.delete(follow);
-      publish(knownDisks(subject(follow)).stream().map(this::resolve).toList(), to, true);
+      publish(
+          knownDisks(subject(follow, vms.connected())).stream().map(this::resolve).toList(),
+          to,
+          true);
     }
     return !same.isEmpty();
   }
@@ -124,14 +131,47 @@ public final class FollowedSources {
   /// Records in the pool which of these disks this home follows to a destination.
   ///
   /// @param clear also record which it does not follow
-  public void publish(List<Resolver.Found> disks, String to, boolean clear) throws IOException {
+  private void publish(List<Resolver.Found> disks, String to, boolean clear) throws IOException {
     files.bindVms(vms);
-    Set<String> followed = new HashSet<>();
-    matching(to, _ -> true).forEach(follow -> followed.addAll(view(follow).disks()));
+    BiPredicate<Resolver.Found, String> followed = followed();
     for (Resolver.Found disk : disks) {
-      if (clear || followed.contains(disk.address())) {
-        new ReplicationState(context).setFollowed(disk, to, followed.contains(disk.address()));
-        FollowerRow.record(context, disk.disk(), to, followed.contains(disk.address()));
+      boolean on = followed.test(disk, to);
+      if (clear || on) {
+        new ReplicationState(context).setFollowed(disk, to, on);
+        FollowerRow.record(context, disk.disk(), to, on);
+      }
+    }
+  }
+
+  /// Records in the pool which of these disks this home follows, unless it is recorded already.
+  public void publishMissing(List<Resolver.Found> disks, String to) throws IOException {
+    ReplicationState state = new ReplicationState(context);
+    if (!disks.stream()
+        .allMatch(disk ->
+            state.isFollowed(disk, to) && FollowerRow.isThisHome(context, disk.disk(), to))) {
+      publish(disks, to, false);
+    }
+  }
+
+  /// See [io.varve.engine.replica.Replicas#bindFollowed].
+  public void bind() throws IOException {
+    files.bindVms(vms);
+    // Damaged files and missing disks are reported by all().
+    for (FollowFiles.Follow old : files.all(_ -> {})) {
+      if (ScheduleSubject.nameOf(ScheduleSubject.Kind.DISK, old.subject()).isEmpty()) {
+        continue;
+      }
+      String subject = subject(old, Map.of());
+      for (String disk : knownDisks(subject)) {
+        UUID id = resolve(disk).disk().id();
+        FollowFiles.Follow bound =
+            new FollowFiles.Follow(subject, old.destination(), id, null, old.rights());
+        if (old.rights().covers(disk) && !bound.equals(old)) {
+          files.put(bound);
+          if (!id.equals(old.disk())) {
+            files.delete(old);
+          }
+        }
       }
     }
   }
@@ -142,9 +182,11 @@ public final class FollowedSources {
 
   private List<FollowFiles.Follow> matching(String to, Predicate<String> subject)
       throws IOException {
+    Map<UUID, String> connected = vms.connected();
     // Damaged files are reported by all().
     return files.all(_ -> {}).stream()
-        .filter(follow -> follow.destination().equals(to) && subject.test(subject(follow)))
+        .filter(
+            follow -> follow.destination().equals(to) && subject.test(subject(follow, connected)))
         .toList();
   }
 
@@ -159,9 +201,11 @@ public final class FollowedSources {
                     List.of(),
                     "this file is damaged; delete it, and run: varve replica send SOURCE DEST"
                         + " --follow"));
-    for (FollowFiles.Follow follow : files.all(damaged)) {
-      all.add(view(follow));
-    }
+    Map<UUID, String> connected = vms.connected();
+    List<FollowFiles.Follow> follows = files.all(damaged);
+    Map<String, VmView> listed =
+        follows.stream().anyMatch(each -> each.vm() != null) ? listVms() : Map.of();
+    follows.forEach(follow -> all.add(view(follow, connected, listed)));
     if (context.rows().isRestricted()) {
       // These may be sources in hidden pools.
       all.removeIf(each -> each.problem() != null && each.disks().isEmpty());
@@ -169,16 +213,33 @@ public final class FollowedSources {
     return all;
   }
 
+  /// By subject. One listing costs less than a view of each VM.
+  private Map<String, VmView> listVms() {
+    Map<String, VmView> listed = new HashMap<>();
+    try {
+      services.vms().list().forEach(vm -> listed.put(ScheduleSubject.vm(vm.name()).argument(), vm));
+    } catch (CancelledException e) {
+      throw e;
+    } catch (VarveException e) {
+      // Each VM is then viewed by itself, so that only the affected ones fail.
+      context.warn("the VMs cannot be listed", e);
+    }
+    return listed;
+  }
+
   /// Tests whether a disk is followed to a destination. It uses the recorded disks of a VM, so that
   /// a listing does not connect to every VM.
   public BiPredicate<Resolver.Found, String> followed() throws IOException {
     Map<UUID, List<RecordedDisk>> recorded = vms.recordedDisks();
+    Map<UUID, String> connected = vms.connected();
     Set<List<Object>> pairs = new HashSet<>();
     // Damaged files are reported by all().
     for (FollowFiles.Follow follow : files.all(_ -> {})) {
       List<RecordedDisk> disks = recorded.getOrDefault(follow.vm(), List.of());
       if (disks.isEmpty() || follow.rights().pools() != null) {
-        view(follow).disks().forEach(disk -> pairs.add(List.of(disk, follow.destination())));
+        view(follow, connected, Map.of())
+            .disks()
+            .forEach(disk -> pairs.add(List.of(disk, follow.destination())));
       } else {
         for (RecordedDisk disk : disks) {
           Object key = Objects.requireNonNullElse(disk.id(), disk.address());
@@ -199,20 +260,23 @@ public final class FollowedSources {
   }
 
   /// Leaves out the disks that its creator could not read.
-  private Copies.Followed view(FollowFiles.Follow follow) {
+  private Copies.Followed view(
+      FollowFiles.Follow follow, Map<UUID, String> connected, Map<String, VmView> listed) {
     UUID vm = follow.vm();
-    if (vm != null && Problems.guard(() -> new RemovedVms(context).find(vm)).isPresent()) {
+    if (vm != null
+        && !connected.containsKey(vm)
+        && Problems.guard(() -> new RemovedVms(context).find(vm)).isPresent()) {
       // Suspended: there is nothing to send, and no problem.
-      return new Copies.Followed(subject(follow), follow.destination(), List.of());
+      return new Copies.Followed(subject(follow, connected), follow.destination(), List.of());
     }
-    if (vm != null && vmName(vm).isEmpty()) {
+    if (vm != null && vmName(vm, connected).isEmpty()) {
       return new Copies.Followed(
           follow.subject(),
           follow.destination(),
           List.of(),
           "the VM was removed; one that is added under its name needs its own --follow");
     }
-    Copies.Followed all = view(subject(follow), follow.destination());
+    Copies.Followed all = view(subject(follow, connected), follow.destination(), listed);
     List<String> disks = all.disks().stream().filter(follow.rights()::covers).toList();
     String problem =
         disks.equals(all.disks())
@@ -226,9 +290,10 @@ public final class FollowedSources {
         Objects.requireNonNullElse(follow.rights().pools(), Set.of()));
   }
 
-  private Copies.Followed view(String what, String to) {
+  private Copies.Followed view(String what, String to, Map<String, VmView> listed) {
+    VmView vm = listed.get(what);
     try {
-      return new Copies.Followed(what, to, disks(what));
+      return new Copies.Followed(what, to, vm == null ? disks(what) : disks(vm));
     } catch (VarveException e) {
       return new Copies.Followed(what, to, List.of(), e.reason());
     }
@@ -236,7 +301,7 @@ public final class FollowedSources {
 
   /// Empty for a subject whose problem [#all] reports.
   private List<String> knownDisks(String what) {
-    return view(what, "").disks();
+    return view(what, "", Map.of()).disks();
   }
 
   /// The addresses of a subject's disks.

@@ -52,7 +52,7 @@ public final class ReplicationState {
     return find(disk, to).isPresent();
   }
 
-  boolean isFollowed(Resolver.Found disk, String to) {
+  public boolean isFollowed(Resolver.Found disk, String to) {
     return find(disk, to).filter(ReplicationRow::followed).isPresent();
   }
 

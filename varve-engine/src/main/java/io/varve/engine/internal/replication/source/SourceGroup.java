@@ -22,15 +22,13 @@ public record SourceGroup(
     List<Resolver.Found> disks,
     List<Resolver.Found> all,
     List<String> leftOut) {
+  /// @param vm the disk's VM, if it has one
   /// @param selected addresses of all disks that the run replicates
   public static SourceGroup of(
-      Resolver resolver, Resolver.Found disk, List<VmView> vms, Set<String> selected) {
-    for (VmView vm : vms) {
-      if (vm.disks().stream().anyMatch(each -> disk.address().equals(each.disk()))) {
-        return of(resolver, vm, selected);
-      }
-    }
-    return new SourceGroup(null, List.of(disk), List.of(disk), List.of());
+      Resolver resolver, Resolver.Found disk, @Nullable VmView vm, Set<String> selected) {
+    return vm == null
+        ? new SourceGroup(null, List.of(disk), List.of(disk), List.of())
+        : of(resolver, vm, selected);
   }
 
   private static SourceGroup of(Resolver resolver, VmView vm, Set<String> selected) {

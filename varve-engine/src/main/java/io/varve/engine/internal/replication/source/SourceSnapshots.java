@@ -12,6 +12,7 @@ import io.varve.engine.internal.lifecycle.PendingRemark;
 import io.varve.engine.internal.lifecycle.ReplicationRow;
 import io.varve.engine.internal.lifecycle.RestoreRow;
 import io.varve.engine.internal.lifecycle.ScheduleRunRow;
+import io.varve.engine.internal.lifecycle.TransferPin;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.Problems;
 import io.varve.engine.internal.schedule.EngineServices;
@@ -40,6 +41,7 @@ import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
 import java.util.UUID;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
@@ -51,6 +53,9 @@ public final class SourceSnapshots {
 
   /// A daily schedule that has not run for longer is failing or paused.
   private static final Duration RECENT = Duration.ofHours(25);
+
+  /// By the id of a group's first disk. A cleanup must not see a new snapshot before it is pinned.
+  private static final Map<UUID, Object> MONITORS = new ConcurrentHashMap<>();
 
   private final Context context;
   private final EngineServices services;
@@ -75,6 +80,34 @@ public final class SourceSnapshots {
 
   private static DiskAddress address(Resolver.Found disk) {
     return DiskAddress.parseDisk(disk.address());
+  }
+
+  private Object monitor() {
+    return MONITORS.computeIfAbsent(group.all().getFirst().disk().id(), _ -> new Object());
+  }
+
+  /// Obtains a selection, and pins the snapshots that a destination lacks. The transfers of one
+  /// group do that one at a time.
+  public Selection pin(TransferPin pin, String to, Problems.Body<Selection> selector)
+      throws IOException {
+    synchronized (monitor()) {
+      Selection selection = selector.run();
+      Set<UUID> unsent = new HashSet<>();
+      for (Resolver.Found disk : group.disks()) {
+        SourceHistory history = SourceHistory.of(services, address(disk));
+        history.all().forEach(view -> unsent.add(view.id()));
+        unsent.removeAll(replication.everSent(disk, to, history));
+      }
+      pin.set(unsent);
+      return selection;
+    }
+  }
+
+  /// False if a snapshot of an earlier selection has been deleted since.
+  public boolean exists(Selection selection) {
+    return selection.snapshots().values().stream()
+        .allMatch(view ->
+            SourceHistory.of(services, DiskAddress.parseDisk(view.disk())).find(view.id()) != null);
   }
 
   /// @param force take a snapshot even if the disks are unchanged
@@ -352,12 +385,21 @@ public final class SourceSnapshots {
   ///
   /// @param keepOldest another host has continued from that one, and a failback starts there
   /// @return the merge jobs
-  public List<UUID> deleteUnneeded(boolean keepOldest) throws IOException {
+  public List<UUID> deleteUnneeded(boolean keepOldest) {
+    synchronized (monitor()) {
+      return deleteUnneeded(keepOldest, TransferPin.all());
+    }
+  }
+
+  private List<UUID> deleteUnneeded(boolean keepOldest, Set<UUID> pinned) {
     Map<Resolver.Found, List<SnapshotView>> temporary = new LinkedHashMap<>();
     Set<String> needed = new HashSet<>();
     for (Resolver.Found disk : group.all()) {
       List<SnapshotView> views =
           replication.temporary(disk, services.snapshots().list(address(disk)));
+      if (views.isEmpty()) {
+        continue;
+      }
       Set<UUID> bases =
           replication.all(disk.site()).stream()
               .map(ReplicationRow::base)
@@ -365,6 +407,7 @@ public final class SourceSnapshots {
               .collect(Collectors.toSet());
       for (SnapshotView view : views) {
         if (bases.contains(view.id())
+            || pinned.contains(view.id())
             || (keepOldest && view.equals(views.getFirst()))
             || !view.clones().isEmpty()
             || context.read(tx -> tx.hold(view.id())).isPresent()) {

@@ -1,0 +1,299 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.ops.schedule;
+
+import io.varve.backup.Repositories;
+import io.varve.engine.CancelledException;
+import io.varve.engine.Varve;
+import io.varve.engine.VarveException;
+import io.varve.engine.model.HeldOpen;
+import io.varve.engine.model.JobView;
+import io.varve.engine.model.PoolView;
+import io.varve.engine.model.UpkeepEvent;
+import io.varve.engine.recovery.Verifications;
+import io.varve.engine.replica.Replicas;
+import io.varve.engine.view.VmDirectory;
+import io.varve.ops.OperationContext;
+import io.varve.ops.copy.FollowedReplication;
+import io.varve.ops.job.FreedSpace;
+import io.varve.ops.peer.Destination;
+import io.varve.ops.recovery.BackupVerification;
+import io.varve.ops.repository.RepositoryAccess;
+import io.varve.ops.repository.RepositoryLocks;
+import io.varve.ops.schedule.WorkQueue.Kind;
+import io.varve.ops.schedule.WorkQueue.Task;
+/// The steps of upkeep that may take hours: transfers, Object Lock, jobs, checksums and boot tests.
+/// One thread submits them to a [WorkQueue], and waits for it.
+import io.varve.ops.scrub.BackgroundChecksums;
+import io.varve.ops.sharing.SharedUpkeep;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.HashMap;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import java.util.UUID;
+import java.util.concurrent.CancellationException;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.Predicate;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+final class UpkeepWork implements AutoCloseable {
+  /// Five minutes. Scrubs and boot tests compete with transfers and merges for I/O, and can wait.
+  private static final int CHECK_PATIENCE = 60;
+
+  /// How long cancelled workers get to clean up. One that reads from ssh ignores its interrupt.
+  private static final Duration CLEANUP = Duration.ofSeconds(10);
+
+  private final OperationContext context;
+  private final Varve varve;
+  private final @Nullable String pool;
+  private final UpkeepLog log;
+  private final FollowedReplication replication;
+  private final WorkQueue queue;
+
+  /// Jobs or boot tests have overtaken a transfer, which may leave work for them.
+  private final AtomicBoolean overtaken = new AtomicBoolean();
+
+  /// The last result of each job.
+  private final Map<UUID, JobView> jobs = new LinkedHashMap<>();
+
+  private final Map<String, FreedSpace> freed = new HashMap<>();
+  private @Nullable Throwable crash;
+
+  /// @param pool null for all
+  UpkeepWork(OperationContext context, @Nullable String pool, UpkeepLog log) {
+    this.context = context;
+    this.varve = context.varve();
+    this.pool = pool;
+    this.log = log;
+    this.replication = new FollowedReplication(context, pool, log::replicated);
+    this.queue =
+        new WorkQueue(() -> log.attempt("replication", replication::disconnect), this::crashed);
+  }
+
+  void submitAll() throws IOException {
+    List<Task> tasks = transfers(_ -> true);
+    for (String name : pool == null ? RepositoryAccess.of(context).names() : List.<String>of()) {
+      tasks.add(maintenance("lock", name, WorkQueue.SLOW, () -> extendLocks(name)));
+    }
+    tasks.addAll(jobTasks());
+    tasks.add(maintenance("scrub", "checksums", CHECK_PATIENCE, this::scrub));
+    tasks.add(bootTests());
+    queue.submit(tasks);
+  }
+
+  /// Submits the transfers and merges that these events of the schedules call for.
+  void submitAfter(List<UpkeepEvent> events) throws IOException {
+    Set<String> taken =
+        events.stream()
+            .filter(event -> event.kind() == UpkeepEvent.Kind.TAKEN)
+            .map(UpkeepEvent::subject)
+            .collect(Collectors.toSet());
+    List<Task> tasks = new ArrayList<>();
+    if (!taken.isEmpty()) {
+      tasks.addAll(
+          transfers(group ->
+              group.disks().stream().anyMatch(taken::contains)
+                  || (group.vm() != null && taken.contains("VM " + group.vm().name()))));
+    }
+    if (!tasks.isEmpty() || events.stream().anyMatch(event -> !event.jobs().isEmpty())) {
+      tasks.addAll(jobTasks());
+    }
+    queue.submit(tasks);
+  }
+
+  /// Waits for one tick, and returns true once everything is done.
+  boolean await(Duration tick) throws IOException {
+    try {
+      if (!queue.await(tick) && !queue.isCancelled()) {
+        queue.tick();
+        return false;
+      }
+    } catch (InterruptedException _) {
+      Thread.currentThread().interrupt();
+      throw new CancellationException("upkeep was interrupted");
+    }
+    if (!queue.isCancelled() && overtaken.getAndSet(false)) {
+      queue.submit(Stream.concat(jobTasks().stream(), Stream.of(bootTests())).toList());
+      return await(tick);
+    }
+    rethrow();
+    return true;
+  }
+
+  /// Runs a step whose failure must not end the running transfers. [#await] throws it in the end.
+  void guard(WorkQueue.Step step) {
+    try {
+      step.run();
+    } catch (IOException | RuntimeException e) {
+      crashed(e);
+    }
+  }
+
+  private synchronized void crashed(Throwable failure) {
+    if (crash == null) {
+      crash = failure;
+    } else if (!crash.equals(failure)) {
+      crash.addSuppressed(failure);
+    }
+    if (failure instanceof CancelledException
+        || failure instanceof CancellationException
+        || failure instanceof Error) {
+      queue.cancel();
+    } else if (!queue.isCancelled()) {
+      log.notifyLater("upkeep", Objects.toString(failure.getMessage(), failure.toString()), "");
+    }
+  }
+
+  private synchronized void rethrow() throws IOException {
+    switch (crash) {
+      case null -> {}
+      case IOException cause -> throw cause;
+      case RuntimeException cause -> throw cause;
+      case Error cause -> throw cause;
+      default -> throw new IllegalStateException(crash);
+    }
+  }
+
+  synchronized List<JobView> jobs() {
+    return List.copyOf(jobs.values());
+  }
+
+  synchronized FreedSpace freed() {
+    return freed.values().stream().reduce(FreedSpace.NONE, FreedSpace::plus);
+  }
+
+  private List<Task> transfers(Predicate<Replicas.Group> wanted) throws IOException {
+    List<Task> tasks = new ArrayList<>();
+    log.attempt(
+        "replication",
+        () ->
+            replication.plan().stream()
+                .filter(each -> wanted.test(each.group()))
+                .forEach(each -> tasks.add(task(each))));
+    return tasks;
+  }
+
+  private Task task(FollowedReplication.Transfer transfer) {
+    Destination to = transfer.to();
+    Replicas.Group group = transfer.group();
+    // A disk may have several replicas in one pool, under different names.
+    List<String> subjects =
+        group.disks().stream()
+            .map(disk -> to.disk() == null ? disk : disk + " as " + to.disk())
+            .toList();
+    return new Task(
+        new Destination(to.host(), to.port(), to.pool(), null).toString(),
+        group.initial() ? Kind.INITIAL_TRANSFER : Kind.TRANSFER,
+        subjects,
+        group.originals(),
+        WorkQueue.SLOW,
+        () -> log.attempt("replication", () -> replication.send(transfer)));
+  }
+
+  private Task maintenance(String step, String subject, int patience, WorkQueue.Step work) {
+    return new Task(
+        step + " " + subject,
+        Kind.MAINTENANCE,
+        List.of(subject),
+        List.of(),
+        patience,
+        () -> log.attempt(subject, work));
+  }
+
+  /// It covers the objects that `restic prune` has written.
+  private void extendLocks(String repository) throws IOException {
+    try {
+      Repositories.Entry entry = RepositoryAccess.of(context).get(repository);
+      if (RepositoryLocks.isLocked(entry)) {
+        RepositoryLocks.extend(context, entry);
+      }
+    } catch (CancelledException e) {
+      throw e;
+    } catch (VarveException e) {
+      log.failed(RepositoryAccess.PREFIX + repository, "Object Lock was not extended: ", e);
+    }
+  }
+
+  private List<Task> jobTasks() {
+    Stream<String> pools =
+        pool != null ? Stream.of(pool) : varve.pools().list().stream().map(PoolView::name);
+    return pools
+        .map(name -> maintenance("jobs", name, WorkQueue.SLOW, () -> runJobs(name)))
+        .toList();
+  }
+
+  private void runJobs(String name) {
+    if (queue.has(task -> task.kind() != Kind.MAINTENANCE)) {
+      overtaken.set(true);
+    }
+    HeldOpen before = varve.space().heldOpen(name);
+    List<JobView> run = varve.jobs().runAll(name, (what, e) -> log.failed(name, what + ": ", e));
+    long deleted = run.stream().mapToLong(JobView::deletedBytes).sum();
+    FreedSpace space = FreedSpace.of(deleted, before, varve.space().heldOpen(name));
+    synchronized (this) {
+      run.forEach(job -> jobs.put(job.id(), job));
+      freed.merge(name, space, (old, now) -> new FreedSpace(old.freed() + now.freed(), now.held()));
+    }
+  }
+
+  private void scrub() throws IOException {
+    for (String each : BackgroundChecksums.pools(varve)) {
+      if (pool == null || pool.equals(each)) {
+        log.attempt(each, () -> BackgroundChecksums.upkeep(context, each, log::scheduled));
+      }
+    }
+  }
+
+  private Task bootTests() {
+    return maintenance(
+        "verify",
+        "boot tests",
+        CHECK_PATIENCE,
+        () ->
+            Verifications.of(varve)
+                .runDue(pool, this::isReady, new BackupVerification(context), log::scheduled));
+  }
+
+  /// The test of a VM waits for its first transfers, because it may need their result.
+  private boolean isReady(Verifications.Spec test) {
+    Predicate<Task> initial = task -> task.kind() == Kind.INITIAL_TRANSFER;
+    if (queue.has(initial)) {
+      List<String> disks =
+          VmDirectory.of(varve).list().stream()
+              .filter(vm -> vm.name().equals(test.vm()))
+              .flatMap(vm -> vm.disks().stream())
+              .toList();
+      if (queue.has(initial.and(task -> !Collections.disjoint(task.subjects(), disks)))) {
+        overtaken.set(true);
+        return false;
+      }
+    }
+    return SharedUpkeep.testsBoot(context, test);
+  }
+
+  /// Cancels what is still running.
+  @Override
+  public void close() {
+    queue.cancel();
+    boolean interrupted = Thread.interrupted();
+    try {
+      if (!queue.await(CLEANUP)) {
+        queue
+            .running()
+            .forEach(task -> context.warn("cancelled work has not stopped yet: " + task.lane()));
+      }
+    } catch (InterruptedException _) {
+      interrupted = true;
+    }
+    if (interrupted) {
+      Thread.currentThread().interrupt();
+    }
+  }
+}
