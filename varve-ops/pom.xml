@@ -63,6 +63,18 @@
 
   <build>
     <plugins>
+      <!-- A test counts file reads with Flight Recorder, which the module does not require. -->
+      <plugin>
+        <artifactId>maven-compiler-plugin</artifactId>
+        <executions>
+          <execution>
+            <id>default-testCompile</id>
+            <configuration>
+              <useModulePath>false</useModulePath>
+            </configuration>
+          </execution>
+        </executions>
+      </plugin>
       <!-- The tests open a catalog. -->
       <plugin>
         <artifactId>maven-surefire-plugin</artifactId>

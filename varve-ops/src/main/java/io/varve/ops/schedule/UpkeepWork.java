@@ -236,7 +236,9 @@ final class UpkeepWork implements AutoCloseable {
     HeldOpen before = varve.space().heldOpen(name);
     List<JobView> run = varve.jobs().runAll(name, (what, e) -> log.failed(name, what + ": ", e));
     long deleted = run.stream().mapToLong(JobView::deletedBytes).sum();
-    FreedSpace space = FreedSpace.of(deleted, before, varve.space().heldOpen(name));
+    // Each measurement scans all processes of the host.
+    HeldOpen after = run.isEmpty() && before.bytes() == 0 ? before : varve.space().heldOpen(name);
+    FreedSpace space = FreedSpace.of(deleted, before, after);
     synchronized (this) {
       run.forEach(job -> jobs.put(job.id(), job));
       freed.merge(name, space, (old, now) -> new FreedSpace(old.freed() + now.freed(), now.held()));

@@ -32,6 +32,7 @@ import java.nio.file.LinkOption;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.UUID;
@@ -68,12 +69,14 @@ public final class StateFileChecksums {
   /// Leaves out states that this user may not read.
   List<StateFile> files() throws IOException {
     List<StateFile> files = new ArrayList<>();
-    for (SavedVmState state : StateFolder.of(context, site).all()) {
+    List<SavedVmState> states = StateFolder.of(context, site).all();
+    Map<String, Row> rows = new HashMap<>();
+    rows().forEach(row -> rows.put(row.name, row));
+    for (SavedVmState state : states) {
       String subject = "VM %s@%s".formatted(state.record().vm(), state.record().name());
       for (Path file : state.contents().values()) {
         String name = state.record().id() + "/" + file.getFileName();
-        Row row = context.read(tx -> ROWS.in(tx, site.row().id()).get(name)).orElse(null);
-        files.add(new StateFile(file, name, subject, row, state.record().disks()));
+        files.add(new StateFile(file, name, subject, rows.get(name), state.record().disks()));
       }
     }
     return files;

@@ -169,7 +169,8 @@ public final class CopiesImpl implements Copies, Replicas {
 
   @Override
   public List<Group> groups(Run run, List<String> disks, String to, Listener listener) {
-    return Problems.guard(() -> ((ReplicationRun) run).groups(disks, to, listener));
+    return Problems.guard(
+        () -> EngineCall.asOneLook(() -> ((ReplicationRun) run).groups(disks, to, listener)));
   }
 
   @Override
@@ -193,7 +194,7 @@ public final class CopiesImpl implements Copies, Replicas {
 
   @Override
   public List<Followed> followed() {
-    return Problems.guard(follows::all);
+    return Problems.guard(() -> EngineCall.asOneLook(follows::all));
   }
 
   @Override

@@ -22,6 +22,7 @@ import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
 import java.util.SequencedMap;
 import java.util.Set;
@@ -135,6 +136,11 @@ final class DiskTransfer {
     return own.contains(snapshot) ? entries.get(snapshot) : null;
   }
 
+  /// The snapshots that have an [#entry].
+  List<UUID> replicated() {
+    return entries.keySet().stream().filter(own::contains).toList();
+  }
+
   /// True for the snapshot that [#finish] moves the replica to.
   boolean isHead(UUID snapshot) {
     return head != null && head.id().equals(snapshot);
@@ -209,12 +215,13 @@ final class DiskTransfer {
 
   /// Updates names and descriptions. One rename can free the name for another.
   private void relabel() throws IOException {
+    Map<UUID, String> descriptions = replication.descriptions(disk, history.all());
     boolean renamed = !generation.isSuperseded();
     while (renamed) {
       renamed = false;
       for (SnapshotView view : history.all()) {
         Sender.Entry there = entries.get(view.id());
-        String description = there == null ? "" : replication.description(disk, view);
+        String description = descriptions.getOrDefault(view.id(), "");
         if (there != null
             && (!there.name().equals(view.name()) || !there.description().equals(description))) {
           Sender.Entry wanted = there.with(view.name(), description);

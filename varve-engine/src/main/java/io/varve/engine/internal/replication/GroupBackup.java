@@ -11,6 +11,7 @@ import io.varve.engine.internal.lifecycle.TransferPin;
 import io.varve.engine.internal.machine.VmCatalog;
 import io.varve.engine.internal.metadata.ClusterRow;
 import io.varve.engine.internal.pool.Context;
+import io.varve.engine.internal.pool.EngineCall;
 import io.varve.engine.internal.pool.Problems;
 import io.varve.engine.internal.replication.source.ReplicationState;
 import io.varve.engine.internal.replication.source.SourceGroup;
@@ -18,7 +19,6 @@ import io.varve.engine.internal.replication.source.SourceHistory;
 import io.varve.engine.internal.replication.source.SourceSnapshots;
 import io.varve.engine.internal.schedule.EngineServices;
 import io.varve.engine.internal.state.SavedVmState;
-import io.varve.engine.internal.state.VmStates;
 import io.varve.engine.internal.tree.AutomaticNames;
 import io.varve.engine.internal.tree.Resolver;
 import io.varve.engine.model.CopyOutcome;
@@ -49,6 +49,7 @@ import java.util.stream.Stream;
 record GroupBackup(
     ReplicationDependencies dependencies,
     EngineServices services,
+    StateIndex stateIndex,
     SourceGroup group,
     String to,
     boolean takeOver) {
@@ -82,8 +83,14 @@ record GroupBackup(
       throws IOException {
     BackupTarget.Source source;
     BackupTarget.Stored stored;
-    try (ReplicaReader reader = LocalReader.ofBackup(dependencies, group.disks())) {
-      source = source(reader, selection);
+    Map<UUID, SavedVmState> states =
+        group.vm() == null
+            ? Map.of()
+            : stateIndex.of(selection.snapshots().values().stream().map(SnapshotView::id).toList());
+    try (ReplicaReader reader =
+        LocalReader.ofBackup(
+            dependencies, group.disks(), states.values().stream().distinct().toList())) {
+      source = EngineCall.asOneLook(() -> source(reader, selection));
       stored = target.store(source);
     }
     for (int i = 0; i < group.disks().size(); i++) {
@@ -110,7 +117,8 @@ record GroupBackup(
       throws IOException {
     List<String> warnings = new ArrayList<>(group.leftOut());
     List<Written> written = new ArrayList<>();
-    for (SourceSnapshots.Selection missed : snapshots.missed(selection, to)) {
+    for (SourceSnapshots.Selection missed :
+        EngineCall.asOneLook(() -> snapshots.missed(selection, to))) {
       try {
         written.add(write(missed, target));
       } catch (DamagedException | RefusedException e) {
@@ -203,8 +211,7 @@ record GroupBackup(
   private ReplicaState state(
       VmView vm, Map<UUID, BackupTarget.Disk> disks, SourceSnapshots.Selection selection)
       throws IOException {
-    Map<UUID, SavedVmState> states =
-        StateIntake.bySnapshot(new VmStates(dependencies.context()).all());
+    Map<UUID, SavedVmState> states = stateIndex.of(disks.keySet());
     for (UUID snapshot : disks.keySet()) {
       SavedVmState state = states.get(snapshot);
       if (state != null

@@ -53,6 +53,7 @@ final class LocalReader implements ReplicaReader {
   private final ReplicationDependencies dependencies;
   private final Context context;
   private final Problems.Body<List<Source>> sources;
+  private final Problems.Body<List<SavedVmState>> vmStates;
   private volatile Index index = new Index(Map.of(), Map.of());
 
   /// A disk to list.
@@ -84,6 +85,14 @@ final class LocalReader implements ReplicaReader {
       @Nullable SnapshotView compute) {}
 
   private LocalReader(ReplicationDependencies dependencies, Problems.Body<List<Source>> sources) {
+    this(dependencies, new VmStates(dependencies.context())::all, sources);
+  }
+
+  private LocalReader(
+      ReplicationDependencies dependencies,
+      Problems.Body<List<SavedVmState>> vmStates,
+      Problems.Body<List<Source>> sources) {
+    this.vmStates = vmStates;
     this.dependencies = dependencies;
     this.context = dependencies.context();
     this.sources = sources;
@@ -132,9 +141,12 @@ final class LocalReader implements ReplicaReader {
                 .toList());
   }
 
-  static LocalReader ofBackup(ReplicationDependencies dependencies, List<Resolver.Found> disks) {
+  /// @param states the only VM states that it lists
+  static LocalReader ofBackup(
+      ReplicationDependencies dependencies, List<Resolver.Found> disks, List<SavedVmState> states) {
     return new LocalReader(
         dependencies,
+        () -> states,
         () ->
             disks.stream()
                 .map(disk -> new Source(disk.address(), disk, null, Scope.BACKUP))
@@ -300,7 +312,7 @@ final class LocalReader implements ReplicaReader {
   /// @param byId receives the states that are listed
   private List<ReplicaState> states(Map<UUID, Listed> listed, Map<UUID, SavedVmState> byId)
       throws IOException {
-    List<SavedVmState> all = new VmStates(context).all();
+    List<SavedVmState> all = vmStates.run();
     Map<UUID, SavedVmState> best = StateIntake.bySnapshot(all);
     List<ReplicaState> offers = new ArrayList<>();
     for (SavedVmState state : all) {

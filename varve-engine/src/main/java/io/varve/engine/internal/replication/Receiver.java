@@ -29,6 +29,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.UUID;
 import java.util.regex.Pattern;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /// The receiver's end of the copy protocol. It adds disks, snapshots and VM states to one pool, and
@@ -41,6 +42,7 @@ final class Receiver {
   private final PoolSite site;
   private final SnapshotIntake intake;
   private final WireProtocol wire;
+  private final StateIndex stateIndex;
   private final Succession succession;
   private final @Nullable Handoff handoff;
 
@@ -53,6 +55,7 @@ final class Receiver {
     this.site = pool.site();
     // The sender shows the progress.
     this.intake = new SnapshotIntake(dependencies, site, (_, _) -> {});
+    this.stateIndex = new StateIndex(StateFolder.of(context, site)::all);
     this.wire = wire;
     this.succession = new Succession(pool, wire);
   }
@@ -160,7 +163,12 @@ final class Receiver {
       wire.line("end", "old");
       return;
     }
-    Map<UUID, SavedVmState> states = StateIntake.bySnapshot(StateFolder.of(context, site).all());
+    Map<UUID, String> descriptions =
+        context.read(tx ->
+            replica.received().values().stream()
+                .collect(Collectors.toMap(SnapshotRow::id, row -> remark(tx, row).description())));
+    Map<UUID, SavedVmState> states =
+        stateIndex.of(replica.received().values().stream().map(SnapshotRow::id).toList());
     for (Map.Entry<UUID, SnapshotRow> each : replica.received().entrySet()) {
       SnapshotRow row = each.getValue();
       SavedVmState state = states.get(row.id());
@@ -168,7 +176,7 @@ final class Receiver {
           "copy",
           each.getKey(),
           row.name(),
-          context.read(tx -> remark(tx, row)).description(),
+          descriptions.get(row.id()),
           state == null ? 0 : state.record().disks().size(),
           state != null && state.memory() != null);
     }

@@ -14,6 +14,7 @@ import io.varve.engine.internal.lifecycle.ReplicaRow;
 import io.varve.engine.internal.lifecycle.SourceId;
 import io.varve.engine.internal.lifecycle.SuccessionRow;
 import io.varve.engine.internal.pool.Context;
+import io.varve.engine.internal.pool.EngineCall;
 import io.varve.engine.internal.pool.PoolSite;
 import io.varve.engine.internal.tree.Beneath;
 import io.varve.engine.internal.tree.DiskChanges;
@@ -69,19 +70,23 @@ final class Replica {
   }
 
   static Replica require(ReplicationDependencies dependencies, DiskAddress address) {
-    return dependencies.operations().opening(address, found -> new Replica(dependencies, found));
+    return dependencies
+        .operations()
+        .opening(address, found -> EngineCall.asOneLook(() -> new Replica(dependencies, found)));
   }
 
   /// The origin of each received snapshot of a disk, by its id.
   static Map<UUID, UUID> origins(Context context, Resolver.Found disk) throws IOException {
-    Map<UUID, UUID> origins = new HashMap<>();
-    for (SnapshotRow each : context.read(tx -> tx.snapshots(disk.disk().id()))) {
-      UUID origin = CopyOfSnapshot.origin(context, disk.site(), each);
-      if (origin != null) {
-        origins.put(each.id(), origin);
+    return EngineCall.asOneLook(() -> {
+      Map<UUID, UUID> origins = new HashMap<>();
+      for (SnapshotRow each : context.read(tx -> tx.snapshots(disk.disk().id()))) {
+        UUID origin = CopyOfSnapshot.origin(context, disk.site(), each);
+        if (origin != null) {
+          origins.put(each.id(), origin);
+        }
       }
-    }
-    return origins;
+      return origins;
+    });
   }
 
   static DiskAddress addressOf(Context context, PoolSite site, SnapshotRow snapshot) {

@@ -16,6 +16,7 @@ import io.varve.engine.internal.lifecycle.SuccessionRow;
 import io.varve.engine.internal.lifecycle.TransferPin;
 import io.varve.engine.internal.machine.VmCatalog;
 import io.varve.engine.internal.pool.Context;
+import io.varve.engine.internal.pool.EngineCall;
 import io.varve.engine.internal.pool.Fence;
 import io.varve.engine.internal.pool.Problems;
 import io.varve.engine.internal.replication.source.FollowedSources;
@@ -24,6 +25,7 @@ import io.varve.engine.internal.replication.source.SourceGroup;
 import io.varve.engine.internal.replication.source.SourceSnapshots;
 import io.varve.engine.internal.schedule.EngineServices;
 import io.varve.engine.internal.schedule.HookRunner;
+import io.varve.engine.internal.state.VmStates;
 import io.varve.engine.internal.tree.Beneath;
 import io.varve.engine.internal.tree.Resolver;
 import io.varve.engine.model.CopyOutcome;
@@ -54,6 +56,7 @@ import org.jspecify.annotations.Nullable;
 final class ReplicationRun implements Copies.Run {
   private final ReplicationDependencies dependencies;
   private final EngineServices services;
+  private final StateIndex stateIndex;
   private final Schedules schedules;
   private final Set<String> selected = ConcurrentHashMap.newKeySet();
   private final Copies.Snapshotting policy;
@@ -78,6 +81,7 @@ final class ReplicationRun implements Copies.Run {
     this.services = services;
     this.schedules = schedules;
     this.selected.addAll(selected);
+    this.stateIndex = new StateIndex(new VmStates(dependencies.context())::all);
     this.policy = policy;
   }
 
@@ -132,7 +136,7 @@ final class ReplicationRun implements Copies.Run {
 
   private List<CopyOutcome> backUp(
       SourceGroup group, TransferPin pin, String to, BackupTarget target) throws IOException {
-    GroupBackup backup = new GroupBackup(dependencies, services, group, to, takeOver);
+    GroupBackup backup = new GroupBackup(dependencies, services, stateIndex, group, to, takeOver);
     backup.prepare();
     SourceSnapshots snapshots = new SourceSnapshots(dependencies.context(), services, group);
     SourceSnapshots.Selection selection =
@@ -276,7 +280,7 @@ final class ReplicationRun implements Copies.Run {
       return policy;
     }
     if (dailyDisks == null) {
-      dailyDisks = schedules.dailyDisks();
+      dailyDisks = Problems.guard(() -> EngineCall.asOneLook(() -> schedules.dailyDisks()));
     }
     return dailyDisks.containsAll(group.disks().stream().map(Resolver.Found::address).toList())
         ? policy
@@ -344,7 +348,7 @@ final class ReplicationRun implements Copies.Run {
       if (sender.supports(WireProtocol.TREES)) {
         // A restore would pass over a snapshot without its state, to one that may be much older.
         together(
-            new StateTransfer(dependencies.context(), sender, transfers.values(), false)
+            new StateTransfer(dependencies.context(), stateIndex, sender, transfers.values(), false)
                 ::sendCurrent);
       }
       VmView vm = group.vm();
@@ -414,6 +418,7 @@ final class ReplicationRun implements Copies.Run {
       StateTransfer states =
           new StateTransfer(
               dependencies.context(),
+              stateIndex,
               sender,
               transfers.values(),
               transfers.values().stream().anyMatch(DiskTransfer::sendsMemory));

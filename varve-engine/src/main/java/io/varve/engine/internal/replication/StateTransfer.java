@@ -4,7 +4,6 @@ package io.varve.engine.internal.replication;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.state.SavedVmState;
 import io.varve.engine.internal.state.StateRecord;
-import io.varve.engine.internal.state.VmStates;
 import io.varve.engine.model.Consistency;
 import io.varve.engine.replica.ReplicaState;
 import java.io.IOException;
@@ -24,6 +23,7 @@ import org.jspecify.annotations.Nullable;
 /// Sends the VM states of the snapshots that the replicas of one group have.
 final class StateTransfer {
   private final Context context;
+  private final StateIndex states;
   private final Sender sender;
   private final Collection<DiskTransfer> disks;
   private final boolean memory;
@@ -33,8 +33,14 @@ final class StateTransfer {
 
   private final Set<String> warnings = new LinkedHashSet<>();
 
-  StateTransfer(Context context, Sender sender, Collection<DiskTransfer> disks, boolean memory) {
+  StateTransfer(
+      Context context,
+      StateIndex states,
+      Sender sender,
+      Collection<DiskTransfer> disks,
+      boolean memory) {
     this.context = context;
+    this.states = states;
     this.sender = sender;
     this.disks = disks;
     this.memory = memory;
@@ -47,28 +53,22 @@ final class StateTransfer {
 
   /// Sends only the state of the snapshots that the replicas are about to be moved to.
   void sendCurrent() throws IOException {
-    sendAll(member -> disks.stream().anyMatch(disk -> disk.isHead(member.snapshot())));
+    sendAll(snapshot -> disks.stream().anyMatch(disk -> disk.isHead(snapshot)));
   }
 
   void run() throws IOException {
     sendAll(_ -> true);
   }
 
-  private void sendAll(Predicate<StateRecord.Member> wanted) throws IOException {
-    List<SavedVmState> all =
-        new ArrayList<>(
-            StateIntake.bySnapshot(new VmStates(context).all()).values().stream()
-                .distinct()
-                .toList());
+  private void sendAll(Predicate<UUID> wanted) throws IOException {
+    List<UUID> snapshots =
+        disks.stream().flatMap(disk -> disk.replicated().stream()).filter(wanted).toList();
+    List<SavedVmState> all = new ArrayList<>(new LinkedHashSet<>(states.of(snapshots).values()));
     // The newest matters most if the connection breaks.
     all.sort(
         Comparator.comparingLong((SavedVmState state) -> state.record().takenMillis()).reversed());
     for (SavedVmState state : all) {
-      if (state.record().disks().stream()
-          .filter(wanted)
-          .anyMatch(member -> member(member) != null)) {
-        send(state);
-      }
+      send(state);
     }
   }
 

@@ -13,6 +13,7 @@ import io.varve.engine.recovery.Verifications;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.UUID;
 import org.jspecify.annotations.Nullable;
@@ -96,9 +97,10 @@ public final class BootTestLabels {
 
   /// Gives each schedule the id and the current name of its VM. Idempotent.
   public void updateSchedules() throws IOException {
+    Map<UUID, String> connected = vms.connected();
     for (Stored each : stored()) {
       UUID id = each.vm == null ? currentId(each.spec) : each.vm;
-      String name = id == null ? each.spec.vm() : name(id).orElse(each.spec.vm());
+      String name = id == null ? each.spec.vm() : name(id, connected).orElse(each.spec.vm());
       Args args = each.args.with(VM_ID, id).with("vm", name);
       if (!name.equals(each.spec.vm())) {
         schedules.put(VerificationsImpl.decode(args).spec().subject(), args);
@@ -107,6 +109,10 @@ public final class BootTestLabels {
         schedules.put(each.spec.subject(), args);
       }
     }
+  }
+
+  private Optional<String> name(UUID id, Map<UUID, String> connected) throws IOException {
+    return connected.containsKey(id) ? Optional.of(connected.get(id)) : name(id);
   }
 
   /// A removed VM gets another name if a new VM takes its own.

@@ -19,8 +19,10 @@ import io.varve.image.qcow2.format.VarveIdentity;
 import java.io.IOException;
 import java.time.Instant;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.UUID;
@@ -171,6 +173,14 @@ public final class ReplicationState {
 
   public String description(Resolver.Found disk, SnapshotView snapshot) {
     return context.read(tx -> remark(tx, disk, snapshot)).description();
+  }
+
+  public Map<UUID, String> descriptions(Resolver.Found disk, List<SnapshotView> snapshots) {
+    return context.read(tx -> {
+      Map<UUID, String> byId = new HashMap<>();
+      snapshots.forEach(view -> byId.put(view.id(), remark(tx, disk, view).description()));
+      return byId;
+    });
   }
 
   public boolean sendsMemory(Resolver.Found disk, String to) {

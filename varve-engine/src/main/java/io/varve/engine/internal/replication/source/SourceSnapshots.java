@@ -14,6 +14,7 @@ import io.varve.engine.internal.lifecycle.RestoreRow;
 import io.varve.engine.internal.lifecycle.ScheduleRunRow;
 import io.varve.engine.internal.lifecycle.TransferPin;
 import io.varve.engine.internal.pool.Context;
+import io.varve.engine.internal.pool.EngineCall;
 import io.varve.engine.internal.pool.Problems;
 import io.varve.engine.internal.schedule.EngineServices;
 import io.varve.engine.internal.schedule.HookRunner;
@@ -119,7 +120,7 @@ public final class SourceSnapshots {
       new OutsideChanges(context, disk.site()).requireNone(disk.disk().activeLayer());
     }
     List<String> warnings = new ArrayList<>();
-    Map<String, SnapshotView> existing = existing(warnings);
+    Map<String, SnapshotView> existing = EngineCall.asOneLook(() -> existing(warnings));
     boolean complete = warnings.isEmpty();
     try {
       if (hasAcceptedChange(existing)) {
@@ -134,7 +135,7 @@ public final class SourceSnapshots {
         return new Selection(existing, upToDate, warnings, null);
       }
       if (!force && policy == Copies.Snapshotting.UNLESS_SCHEDULED) {
-        Map<String, SnapshotView> standing = untilNextScheduled();
+        Map<String, SnapshotView> standing = EngineCall.asOneLook(this::untilNextScheduled);
         if (!standing.isEmpty()) {
           return new Selection(
               standing, upToDate && standing.equals(existing), lacksOf(standing), null);

@@ -1,0 +1,70 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.ops.backup;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+import java.util.stream.Collectors;
+import jdk.jfr.Recording;
+import jdk.jfr.consumer.RecordingFile;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/// Counts how often an upkeep reads the files that all of its sources share.
+class BackupCostTest {
+  @TempDir Path folder;
+  private final List<String> disks = new ArrayList<>();
+
+  @Test
+  void noFileIsReadOnceForEachSource() throws IOException {
+    try (BackupBed bed = new BackupBed(folder)) {
+      bed.add(folder.resolve("repository"));
+      List<Map<String, Long>> one = costAfterAdding(bed, "a");
+      assertThat(one.getFirst()).containsOnlyKeys("follows", "snapshots", "index");
+      assertThat(one.getLast()).containsOnlyKeys("follows", "snapshots");
+      assertThat(costAfterAdding(bed, "b", "c")).isEqualTo(one);
+      assertThat(bed.check(true).problems()).isEmpty();
+    }
+  }
+
+  /// The reads of an upkeep that backs up every disk, and of an idle one.
+  private List<Map<String, Long>> costAfterAdding(BackupBed bed, String... added)
+      throws IOException {
+    for (String disk : added) {
+      bed.createDisk(disk, 1 << 20);
+      bed.backUp(disk, null, null, true);
+      disks.add(disk);
+    }
+    disks.forEach(disk -> bed.write(disk, 0, 4096));
+    return List.of(reads(bed), reads(bed));
+  }
+
+  /// The most reads of any one file, by its directory.
+  private Map<String, Long> reads(BackupBed bed) throws IOException {
+    Path dump = folder.resolve("reads.jfr");
+    try (Recording recording = new Recording()) {
+      recording
+          .enable("jdk.FileRead")
+          .withoutThreshold()
+          .withoutStackTrace()
+          .with("throttle", "off");
+      recording.start();
+      assertThat(bed.upkeep().ok()).isTrue();
+      recording.stop();
+      recording.dump(dump);
+    }
+    Map<String, Long> most = new TreeMap<>();
+    RecordingFile.readAllEvents(dump).stream()
+        .map(event -> String.valueOf(event.getString("path")))
+        .filter(path -> path.matches(".*/(follows|snapshots|index)/[^/]+"))
+        .collect(Collectors.groupingBy(Path::of, Collectors.counting()))
+        .forEach((file, count) ->
+            most.merge(file.getParent().getFileName().toString(), count, Math::max));
+    return most;
+  }
+}
