@@ -6,14 +6,13 @@ import io.varve.backup.restic.Id;
 import io.varve.backup.restic.ResticRepository;
 import io.varve.backup.restic.SharedLock;
 import io.varve.engine.model.Count;
-/// The lock and the index that consecutive backups share. The lock keeps a prune away between them,
-/// so the index stays valid. Close it after a failed backup, whose blobs may be in this index and
-// in
-/// no index file. For one thread.
 import java.util.HashSet;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
+/// The lock and the index that consecutive backups share. The lock keeps a prune away between them,
+/// so the index stays valid. Close it after a failed backup, whose blobs may be in this index and
+/// in no index file. For one thread.
 final class WriteSession implements AutoCloseable {
   private final ResticRepository repository;
   private final SharedLock lock;

@@ -4,7 +4,6 @@ package io.varve.ops.schedule;
 import io.varve.engine.CancelledException;
 import io.varve.engine.VarveException;
 import io.varve.engine.model.UpkeepEvent;
-/// Collects the events of one upkeep, and passes its failures to the home's hooks. Thread-safe.
 import io.varve.ops.OperationContext;
 import io.varve.ops.hook.Failure;
 import io.varve.ops.hook.Notifier;
@@ -14,6 +13,7 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
 
+/// Collects the events of one upkeep, and passes its failures to the home's hooks. Thread-safe.
 final class UpkeepLog {
   private final OperationContext context;
   private final boolean dryRun;

@@ -21,8 +21,6 @@ import io.varve.ops.repository.RepositoryAccess;
 import io.varve.ops.repository.RepositoryLocks;
 import io.varve.ops.schedule.WorkQueue.Kind;
 import io.varve.ops.schedule.WorkQueue.Task;
-/// The steps of upkeep that may take hours: transfers, Object Lock, jobs, checksums and boot tests.
-/// One thread submits them to a [WorkQueue], and waits for it.
 import io.varve.ops.scrub.BackgroundChecksums;
 import io.varve.ops.sharing.SharedUpkeep;
 import java.io.IOException;
@@ -43,6 +41,8 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
+/// The steps of upkeep that may take hours: transfers, Object Lock, jobs, checksums and boot tests.
+/// One thread submits them to a [WorkQueue], and waits for it.
 final class UpkeepWork implements AutoCloseable {
   /// Five minutes. Scrubs and boot tests compete with transfers and merges for I/O, and can wait.
   private static final int CHECK_PATIENCE = 60;

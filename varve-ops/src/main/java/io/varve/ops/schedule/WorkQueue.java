@@ -22,7 +22,6 @@ import org.jspecify.annotations.Nullable;
 /// its connection. Time is counted in calls of [#tick].
 ///
 /// Thread-safe.
-
 final class WorkQueue {
   /// The ticks after which a running task counts as slow.
   static final int SLOW = 2;

@@ -2,11 +2,11 @@
 package io.varve.ops.dispatch;
 
 import io.varve.api.Observer;
-/// Creates the context of a request, for a test that calls a handler's parts directly.
 import io.varve.ops.OperationContext;
 import io.varve.ops.audit.AuditLog;
 import io.varve.ops.auth.Caller;
 
+/// Creates the context of a request, for a test that calls a handler's parts directly.
 public final class Contexts {
   private Contexts() {}
 

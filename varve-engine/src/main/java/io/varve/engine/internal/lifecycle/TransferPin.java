@@ -12,7 +12,6 @@ import java.util.stream.Collectors;
 /// time. A transfer fails safely if another process deletes one.
 ///
 /// Thread-safe.
-
 public final class TransferPin implements AutoCloseable {
   private static final Map<TransferPin, Set<UUID>> PINS = new ConcurrentHashMap<>();
 

@@ -5,14 +5,14 @@ import io.varve.engine.internal.pool.Problems;
 import io.varve.engine.internal.state.SavedVmState;
 import java.io.IOException;
 import java.nio.file.Files;
-/// Finds the VM states of snapshots without listing those of all VMs each time. It lists them again
-/// before it reports that a snapshot has none, or if a state has been replaced. Thread-safe.
 import java.util.Collection;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.UUID;
 
+/// Finds the VM states of snapshots without listing those of all VMs each time. It lists them again
+/// before it reports that a snapshot has none, or if a state has been replaced. Thread-safe.
 final class StateIndex {
   private final Problems.Body<List<SavedVmState>> listing;
   private Map<UUID, SavedVmState> known = Map.of();
