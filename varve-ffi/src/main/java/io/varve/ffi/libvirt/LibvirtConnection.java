@@ -45,7 +45,7 @@ public final class LibvirtConnection implements AutoCloseable {
     try (Arena arena = Arena.ofConfined()) {
       MemorySegment name = arena.allocateFrom(uri);
       return new LibvirtConnection(
-          library, library.pointer(() -> (MemorySegment) library.open().invokeExact(name)));
+          library, library.pointer(Call.OPEN, name));
     }
   }
 
@@ -53,7 +53,7 @@ public final class LibvirtConnection implements AutoCloseable {
   public String hypervisor() throws LibvirtException {
     MemorySegment connection = pointer();
     return Library.text(
-        library.pointer(() -> (MemorySegment) library.hypervisor().invokeExact(connection)));
+        library.pointer(Call.HYPERVISOR, connection));
   }
 
   /// The hypervisor's version: a million for the major, a thousand for the minor, and the release.
@@ -61,7 +61,7 @@ public final class LibvirtConnection implements AutoCloseable {
     MemorySegment connection = pointer();
     try (Arena arena = Arena.ofConfined()) {
       MemorySegment version = arena.allocate(ValueLayout.JAVA_LONG);
-      library.number(() -> (int) library.version().invokeExact(connection, version));
+      library.number(Call.VERSION, connection, version);
       return version.get(ValueLayout.JAVA_LONG, 0);
     }
   }
@@ -71,7 +71,7 @@ public final class LibvirtConnection implements AutoCloseable {
     MemorySegment connection = pointer();
     try (Arena arena = Arena.ofConfined()) {
       MemorySegment version = arena.allocate(ValueLayout.JAVA_LONG);
-      library.number(() -> (int) library.libraryVersion().invokeExact(connection, version));
+      library.number(Call.LIBRARY_VERSION, connection, version);
       return version.get(ValueLayout.JAVA_LONG, 0);
     }
   }
@@ -79,7 +79,7 @@ public final class LibvirtConnection implements AutoCloseable {
   /// `virConnectGetCapabilities`: the XML that describes the host.
   public String capabilities() throws LibvirtException {
     MemorySegment connection = pointer();
-    return library.takeText(() -> (MemorySegment) library.capabilities().invokeExact(connection));
+    return library.takeText(Call.CAPABILITIES, connection);
   }
 
   /// `virConnectDomainXMLToNative`: the command line that QEMU would get for this definition.
@@ -89,7 +89,7 @@ public final class LibvirtConnection implements AutoCloseable {
       MemorySegment format = arena.allocateFrom("qemu-argv");
       MemorySegment text = arena.allocateFrom(xml);
       return library.takeText(
-          () -> (MemorySegment) library.toNative().invokeExact(connection, format, text, 0));
+          Call.TO_NATIVE, connection, format, text, 0);
     }
   }
 
@@ -102,7 +102,7 @@ public final class LibvirtConnection implements AutoCloseable {
       MemorySegment text = arena.allocateFrom(name);
       return new LibvirtDomain(
           library,
-          library.pointer(() -> (MemorySegment) library.lookup().invokeExact(connection, text)));
+          library.pointer(Call.LOOKUP, connection, text));
     }
   }
 
@@ -116,7 +116,7 @@ public final class LibvirtConnection implements AutoCloseable {
       return new LibvirtDomain(
           library,
           library.pointer(
-              () -> (MemorySegment) library.lookupByUuid().invokeExact(connection, text)));
+              Call.LOOKUP_BY_UUID, connection, text));
     }
   }
 
@@ -131,13 +131,13 @@ public final class LibvirtConnection implements AutoCloseable {
     List<LibvirtDomain> domains = new ArrayList<>();
     try (Arena arena = Arena.ofConfined()) {
       MemorySegment array = arena.allocate(ValueLayout.ADDRESS);
-      int count = library.number(() -> (int) library.domains().invokeExact(connection, array, 0));
+      int count = library.number(Call.DOMAINS, connection, array, 0);
       MemorySegment entries =
           array.get(ValueLayout.ADDRESS, 0).reinterpret(count * ValueLayout.ADDRESS.byteSize());
       for (int i = 0; i < count; i++) {
         domains.add(new LibvirtDomain(library, entries.getAtIndex(ValueLayout.ADDRESS, i)));
       }
-      library.free(library.free(), entries);
+      library.invoke(Call.FREE, entries);
       Map<String, String> names = new LinkedHashMap<>();
       for (LibvirtDomain domain : domains) {
         names.put(domain.uuid(), domain.name());
@@ -156,11 +156,11 @@ public final class LibvirtConnection implements AutoCloseable {
     try (Arena arena = Arena.ofConfined()) {
       MemorySegment text = arena.allocateFrom(name);
       MemorySegment pool =
-          library.pointer(() -> (MemorySegment) library.lookupPool().invokeExact(connection, text));
+          library.pointer(Call.LOOKUP_POOL, connection, text);
       try {
-        return library.takeText(() -> (MemorySegment) library.poolXml().invokeExact(pool, 0));
+        return library.takeText(Call.POOL_XML, pool, 0);
       } finally {
-        library.free(library.freePool(), pool);
+        library.invoke(Call.FREE_POOL, pool);
       }
     }
   }
@@ -171,9 +171,8 @@ public final class LibvirtConnection implements AutoCloseable {
     MemorySegment connection = pointer();
     try (Arena arena = Arena.ofConfined()) {
       MemorySegment text = arena.allocateFrom(xml);
-      library.free(
-          library.freeDomain(),
-          library.pointer(() -> (MemorySegment) library.define().invokeExact(connection, text)));
+      library.invoke(Call.FREE_DOMAIN,
+          library.pointer(Call.DEFINE, connection, text));
     }
   }
 
@@ -190,9 +189,7 @@ public final class LibvirtConnection implements AutoCloseable {
       MemorySegment text = arena.allocateFrom(xml);
       return new LibvirtDomain(
           library,
-          library.pointer(() ->
-              (MemorySegment)
-                  library.createTransient().invokeExact(connection, text, PAUSED | AUTODESTROY)));
+          library.pointer(Call.CREATE_TRANSIENT, connection, text, PAUSED | AUTODESTROY));
     }
   }
 
@@ -207,7 +204,7 @@ public final class LibvirtConnection implements AutoCloseable {
       MemorySegment from = arena.allocateFrom(memory.toString());
       MemorySegment text = arena.allocateFrom(xml);
       library.number(
-          () -> (int) library.restore().invokeExact(connection, from, text, RESTORE_RUNNING));
+          Call.RESTORE, connection, from, text, RESTORE_RUNNING);
     }
   }
 
@@ -217,7 +214,7 @@ public final class LibvirtConnection implements AutoCloseable {
     try (Arena arena = Arena.ofConfined()) {
       MemorySegment file = arena.allocateFrom(image.toString());
       MemorySegment text = arena.allocateFrom(xml);
-      library.number(() -> (int) library.defineSaveImage().invokeExact(connection, file, text, 0));
+      library.number(Call.DEFINE_SAVE_IMAGE, connection, file, text, 0);
     }
   }
 
@@ -232,7 +229,7 @@ public final class LibvirtConnection implements AutoCloseable {
   @Override
   public void close() {
     if (pointer.address() != 0) {
-      library.free(library.close(), pointer);
+      library.invoke(Call.CLOSE, pointer);
       pointer = MemorySegment.NULL;
     }
   }

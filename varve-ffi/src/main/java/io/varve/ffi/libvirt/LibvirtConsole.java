@@ -28,14 +28,11 @@ public final class LibvirtConsole implements AutoCloseable {
 
   static LibvirtConsole open(Library library, MemorySegment connection, MemorySegment domain)
       throws LibvirtException {
-    MemorySegment stream =
-        library.pointer(
-            () -> (MemorySegment) library.newStream().invokeExact(connection, NONBLOCK));
+    MemorySegment stream = library.pointer(Call.NEW_STREAM, connection, NONBLOCK);
     try {
-      library.number(
-          () -> (int) library.openConsole().invokeExact(domain, MemorySegment.NULL, stream, 0));
+      library.number(Call.OPEN_CONSOLE, domain, MemorySegment.NULL, stream, 0);
     } catch (LibvirtException e) {
-      library.free(library.freeStream(), stream);
+      library.invoke(Call.FREE_STREAM, stream);
       throw e;
     }
     return new LibvirtConsole(library, stream);
@@ -51,11 +48,8 @@ public final class LibvirtConsole implements AutoCloseable {
     }
     try (Arena arena = Arena.ofConfined()) {
       MemorySegment buffer = arena.allocate(limit);
-      int length =
-          library.number(() -> {
-            int result = (int) library.receive().invokeExact(stream, buffer, (long) limit);
-            return result == WOULD_BLOCK ? 0 : result;
-          });
+      int result = (int) library.invoke(Call.RECEIVE, stream, buffer, limit);
+      int length = result == WOULD_BLOCK ? 0 : library.checked(result);
       return buffer.asSlice(0, length).toArray(ValueLayout.JAVA_BYTE);
     }
   }
@@ -64,7 +58,7 @@ public final class LibvirtConsole implements AutoCloseable {
   @Override
   public void close() {
     if (pointer.address() != 0) {
-      library.free(library.freeStream(), pointer);
+      library.invoke(Call.FREE_STREAM, pointer);
       pointer = MemorySegment.NULL;
     }
   }

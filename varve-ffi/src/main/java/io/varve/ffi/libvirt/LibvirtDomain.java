@@ -114,13 +114,13 @@ public final class LibvirtDomain implements AutoCloseable {
   /// `virDomainGetXMLDesc`: the domain as it is now, or as the flags ask.
   public String xml(int flags) throws LibvirtException {
     MemorySegment domain = pointer();
-    return library.takeText(() -> (MemorySegment) library.xml().invokeExact(domain, flags));
+    return library.takeText(Call.XML, domain, flags);
   }
 
   /// `virDomainGetName`
   public String name() throws LibvirtException {
     MemorySegment domain = pointer();
-    return Library.text(library.pointer(() -> (MemorySegment) library.name().invokeExact(domain)));
+    return Library.text(library.pointer(Call.NAME, domain));
   }
 
   /// `virDomainGetUUIDString`
@@ -128,7 +128,7 @@ public final class LibvirtDomain implements AutoCloseable {
     MemorySegment domain = pointer();
     try (Arena arena = Arena.ofConfined()) {
       MemorySegment buffer = arena.allocate(UUID_STRING_BUFLEN);
-      library.number(() -> (int) library.uuid().invokeExact(domain, buffer));
+      library.number(Call.UUID, domain, buffer);
       return buffer.getString(0);
     }
   }
@@ -136,14 +136,13 @@ public final class LibvirtDomain implements AutoCloseable {
   /// `virDomainHasManagedSaveImage`: true if its next start restores saved memory.
   public boolean hasManagedSave() throws LibvirtException {
     MemorySegment domain = pointer();
-    return library.number(() -> (int) library.hasManagedSave().invokeExact(domain, 0)) > 0;
+    return library.number(Call.HAS_MANAGED_SAVE, domain, 0) > 0;
   }
 
   /// `virDomainManagedSaveGetXMLDesc`: the definition in the managed save image, with passwords.
   public String managedSaveXml() throws LibvirtException {
     MemorySegment domain = pointer();
-    return library.takeText(
-        () -> (MemorySegment) library.managedSaveXml().invokeExact(domain, XML_SECURE));
+    return library.takeText(Call.MANAGED_SAVE_XML, domain, XML_SECURE);
   }
 
   /// `virDomainManagedSaveDefineXML`: libvirt refuses changes that the guest would notice.
@@ -151,7 +150,7 @@ public final class LibvirtDomain implements AutoCloseable {
     MemorySegment domain = pointer();
     try (Arena arena = Arena.ofConfined()) {
       MemorySegment text = arena.allocateFrom(xml);
-      library.number(() -> (int) library.defineManagedSave().invokeExact(domain, text, 0));
+      library.number(Call.DEFINE_MANAGED_SAVE, domain, text, 0);
     }
   }
 
@@ -211,15 +210,14 @@ public final class LibvirtDomain implements AutoCloseable {
     long size = 2 * ADDRESS.byteSize();
     try (Arena arena = Arena.ofConfined()) {
       MemorySegment array = arena.allocate(disks * size, ADDRESS.byteAlignment());
-      int count =
-          library.number(() -> (int) library.diskErrors().invokeExact(domain, array, disks, 0));
+      int count = library.number(Call.DISK_ERRORS, domain, array, disks, 0);
       List<DiskError> errors = new ArrayList<>();
       for (long at = 0; at < count * size; at += size) {
         MemorySegment name = array.get(ADDRESS, at);
         errors.add(
             new DiskError(
                 Library.text(name), array.get(JAVA_INT, at + ADDRESS.byteSize()) == NO_SPACE));
-        library.free(library.free(), name);
+        library.invoke(Call.FREE, name);
       }
       return errors;
     }
@@ -229,7 +227,7 @@ public final class LibvirtDomain implements AutoCloseable {
     MemorySegment domain = pointer();
     try (Arena arena = Arena.ofConfined()) {
       MemorySegment state = arena.allocate(JAVA_INT);
-      library.number(() -> (int) library.state().invokeExact(domain, state, reason, 0));
+      library.number(Call.STATE, domain, state, reason, 0);
       return LibvirtState.of(state.get(JAVA_INT, 0));
     }
   }
@@ -237,7 +235,7 @@ public final class LibvirtDomain implements AutoCloseable {
   /// `virDomainIsPersistent`: true if a definition is stored that outlives the VM.
   public boolean persistent() throws LibvirtException {
     MemorySegment domain = pointer();
-    return library.number(() -> (int) library.persistent().invokeExact(domain)) > 0;
+    return library.number(Call.PERSISTENT, domain) > 0;
   }
 
   /// `virDomainGetAutostart`: true if libvirt starts it when the host boots.
@@ -245,7 +243,7 @@ public final class LibvirtDomain implements AutoCloseable {
     MemorySegment domain = pointer();
     try (Arena arena = Arena.ofConfined()) {
       MemorySegment enabled = arena.allocate(JAVA_INT);
-      library.number(() -> (int) library.autostart().invokeExact(domain, enabled));
+      library.number(Call.AUTOSTART, domain, enabled);
       return enabled.get(JAVA_INT, 0) != 0;
     }
   }
@@ -254,7 +252,7 @@ public final class LibvirtDomain implements AutoCloseable {
   public void setAutostart(boolean enabled) throws LibvirtException {
     MemorySegment domain = pointer();
     int value = enabled ? 1 : 0;
-    library.number(() -> (int) library.setAutostart().invokeExact(domain, value));
+    library.number(Call.SET_AUTOSTART, domain, value);
   }
 
   /// `virDomainUndefineFlags`: deletes the stored definition, with what libvirt keeps beside it.
@@ -267,43 +265,43 @@ public final class LibvirtDomain implements AutoCloseable {
         UNDEFINE_RECORDS
             | (keepNvram ? UNDEFINE_KEEP_NVRAM : UNDEFINE_NVRAM)
             | (keepTpm ? UNDEFINE_KEEP_TPM : 0);
-    library.number(() -> (int) library.undefine().invokeExact(domain, flags));
+    library.number(Call.UNDEFINE, domain, flags);
   }
 
   /// `virDomainCreate`: starts it with its stored definition.
   public void start() throws LibvirtException {
     MemorySegment domain = pointer();
-    library.number(() -> (int) library.create().invokeExact(domain));
+    library.number(Call.CREATE, domain);
   }
 
   /// `virDomainDestroy`: ends the VM as if its power went. The stored definition stays.
   public void destroy() throws LibvirtException {
     MemorySegment domain = pointer();
-    library.number(() -> (int) library.destroy().invokeExact(domain));
+    library.number(Call.DESTROY, domain);
   }
 
   /// `virDomainResume`
   public void resume() throws LibvirtException {
     MemorySegment domain = pointer();
-    library.number(() -> (int) library.resume().invokeExact(domain));
+    library.number(Call.RESUME, domain);
   }
 
   /// `virDomainShutdown`: asks the guest to power off, and does not wait.
   public void shutdown() throws LibvirtException {
     MemorySegment domain = pointer();
-    library.number(() -> (int) library.shutdown().invokeExact(domain));
+    library.number(Call.SHUTDOWN, domain);
   }
 
   /// `virDomainSuspend`: its processors stand, and what its disks were given is flushed.
   public void suspend() throws LibvirtException {
     MemorySegment domain = pointer();
-    library.number(() -> (int) library.suspend().invokeExact(domain));
+    library.number(Call.SUSPEND, domain);
   }
 
   /// `virDomainReset`: as its reset button does. A domain that is paused stays so.
   public void reset() throws LibvirtException {
     MemorySegment domain = pointer();
-    library.number(() -> (int) library.reset().invokeExact(domain, 0));
+    library.number(Call.RESET, domain, 0);
   }
 
   /// `virDomainAttachDeviceFlags`, for the guest that runs: the stored definition stays.
@@ -313,7 +311,7 @@ public final class LibvirtDomain implements AutoCloseable {
     MemorySegment domain = pointer();
     try (Arena arena = Arena.ofConfined()) {
       MemorySegment text = arena.allocateFrom(xml);
-      library.number(() -> (int) library.attach().invokeExact(domain, text, AFFECT_LIVE));
+      library.number(Call.ATTACH, domain, text, AFFECT_LIVE);
     }
   }
 
@@ -323,7 +321,7 @@ public final class LibvirtDomain implements AutoCloseable {
     MemorySegment domain = pointer();
     try (Arena arena = Arena.ofConfined()) {
       MemorySegment text = arena.allocateFrom(xml);
-      library.number(() -> (int) library.detach().invokeExact(domain, text, AFFECT_LIVE));
+      library.number(Call.DETACH, domain, text, AFFECT_LIVE);
     }
   }
 
@@ -334,10 +332,7 @@ public final class LibvirtDomain implements AutoCloseable {
     MemorySegment domain = pointer();
     try (Arena arena = Arena.ofConfined()) {
       MemorySegment text = arena.allocateFrom(xml);
-      library.free(
-          library.freeSnapshot(),
-          library.pointer(
-              () -> (MemorySegment) library.snapshot().invokeExact(domain, text, flags)));
+      library.invoke(Call.FREE_SNAPSHOT, library.pointer(Call.SNAPSHOT, domain, text, flags));
     }
   }
 
@@ -346,13 +341,13 @@ public final class LibvirtDomain implements AutoCloseable {
     MemorySegment domain = pointer();
     try (Arena arena = Arena.ofConfined()) {
       MemorySegment array = arena.allocate(ADDRESS);
-      int count = library.number(() -> (int) library.snapshots().invokeExact(domain, array, 0));
+      int count = library.number(Call.SNAPSHOTS, domain, array, 0);
       MemorySegment entries = array.get(ADDRESS, 0).reinterpret(count * ADDRESS.byteSize());
       List<LibvirtSnapshot> snapshots = new ArrayList<>();
       for (int i = 0; i < count; i++) {
         snapshots.add(new LibvirtSnapshot(library, entries.getAtIndex(ADDRESS, i)));
       }
-      library.free(library.free(), entries);
+      library.invoke(Call.FREE, entries);
       return snapshots;
     }
   }
@@ -377,8 +372,7 @@ public final class LibvirtDomain implements AutoCloseable {
     try (Arena arena = Arena.ofConfined()) {
       MemorySegment disk = arena.allocateFrom(device);
       MemorySegment text = arena.allocateFrom(xml);
-      library.number(() ->
-          (int) library.blockCopy().invokeExact(domain, disk, text, MemorySegment.NULL, 0, flags));
+      library.number(Call.BLOCK_COPY, domain, disk, text, MemorySegment.NULL, 0, flags);
     }
   }
 
@@ -392,7 +386,7 @@ public final class LibvirtDomain implements AutoCloseable {
       MemorySegment disk = arena.allocateFrom(device);
       // The type (padded), the bandwidth, cur and end.
       MemorySegment info = arena.allocate(JAVA_LONG, 4);
-      library.number(() -> (int) library.blockJob().invokeExact(domain, disk, info, 0));
+      library.number(Call.BLOCK_JOB, domain, disk, info, 0);
       return new JobProgress(info.getAtIndex(JAVA_LONG, 2), info.getAtIndex(JAVA_LONG, 3));
     }
   }
@@ -405,7 +399,7 @@ public final class LibvirtDomain implements AutoCloseable {
     int flags = pivot ? PIVOT : 0;
     try (Arena arena = Arena.ofConfined()) {
       MemorySegment disk = arena.allocateFrom(device);
-      library.number(() -> (int) library.endBlockJob().invokeExact(domain, disk, flags));
+      library.number(Call.END_BLOCK_JOB, domain, disk, flags);
     }
   }
 
@@ -414,22 +408,20 @@ public final class LibvirtDomain implements AutoCloseable {
     MemorySegment domain = pointer();
     try (Arena arena = Arena.ofConfined()) {
       MemorySegment disk = arena.allocateFrom(device);
-      library.number(
-          () -> (int) library.blockResize().invokeExact(domain, disk, bytes, RESIZE_BYTES));
+      library.number(Call.BLOCK_RESIZE, domain, disk, bytes, RESIZE_BYTES);
     }
   }
 
   /// `virDomainFSFreeze`: flushes and freezes all file systems of the guest and returns how many.
   public int freeze() throws LibvirtException {
     MemorySegment domain = pointer();
-    return library.number(
-        () -> (int) library.freeze().invokeExact(domain, MemorySegment.NULL, 0, 0));
+    return library.number(Call.FREEZE, domain, MemorySegment.NULL, 0, 0);
   }
 
   /// `virDomainFSThaw`: thaws all file systems of the guest and returns how many had been frozen.
   public int thaw() throws LibvirtException {
     MemorySegment domain = pointer();
-    return library.number(() -> (int) library.thaw().invokeExact(domain, MemorySegment.NULL, 0, 0));
+    return library.number(Call.THAW, domain, MemorySegment.NULL, 0, 0);
   }
 
   /// `virDomainGetTime`: reads the guest's clock through its agent.
@@ -438,7 +430,7 @@ public final class LibvirtDomain implements AutoCloseable {
     try (Arena arena = Arena.ofConfined()) {
       MemorySegment seconds = arena.allocate(JAVA_LONG);
       MemorySegment nanos = arena.allocate(JAVA_INT);
-      library.number(() -> (int) library.time().invokeExact(domain, seconds, nanos, 0));
+      library.number(Call.TIME, domain, seconds, nanos, 0);
       return Instant.ofEpochSecond(seconds.get(JAVA_LONG, 0), nanos.get(JAVA_INT, 0));
     }
   }
@@ -446,8 +438,7 @@ public final class LibvirtDomain implements AutoCloseable {
   /// `virDomainSetTime`: sets the guest's clock through its agent.
   public void setTime(Instant time) throws LibvirtException {
     MemorySegment domain = pointer();
-    library.number(() ->
-        (int) library.setTime().invokeExact(domain, time.getEpochSecond(), time.getNano(), 0));
+    library.number(Call.SET_TIME, domain, time.getEpochSecond(), time.getNano(), 0);
   }
 
   /// `virDomainGetFSInfo`: how many file systems the guest has mounted, as its agent counts them.
@@ -455,12 +446,12 @@ public final class LibvirtDomain implements AutoCloseable {
     MemorySegment domain = pointer();
     try (Arena arena = Arena.ofConfined()) {
       MemorySegment array = arena.allocate(ADDRESS);
-      int count = library.number(() -> (int) library.fileSystems().invokeExact(domain, array, 0));
+      int count = library.number(Call.FILE_SYSTEMS, domain, array, 0);
       MemorySegment entries = array.get(ADDRESS, 0).reinterpret(count * ADDRESS.byteSize());
       for (int i = 0; i < count; i++) {
-        library.free(library.freeFileSystem(), entries.getAtIndex(ADDRESS, i));
+        library.invoke(Call.FREE_FILE_SYSTEM, entries.getAtIndex(ADDRESS, i));
       }
-      library.free(library.free(), entries);
+      library.invoke(Call.FREE, entries);
       return count;
     }
   }
@@ -496,7 +487,7 @@ public final class LibvirtDomain implements AutoCloseable {
       MemorySegment number = arena.allocate(JAVA_INT);
       MemorySegment array = arena.allocate(ADDRESS);
       MemorySegment length = arena.allocate(JAVA_INT);
-      library.number(() -> (int) library.job().invokeExact(domain, number, array, length, 0));
+      library.number(Call.JOB, domain, number, array, length, 0);
       int count = length.get(JAVA_INT, 0);
       if (count == 0) {
         return 0;
@@ -504,12 +495,10 @@ public final class LibvirtDomain implements AutoCloseable {
       MemorySegment parameters = array.get(ADDRESS, 0);
       MemorySegment name = arena.allocateFrom("operation");
       try {
-        int found =
-            library.number(
-                () -> (int) library.parameter().invokeExact(parameters, count, name, number));
+        int found = library.number(Call.PARAMETER, parameters, count, name, number);
         return found > 0 ? number.get(JAVA_INT, 0) : 0;
       } finally {
-        library.freeParameters(parameters, count);
+        library.invoke(Call.FREE_PARAMETERS, parameters, count);
       }
     }
   }
@@ -529,7 +518,7 @@ public final class LibvirtDomain implements AutoCloseable {
   @Override
   public void close() {
     if (pointer.address() != 0) {
-      library.free(library.freeDomain(), pointer);
+      library.invoke(Call.FREE_DOMAIN, pointer);
       pointer = MemorySegment.NULL;
     }
   }

@@ -98,14 +98,14 @@ public final class LibvirtMigration {
   private MemorySegment jobInfo(Arena arena) throws LibvirtException {
     MemorySegment pointer = domain.pointer();
     MemorySegment info = arena.allocate(JAVA_LONG, JOB_INFO_LONGS);
-    library.number(() -> (int) library.jobInfo().invokeExact(pointer, info));
+    library.number(Call.JOB_INFO, pointer, info);
     return info;
   }
 
   /// `virDomainAbortJob`
   public void abort() throws LibvirtException {
     MemorySegment pointer = domain.pointer();
-    library.number(() -> (int) library.abortJob().invokeExact(pointer));
+    library.number(Call.ABORT_JOB, pointer);
   }
 
   /// `virDomainMigrateToURI3`: returns when the migration has ended.
@@ -123,15 +123,13 @@ public final class LibvirtMigration {
         for (Map.Entry<String, String> each : parameters.entrySet()) {
           MemorySegment name = arena.allocateFrom(each.getKey());
           MemorySegment value = arena.allocateFrom(each.getValue());
-          library.number(
-              () -> (int) library.addParameter().invokeExact(array, count, capacity, name, value));
+          library.number(Call.ADD_PARAMETER, array, count, capacity, name, value);
         }
         MemorySegment typed = array.get(ADDRESS, 0);
         int length = count.get(JAVA_INT, 0);
-        library.number(
-            () -> (int) library.migrate().invokeExact(pointer, target, typed, length, flags));
+        library.number(Call.MIGRATE, pointer, target, typed, length, flags);
       } finally {
-        library.freeParameters(array.get(ADDRESS, 0), count.get(JAVA_INT, 0));
+        library.invoke(Call.FREE_PARAMETERS, array.get(ADDRESS, 0), count.get(JAVA_INT, 0));
       }
     }
   }

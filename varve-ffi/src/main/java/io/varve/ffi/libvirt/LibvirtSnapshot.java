@@ -28,38 +28,36 @@ public final class LibvirtSnapshot implements AutoCloseable {
   /// `virDomainSnapshotGetName`
   public String name() throws LibvirtException {
     MemorySegment snapshot = pointer();
-    return Library.text(
-        library.pointer(() -> (MemorySegment) library.snapshotName().invokeExact(snapshot)));
+    return Library.text(library.pointer(Call.SNAPSHOT_NAME, snapshot));
   }
 
   /// `virDomainSnapshotGetXMLDesc`
   public String xml() throws LibvirtException {
     MemorySegment snapshot = pointer();
-    MemorySegment xml =
-        library.pointer(() -> (MemorySegment) library.snapshotXml().invokeExact(snapshot, 0));
+    MemorySegment xml = library.pointer(Call.SNAPSHOT_XML, snapshot, 0);
     try {
       return Library.text(xml);
     } finally {
-      library.free(library.free(), xml);
+      library.invoke(Call.FREE, xml);
     }
   }
 
   /// `virDomainSnapshotIsCurrent`: true if the domain was last put back to it, or it is the newest.
   public boolean current() throws LibvirtException {
     MemorySegment snapshot = pointer();
-    return library.number(() -> (int) library.isCurrent().invokeExact(snapshot, 0)) > 0;
+    return library.number(Call.IS_CURRENT, snapshot, 0) > 0;
   }
 
   /// `virDomainRevertToSnapshot`
   public void revert(int flags) throws LibvirtException {
     MemorySegment snapshot = pointer();
-    library.number(() -> (int) library.revert().invokeExact(snapshot, flags));
+    library.number(Call.REVERT, snapshot, flags);
   }
 
   /// `virDomainSnapshotDelete`
   public void delete(int flags) throws LibvirtException {
     MemorySegment snapshot = pointer();
-    library.number(() -> (int) library.deleteSnapshot().invokeExact(snapshot, flags));
+    library.number(Call.DELETE_SNAPSHOT, snapshot, flags);
   }
 
   private MemorySegment pointer() {
@@ -73,7 +71,7 @@ public final class LibvirtSnapshot implements AutoCloseable {
   @Override
   public void close() {
     if (pointer.address() != 0) {
-      library.free(library.freeSnapshot(), pointer);
+      library.invoke(Call.FREE_SNAPSHOT, pointer);
       pointer = MemorySegment.NULL;
     }
   }
