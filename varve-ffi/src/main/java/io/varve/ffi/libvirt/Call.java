@@ -11,6 +11,8 @@ enum Call {
   SET_ERROR_HANDLER("virSetErrorFunc", 2),
   /// `virConnectPtr virConnectOpen(const char *name)`
   OPEN("virConnectOpen", 1),
+  /// `int virConnectRef(virConnectPtr conn)`
+  ADD_REFERENCE("virConnectRef", 1),
   /// `int virConnectClose(virConnectPtr conn)`
   CLOSE("virConnectClose", 1),
   /// `const char *virConnectGetType(virConnectPtr conn)`, which libvirt owns

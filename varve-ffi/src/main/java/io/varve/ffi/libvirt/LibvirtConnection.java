@@ -23,6 +23,12 @@ public final class LibvirtConnection implements AutoCloseable {
   /// `VIR_DOMAIN_START_AUTODESTROY`
   private static final int AUTODESTROY = 2;
 
+  /// Names a host description for libvirt's in-process test driver, which then replaces every
+  /// daemon. The training of the start-up cache sets it.
+  private static final String SIMULATED_HOST = "varve.libvirt.simulate";
+
+  private static MemorySegment simulation = MemorySegment.NULL;
+
   private final Library library;
   private MemorySegment pointer;
 
@@ -42,18 +48,31 @@ public final class LibvirtConnection implements AutoCloseable {
   public static LibvirtConnection open(String uri) throws LibvirtException {
     Library library =
         Library.FOUND.orElseThrow(() -> new IllegalStateException(Library.FILE + " is missing"));
+    String host = System.getProperty(SIMULATED_HOST);
+    return new LibvirtConnection(
+        library, host == null ? connect(library, uri) : simulate(library, host));
+  }
+
+  private static MemorySegment connect(Library library, String uri) throws LibvirtException {
     try (Arena arena = Arena.ofConfined()) {
-      MemorySegment name = arena.allocateFrom(uri);
-      return new LibvirtConnection(
-          library, library.pointer(Call.OPEN, name));
+      return library.pointer(Call.OPEN, arena.allocateFrom(uri));
     }
+  }
+
+  /// The test driver keeps its domains in the connection, so all callers share one.
+  private static synchronized MemorySegment simulate(Library library, String host)
+      throws LibvirtException {
+    if (simulation.address() == 0) {
+      simulation = connect(library, "test://" + Path.of(host).toUri().getRawPath());
+    }
+    library.number(Call.ADD_REFERENCE, simulation);
+    return simulation;
   }
 
   /// The kind of hypervisor, such as `QEMU`.
   public String hypervisor() throws LibvirtException {
     MemorySegment connection = pointer();
-    return Library.text(
-        library.pointer(Call.HYPERVISOR, connection));
+    return Library.text(library.pointer(Call.HYPERVISOR, connection));
   }
 
   /// The hypervisor's version: a million for the major, a thousand for the minor, and the release.
@@ -88,8 +107,7 @@ public final class LibvirtConnection implements AutoCloseable {
     try (Arena arena = Arena.ofConfined()) {
       MemorySegment format = arena.allocateFrom("qemu-argv");
       MemorySegment text = arena.allocateFrom(xml);
-      return library.takeText(
-          Call.TO_NATIVE, connection, format, text, 0);
+      return library.takeText(Call.TO_NATIVE, connection, format, text, 0);
     }
   }
 
@@ -100,9 +118,7 @@ public final class LibvirtConnection implements AutoCloseable {
     MemorySegment connection = pointer();
     try (Arena arena = Arena.ofConfined()) {
       MemorySegment text = arena.allocateFrom(name);
-      return new LibvirtDomain(
-          library,
-          library.pointer(Call.LOOKUP, connection, text));
+      return new LibvirtDomain(library, library.pointer(Call.LOOKUP, connection, text));
     }
   }
 
@@ -113,10 +129,7 @@ public final class LibvirtConnection implements AutoCloseable {
     MemorySegment connection = pointer();
     try (Arena arena = Arena.ofConfined()) {
       MemorySegment text = arena.allocateFrom(uuid);
-      return new LibvirtDomain(
-          library,
-          library.pointer(
-              Call.LOOKUP_BY_UUID, connection, text));
+      return new LibvirtDomain(library, library.pointer(Call.LOOKUP_BY_UUID, connection, text));
     }
   }
 
@@ -155,8 +168,7 @@ public final class LibvirtConnection implements AutoCloseable {
     MemorySegment connection = pointer();
     try (Arena arena = Arena.ofConfined()) {
       MemorySegment text = arena.allocateFrom(name);
-      MemorySegment pool =
-          library.pointer(Call.LOOKUP_POOL, connection, text);
+      MemorySegment pool = library.pointer(Call.LOOKUP_POOL, connection, text);
       try {
         return library.takeText(Call.POOL_XML, pool, 0);
       } finally {
@@ -171,8 +183,7 @@ public final class LibvirtConnection implements AutoCloseable {
     MemorySegment connection = pointer();
     try (Arena arena = Arena.ofConfined()) {
       MemorySegment text = arena.allocateFrom(xml);
-      library.invoke(Call.FREE_DOMAIN,
-          library.pointer(Call.DEFINE, connection, text));
+      library.invoke(Call.FREE_DOMAIN, library.pointer(Call.DEFINE, connection, text));
     }
   }
 
@@ -188,8 +199,7 @@ public final class LibvirtConnection implements AutoCloseable {
     try (Arena arena = Arena.ofConfined()) {
       MemorySegment text = arena.allocateFrom(xml);
       return new LibvirtDomain(
-          library,
-          library.pointer(Call.CREATE_TRANSIENT, connection, text, PAUSED | AUTODESTROY));
+          library, library.pointer(Call.CREATE_TRANSIENT, connection, text, PAUSED | AUTODESTROY));
     }
   }
 
@@ -203,8 +213,7 @@ public final class LibvirtConnection implements AutoCloseable {
     try (Arena arena = Arena.ofConfined()) {
       MemorySegment from = arena.allocateFrom(memory.toString());
       MemorySegment text = arena.allocateFrom(xml);
-      library.number(
-          Call.RESTORE, connection, from, text, RESTORE_RUNNING);
+      library.number(Call.RESTORE, connection, from, text, RESTORE_RUNNING);
     }
   }
 

@@ -5,11 +5,14 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatIllegalStateException;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.util.Objects;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Assumptions;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
 
 /// Against the hypervisor that libvirt's library mocks inside the calling process (`test:///`): it
 /// reaches no daemon. Its one domain is called `test` and runs.
@@ -39,6 +42,26 @@ class LibvirtTest {
   void tellsOfTheHypervisor() throws Exception {
     assertThat(connection.hypervisor()).isEqualTo("TEST");
     assertThat(connection.version()).isPositive();
+  }
+
+  @Test
+  void aSimulatedHostReplacesTheDaemonAndOutlivesItsConnections(@TempDir Path folder)
+      throws Exception {
+    String uri = "qemu:///system?socket=" + folder.resolve("missing");
+    Path host = Files.writeString(folder.resolve("a host.xml"), "<node/>");
+    System.setProperty("varve.libvirt.simulate", host.toString());
+    try {
+      try (LibvirtConnection first = LibvirtConnection.open(uri)) {
+        first.define(
+            "<domain"
+                + " type='test'><name>a</name><memory>1024</memory><os><type>hvm</type></os></domain>");
+      }
+      try (LibvirtConnection second = LibvirtConnection.open(uri)) {
+        assertThat(second.domainNames().values()).containsExactly("a");
+      }
+    } finally {
+      System.clearProperty("varve.libvirt.simulate");
+    }
   }
 
   @Test
