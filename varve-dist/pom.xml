@@ -108,15 +108,16 @@
         <artifactId>exec-maven-plugin</artifactId>
         <executions>
           <execution>
-            <id>newer-classes</id>
+            <id>cacheable-jars</id>
             <phase>package</phase>
             <goals>
               <goal>exec</goal>
             </goals>
             <configuration>
-              <executable>${basedir}/src/main/build/newer-classes</executable>
+              <executable>${basedir}/src/main/build/cacheable-jars</executable>
               <arguments>
                 <argument>${project.build.directory}/varve/lib/picocli-${picocli.version}.jar</argument>
+                <argument>${project.build.directory}/varve/lib/bcprov-jdk18on-${bouncycastle.version}.jar</argument>
               </arguments>
             </configuration>
           </execution>

@@ -18,6 +18,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
+import jdk.jfr.consumer.RecordingFile;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -95,6 +96,17 @@ class PackageIT {
     assertThat(run("root/usr/lib/varve/bin/qemu-img --version", false)).startsWith("qemu-img");
     assertThat(run("gzip -dc root/usr/share/man/man1/varve-snapshot-create.1.gz", false))
         .contains("varve snapshot create shop@before\\-upgrade");
+  }
+
+  @Test
+  void recordsAProfileWithoutTheEnvironment() throws Exception {
+    String variables = "RESTIC_PASSWORD=not-for-others VARVE_PROFILE='a, profile.jfr'";
+    assertThat(run(variables + " root/usr/bin/varve version", false)).startsWith("varve ");
+
+    Path profile = folder.resolve("a, profile.jfr");
+    assertThat(RecordingFile.readAllEvents(profile))
+        .anyMatch(event -> event.getEventType().getName().equals("jdk.ExecutionSample"));
+    assertThat(profile).content(StandardCharsets.ISO_8859_1).doesNotContain("not-for-others");
   }
 
   /// Uses all three start-up caches and native libraries on the first x86-64 CPU, which has nothing

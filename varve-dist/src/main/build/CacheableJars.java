@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import java.io.ByteArrayInputStream;
 import java.io.IOException;
+import java.io.OutputStream;
 import java.lang.classfile.ClassFile;
 import java.lang.classfile.ClassFileVersion;
 import java.lang.classfile.ClassHierarchyResolver;
@@ -9,26 +11,55 @@ import java.lang.classfile.ClassTransform;
 import java.net.URL;
 import java.net.URLClassLoader;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.DirectoryStream;
+import java.nio.file.FileSystem;
+import java.nio.file.FileSystems;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
+import java.nio.file.attribute.FileTime;
 import java.util.Collections;
+import java.util.jar.JarFile;
+import java.util.jar.Manifest;
 import java.util.zip.ZipEntry;
 import java.util.zip.ZipFile;
 import java.util.zip.ZipOutputStream;
 
-/// Run by the build on a jar whose classes are older than version 50: the JVM takes no such class
-/// into its start-up cache, and checks it the slow way at each start. Gives them a newer version
-/// and stack maps, which leaves what they do as it is.
-final class NewerClasses {
+/// Rewrites two jars that the JVM would otherwise exclude from its start-up cache, and verify at
+/// each start. The first has class files older than version 50, and the second is signed.
+final class CacheableJars {
   private static final int CACHED_FROM = 50;
   private static final int VERSION = 52;
   private static final String NOTICE = "META-INF/CHANGED";
 
-  private NewerClasses() {}
+  private CacheableJars() {}
 
   public static void main(String[] arguments) throws IOException {
-    Path jar = Path.of(arguments[0]);
+    upgradeClasses(Path.of(arguments[0]));
+    removeSignature(Path.of(arguments[1]));
+  }
+
+  /// Only a JCE provider needs its signature, and Varve registers none.
+  private static void removeSignature(Path jar) throws IOException {
+    try (FileSystem zip = FileSystems.newFileSystem(jar);
+        DirectoryStream<Path> signatures =
+            Files.newDirectoryStream(zip.getPath("META-INF"), "*.{SF,DSA,RSA,EC}")) {
+      for (Path signature : signatures) {
+        Files.delete(signature);
+      }
+      Path file = zip.getPath(JarFile.MANIFEST_NAME);
+      FileTime modified = Files.getLastModifiedTime(file);
+      Manifest manifest = new Manifest(new ByteArrayInputStream(Files.readAllBytes(file)));
+      // These are the digests of the classes.
+      manifest.getEntries().clear();
+      try (OutputStream out = Files.newOutputStream(file)) {
+        manifest.write(out);
+      }
+      Files.setLastModifiedTime(file, modified);
+    }
+  }
+
+  private static void upgradeClasses(Path jar) throws IOException {
     Path made = jar.resolveSibling(jar.getFileName() + ".new");
     try (ZipFile from = new ZipFile(jar.toFile());
         URLClassLoader classes = new URLClassLoader(new URL[] {jar.toUri().toURL()});
