@@ -263,6 +263,30 @@ final class MixedAgesTest {
     assertThat(bed.varve.disks().list(POOL)).hasSize(2);
   }
 
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void damagedChecksumsDoNotLetACloneReturnToFreedBlocks(boolean oldLog) throws IOException {
+    bed.varve.clones().fast(at("d@base"), "late");
+    Path file = bed.varve.disks().path(at("late"));
+    Path away = Files.copy(file, root.resolve("away"));
+    Path log = Files.copy(bed.books(), root.resolve("log"));
+    bed.varve.disks().delete(at("late"), false, Duration.ZERO);
+    compactTemplate();
+    for (Path checksums : TestBed.files(bed.folder.resolve("checksums"))) {
+      Files.writeString(checksums, "damaged");
+    }
+    MixedCopiesTest.put(away, file);
+    if (oldLog) {
+      MixedCopiesTest.put(log, bed.books());
+    }
+
+    assertThat(choices()).isNotEmpty();
+    RescanChoices.run(bed.varve, choices().getFirst());
+
+    assertThat(bed.varve.disks().list(POOL)).hasSize(2);
+    assertThat(blocks("other")).containsExactly(6, 1, 1, 1);
+  }
+
   @Test
   void anOldLogDoesNotBringACompactedSnapshotBack() throws IOException {
     compactTemplate();

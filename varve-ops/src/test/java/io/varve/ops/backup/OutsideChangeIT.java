@@ -147,6 +147,27 @@ class OutsideChangeIT {
     assertThat(bed.upkeep().events()).allMatch(event -> event.kind() == UpkeepEventKind.UNCHANGED);
   }
 
+  @ParameterizedTest
+  @ValueSource(ints = {8, 12})
+  void aChangeThatIsAcceptedWithDamagedChecksumsIsReplicated(int mebibytes) throws IOException {
+    if (mebibytes > 8) {
+      bed.ops.varve().disks().resize(SHOP, (long) mebibytes * MIB, false);
+    }
+    bed.write("shop", (mebibytes - 1L) * MIB, 512);
+    commit();
+    String layer = monday.getFileName().toString().replace(".qcow2", "");
+    Files.writeString(monday.getParent().resolveSibling("checksums").resolve(layer), "damaged");
+    String guest = read("main/shop");
+    assertThat(Integrity.of(bed.ops.varve()).scrub(ScrubSpec.of("main")).damage()).hasSize(1);
+
+    bed.ops.call(ScrubOperations.ACCEPT, new AcceptDamage("main", "shop"));
+
+    assertHealthy();
+    assertThat(read("usb/shop")).isEqualTo(guest);
+    bed.restore("shop", null, "drill", false, null);
+    assertThat(read("main/drill")).isEqualTo(guest);
+  }
+
   @Test
   void aTransferByHandNoticesItToo() throws IOException {
     bed.write("shop", 2 * MIB, 512);

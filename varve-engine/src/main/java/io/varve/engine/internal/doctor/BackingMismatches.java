@@ -93,20 +93,18 @@ final class BackingMismatches {
     Set<UUID> readers = new HashSet<>();
     RangeSet blocks = RangeSet.NONE;
     Set<UUID> unknown = unknownReaders(retired);
+    Set<UUID> doubtful = new HashSet<>();
     for (boolean whole : unknown.isEmpty() ? List.of(false) : List.of(false, true)) {
       Optional<Map<UUID, RangeSet>> changed =
           checksums.changedBlocks(tree.headers(), header, whole);
-      if (whole && changed.isEmpty()) {
-        Set<UUID> doubtful = new HashSet<>(unknown);
-        if (!tree.isMerging(retired.id())) {
-          doubtful.retainAll(checksums.readersOfZeros(tree.headers(), header));
-        }
-        add(
-            retired,
-            doubtful,
-            "belongs to a deleted snapshot, and has no checksums to show that it still has their"
-                + " data",
-            RangeSet.NONE);
+      if (changed.isEmpty() && whole) {
+        doubtful.addAll(unknown);
+      } else if (changed.isEmpty() && !isListedAsRetired(retired) && checksums.areDamaged(header)) {
+        // The metadata is older than the file or lost, so it does not show which readers a job
+        // knew.
+        tree.headers().branch(retired.id()).stream()
+            .filter(id -> tree.require(id).role() != Role.RETIRED)
+            .forEach(doubtful::add);
       }
       for (Map.Entry<UUID, RangeSet> each : changed.orElse(Map.of()).entrySet()) {
         if (!whole || unknown.contains(each.getKey())) {
@@ -115,11 +113,24 @@ final class BackingMismatches {
         }
       }
     }
+    if (!doubtful.isEmpty() && !tree.isMerging(retired.id())) {
+      doubtful.retainAll(checksums.readersOfZeros(tree.headers(), header));
+    }
+    add(
+        retired,
+        doubtful,
+        "belongs to a deleted snapshot, and has no checksums to show that it still has their data",
+        RangeSet.NONE);
     add(
         retired,
         readers,
         "belongs to a deleted snapshot, and its checksums show that it no longer has their data",
         blocks);
+  }
+
+  private boolean isListedAsRetired(FoundLayer layer) {
+    LayerRow row = tree.row(layer.id());
+    return row != null && row.role() == NodeRole.RETIRED;
   }
 
   /// The disks and snapshots for which jobs may not have kept a retired layer's data. One that a

@@ -14,7 +14,7 @@ import java.util.UUID;
 /// that was discarded. Its replicas, its backups and its saved memory may have the earlier content,
 /// so every difference that starts from it includes these ranges.
 ///
-/// @param resized its size has changed too, so that no difference can start from it
+/// @param resized its size may have changed too, so that no difference can start from it
 public record AcceptedChange(UUID snapshot, RangeSet ranges, boolean resized) {
   private static final RowType<AcceptedChange> ROWS =
       RowType.<AcceptedChange>of(

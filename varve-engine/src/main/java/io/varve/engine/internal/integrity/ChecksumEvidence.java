@@ -17,6 +17,7 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.util.Collection;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -89,6 +90,26 @@ public final class ChecksumEvidence {
       // The doctor and scrubs report damaged files.
       LayerReader.requireDamage(e);
       return Optional.empty();
+    }
+  }
+
+  /// True if a layer has had checksums, and they or those that they build on are unreadable.
+  public boolean areDamaged(LayerRow layer) throws IOException {
+    ChecksumFiles files = new ChecksumFiles(site);
+    if (!Files.exists(files.file(layer.id()))
+        && context.read(tx -> ChecksumRow.of(tx, layer)).isEmpty()) {
+      return false;
+    }
+    try {
+      Set<UUID> seen = new HashSet<>();
+      UUID next = layer.id();
+      while (next != null && seen.add(next)) {
+        next = files.load(next).header().base();
+      }
+      return next != null;
+    } catch (ChecksumFiles.Invalid _) {
+      // That is the result; a scrub names the file.
+      return true;
     }
   }
 

@@ -21,6 +21,9 @@ import java.util.UUID;
 /// Gives a damaged or changed layer the checksums of its present data. The snapshots that show the
 /// difference get an [AcceptedChange] first, so that an interruption cannot hide it.
 final class LayerAcceptance {
+  /// Beyond the end of any disk, and small enough to be rounded up.
+  private static final RangeSet EVERYTHING = RangeSet.of(0, 1L << 61);
+
   private final Context context;
   private final PoolSite site;
   private final Pace pace;
@@ -66,7 +69,7 @@ final class LayerAcceptance {
             .toList());
   }
 
-  /// Returns the blocks that got other checksums.
+  /// Returns the blocks that got other checksums, or all if the earlier ones are unreadable.
   private RangeSet replace(Fence fence, Family family, LayerRow layer, LayerReader reader)
       throws IOException {
     ChecksumFiles files = new ChecksumFiles(site);
@@ -90,9 +93,9 @@ final class LayerAcceptance {
               .plus(RangeSet.of(Math.min(before, size), Math.max(before, size)))
               .roundedOut(Blocks.SIZE);
     } catch (ChecksumFiles.Invalid _) {
-      // Nothing shows a change, which is why 'replica verify' comes first.
-      changed = RangeSet.NONE;
-      resized = false;
+      // Any block may have changed, also one that the layer no longer maps, and so may its size.
+      changed = EVERYTHING;
+      resized = true;
     }
     record(family, layer, changed, resized);
     files.write(fence, fresh);
