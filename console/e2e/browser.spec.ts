@@ -105,4 +105,7 @@ test("a long action shows its progress after a reload, and can be cancelled", as
   await button(running, "Cancel Scrub").click();
   await expect(notices(page)).toContainText("Scrub was cancelled.");
   await expect(running).toBeHidden();
+  await page.getByRole("link", { name: "Activity" }).click();
+  await expect(page.getByRole("cell", { name: "cancelled", exact: true })).toBeVisible();
+  expect(await demo.site.varve("audit")).toMatch(/ {2}cancelled$/m);
 });

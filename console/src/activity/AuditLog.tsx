@@ -92,7 +92,11 @@ export function AuditLog() {
                     )}
                   </Table.Td>
                   <Table.Td w={110}>
-                    <Tag tone={TONES[record.outcome]}>{record.outcome}</Tag>
+                    {record.problem?.code === "cancelled" ? (
+                      <Tag tone="warn">cancelled</Tag>
+                    ) : (
+                      <Tag tone={TONES[record.outcome]}>{record.outcome}</Tag>
+                    )}
                   </Table.Td>
                 </Table.Tr>
               ))}

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.cli.command;
 
+import io.varve.api.Problem;
 import io.varve.api.audit.AuditOperations;
 import io.varve.api.audit.AuditPage;
 import io.varve.api.audit.AuditRecord;
@@ -68,9 +69,17 @@ final class AuditAction extends Action {
           Enums.word(record.channel()),
           record.operation(),
           record.subject().isEmpty() ? "-" : record.subject(),
-          Enums.word(record.outcome())
-              + (record.problem() == null ? "" : ": " + record.problem().code()));
+          outcome(record));
     }
     session.answer(page, table, "no audit records");
+  }
+
+  private static String outcome(AuditRecord record) {
+    Problem problem = record.problem();
+    String word = Enums.word(record.outcome());
+    if (problem == null) {
+      return word;
+    }
+    return problem.code().equals("cancelled") ? "cancelled" : word + ": " + problem.code();
   }
 }

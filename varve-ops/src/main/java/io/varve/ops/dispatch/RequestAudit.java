@@ -5,6 +5,7 @@ import io.varve.api.Operation;
 import io.varve.api.Problem;
 import io.varve.api.Secret;
 import io.varve.api.audit.AuditRecord;
+import io.varve.api.recovery.RestoreVm;
 import io.varve.engine.view.EngineViews;
 import io.varve.ops.json.ApiJson;
 import io.varve.ops.json.RecordFields;
@@ -42,8 +43,13 @@ final class RequestAudit {
     this.limits = limits;
   }
 
+  /// A preview changes nothing, and its record would read like that of the action.
+  private boolean isAudited() {
+    return operation.audited() && !Boolean.TRUE.equals(RecordFields.value(request, "dryRun"));
+  }
+
   void started() {
-    if (!operation.audited()) {
+    if (!isAudited()) {
       return;
     }
     String pool = field("pool");
@@ -62,7 +68,7 @@ final class RequestAudit {
   /// @throws io.varve.api.ApiException instead, if its token has been denied too often
   void ended(@Nullable Problem problem) {
     AuditRecord.Outcome outcome = AuditRecord.Outcome.of(problem);
-    if (operation.audited() || outcome == AuditRecord.Outcome.DENIED) {
+    if (isAudited() || outcome == AuditRecord.Outcome.DENIED) {
       write(outcome, problem);
     }
   }
@@ -99,7 +105,7 @@ final class RequestAudit {
   private String subject() {
     String pool = field("pool");
     String disk = field("disk");
-    String owner = disk != null ? disk : field("vm");
+    String owner = disk != null ? disk : vm();
     if (owner == null) {
       for (String name : List.of("snapshots", "disks")) {
         if (field("name") == null
@@ -123,6 +129,15 @@ final class RequestAudit {
       snapshot = field("name");
     }
     return (pool == null ? "" : pool + "/") + owner + (snapshot == null ? "" : "@" + snapshot);
+  }
+
+  /// For a restore, the VM that it creates: by default the last name of `POOL/VM#ID`.
+  private @Nullable String vm() {
+    String source = field("source");
+    return source != null && request instanceof RestoreVm restore
+        ? Objects.requireNonNullElse(
+            restore.as(), source.substring(source.lastIndexOf('/') + 1).split("#", 2)[0])
+        : field("vm");
   }
 
   private @Nullable String field(String name) {

@@ -17,6 +17,10 @@ import io.varve.api.Response;
 import io.varve.api.Role;
 import io.varve.api.audit.AuditRecord;
 import io.varve.api.audit.AuditRecord.Outcome;
+import io.varve.api.recovery.RestoreOperations;
+import io.varve.api.recovery.RestoreVm;
+import io.varve.api.schedule.RunUpkeep;
+import io.varve.api.schedule.ScheduleOperations;
 import io.varve.api.snapshot.DeleteSnapshots;
 import io.varve.api.snapshot.SnapshotOperations;
 import io.varve.engine.model.PoolView;
@@ -26,6 +30,7 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
+import java.util.Arrays;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterEach;
@@ -99,6 +104,39 @@ class DispatcherTest {
             tuple("ann", "main/web", List.of("main"), Outcome.SUCCEEDED));
     assertThat(OpsBed.token(Role.VIEWER, "main").sees(audit().getLast())).isTrue();
     assertThat(OpsBed.token(Role.VIEWER, "other").sees(audit().getLast())).isFalse();
+  }
+
+  @Test
+  void aPreviewIsAuditedOnlyIfItIsDenied() throws IOException {
+    RunUpkeep preview = new RunUpkeep(null, true);
+    bed.call(ScheduleOperations.UPKEEP, preview);
+    assertThat(audit()).isEmpty();
+    OpsBed.refusal(() -> bed.call(OpsBed.token(Role.VIEWER), ScheduleOperations.UPKEEP, preview));
+    assertThat(audit()).extracting(AuditRecord::outcome).containsExactly(Outcome.DENIED);
+  }
+
+  @Test
+  void theSubjectOfARestoreIsTheVmThatItCreates() throws IOException {
+    for (String name : Arrays.asList(null, "drill")) {
+      RestoreVm request =
+          new RestoreVm(
+              "vault/shop#1f",
+              "monday",
+              "main",
+              name,
+              null,
+              false,
+              false,
+              true,
+              false,
+              false,
+              false,
+              null,
+              false);
+      OpsBed.refusal(() -> bed.call(RestoreOperations.RESTORE, request));
+      assertThat(audit().getLast().subject())
+          .isEqualTo(name == null ? "main/shop@monday" : "main/drill@monday");
+    }
   }
 
   @Test
