@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 import { useEffect, useState } from "react";
 import { BASE_PATH } from "./client";
-import { queryClient, refresh } from "./queries";
+import { queryClient, reloadQueries } from "./queries";
 
 const RECONNECT_MILLIS = 2000;
 const BATCH_MILLIS = 150;
@@ -67,7 +67,7 @@ async function reload() {
   while (stale) {
     await new Promise((resolve) => setTimeout(resolve, BATCH_MILLIS));
     stale = false;
-    await refresh();
+    await reloadQueries();
   }
   reloading = false;
 }

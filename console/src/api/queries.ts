@@ -2,6 +2,7 @@
 import { QueryCache, QueryClient, queryOptions } from "@tanstack/react-query";
 import { diskPath } from "./address";
 import { ApiError, api, result, resultWith } from "./client";
+import { overviewMaxAge } from "./freshness";
 
 /** Guests write and VMs stop without an event, so queries are also repeated this often. */
 const REFRESH_MILLIS = 15_000;
@@ -36,8 +37,18 @@ export const STATIC = {
   refetchOnWindowFocus: false,
 } as const;
 
-/** Reloads everything on the screen. A hidden tab does so when it is shown again. */
+/** Loading the page counts as an action. */
+let lastAction = performance.now();
+let disksOfHost = 0;
+
+/** Reloads the screen after an action of this user. */
 export function refresh(): Promise<void> {
+  lastAction = performance.now();
+  return reloadQueries();
+}
+
+/** Reloads everything on the screen. A hidden tab does so when it is shown again. */
+export function reloadQueries(): Promise<void> {
   return queryClient.invalidateQueries({
     predicate: (query) => !query.meta?.static,
     refetchType: document.hidden ? "none" : "active",
@@ -55,11 +66,20 @@ export const sessionQuery = queryOptions({
     }),
 });
 
+/** On a large host, the server may return an overview that it has collected for another request. */
+export async function fetchOverview(selection: { noSpace: boolean; match?: string }) {
+  const maxAge = overviewMaxAge(disksOfHost, performance.now() - lastAction);
+  const query = { ...selection, maxAge };
+  const overview = await result(api.GET("/overview", { params: { query } }));
+  disksOfHost = overview.pools.reduce((sum, pool) => sum + pool.disks, 0);
+  return overview;
+}
+
 /** Space takes longer to count, so the page shows the overview without it first. */
 export const overviewQuery = (noSpace: boolean) =>
   queryOptions({
     queryKey: ["overview", noSpace],
-    queryFn: () => result(api.GET("/overview", { params: { query: { noSpace } } })),
+    queryFn: () => fetchOverview({ noSpace }),
   });
 
 export const poolsQuery = queryOptions({

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 import { queryOptions, useQuery } from "@tanstack/react-query";
 import { api, result } from "../api/client";
-import { poolsQuery } from "../api/queries";
+import { fetchOverview, poolsQuery } from "../api/queries";
 
 export const verificationsQuery = queryOptions({
   queryKey: ["verifications"],
@@ -26,8 +26,7 @@ export const vmStatusQuery = (vm: string) =>
   queryOptions({
     queryKey: ["vm-status", vm],
     queryFn: async () => {
-      const query = { match: vm, noSpace: true };
-      const { rows, attention } = await result(api.GET("/overview", { params: { query } }));
+      const { rows, attention } = await fetchOverview({ match: vm, noSpace: true });
       const row = rows.find(({ kind, name }) => kind === "vm" && name === vm);
       return {
         row,

@@ -52,6 +52,9 @@ public interface OperationContext {
   /// Adds a warning to the response.
   void warn(String message);
 
+  /// The warnings so far, including those of the engine.
+  List<String> warnings();
+
   /// Passes a part of the result to a caller in this process, before the handler returns.
   void event(Record event);
 

@@ -11,4 +11,13 @@ public record ShowOverview(
     @Doc("Leave out the space held by snapshots, which reads the indexes of layers.")
         boolean noSpace,
     @Doc("The maximum number of entries to return; all by default.") @Nullable Integer limit,
-    @Doc("The number of entries to skip.") @Nullable Integer offset) {}
+    @Doc("The number of entries to skip.") @Nullable Integer offset,
+    @Doc(
+            "Accept an overview that is less than this many seconds old, unless a request has"
+                + " changed something since. By default, it is collected anew.")
+        @Nullable Integer maxAge) {
+  public ShowOverview(
+      @Nullable String match, boolean noSpace, @Nullable Integer limit, @Nullable Integer offset) {
+    this(match, noSpace, limit, offset, null);
+  }
+}

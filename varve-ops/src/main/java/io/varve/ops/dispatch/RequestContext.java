@@ -130,7 +130,8 @@ final class RequestContext implements OperationContext, ProgressListener {
     observer.event(event);
   }
 
-  synchronized List<String> warnings() {
+  @Override
+  public synchronized List<String> warnings() {
     return List.copyOf(warnings);
   }
 

@@ -17,7 +17,7 @@ public final class SystemHandlers {
   public static void register(Handlers handlers) {
     handlers.add(SystemOperations.VERSION, (_, _) -> version());
     handlers.add(SystemOperations.HEALTH, (_, context) -> health(context.varve()));
-    handlers.add(SystemOperations.OVERVIEW, Overviews::collect);
+    handlers.add(SystemOperations.OVERVIEW, new OverviewCache(Overviews::collect));
   }
 
   /// The launcher reads the version and the commit from a file that the build writes.
