@@ -44,6 +44,9 @@ public interface VmDirectory {
   /// @param disks also name the schedules and the replication of these disks
   List<String> protection(String vm, List<DiskAddress> disks);
 
+  /// Where this home replicates a VM as a whole.
+  List<String> destinations(String vm);
+
   /// A VM that was removed, and whose [#protection] waits for it to be added again.
   ///
   /// @param disks the addresses of its disks that still exist

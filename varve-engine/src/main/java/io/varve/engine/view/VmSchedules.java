@@ -3,6 +3,7 @@ package io.varve.engine.view;
 
 import io.varve.engine.Schedules;
 import io.varve.engine.Varve;
+import io.varve.engine.model.Schedule;
 import io.varve.engine.model.ScheduleView;
 import io.varve.engine.model.UpkeepEvent;
 import io.varve.engine.model.VmView;
@@ -24,6 +25,12 @@ public interface VmSchedules {
   ///
   /// @param vms all VMs, as the caller has listed them
   Survey survey(List<VmView> vms);
+
+  /// Like [#survey(List)]; it lists the VMs only if there is a schedule.
+  Survey survey();
+
+  /// The readable schedules, without their state. It asks no VM.
+  List<Schedule> stored();
 
   /// Like [Schedules#run], for the disks of one VM. Snapshots do not expire in this run.
   void runFor(String vm, Consumer<UpkeepEvent> events, Schedules.Hooks hooks);

@@ -1,9 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.ops.machine;
 
-import io.varve.engine.Copies;
 import io.varve.engine.file.AtomicFile;
-import io.varve.engine.model.ScheduleSubject;
 import io.varve.engine.model.VmDiskView;
 import io.varve.engine.model.VmView;
 import io.varve.engine.view.VmDirectory;
@@ -55,7 +53,9 @@ public final class UncoveredDisks {
   /// The devices that were not excluded. It is empty unless this home replicates the VM as a whole.
   public static List<String> of(OperationContext context, VmView vm) {
     List<String> devices = notExcluded(context, vm);
-    return devices.isEmpty() || replicatedVms(context).contains(vm.name()) ? devices : List.of();
+    return devices.isEmpty() || !VmDirectory.of(context.varve()).destinations(vm.name()).isEmpty()
+        ? devices
+        : List.of();
   }
 
   /// Like [#of], whether the VM is replicated or not.
@@ -81,13 +81,6 @@ public final class UncoveredDisks {
     } catch (IOException e) {
       throw new UncheckedIOException(e);
     }
-  }
-
-  private static List<String> replicatedVms(OperationContext context) {
-    return context.varve().copies().followed().stream()
-        .map(Copies.Followed::what)
-        .flatMap(what -> ScheduleSubject.nameOf(ScheduleSubject.Kind.VM, what).stream())
-        .toList();
   }
 
   public static String problem(String device) {

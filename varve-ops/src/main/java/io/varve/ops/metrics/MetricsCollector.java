@@ -28,6 +28,7 @@ import io.varve.engine.shared.DiskOwner;
 import io.varve.engine.shared.Migration;
 import io.varve.engine.shared.Migrations;
 import io.varve.engine.view.VmDirectory;
+import io.varve.engine.view.VmSchedules;
 import io.varve.ops.Addresses;
 import io.varve.ops.Enums;
 import io.varve.ops.Handlers;
@@ -255,11 +256,10 @@ public final class MetricsCollector {
   }
 
   private void schedules() {
-    varve.schedules().unreadable().forEach(reason -> fail("schedules", reason));
+    VmSchedules.Survey survey = VmSchedules.of(varve).survey();
+    survey.unreadable().forEach(reason -> fail("schedules", reason));
     promises.suspended().addAll(VmDirectory.of(varve).suspended());
-    promises
-        .schedules()
-        .addAll(Promises.activeSchedules(varve.schedules().list(), promises.suspended()));
+    promises.schedules().addAll(Promises.activeSchedules(survey.schedules(), promises.suspended()));
     for (ScheduleView view : promises.schedules()) {
       ScheduleSubject subject = view.schedule().subject();
       Map<String, String> labels =

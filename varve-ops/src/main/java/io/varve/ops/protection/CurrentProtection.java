@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.ops.protection;
 
-import io.varve.engine.Copies;
 import io.varve.engine.Varve;
 import io.varve.engine.model.Schedule;
 import io.varve.engine.model.ScheduleSubject;
-import io.varve.engine.model.ScheduleView;
 import io.varve.engine.recovery.Verifications;
+import io.varve.engine.view.VmDirectory;
+import io.varve.engine.view.VmSchedules;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
@@ -19,15 +19,11 @@ record CurrentProtection(
 
   static CurrentProtection of(Varve varve, String vm) {
     return new CurrentProtection(
-        varve.schedules().list().stream()
-            .map(ScheduleView::schedule)
+        VmSchedules.of(varve).stored().stream()
             .filter(each -> each.subject().equals(new ScheduleSubject(ScheduleSubject.Kind.VM, vm)))
             .findFirst()
             .orElse(null),
-        varve.copies().followed().stream()
-            .filter(each -> each.what().equals(subject(vm)))
-            .map(Copies.Followed::to)
-            .toList(),
+        VmDirectory.of(varve).destinations(vm),
         Verifications.of(varve).schedules().stream()
             .filter(each -> each.spec().subject().equals(vm))
             .findFirst()
@@ -41,8 +37,7 @@ record CurrentProtection(
 
   /// The schedules of single disks, which take precedence over that of their VM.
   static List<Schedule> ofDisks(Varve varve, List<String> disks) {
-    return varve.schedules().list().stream()
-        .map(ScheduleView::schedule)
+    return VmSchedules.of(varve).stored().stream()
         .filter(each ->
             each.subject().kind() == ScheduleSubject.Kind.DISK
                 && disks.contains(each.subject().name()))

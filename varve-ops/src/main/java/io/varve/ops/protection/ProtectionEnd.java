@@ -7,10 +7,10 @@ import io.varve.engine.Copies;
 import io.varve.engine.Varve;
 import io.varve.engine.model.Schedule;
 import io.varve.engine.model.ScheduleSubject;
-import io.varve.engine.model.ScheduleView;
 import io.varve.engine.model.VmView;
 import io.varve.engine.recovery.Verifications;
 import io.varve.engine.view.VmDirectory;
+import io.varve.engine.view.VmSchedules;
 import io.varve.engine.vm.VmRollbacks;
 import io.varve.ops.Addresses;
 import io.varve.ops.OperationContext;
@@ -88,15 +88,15 @@ final class ProtectionEnd {
 
   private static void noteWhatRemains(ProtectionPlan plan, Varve varve, VmView vm) {
     List<String> disks = VmResults.disksInPools(vm);
-    for (ScheduleView view : varve.schedules().list()) {
-      ScheduleSubject subject = view.schedule().subject();
+    for (Schedule schedule : VmSchedules.of(varve).stored()) {
+      ScheduleSubject subject = schedule.subject();
       boolean applies =
           switch (subject.kind()) {
             case VM -> false;
             case DISK -> disks.contains(subject.name());
             case POOL -> VmResults.pools(vm).contains(subject.name());
           };
-      if (applies && !view.schedule().keep().isNone()) {
+      if (applies && !schedule.keep().isNone()) {
         plan.notes.add("the schedule of %s still applies".formatted(subject));
       }
     }

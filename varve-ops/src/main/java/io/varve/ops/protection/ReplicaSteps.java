@@ -96,8 +96,7 @@ record ReplicaSteps(OperationContext context, ProtectionPlan plan, List<String> 
           PeerLink.toReceiver(context, context.varve().copies(), to, true);
       try (PeerLink _ = connected.link();
           Copies.Connection _ = connected.client()) {
-        if (context.varve().copies().followed().stream()
-            .noneMatch(each -> each.to().equals(to.toString()))) {
+        if (!keys.isEmpty() && !isFollowed(to)) {
           plan.authorizedKeys.addAll(keys);
         }
       }
@@ -115,6 +114,12 @@ record ReplicaSteps(OperationContext context, ProtectionPlan plan, List<String> 
                   .formatted(to.host(), String.join("\n", keys))),
           e);
     }
+  }
+
+  /// Asks no VM, unlike [Copies#followed].
+  private boolean isFollowed(Destination to) {
+    return context.varve().copies().list((_, why) -> context.warn(why.reason())).stream()
+        .anyMatch(each -> each.following() && each.to().equals(to.toString()));
   }
 
   private String send(String to) throws IOException {

@@ -5,9 +5,10 @@ import io.varve.backup.Backup;
 import io.varve.backup.Repositories;
 import io.varve.backup.Repository;
 import io.varve.engine.model.Keep;
+import io.varve.engine.model.Schedule;
 import io.varve.engine.model.ScheduleSubject;
-import io.varve.engine.model.ScheduleView;
 import io.varve.engine.replica.BackupTarget;
+import io.varve.engine.view.VmSchedules;
 import io.varve.ops.OperationContext;
 import java.io.IOException;
 import java.time.ZoneId;
@@ -22,7 +23,7 @@ public final class RepositoryTarget implements BackupTarget, AutoCloseable {
   private final OperationContext context;
   private final Repository repository;
   private final Options options;
-  private @Nullable List<ScheduleView> schedules;
+  private @Nullable List<Schedule> schedules;
 
   /// @param keep a retention rule or [#KEEP_ALL]; null for that of the previous backup
   /// @param rate null for the repository's
@@ -70,10 +71,9 @@ public final class RepositoryTarget implements BackupTarget, AutoCloseable {
       return previous.manifest().keep();
     }
     if (schedules == null) {
-      schedules = context.varve().schedules().list();
+      schedules = VmSchedules.of(context.varve()).stored();
     }
     return schedules.stream()
-        .map(ScheduleView::schedule)
         .filter(each -> source.state() != null && each.subject().kind() == ScheduleSubject.Kind.VM)
         .filter(each -> each.subject().name().equals(source.name()) && !each.keep().isNone())
         .map(each -> each.keep())

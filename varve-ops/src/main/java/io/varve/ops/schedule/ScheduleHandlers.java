@@ -22,7 +22,7 @@ import io.varve.engine.model.Keep;
 import io.varve.engine.model.PoolView;
 import io.varve.engine.model.Schedule;
 import io.varve.engine.model.ScheduleSubject;
-import io.varve.engine.model.ScheduleView;
+import io.varve.engine.view.VmSchedules;
 import io.varve.ops.Enums;
 import io.varve.ops.Handlers;
 import io.varve.ops.NameFilter;
@@ -69,8 +69,7 @@ public final class ScheduleHandlers {
     Schedules schedules = context.varve().schedules();
     ScheduleSubject subject = subject(request.what(), context);
     Schedule before =
-        schedules.list().stream()
-            .map(ScheduleView::schedule)
+        VmSchedules.of(context.varve()).stored().stream()
             .filter(each -> each.subject().equals(subject))
             .findFirst()
             .orElse(null);

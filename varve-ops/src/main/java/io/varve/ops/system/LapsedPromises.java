@@ -35,6 +35,7 @@ import java.time.Duration;
 import java.time.Instant;
 import java.time.ZoneId;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
@@ -59,6 +60,7 @@ public final class LapsedPromises {
   private final Instant now;
   private final @Nullable UpkeepRecord upkeep;
   private final List<AttentionItem> items = new ArrayList<>();
+  private @Nullable Map<String, ScheduleSubject> vmsByDisk;
 
   private LapsedPromises(OperationContext context) {
     this.context = context;
@@ -194,18 +196,27 @@ public final class LapsedPromises {
     }
     // A backup must have all disks of a VM.
     String repository = copy.to().substring(RepositoryAccess.PREFIX.length());
-    String what = ScheduleSubject.disk(copy.disk()).argument();
-    try {
-      for (VmDirectory.Listing vm : VmDirectory.of(context.varve()).list()) {
-        what = vm.disks().contains(copy.disk()) ? ScheduleSubject.vm(vm.name()).argument() : what;
-      }
-    } catch (VarveException e) {
-      context.warn("cannot find the VM of %s: %s".formatted(copy.disk(), e.reason()));
-    }
+    String what =
+        vmsByDisk().getOrDefault(copy.disk(), ScheduleSubject.disk(copy.disk())).argument();
     return Fixes.request(
         advice + "varve backup create %s %s".formatted(what, repository),
         BackupOperations.CREATE,
         Map.of("what", what, "repository", repository));
+  }
+
+  private Map<String, ScheduleSubject> vmsByDisk() {
+    if (vmsByDisk == null) {
+      Map<String, ScheduleSubject> found = new HashMap<>();
+      try {
+        for (VmDirectory.Listing vm : VmDirectory.of(context.varve()).list()) {
+          vm.disks().forEach(disk -> found.put(disk, ScheduleSubject.vm(vm.name())));
+        }
+      } catch (VarveException e) {
+        context.warn("cannot find the VMs of the disks: " + e.reason());
+      }
+      vmsByDisk = found;
+    }
+    return vmsByDisk;
   }
 
   private void failedCheck(String repository, String problem) {

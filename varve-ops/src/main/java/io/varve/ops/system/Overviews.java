@@ -46,12 +46,14 @@ public final class Overviews {
   private final OperationContext context;
   private final Inventory inventory;
   private final SnapshotHistory history;
+  private final ProtectionIndex protection;
   private final boolean withSpace;
 
   private Overviews(OperationContext context, boolean withSpace) {
     this.context = context;
     this.inventory = Inventory.read(context, withSpace);
     this.history = new SnapshotHistory(context, inventory.gaps(), inventory.time());
+    this.protection = new ProtectionIndex(inventory);
     this.withSpace = withSpace;
   }
 
@@ -165,8 +167,8 @@ public final class Overviews {
             .findFirst()
             .orElse(null),
         inventory.owners().hostOf(addresses),
-        inventory.promises().of(vm.name(), addresses),
-        inventory.promises().bootTest(vm.name(), addresses));
+        protection.of(vm.name(), addresses),
+        protection.bootTest(vm.name(), addresses));
   }
 
   private OverviewRow row(DiskView disk) {
@@ -186,7 +188,7 @@ public final class Overviews {
         held(addresses),
         disk.problem(),
         inventory.owners().hostOf(addresses),
-        inventory.promises().of(null, addresses),
+        protection.of(null, addresses),
         null);
   }
 

@@ -3,15 +3,12 @@ package io.varve.ops.system;
 
 import io.varve.api.recovery.Verification;
 import io.varve.api.recovery.VerificationSchedule;
-import io.varve.api.system.Protection;
 import io.varve.engine.Varve;
 import io.varve.engine.integrity.Integrity;
 import io.varve.engine.integrity.IntegrityStatus;
 import io.varve.engine.model.CopyView;
-import io.varve.engine.model.Keep;
 import io.varve.engine.model.PoolKind;
 import io.varve.engine.model.PoolView;
-import io.varve.engine.model.Schedule;
 import io.varve.engine.model.ScheduleSubject;
 import io.varve.engine.model.ScheduleView;
 import io.varve.engine.model.VmView;
@@ -20,13 +17,9 @@ import io.varve.engine.view.VmSchedules;
 import io.varve.ops.Addresses;
 import io.varve.ops.OperationContext;
 import io.varve.ops.recovery.VerificationHandlers;
-import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
-import java.util.Optional;
 import java.util.TreeMap;
-import java.util.stream.Collectors;
-import org.jspecify.annotations.Nullable;
 
 /// What upkeep has been told to do, and its results. The overview, the status and the metrics all
 /// judge them with [LapsedPromises].
@@ -97,50 +90,6 @@ public record Promises(
     return test.pool() == null
         || test.repository() != null
         || vm.disks().stream().map(Addresses::pool).anyMatch(test.pool()::equals);
-  }
-
-  /// @param vm null for a disk without a VM
-  Protection of(@Nullable String vm, List<String> disks) {
-    List<Keep> rules = disks.stream().map(disk -> keep(vm, disk)).toList();
-    Map<String, Long> followed =
-        replicas.stream()
-            .filter(each ->
-                disks.contains(each.disk()) && (each.following() || each.followedElsewhere()))
-            .collect(Collectors.groupingBy(CopyView::to, TreeMap::new, Collectors.counting()));
-    followed.values().removeIf(count -> count < disks.size());
-    return new Protection(
-        rules.isEmpty() || rules.contains(Keep.NONE) ? null : rules.getFirst().toString(),
-        List.copyOf(followed.keySet()),
-        bootSchedules.stream()
-            .filter(each -> each.vm().equals(vm))
-            .map(VerificationSchedule::every)
-            .findFirst()
-            .orElse(null));
-  }
-
-  /// The most specific schedule applies.
-  private Keep keep(@Nullable String vm, String disk) {
-    return keep(ScheduleSubject.Kind.DISK, disk)
-        .or(() -> keep(ScheduleSubject.Kind.VM, vm))
-        .or(() -> keep(ScheduleSubject.Kind.POOL, Addresses.pool(disk)))
-        .orElse(Keep.NONE);
-  }
-
-  private Optional<Keep> keep(ScheduleSubject.Kind kind, @Nullable String name) {
-    return schedules.stream()
-        .map(ScheduleView::schedule)
-        .filter(each -> each.subject().kind() == kind && each.subject().name().equals(name))
-        .map(Schedule::keep)
-        .findFirst();
-  }
-
-  /// Tests of a replica in another pool do not count: it may be that of another host's VM.
-  @Nullable Verification bootTest(String vm, List<String> disks) {
-    return bootTests.stream()
-        .filter(each -> each.vm().equals(vm))
-        .filter(each -> disks.stream().map(Addresses::pool).anyMatch(each.pool()::equals))
-        .max(Comparator.comparing(Verification::time))
-        .orElse(null);
   }
 
   /// True if there is any work for upkeep.

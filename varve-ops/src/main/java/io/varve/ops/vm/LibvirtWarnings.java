@@ -16,6 +16,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.UUID;
 import java.util.function.Predicate;
 import java.util.stream.Stream;
 
@@ -55,9 +56,12 @@ public final class LibvirtWarnings {
 
   /// The layers of a disk that no schedule deletes, including the active one.
   public static long unscheduledLayers(Varve varve, String disk, int depth) {
+    DiskAddress address = DiskAddress.parseDisk(disk);
+    // These include the remarks of other disks in the pool.
+    Map<UUID, SnapshotRemark> remarks = varve.schedules().remarks(address);
     long scheduled =
-        varve.schedules().remarks(DiskAddress.parseDisk(disk)).values().stream()
-            .filter(SnapshotRemark::scheduled)
+        varve.snapshots().list(address).stream()
+            .filter(each -> remarks.getOrDefault(each.id(), SnapshotRemark.NONE).scheduled())
             .count();
     return Math.max(1, depth - scheduled);
   }

@@ -30,6 +30,7 @@ import io.varve.engine.integrity.Integrity;
 import io.varve.engine.model.DiskSpec;
 import io.varve.ops.OpsBed;
 import io.varve.ops.json.ApiJson;
+import io.varve.ops.vm.LibvirtWarnings;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -107,6 +108,36 @@ class ProtectionTest {
         .flatMap(gauge -> gauge.samples().stream())
         .map(sample -> sample.labels().get("kind") + " " + sample.labels().get("name"))
         .toList();
+  }
+
+  /// Adds a protected VM with one disk, on its own daemon.
+  private void protectNeighbour(SimulatedLibvirt.Daemon daemon) throws IOException {
+    SimulatedDomain web = daemon.define("web", null);
+    web.files.put("vda", file("main/other"));
+    Files.writeString(web.variables, "variables");
+    bed.varve().vms().add("web", web.address);
+    ProtectVm request =
+        new ProtectVm("web", "7d", List.of("usb"), null, null, null, List.of(), false);
+    assertThat(bed.call(ProtectionOperations.PROTECT, request).ok()).isTrue();
+    daemon.connections.set(0);
+  }
+
+  @Test
+  void aPlanAsksNoOtherVmAndTheMetricsAskEachOnce() throws IOException {
+    try (var other = new SimulatedLibvirt.Daemon(folder.resolve("second"), UUID::randomUUID)) {
+      protectNeighbour(other);
+      bed.call(ProtectionOperations.PROTECT, request("7d", true, "usb"));
+      assertThat(other.connections).hasValue(0);
+      assertThat(lapsed()).isEmpty();
+      assertThat(other.connections).hasValue(1);
+    }
+  }
+
+  @Test
+  void theScheduledSnapshotsOfOtherDisksDoNotRaiseTheLayerBudget() throws IOException {
+    protectNeighbour(libvirt);
+    assertThat(LibvirtWarnings.unscheduledLayers(bed.varve(), "main/a", 5)).isEqualTo(5);
+    assertThat(LibvirtWarnings.unscheduledLayers(bed.varve(), "main/other", 5)).isEqualTo(4);
   }
 
   @Test

@@ -84,6 +84,11 @@ public final class VmDirectoryImpl implements VmDirectory {
   }
 
   @Override
+  public List<String> destinations(String vm) {
+    return Problems.guard(() -> protection.destinations(vm));
+  }
+
+  @Override
   public List<Suspended> suspended() {
     return Problems.guard(() -> {
       List<Suspended> all = new ArrayList<>();

@@ -68,11 +68,15 @@ public final class VmProtectionImpl implements VmProtection {
   }
 
   @Override
+  public List<String> destinations(String vm) throws IOException {
+    return follows(vm, List.of()).stream().map(FollowFiles.Follow::destination).toList();
+  }
+
+  @Override
   public void end(String vm, List<Resolver.Found> disks) throws IOException {
     bootTests.unschedule(vm);
     List<FollowFiles.Follow> ending = follows(vm, disks);
-    List<String> ofVm =
-        follows(vm, List.of()).stream().map(FollowFiles.Follow::destination).toList();
+    List<String> ofVm = destinations(vm);
     for (Resolver.Found disk : recordedDisks(vm)) {
       forgetReplicas(disk, ofVm::contains);
     }

@@ -12,6 +12,9 @@ public interface VmProtection {
   /// @param disks also name the schedules and the replication of these disks
   List<String> parts(String vm, List<Resolver.Found> disks) throws IOException;
 
+  /// Where this home replicates the VM as a whole.
+  List<String> destinations(String vm) throws IOException;
+
   /// Ends all [#parts] except the VM's schedule, which ends with its record. It releases the
   /// replicas' holds, and deletes no snapshot, replica or backup. The caller must hold no lock on a
   /// disk. Idempotent.

@@ -85,6 +85,14 @@ final class ScheduleAssignments {
     return all;
   }
 
+  /// The same as [#schedules], without assigning any disk.
+  static List<Schedule> stored(Context context) {
+    ScheduleAssignments all = new ScheduleAssignments(context);
+    context.read(CatalogTx::pools).stream().map(PoolSite::new).forEach(all::readPool);
+    all.readVms(new VmCatalog(context));
+    return all.schedules;
+  }
+
   /// The pools that could be read.
   List<PoolSite> sites() {
     return sites;

@@ -205,10 +205,21 @@ public final class SchedulesImpl implements Schedules, VmSchedules {
 
   @Override
   public Survey survey(List<VmView> listed) {
-    return Problems.guard(() -> {
-      ScheduleAssignments units = ScheduleAssignments.resolve(context, vms, () -> listed);
-      return new Survey(new ScheduleViews(context, services).all(units), units.unreadable());
-    });
+    return Problems.guard(() -> survey(ScheduleAssignments.resolve(context, vms, () -> listed)));
+  }
+
+  @Override
+  public Survey survey() {
+    return Problems.guard(() -> survey(assignments()));
+  }
+
+  private Survey survey(ScheduleAssignments units) {
+    return new Survey(new ScheduleViews(context, services).all(units), units.unreadable());
+  }
+
+  @Override
+  public List<Schedule> stored() {
+    return Problems.guard(() -> ScheduleAssignments.stored(context));
   }
 
   private ScheduleAssignments assignments() {

@@ -1,0 +1,68 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.ops.system;
+
+import io.varve.api.recovery.Verification;
+import io.varve.api.recovery.VerificationSchedule;
+import io.varve.api.system.Protection;
+import io.varve.engine.model.CopyView;
+import io.varve.engine.model.Keep;
+import io.varve.engine.model.ScheduleSubject;
+import io.varve.engine.model.ScheduleView;
+import io.varve.ops.Addresses;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
+
+/// Looks up the protection of a VM or disk, in a time that does not depend on the others.
+final class ProtectionIndex {
+  private final Map<ScheduleSubject, Keep> rules = new HashMap<>();
+  private final Map<String, String> bootIntervals = new HashMap<>();
+  private final Map<String, List<Verification>> bootTests;
+  private final Map<String, List<CopyView>> replicas;
+
+  ProtectionIndex(Inventory inventory) {
+    Promises promises = inventory.promises();
+    for (ScheduleView view : promises.schedules()) {
+      rules.put(view.schedule().subject(), view.schedule().keep());
+    }
+    for (VerificationSchedule test : promises.bootSchedules()) {
+      bootIntervals.putIfAbsent(test.vm(), test.every());
+    }
+    bootTests = promises.bootTests().stream().collect(Collectors.groupingBy(Verification::vm));
+    replicas = inventory.replicas();
+  }
+
+  /// @param vm null for a disk without a VM
+  Protection of(@Nullable String vm, List<String> disks) {
+    List<Keep> kept = disks.stream().map(disk -> keep(vm, disk)).toList();
+    Map<String, Long> followed =
+        disks.stream()
+            .flatMap(disk -> replicas.getOrDefault(disk, List.of()).stream())
+            .filter(each -> each.following() || each.followedElsewhere())
+            .collect(Collectors.groupingBy(CopyView::to, TreeMap::new, Collectors.counting()));
+    followed.values().removeIf(count -> count < disks.size());
+    return new Protection(
+        kept.isEmpty() || kept.contains(Keep.NONE) ? null : kept.getFirst().toString(),
+        List.copyOf(followed.keySet()),
+        vm == null ? null : bootIntervals.get(vm));
+  }
+
+  /// The most specific schedule applies.
+  private Keep keep(@Nullable String vm, String disk) {
+    Keep ofPool = rules.getOrDefault(ScheduleSubject.pool(Addresses.pool(disk)), Keep.NONE);
+    Keep ofVm = vm == null ? ofPool : rules.getOrDefault(ScheduleSubject.vm(vm), ofPool);
+    return rules.getOrDefault(ScheduleSubject.disk(disk), ofVm);
+  }
+
+  /// Tests of a replica in another pool do not count: it may be that of another host's VM.
+  @Nullable Verification bootTest(String vm, List<String> disks) {
+    return bootTests.getOrDefault(vm, List.of()).stream()
+        .filter(each -> disks.stream().map(Addresses::pool).anyMatch(each.pool()::equals))
+        .max(Comparator.comparing(Verification::time))
+        .orElse(null);
+  }
+}
