@@ -63,12 +63,24 @@ public final class LibvirtDaemon implements Closeable {
 
   /// Starts a daemon. Where libvirt is missing, the test is skipped; where `CI=true` it fails.
   public static LibvirtDaemon start() throws IOException {
-    return start(false, LibvirtNamespace.isAvailable());
+    return start(false, LibvirtNamespace.isAvailable(), false);
   }
 
   /// Starts a daemon in the test's mount namespace, where it sees a [ScratchFileSystem].
   public static LibvirtDaemon startWithoutHook() throws IOException {
-    return start(false, false);
+    return start(false, false, false);
+  }
+
+  /// Starts a daemon that logs its API calls for [#calls].
+  public static LibvirtDaemon startCounting() throws IOException {
+    return start(false, LibvirtNamespace.isAvailable(), true);
+  }
+
+  /// How often the daemon has run a function of its API, such as `virDomainGetXMLDesc`.
+  public long calls(String function) throws IOException {
+    try (Stream<String> lines = Files.lines(folder.resolve("log"))) {
+      return lines.filter(line -> line.contains(" : " + function + ":")).count();
+    }
   }
 
   /// Starts a system daemon instead, whose QEMU runs as root and ignores file modes.
@@ -76,10 +88,11 @@ public final class LibvirtDaemon implements Closeable {
     Assumptions.assumeTrue(
         LibvirtNamespace.isAvailable() || "true".equals(System.getenv("CI")),
         "a system daemon needs root and libvirt");
-    return start(true, true);
+    return start(true, true, false);
   }
 
-  private static LibvirtDaemon start(boolean system, boolean hook) throws IOException {
+  private static LibvirtDaemon start(boolean system, boolean hook, boolean counting)
+      throws IOException {
     Tiers.require("libvirt");
     Path qemu = require("qemu-system-x86_64");
     require("libvirtd");
@@ -111,7 +124,9 @@ public final class LibvirtDaemon implements Closeable {
     LibvirtNamespace.installHook(folder.resolve("libvirt/hooks"));
     Files.writeString(
         folder.resolve("libvirtd.conf"),
-        "unix_sock_dir = \"%s/run\"\nlog_outputs = \"3:file:%s/log\"\n".formatted(folder, folder)
+        "unix_sock_dir = \"%s/run\"\nlog_outputs = \"%d:file:%s/log\"\n"
+                .formatted(folder, counting ? 1 : 3, folder)
+            + (counting ? "log_filters = \"1:libvirt 1:daemon.remote\"\n" : "")
             + (system ? "auth_unix_rw = \"none\"\nunix_sock_rw_perms = \"0700\"\n" : "")
             // libvirt migrates only between daemons of different hosts.
             + "host_uuid = \"%s\"\n".formatted(UUID.randomUUID()));

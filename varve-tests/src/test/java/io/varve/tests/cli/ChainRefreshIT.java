@@ -159,6 +159,43 @@ class ChainRefreshIT {
   }
 
   @Test
+  void aDeleteThatFreesAlmostNothingDoesNotPauseTheGuest() throws IOException {
+    bed.start("web");
+    bed.ok("vm snapshot web@empty");
+    rewrite(1, 2, 4);
+    Path active = bed.host.file("web");
+
+    bed.ok("vm delete web@empty --yes");
+    assertThat(bed.host.file("web")).isEqualTo(active);
+    assertThat(bed.liveLayers("web")).isEqualTo(4);
+
+    bed.ok("vm delete web@s1 --yes");
+    assertThat(bed.liveLayers("web")).isEqualTo(2);
+    bed.assertVmReads("web", 2, 2);
+  }
+
+  @Test
+  void aBackupPausesTheGuestOnlyIfUpkeepWould() throws IOException {
+    bed.start("web");
+    Path password =
+        Files.writeString(Files.createTempFile(bed.host.folder, "password", ""), "secret");
+    bed.ok("repo add store %s/store --password-file %s".formatted(bed.host.folder, password));
+    for (int i = 1; i <= 3; i++) {
+      bed.write("web", i, 0, 2);
+      bed.ok("backup create vm:web store");
+    }
+    assertThat(bed.layerFiles()).hasSize(2);
+    assertThat(bed.liveLayers("web")).isEqualTo(4);
+
+    for (int i = 4; i <= 5; i++) {
+      bed.write("web", i, 0, 24);
+      bed.ok("backup create vm:web store");
+    }
+    assertThat(bed.liveLayers("web")).isEqualTo(2);
+    bed.assertVmReads("web", 5, 5);
+  }
+
+  @Test
   void aRunningCloneIsRefreshedAndFlattened() throws IOException {
     bed.start("web");
     rewrite(1, 2, 16);

@@ -1,0 +1,155 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.tests.cli;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.varve.catalog.SqliteCatalog;
+import io.varve.engine.EngineConfig;
+import io.varve.engine.ProgressListener;
+import io.varve.engine.Varve;
+import io.varve.engine.Vms;
+import io.varve.engine.model.VmDiskView;
+import io.varve.engine.model.VmStatus;
+import io.varve.engine.view.EngineViews;
+/// Counts what commands ask of libvirt, in the daemon's own log.
+import io.varve.testkit.LibvirtDaemon;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.Map;
+import java.util.Set;
+import java.util.TreeMap;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+
+@Tag("libvirt")
+class HostViewIT {
+  private static LibvirtDaemon daemon;
+
+  private LibvirtBed bed;
+  private Cli cli;
+  private Instant now = Instant.now();
+
+  private record Cost(long connections, long definitions) {}
+
+  @BeforeAll
+  static void startDaemon() throws IOException {
+    daemon = LibvirtDaemon.startCounting();
+  }
+
+  @AfterAll
+  static void stopDaemon() throws IOException {
+    if (daemon != null) {
+      daemon.close();
+    }
+  }
+
+  @BeforeEach
+  void createBed() throws IOException {
+    bed = new LibvirtBed(daemon);
+    cli = new Cli(bed.folder.resolve("home"), Map.of(), () -> now);
+  }
+
+  @AfterEach
+  void closeBed() throws IOException {
+    if (bed != null) {
+      bed.close();
+    }
+  }
+
+  private void define(String vm) throws IOException {
+    bed.define(vm, "<devices>" + bed.diskXml(vm, "vda") + "</devices>");
+  }
+
+  private static Cost total() throws IOException {
+    return new Cost(
+        daemon.calls("remoteDispatchConnectOpenHelper"), daemon.calls("virDomainGetXMLDesc"));
+  }
+
+  private Cost cost(String command) throws IOException {
+    Cost before = total();
+    Cli.Result result = cli.run(command.split(" "));
+    assertThat(result.code()).as("%s: %s%s", command, result.out(), result.err()).isZero();
+    Cost after = total();
+    return new Cost(after.connections - before.connections, after.definitions - before.definitions);
+  }
+
+  /// Grows the host to `vms` running VMs, and returns the costs of everyday commands.
+  private Map<String, Cost> costs(int existing, int vms) throws IOException {
+    Map<String, Cost> costs = new TreeMap<>();
+    for (int i = existing; i < vms; i++) {
+      define("vm" + i);
+      bed.start("vm" + i);
+      costs.put(
+          "protect",
+          cost(
+              "vm protect vm%d --keep 1h --to %s"
+                  .formatted(i, i % 2 == 0 ? "vault" : "repo::store")));
+    }
+    // The second run also deletes and merges a snapshot of each VM.
+    for (int hour = 0; hour < 2; hour++) {
+      now = now.plus(Duration.ofHours(1));
+      costs.put("due", cost("upkeep"));
+    }
+    cli.ok("upkeep");
+    costs.put("idle", cost("upkeep"));
+    costs.put("status", cost("status"));
+    return costs;
+  }
+
+  @Test
+  void costsGrowNoFasterThanTheNumberOfVms() throws IOException {
+    cli.ok("pool", "create", "vault", bed.folder + "/vault");
+    cli.ok("pool", "set", "p", "--auto-refresh", "off");
+    Path password = Files.writeString(Files.createTempFile(bed.folder, "password", ""), "secret");
+    cli.ok("repo", "add", "store", bed.folder + "/store", "--password-file", password.toString());
+
+    Map<String, Cost> two = costs(0, 2);
+    Map<String, Cost> six = costs(2, 6);
+
+    String all = "with 2 VMs %s, with 6 VMs %s".formatted(two, six);
+    System.out.println(all);
+    // The last VM of each phase is read once less.
+    two.forEach((command, cost) ->
+        assertThat(six.get(command).definitions).as(all).isBetween(1L, cost.definitions * 7 / 2));
+    assertThat(six.get("status")).as(all).isEqualTo(new Cost(1, 2 * 6));
+    assertThat(six.get("idle").definitions).as(all).isLessThanOrEqualTo(2 * 6);
+    assertThat(six.values()).as(all).allMatch(cost -> cost.connections <= 8);
+  }
+
+  @Test
+  void aSnapshotUpdatesAVmThatGotItsDiskWithoutVarve() throws IOException {
+    define("web");
+    define("rescue");
+    bed.virsh("attach-disk rescue %s vdb --config --subdriver qcow2".formatted(bed.file("web")));
+
+    cli.ok("vm", "snapshot", "web@first");
+
+    assertThat(bed.stored("rescue")).contains(bed.file("web").toString());
+  }
+
+  @Test
+  void aCommandSeesAnotherProcessesSnapshotAndSurvivesADaemonRestart() throws IOException {
+    define("web");
+    Path home = bed.folder.resolve("home");
+    try (Varve engine =
+        Varve.open(EngineConfig.of(home, SqliteCatalog.open(home.resolve("catalog.db"))))) {
+      Vms vms = EngineViews.of(engine).forCommand(ProgressListener.NONE, Set.of()).vms();
+      assertThat(vms.list()).hasSize(1);
+      cli.ok("vm", "snapshot", "web@first");
+      Path active = bed.file("web");
+
+      assertThat(vms.list().getFirst().disks())
+          .containsExactly(new VmDiskView("vda", active, "p/web"));
+
+      daemon.restart();
+      assertThat(vms.show("web").status()).isEqualTo(VmStatus.OFF);
+    }
+  }
+}
