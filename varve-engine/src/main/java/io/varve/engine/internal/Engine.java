@@ -47,9 +47,11 @@ import io.varve.engine.internal.serve.DiskHostImpl;
 import io.varve.engine.internal.serve.GuestHostImpl;
 import io.varve.engine.internal.snapshot.SnapshotsImpl;
 import io.varve.engine.internal.space.SpaceImpl;
+import io.varve.engine.internal.tree.PoolViews;
 import io.varve.engine.internal.upgrade.MigrationSteps;
 import io.varve.engine.internal.vm.HypervisorsImpl;
 import io.varve.engine.internal.vm.VmsImpl;
+import io.varve.engine.model.PoolView;
 import io.varve.engine.recovery.Restores;
 import io.varve.engine.recovery.Verifications;
 import io.varve.engine.serve.DiskHost;
@@ -249,6 +251,13 @@ public final class Engine
   @Override
   public List<String> poolNames() {
     return parts.context().read(CatalogTx::pools).stream().map(PoolRow::name).toList();
+  }
+
+  @Override
+  public List<PoolView> poolsWithoutSpace() {
+    PoolViews views = new PoolViews(parts.context());
+    return Problems.guard(
+        () -> parts.context().read(CatalogTx::pools).stream().map(views::withoutSpace).toList());
   }
 
   @Override

@@ -3,6 +3,7 @@ package io.varve.engine.view;
 
 import io.varve.engine.ProgressListener;
 import io.varve.engine.Varve;
+import io.varve.engine.model.PoolView;
 import java.util.List;
 import java.util.Set;
 
@@ -31,6 +32,10 @@ public interface EngineViews {
 
   /// The names of all pools. Reads none of them.
   List<String> poolNames();
+
+  /// Like [io.varve.engine.Pools#list], which opens every file of every pool to count its space.
+  /// Here the allocated bytes are 0.
+  List<PoolView> poolsWithoutSpace();
 
   VmDirectory vmDirectory();
 

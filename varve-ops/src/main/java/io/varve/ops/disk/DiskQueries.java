@@ -18,6 +18,7 @@ import io.varve.engine.model.DeletedDiskView;
 import io.varve.engine.model.DiskView;
 import io.varve.engine.serve.Attachments;
 import io.varve.engine.serve.ClientProcess;
+import io.varve.engine.view.EngineViews;
 import io.varve.ops.Addresses;
 import io.varve.ops.Glob;
 import io.varve.ops.NameFilter;
@@ -84,7 +85,8 @@ public final class DiskQueries {
   }
 
   public static boolean isPool(Varve varve, String name) {
-    return varve.pools().list().stream().anyMatch(pool -> pool.name().equals(name));
+    return EngineViews.of(varve).poolsWithoutSpace().stream()
+        .anyMatch(pool -> pool.name().equals(name));
   }
 
   static DeletedDiskList listDeleted(ListDeletedDisks request, OperationContext context) {

@@ -14,6 +14,7 @@ import io.varve.engine.Varve;
 import io.varve.engine.model.DoctorReport;
 import io.varve.engine.model.DoctorSpec;
 import io.varve.engine.model.PoolView;
+import io.varve.engine.view.EngineViews;
 import io.varve.ops.Enums;
 import io.varve.ops.Handlers;
 import io.varve.ops.OperationContext;
@@ -44,9 +45,7 @@ public final class DoctorHandlers {
   private static Examination examine(ExaminePools request, OperationContext context) {
     Varve varve = context.varve();
     List<String> names =
-        request.pools().isEmpty()
-            ? varve.pools().list().stream().map(PoolView::name).toList()
-            : request.pools();
+        request.pools().isEmpty() ? EngineViews.of(varve).poolNames() : request.pools();
     OwnerHosts owners = OwnerHosts.of(context);
     List<PoolFindings> findings = new ArrayList<>();
     for (String name : names) {
@@ -82,7 +81,7 @@ public final class DoctorHandlers {
         findings,
         LibvirtWarnings.nearLimit(varve, names::contains),
         LowSpaceCheck.of(
-            varve.pools().list().stream()
+            EngineViews.of(varve).poolsWithoutSpace().stream()
                 .filter(pool -> names.contains(pool.name()))
                 .map(PoolView::path)));
   }

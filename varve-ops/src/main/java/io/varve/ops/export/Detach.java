@@ -12,6 +12,7 @@ import io.varve.engine.serve.ExportConfig;
 import io.varve.engine.serve.ExportControl;
 import io.varve.engine.shared.DiskOwner;
 import io.varve.engine.shared.Owners;
+import io.varve.engine.view.EngineViews;
 import io.varve.ops.OperationContext;
 import io.varve.ops.sharing.ForcedDetach;
 import java.io.IOException;
@@ -140,7 +141,7 @@ record Detach(OperationContext context, String word, boolean force) {
     if (ExportConfig.isPattern(word)
         || word.contains("@")
         || (!word.contains("/")
-            && context.varve().pools().list().stream()
+            && EngineViews.of(context.varve()).poolsWithoutSpace().stream()
                 .anyMatch(pool -> pool.name().equals(word)))) {
       return null;
     }

@@ -12,11 +12,11 @@ import io.varve.api.export.ExportOperations;
 import io.varve.engine.DiskAddress;
 import io.varve.engine.RefusedException;
 import io.varve.engine.VarveException;
-import io.varve.engine.model.PoolView;
 import io.varve.engine.serve.DiskHost;
 import io.varve.engine.serve.ExportConfig;
 import io.varve.engine.serve.ExportControl;
 import io.varve.engine.serve.VhostSockets;
+import io.varve.engine.view.EngineViews;
 import io.varve.ops.Handler;
 import io.varve.ops.Handlers;
 import io.varve.ops.OperationContext;
@@ -79,7 +79,7 @@ public final class ExportHandlers {
   }
 
   private static List<DiskExport> list(OperationContext context) {
-    List<String> pools = context.varve().pools().list().stream().map(PoolView::name).toList();
+    List<String> pools = EngineViews.of(context.varve()).poolNames();
     return DiskHost.of(context.varve()).exports().list().stream()
         .filter(export -> pools.contains(DiskAddress.parse(export.disk()).pool()))
         .map(export ->

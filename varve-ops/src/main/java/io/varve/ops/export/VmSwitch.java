@@ -11,6 +11,7 @@ import io.varve.engine.model.DiskView;
 import io.varve.engine.model.VmStatus;
 import io.varve.engine.model.VmView;
 import io.varve.engine.serve.DiskHost;
+import io.varve.engine.view.EngineViews;
 import io.varve.ops.Addresses;
 import io.varve.ops.BitmapWarnings;
 import io.varve.ops.OperationContext;
@@ -34,7 +35,8 @@ record VmSwitch(OperationContext context, DiskHost host, VmView vm, DiskHost.Nex
   }
 
   private VmServing toServer() throws IOException {
-    List<String> external = VmResults.externalPools(context.varve().pools().list());
+    List<String> external =
+        VmResults.externalPools(EngineViews.of(context.varve()).poolsWithoutSpace());
     List<String> own = VmResults.disksInPools(vm);
     List<String> left =
         own.stream().filter(disk -> external.contains(Addresses.pool(disk))).toList();

@@ -23,6 +23,7 @@ import io.varve.engine.model.Schedule;
 import io.varve.engine.model.UpkeepEvent;
 import io.varve.engine.model.VmView;
 import io.varve.engine.recovery.Verifications;
+import io.varve.engine.view.EngineViews;
 import io.varve.engine.view.Hypervisors;
 import io.varve.engine.view.VmDirectory;
 import io.varve.engine.view.VmSchedules;
@@ -219,7 +220,7 @@ final class ProtectionPlanner {
           "Move its disks into a pool: see varve disk adopt --help");
     }
     pools().forEach(context::concerns);
-    for (String pool : VmResults.externalPools(varve.pools().list())) {
+    for (String pool : VmResults.externalPools(EngineViews.of(varve).poolsWithoutSpace())) {
       if (pools().contains(pool)) {
         throw ProtectionPlan.failure(
             "VM '%s' has a disk in pool %s, which is on external storage".formatted(vm, pool),
@@ -297,7 +298,7 @@ final class ProtectionPlanner {
   /// Covers the destinations on this host too. A backup host has its own scrub.
   private void scrub(ProtectionPlan plan, CurrentProtection current) {
     List<String> destinations = request.to().isEmpty() ? current.to() : request.to();
-    for (PoolView view : varve.pools().list()) {
+    for (PoolView view : EngineViews.of(varve).poolsWithoutSpace()) {
       String pool = view.name();
       if (view.kind() != PoolKind.VIRTUAL
           || view.problem() != null

@@ -13,9 +13,9 @@ import io.varve.api.vm.ExcludedDisk;
 import io.varve.engine.DiskAddress;
 import io.varve.engine.Relocations;
 import io.varve.engine.model.DiskView;
-import io.varve.engine.model.PoolView;
 import io.varve.engine.model.Relocation;
 import io.varve.engine.model.VmAdoptSpec;
+import io.varve.engine.view.EngineViews;
 import io.varve.ops.Addresses;
 import io.varve.ops.BitmapWarnings;
 import io.varve.ops.Handlers;
@@ -60,7 +60,7 @@ public final class RelocateHandlers {
   private static String pool(AdoptVm request, OperationContext context) {
     String pool = request.pool();
     if (pool == null) {
-      List<String> pools = context.varve().pools().list().stream().map(PoolView::name).toList();
+      List<String> pools = EngineViews.of(context.varve()).poolNames();
       if (pools.size() != 1) {
         throw ApiException.usage(
             "`pool` is missing",

@@ -22,6 +22,7 @@ import io.varve.engine.model.Keep;
 import io.varve.engine.model.PoolView;
 import io.varve.engine.model.Schedule;
 import io.varve.engine.model.ScheduleSubject;
+import io.varve.engine.view.EngineViews;
 import io.varve.engine.view.VmSchedules;
 import io.varve.ops.Enums;
 import io.varve.ops.Handlers;
@@ -164,7 +165,9 @@ public final class ScheduleHandlers {
     }
     int failed = 0;
     for (PoolView pool :
-        request.pool() == null ? context.varve().pools().list() : List.<PoolView>of()) {
+        request.pool() == null
+            ? EngineViews.of(context.varve()).poolsWithoutSpace()
+            : List.<PoolView>of()) {
       if (!blocked.pools().contains(pool.name())) {
         failed +=
             new UpkeepTask(new RunUpkeep(pool.name(), false), context).run().exitCode() == 0

@@ -11,6 +11,7 @@ import io.varve.engine.model.PoolView;
 import io.varve.engine.model.UpkeepEvent;
 import io.varve.engine.recovery.Verifications;
 import io.varve.engine.replica.Replicas;
+import io.varve.engine.view.EngineViews;
 import io.varve.engine.view.VmDirectory;
 import io.varve.ops.OperationContext;
 import io.varve.ops.copy.FollowedReplication;
@@ -223,7 +224,9 @@ final class UpkeepWork implements AutoCloseable {
 
   private List<Task> jobTasks() {
     Stream<String> pools =
-        pool != null ? Stream.of(pool) : varve.pools().list().stream().map(PoolView::name);
+        pool != null
+            ? Stream.of(pool)
+            : EngineViews.of(varve).poolsWithoutSpace().stream().map(PoolView::name);
     return pools
         .map(name -> maintenance("jobs", name, WorkQueue.SLOW, () -> runJobs(name)))
         .toList();

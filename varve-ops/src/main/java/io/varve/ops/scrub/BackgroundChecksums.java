@@ -11,6 +11,7 @@ import io.varve.engine.model.Count;
 import io.varve.engine.model.PoolKind;
 import io.varve.engine.model.PoolView;
 import io.varve.engine.model.UpkeepEvent;
+import io.varve.engine.view.EngineViews;
 import io.varve.ops.OperationContext;
 import io.varve.ops.hook.Failure;
 import java.time.Duration;
@@ -28,7 +29,7 @@ public final class BackgroundChecksums {
 
   /// The usable pools that have checksums.
   public static List<String> pools(Varve varve) {
-    return varve.pools().list().stream()
+    return EngineViews.of(varve).poolsWithoutSpace().stream()
         .filter(pool -> pool.kind() == PoolKind.VIRTUAL && pool.problem() == null)
         .map(PoolView::name)
         .toList();

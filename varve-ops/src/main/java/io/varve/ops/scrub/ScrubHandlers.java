@@ -20,6 +20,7 @@ import io.varve.engine.integrity.ScrubSpec;
 import io.varve.engine.model.PoolKind;
 import io.varve.engine.model.PoolView;
 import io.varve.engine.model.TimeSpan;
+import io.varve.engine.view.EngineViews;
 import io.varve.ops.ByteSize;
 import io.varve.ops.Handlers;
 import io.varve.ops.OperationContext;
@@ -53,7 +54,7 @@ public final class ScrubHandlers {
   }
 
   private static List<String> poolsOfKind(PoolKind kind, OperationContext context) {
-    return context.varve().pools().list().stream()
+    return EngineViews.of(context.varve()).poolsWithoutSpace().stream()
         .filter(pool -> pool.kind() == kind)
         .map(PoolView::name)
         .toList();

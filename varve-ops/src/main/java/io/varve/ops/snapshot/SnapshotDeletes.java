@@ -15,6 +15,7 @@ import io.varve.engine.Names;
 import io.varve.engine.Snapshots;
 import io.varve.engine.Varve;
 import io.varve.engine.model.VmSnapshotView;
+import io.varve.engine.view.EngineViews;
 import io.varve.engine.view.VmDirectory;
 import io.varve.engine.vm.VmRollbacks;
 import io.varve.ops.Addresses;
@@ -69,7 +70,7 @@ final class SnapshotDeletes {
   /// The memory of a VM snapshot is deleted with any of its disks. That of a compute snapshot is
   /// inside an image, and is counted there.
   private static long savedMemory(Varve varve, List<DiskAddress> selection) {
-    List<String> external = VmResults.externalPools(varve.pools().list());
+    List<String> external = VmResults.externalPools(EngineViews.of(varve).poolsWithoutSpace());
     Map<String, Set<String>> namesByVm = new HashMap<>();
     selection.stream()
         .filter(each -> !external.contains(each.pool()))

@@ -8,6 +8,7 @@ import io.varve.engine.model.ScheduleSubject;
 import io.varve.engine.model.SnapshotRemark;
 import io.varve.engine.model.VmLayerCount;
 import io.varve.engine.model.VmView;
+import io.varve.engine.view.EngineViews;
 import io.varve.image.words.ShellWord;
 import io.varve.ops.Addresses;
 import io.varve.ops.machine.VmResults;
@@ -90,7 +91,7 @@ public final class LibvirtWarnings {
             each ->
                 covers(subject, each.vm(), each.disk()) && peak(varve, keep, each) > each.safe())
         .forEach(each -> warnings.add(ofRetention(varve, keep, each)));
-    List<String> external = VmResults.externalPools(varve.pools().list());
+    List<String> external = VmResults.externalPools(EngineViews.of(varve).poolsWithoutSpace());
     for (VmView vm : external.isEmpty() ? List.<VmView>of() : varve.vms().list()) {
       if (VmAddresses.isLibvirt(vm.address())
           && VmResults.disksInPools(vm).stream()

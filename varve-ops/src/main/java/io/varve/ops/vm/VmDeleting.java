@@ -15,6 +15,7 @@ import io.varve.engine.model.PoolKind;
 import io.varve.engine.model.VmDeleteSpec;
 import io.varve.engine.model.VmSnapshotView;
 import io.varve.engine.model.VmView;
+import io.varve.engine.view.EngineViews;
 import io.varve.engine.view.VmDirectory;
 import io.varve.engine.vm.VmRollbacks;
 import io.varve.ops.Addresses;
@@ -82,7 +83,7 @@ record VmDeleting(
         disks,
         kept(view),
         snapshots(view).mapToLong(VmSnapshotView::memoryBytes).sum(),
-        context.varve().pools().list().stream()
+        EngineViews.of(context.varve()).poolsWithoutSpace().stream()
             .filter(pool -> pools.contains(pool.name()) && pool.kind() == PoolKind.VIRTUAL)
             .anyMatch(pool -> Objects.requireNonNullElse(grace, pool.undeleteFor()).isZero()),
         protection(previews.keySet()));

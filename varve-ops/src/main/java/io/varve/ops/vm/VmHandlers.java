@@ -140,7 +140,7 @@ public final class VmHandlers {
   private static VmDetails show(VmRequest request, OperationContext context) {
     Varve varve = context.varve();
     VmView vm = varve.vms().show(request.vm());
-    List<PoolView> pools = varve.pools().list();
+    List<PoolView> pools = EngineViews.of(varve).poolsWithoutSpace();
     boolean external = !Collections.disjoint(VmResults.pools(vm), VmResults.externalPools(pools));
     List<Path> folders =
         pools.stream().filter(pool -> pool.kind() == PoolKind.VIRTUAL).map(PoolView::path).toList();

@@ -12,7 +12,6 @@ import javax.xml.XMLConstants;
 import javax.xml.parsers.DocumentBuilder;
 import javax.xml.parsers.DocumentBuilderFactory;
 import javax.xml.parsers.ParserConfigurationException;
-import org.jspecify.annotations.Nullable;
 import org.w3c.dom.Document;
 import org.w3c.dom.Element;
 import org.w3c.dom.Node;
@@ -30,38 +29,34 @@ final class Xml {
   /// Layers of a disk lie in one another, up to 200 of them. The JDK allows 100 levels.
   private static final int DEEPEST = 1000;
 
-  private static @Nullable DocumentBuilderFactory sharedFactory;
+  /// Creating a parser costs as much as parsing a definition.
+  private static final ThreadLocal<DocumentBuilder> PARSER =
+      ThreadLocal.withInitial(Xml::newParser);
 
   private Xml() {}
 
   static Document parse(String xml) throws LibvirtException {
     try {
-      DocumentBuilder parser = parser();
-      // Without it, the parser prints each error.
-      parser.setErrorHandler(null);
-      return parser.parse(new InputSource(new StringReader(xml)));
+      return PARSER.get().parse(new InputSource(new StringReader(xml)));
     } catch (SAXException | IOException e) {
       throw new LibvirtException(
           LibvirtException.XML_ERROR, "libvirt's XML cannot be read: " + e.getMessage());
-    } catch (ParserConfigurationException e) {
-      throw new IllegalStateException(e);
     }
   }
 
   static Document empty() {
+    return PARSER.get().newDocument();
+  }
+
+  private static DocumentBuilder newParser() {
     try {
-      return parser().newDocument();
+      DocumentBuilder parser = factory().newDocumentBuilder();
+      // Without it, the parser prints each error.
+      parser.setErrorHandler(null);
+      return parser;
     } catch (ParserConfigurationException e) {
       throw new IllegalStateException(e);
     }
-  }
-
-  /// Each setting of a factory creates a parser, so it is configured only once.
-  private static synchronized DocumentBuilder parser() throws ParserConfigurationException {
-    if (sharedFactory == null) {
-      sharedFactory = factory();
-    }
-    return sharedFactory.newDocumentBuilder();
   }
 
   private static DocumentBuilderFactory factory() throws ParserConfigurationException {
@@ -69,6 +64,7 @@ final class Xml {
     DocumentBuilderFactory factory = DocumentBuilderFactory.newDefaultNSInstance();
     factory.setFeature(XMLConstants.FEATURE_SECURE_PROCESSING, true);
     factory.setFeature("http://apache.org/xml/features/disallow-doctype-decl", true);
+    factory.setFeature("http://apache.org/xml/features/dom/defer-node-expansion", false);
     factory.setAttribute("jdk.xml.maxElementDepth", DEEPEST);
     factory.setAttribute(XMLConstants.ACCESS_EXTERNAL_DTD, "");
     factory.setAttribute(XMLConstants.ACCESS_EXTERNAL_SCHEMA, "");
@@ -92,7 +88,12 @@ final class Xml {
   }
 
   static Optional<Element> child(Element parent, String name) {
-    return children(parent, name).stream().findFirst();
+    for (Node node = parent.getFirstChild(); node != null; node = node.getNextSibling()) {
+      if (node instanceof Element element && name.equals(element.getLocalName())) {
+        return Optional.of(element);
+      }
+    }
+    return Optional.empty();
   }
 
   static List<Element> children(Element parent, String name) {

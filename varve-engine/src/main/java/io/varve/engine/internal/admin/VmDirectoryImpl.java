@@ -59,7 +59,7 @@ public final class VmDirectoryImpl implements VmDirectory {
 
   @Override
   public List<Listing> list() {
-    return Problems.guard(() -> catalog.listed().stream().map(membership::of).toList());
+    return Problems.reading(() -> catalog.listed().stream().map(membership::of).toList());
   }
 
   @Override

@@ -28,6 +28,7 @@ import java.util.Set;
 import java.util.TreeMap;
 import java.util.UUID;
 import java.util.function.BiConsumer;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /// The registered VMs: this home's [VmConnection]s, joined with the [VmRow]s of its pools (ADR 40).
@@ -238,9 +239,12 @@ public final class VmCatalog {
   }
 
   private Collection<VmRecord> unclaimed() throws IOException {
-    Map<UUID, VmRecord> records = rows.all();
-    connections.all().forEach(vm -> records.remove(vm.id()));
-    return records.values();
+    return rows.all(
+            connections.all().stream()
+                .map(VmConnection::id)
+                .filter(Objects::nonNull)
+                .collect(Collectors.toSet()))
+        .values();
   }
 
   /// The VMs that the pools list and this home cannot reach, by name. If a name is taken, the start

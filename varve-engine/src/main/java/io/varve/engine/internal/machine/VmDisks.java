@@ -80,6 +80,16 @@ public final class VmDisks {
     }
   }
 
+  /// Recovers the interrupted operations of all connected VMs.
+  public void settleAll() throws IOException {
+    List<RegisteredVm> vms = connector.catalog().all();
+    if (!vms.isEmpty() && hasIntents(context.respondingPools())) {
+      for (RegisteredVm vm : vms) {
+        settle(vm.name());
+      }
+    }
+  }
+
   private boolean hasIntents(List<PoolRow> pools) {
     return context.read(tx -> pools.stream().anyMatch(pool -> !tx.intents(pool.id()).isEmpty()));
   }

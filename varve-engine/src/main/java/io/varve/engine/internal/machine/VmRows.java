@@ -43,6 +43,10 @@ final class VmRows {
 
   /// The VMs of all pools, by id. A pool whose rows cannot be read is reported and skipped.
   Map<UUID, VmRecord> all() {
+    return all(Set.of());
+  }
+
+  Map<UUID, VmRecord> all(Set<UUID> except) {
     Map<UUID, List<VmRow.Pool>> found = new TreeMap<>();
     for (PoolRow pool : context.read(CatalogTx::pools)) {
       try {
@@ -55,6 +59,7 @@ final class VmRows {
     }
 
     Map<UUID, VmRecord> records = new LinkedHashMap<>();
+    found.keySet().removeAll(except);
     found.forEach((id, pools) -> records.put(id, read(id, pools)));
     records.values().removeIf(record -> record.newest() == null);
     return records;

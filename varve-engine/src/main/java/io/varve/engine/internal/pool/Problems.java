@@ -56,6 +56,11 @@ public final class Problems {
     }
   }
 
+  /// Like [#guard], for a call that reads many rows; see [EngineCall#asOneLook].
+  public static <T> T reading(Body<T> body) {
+    return guard(() -> EngineCall.asOneLook(body));
+  }
+
   public static VarveException of(Exception e) {
     String message = messageOf(e);
     return switch (e) {

@@ -18,6 +18,7 @@ import io.varve.engine.internal.machine.Runner;
 import io.varve.engine.internal.machine.VmConnector;
 import io.varve.engine.internal.merge.ActiveLayerSwitch;
 import io.varve.engine.internal.pool.Context;
+import io.varve.engine.internal.pool.EngineCall;
 import io.varve.engine.internal.pool.FreeSpaceGuard;
 import io.varve.engine.internal.pool.PoolSite;
 import io.varve.engine.internal.pool.Problems;
@@ -184,7 +185,7 @@ public final class StaleChains {
     for (Stale stale :
         disks.isEmpty()
             ? List.<Stale>of()
-            : new StaleDisks(context, connector).find(disks, urgent)) {
+            : EngineCall.asOneLook(() -> new StaleDisks(context, connector).find(disks, urgent))) {
       try {
         refresh(stale);
         any = true;

@@ -26,6 +26,7 @@ import org.jspecify.annotations.Nullable;
 /// ```
 ///
 /// The kind and the order of the fields are part of the pool format. Add new fields at the end.
+/// Decoded rows are shared, and must be immutable.
 public final class RowType<R> {
   private static final Set<String> BUILT_IN =
       Set.of(
@@ -111,7 +112,7 @@ public final class RowType<R> {
 
   R decode(RawRow row) {
     try {
-      return decoder.apply(new FieldReader(row.fields()));
+      return row.decode(decoder);
     } catch (IllegalArgumentException e) {
       throw new DamagedException(
           ProblemCode.CATALOG,

@@ -75,6 +75,11 @@ final class ScheduleAssignments {
   /// @param vms called only if there is a schedule
   static ScheduleAssignments resolve(
       Context context, VmCatalog catalog, Supplier<List<VmView>> vms) {
+    return Problems.reading(() -> read(context, catalog, vms));
+  }
+
+  private static ScheduleAssignments read(
+      Context context, VmCatalog catalog, Supplier<List<VmView>> vms) {
     ScheduleAssignments all = new ScheduleAssignments(context);
     context.read(CatalogTx::pools).stream().map(PoolSite::new).forEach(all::readPool);
     all.readVms(catalog);

@@ -4,6 +4,7 @@ package io.varve.engine.internal.schedule;
 import io.varve.engine.VarveException;
 import io.varve.engine.internal.lifecycle.ScheduleRunRow;
 import io.varve.engine.internal.pool.Context;
+import io.varve.engine.internal.pool.Problems;
 import io.varve.engine.internal.tree.Resolver;
 import io.varve.engine.model.Schedule;
 import io.varve.engine.model.ScheduleSubject;
@@ -29,11 +30,7 @@ final class ScheduleViews {
     schedules.sort(
         Comparator.comparing((Schedule each) -> each.subject().kind())
             .thenComparing(each -> each.subject().name()));
-    List<ScheduleView> views = new ArrayList<>();
-    for (Schedule schedule : schedules) {
-      views.add(view(schedule, units));
-    }
-    return views;
+    return Problems.reading(() -> schedules.stream().map(each -> view(each, units)).toList());
   }
 
   private ScheduleView view(Schedule schedule, ScheduleAssignments units) {

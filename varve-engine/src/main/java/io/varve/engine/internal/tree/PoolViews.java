@@ -36,6 +36,15 @@ public final class PoolViews {
 
   /// @param probe whether to test the file system's capabilities
   public PoolView view(PoolRow row, boolean probe) {
+    return view(row, probe, true);
+  }
+
+  /// Opens no layer, and reports no allocated bytes.
+  public PoolView withoutSpace(PoolRow row) {
+    return view(row, false, false);
+  }
+
+  private PoolView view(PoolRow row, boolean probe, boolean space) {
     PoolSite site = new PoolSite(row);
     String problem = null;
     StoreView store = null;
@@ -53,7 +62,7 @@ public final class PoolViews {
     String found = problem;
     StoreView facts = store;
     List<LayerRow> layers = context.read(tx -> tx.layersOfPool(row.id()));
-    long allocated = responds ? allocated(site, layers) : 0;
+    long allocated = responds && space ? allocated(site, layers) : 0;
     boolean parted = extended;
     return context.read(tx -> view(tx, row, layers.size(), allocated, parted, facts, found));
   }

@@ -116,11 +116,11 @@ public record VmsImpl(
   @Override
   public void recover() {
     Problems.guard(() -> {
-      for (RegisteredVm entry : connector.catalog().all()) {
-        disks.settle(entry.name());
-      }
-      catalog().publisher().converge(null);
-      return true;
+      disks.settleAll();
+      return EngineCall.asOneLook(() -> {
+        catalog().publisher().converge(null);
+        return true;
+      });
     });
   }
 
@@ -234,7 +234,7 @@ public record VmsImpl(
 
   @Override
   public void repairManagedSaves() {
-    Problems.guard(() -> {
+    Problems.reading(() -> {
       new Definitions(context, connector).repairManagedSaves();
       return true;
     });
