@@ -114,13 +114,13 @@ class HostViewIT {
     Map<String, Cost> six = costs(2, 6);
 
     String all = "with 2 VMs %s, with 6 VMs %s".formatted(two, six);
-    System.out.println(all);
     // The last VM of each phase is read once less.
     two.forEach((command, cost) ->
         assertThat(six.get(command).definitions).as(all).isBetween(1L, cost.definitions * 7 / 2));
     assertThat(six.get("status")).as(all).isEqualTo(new Cost(1, 2 * 6));
     assertThat(six.get("idle").definitions).as(all).isLessThanOrEqualTo(2 * 6);
-    assertThat(six.values()).as(all).allMatch(cost -> cost.connections <= 8);
+    // Workers that overlap on a slow machine have a connection each.
+    assertThat(six.values()).as(all).allMatch(cost -> cost.connections <= 6);
   }
 
   @Test

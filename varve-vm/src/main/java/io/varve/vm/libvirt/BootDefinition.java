@@ -9,6 +9,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import org.w3c.dom.Element;
+import org.w3c.dom.Node;
 
 /// The definition that a snapshot stores for later boots. It is the persistent one, because the
 /// live one has this host's exact CPU and lacks pending edits.
@@ -24,11 +25,10 @@ final class BootDefinition {
     }
     String xml = domain.calls().xml(LibvirtDomain.XML_INACTIVE);
     Definition stored = domain.parse(xml);
-    String unchanged = stored.xml();
+    Node unchanged = stored.root().cloneNode(true);
     complete(stored, domain.ofGuest());
     nameVariables(stored, domain);
-    String completed = stored.xml();
-    return (completed.equals(unchanged) ? xml : completed + "\n")
+    return (stored.root().isEqualNode(unchanged) ? xml : stored.xml() + "\n")
         + (domain.calls().autostart() ? AUTOSTART + "\n" : "");
   }
 
