@@ -31,37 +31,17 @@ import java.util.HashSet;
 import java.util.Set;
 
 /// Adopts existing images, and checks and repairs pools.
-public final class UpkeepImpl implements Upkeep {
-  private final Context context;
-  private final Journal journal;
-  private final Resolver resolver;
-  private final OperationRunner operations;
-  private final VmConnector connector;
-  private final AdoptDisks adopt;
-  private final Compaction compaction;
-  private final Rescan rescan;
-  private final VmDisks vmDisks;
-
-  public UpkeepImpl(
-      Context context,
-      Journal journal,
-      Resolver resolver,
-      OperationRunner operations,
-      VmConnector connector,
-      AdoptDisks adopt,
-      Compaction compaction,
-      Rescan rescan,
-      VmDisks vmDisks) {
-    this.context = context;
-    this.journal = journal;
-    this.resolver = resolver;
-    this.operations = operations;
-    this.connector = connector;
-    this.adopt = adopt;
-    this.compaction = compaction;
-    this.rescan = rescan;
-    this.vmDisks = vmDisks;
-  }
+public record UpkeepImpl(
+    Context context,
+    Journal journal,
+    Resolver resolver,
+    OperationRunner operations,
+    VmConnector connector,
+    AdoptDisks adopt,
+    Compaction compaction,
+    Rescan rescan,
+    VmDisks vmDisks)
+    implements Upkeep {
 
   @Override
   public AdoptReport adopt(AdoptSpec spec) {

@@ -28,15 +28,7 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /// Derives the owners of disks from owner rows and attachments, and changes them. See [Owners].
-public final class OwnerRows {
-
-  private final Context context;
-  private final AttachmentRows attachments;
-
-  public OwnerRows(Context context, AttachmentRows attachments) {
-    this.context = context;
-    this.attachments = attachments;
-  }
+public record OwnerRows(Context context, AttachmentRows attachments) {
 
   public Host self() {
     return new Host(attachments.host().id(), attachments.host().name());

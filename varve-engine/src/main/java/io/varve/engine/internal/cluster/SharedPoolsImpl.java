@@ -43,28 +43,15 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /// Records in a pool which cluster shares it, and who the members are.
-public final class SharedPoolsImpl implements SharedPools {
+public record SharedPoolsImpl(
+    Context context, Resolver resolver, VmConnector connector, Rescan rescan, PoolsImpl pools)
+    implements SharedPools {
 
   /// Used in place of a job id.
   private static final UUID CREATION = new UUID(0x6372_6561_7465L, 0);
 
   private static final Duration CREATION_WAIT = Duration.ofSeconds(30);
   private static final Duration POLL = Duration.ofMillis(50);
-
-  private final Resolver resolver;
-  private final VmConnector connector;
-  private final Rescan rescan;
-  private final PoolsImpl pools;
-  private final Context context;
-
-  public SharedPoolsImpl(
-      Context context, Resolver resolver, VmConnector connector, Rescan rescan, PoolsImpl pools) {
-    this.resolver = resolver;
-    this.connector = connector;
-    this.rescan = rescan;
-    this.pools = pools;
-    this.context = context;
-  }
 
   @Override
   public List<SharedPool> list() {

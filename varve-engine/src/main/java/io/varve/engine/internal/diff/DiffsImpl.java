@@ -26,25 +26,13 @@ import java.io.OutputStream;
 import org.jspecify.annotations.Nullable;
 
 /// Differences between states of disks.
-public final class DiffsImpl implements Diffs {
-  private final Context context;
-  private final OperationRunner operations;
-  private final Sources sources;
-  private final StreamDependencies streams;
-  private final DiskMoments moments;
-
-  public DiffsImpl(
-      Context context,
-      OperationRunner operations,
-      Sources sources,
-      DiskMoments moments,
-      StreamDependencies streams) {
-    this.context = context;
-    this.operations = operations;
-    this.sources = sources;
-    this.streams = streams;
-    this.moments = moments;
-  }
+public record DiffsImpl(
+    Context context,
+    OperationRunner operations,
+    Sources sources,
+    DiskMoments moments,
+    StreamDependencies streams)
+    implements Diffs {
 
   @Override
   public DiffView ranges(

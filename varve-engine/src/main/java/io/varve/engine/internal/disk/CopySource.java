@@ -36,15 +36,9 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /// Copies the contents of an open chain into new files.
-public final class CopySource {
+public record CopySource(Context context) {
   private static final int MOST_THREADS = 4;
   private static final int PIECE = 2 << 20;
-
-  private final Context context;
-
-  public CopySource(Context context) {
-    this.context = context;
-  }
 
   /// The result of a copy.
   ///

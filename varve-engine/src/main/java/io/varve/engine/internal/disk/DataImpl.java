@@ -39,28 +39,15 @@ import java.util.UUID;
 import java.util.function.UnaryOperator;
 
 /// Reads and writes the contents of disks.
-public final class DataImpl implements DiskData {
+public record DataImpl(
+    Context context,
+    Resolver resolver,
+    OperationRunner operations,
+    Sources sources,
+    DiskMoments moments)
+    implements DiskData {
   private static final int PIECE = 1 << 20;
   private static final int MAX_CHECK_INTERVAL = 64 << 20;
-
-  private final Context context;
-  private final Resolver resolver;
-  private final OperationRunner operations;
-  private final Sources sources;
-  private final DiskMoments moments;
-
-  public DataImpl(
-      Context context,
-      Resolver resolver,
-      OperationRunner operations,
-      Sources sources,
-      DiskMoments moments) {
-    this.context = context;
-    this.resolver = resolver;
-    this.operations = operations;
-    this.sources = sources;
-    this.moments = moments;
-  }
 
   @Override
   public DiskSession open(DiskAddress source, boolean writable) {

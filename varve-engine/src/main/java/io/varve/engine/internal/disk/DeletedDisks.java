@@ -34,31 +34,14 @@ import org.jspecify.annotations.Nullable;
 
 /// Manages deleted disks and their snapshots during the undelete period. Their layers follow the
 /// rules in [SnapshotTrash].
-public final class DeletedDisks {
-  private final Context context;
-  private final Journal journal;
-  private final Resolver resolver;
-  private final DiskViews diskViews;
-  private final Reaper reaper;
-  private final WithdrawDisk withdraw;
-  private final RestoreDisk restore;
-
-  public DeletedDisks(
-      Context context,
-      Journal journal,
-      Resolver resolver,
-      DiskViews diskViews,
-      Reaper reaper,
-      WithdrawDisk withdraw,
-      RestoreDisk restore) {
-    this.context = context;
-    this.journal = journal;
-    this.resolver = resolver;
-    this.diskViews = diskViews;
-    this.reaper = reaper;
-    this.withdraw = withdraw;
-    this.restore = restore;
-  }
+public record DeletedDisks(
+    Context context,
+    Journal journal,
+    Resolver resolver,
+    DiskViews diskViews,
+    Reaper reaper,
+    WithdrawDisk withdraw,
+    RestoreDisk restore) {
 
   /// A deleted disk.
   ///

@@ -66,61 +66,26 @@ import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 
 /// The operations on disks.
-public final class DisksImpl implements Disks {
+public record DisksImpl(
+    Context context,
+    Journal journal,
+    Resolver resolver,
+    OperationRunner operations,
+    LayerSpaces spaces,
+    DiskViews diskViews,
+    Reaper reaper,
+    DeleteDisk deleteDisk,
+    MakeDisk makeDisk,
+    RegisterImage register,
+    UnregisterImage unregister,
+    Resize resize,
+    RenameDisk rename,
+    UsedDisks usedDisks,
+    ImageFiles images,
+    DeletedDisks deleted)
+    implements Disks {
   /// The minimum number of disks to inspect in parallel.
   private static final int MANY = 64;
-
-  private final Context context;
-  private final Journal journal;
-  private final Resolver resolver;
-  private final OperationRunner operations;
-  private final LayerSpaces spaces;
-  private final DiskViews diskViews;
-  private final Reaper reaper;
-  private final DeleteDisk deleteDisk;
-  private final MakeDisk makeDisk;
-  private final RegisterImage register;
-  private final UnregisterImage unregister;
-  private final Resize resize;
-  private final RenameDisk rename;
-  private final UsedDisks usedDisks;
-  private final ImageFiles images;
-  private final DeletedDisks deleted;
-
-  public DisksImpl(
-      Context context,
-      Journal journal,
-      Resolver resolver,
-      OperationRunner operations,
-      LayerSpaces spaces,
-      DiskViews diskViews,
-      Reaper reaper,
-      DeleteDisk deleteDisk,
-      MakeDisk makeDisk,
-      RegisterImage register,
-      UnregisterImage unregister,
-      Resize resize,
-      RenameDisk rename,
-      UsedDisks usedDisks,
-      ImageFiles images,
-      DeletedDisks deleted) {
-    this.context = context;
-    this.journal = journal;
-    this.resolver = resolver;
-    this.operations = operations;
-    this.spaces = spaces;
-    this.diskViews = diskViews;
-    this.reaper = reaper;
-    this.deleteDisk = deleteDisk;
-    this.makeDisk = makeDisk;
-    this.register = register;
-    this.unregister = unregister;
-    this.resize = resize;
-    this.rename = rename;
-    this.usedDisks = usedDisks;
-    this.images = images;
-    this.deleted = deleted;
-  }
 
   @Override
   public DiskView create(String pool, String name, DiskSpec spec) {

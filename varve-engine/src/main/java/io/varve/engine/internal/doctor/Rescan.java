@@ -50,16 +50,7 @@ import java.util.stream.Collectors;
 
 /// Rebuilds a pool's metadata from its files, under the pool's lock. Data that the files do not
 /// record, such as I/O counters and the parents of compute snapshots, is kept for existing disks.
-public final class Rescan {
-  private final Context context;
-  private final Journal journal;
-  private final RenameDisk rename;
-
-  public Rescan(Context context, Journal journal, RenameDisk rename) {
-    this.context = context;
-    this.journal = journal;
-    this.rename = rename;
-  }
+public record Rescan(Context context, Journal journal, RenameDisk rename) {
 
   /// Rescans the pool in a directory. It may be new to the catalog, or have moved.
   public RescanReport folder(Path folder) throws IOException {

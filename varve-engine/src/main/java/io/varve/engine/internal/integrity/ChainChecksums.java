@@ -17,14 +17,7 @@ import org.jspecify.annotations.Nullable;
 
 /// Stores the checksums and the damage that a transfer finds in a chain. Call it without a lock on
 /// the chain's family.
-public final class ChainChecksums {
-  private final Context context;
-  private final PoolSite site;
-
-  public ChainChecksums(Context context, PoolSite site) {
-    this.context = context;
-    this.site = site;
-  }
+public record ChainChecksums(Context context, PoolSite site) {
 
   /// Gives a snapshot's layer and its backing layers the checksums that they lack. A failure is a
   /// warning, because a full or damaged pool needs its backup most.

@@ -18,14 +18,7 @@ import java.util.UUID;
 
 /// Replaces the checksums of a received snapshot with those of the original's data. Any block that
 /// differs then counts as damage, which [LayerRepair] repairs.
-final class ChecksumAdoption {
-  private final Context context;
-  private final PoolSite site;
-
-  ChecksumAdoption(Context context, PoolSite site) {
-    this.context = context;
-    this.site = site;
-  }
+record ChecksumAdoption(Context context, PoolSite site) {
 
   void run(UUID layer, SnapshotContent original) throws IOException {
     LayerVerifier verifier = new LayerVerifier(context);

@@ -35,16 +35,8 @@ import org.jspecify.annotations.Nullable;
 ///
 /// If the layer holds only a part of a block, the rest is compared with the parent's checksum
 /// first. Otherwise damage in the parent would get a valid checksum in the child.
-final class ChecksumBuilder {
+record ChecksumBuilder(Context context, PoolSite site) {
   private static final String CHANGING = "a job or an incomplete operation was changing its disk";
-
-  private final Context context;
-  private final PoolSite site;
-
-  ChecksumBuilder(Context context, PoolSite site) {
-    this.context = context;
-    this.site = site;
-  }
 
   /// @param doubtful blocks that the layer holds a part of, and that differ in the parent
   record Computed(BlockChecksums checksums, RangeSet doubtful) {}

@@ -21,17 +21,9 @@ import java.util.UUID;
 
 /// Combines the checksum files of merged layers, and deletes those that nothing refers to. Neither
 /// changes any checksum, so it may be interrupted or left out.
-final class ChecksumCleanup {
+record ChecksumCleanup(Context context, PoolSite site) {
   /// Used in place of a job id. Its holder may replace and delete checksum files.
   static final UUID LOCK = new UUID(0x6368_6563_6b73_756dL, 0);
-
-  private final Context context;
-  private final PoolSite site;
-
-  ChecksumCleanup(Context context, PoolSite site) {
-    this.context = context;
-    this.site = site;
-  }
 
   /// Does nothing if another process is at it.
   void run() throws IOException {

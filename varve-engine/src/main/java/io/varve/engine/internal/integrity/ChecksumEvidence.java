@@ -28,14 +28,7 @@ import java.util.stream.Collectors;
 /// What checksums show a rescan: who reads blocks of a retired layer that a compaction or a merge
 /// has changed. Those jobs change only what no disk or snapshot reads, so such a reader's file is
 /// of another age.
-public final class ChecksumEvidence {
-  private final Context context;
-  private final PoolSite site;
-
-  public ChecksumEvidence(Context context, PoolSite site) {
-    this.context = context;
-    this.site = site;
-  }
+public record ChecksumEvidence(Context context, PoolSite site) {
 
   /// The changed blocks that each disk or snapshot reads, by its layer. Damage that is recorded
   /// already is left out. Empty if there is no evidence, because checksums or files are unusable.

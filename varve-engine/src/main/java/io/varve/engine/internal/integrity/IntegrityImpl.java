@@ -25,25 +25,13 @@ import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 
 /// Checksums and scrubs.
-public final class IntegrityImpl implements Integrity {
-  private final Context context;
-  private final Journal journal;
-  private final Resolver resolver;
-  private final OperationRunner operations;
-  private final VmConnector connector;
-
-  public IntegrityImpl(
-      Context context,
-      Journal journal,
-      Resolver resolver,
-      OperationRunner operations,
-      VmConnector connector) {
-    this.operations = operations;
-    this.context = context;
-    this.journal = journal;
-    this.resolver = resolver;
-    this.connector = connector;
-  }
+public record IntegrityImpl(
+    Context context,
+    Journal journal,
+    Resolver resolver,
+    OperationRunner operations,
+    VmConnector connector)
+    implements Integrity {
 
   @Override
   public ScrubResult update(ScrubSpec spec) {

@@ -31,12 +31,7 @@ import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
 /// The damage that verification has recorded, and who is affected by it.
-public final class KnownDamage {
-  private final Context context;
-
-  public KnownDamage(Context context) {
-    this.context = context;
-  }
+public record KnownDamage(Context context) {
 
   /// The damaged layers of a pool.
   Map<LayerRow, ChecksumRow> layers(PoolSite site) {

@@ -39,12 +39,7 @@ import org.jspecify.annotations.Nullable;
 ///
 /// The first pass takes no lock, so that hours of reading block no delete or merge. Whatever it
 /// finds is only a suspicion until a second pass has seen it with the layer locked.
-public final class LayerVerifier {
-  private final Context context;
-
-  public LayerVerifier(Context context) {
-    this.context = context;
-  }
+public record LayerVerifier(Context context) {
 
   /// @param damaged blocks that do not match, and that something reads
   /// @param problem see [ChecksumRow]

@@ -42,7 +42,7 @@ import java.util.zip.CheckedOutputStream;
 import org.jspecify.annotations.Nullable;
 
 /// One checksum for each memory image, definition and firmware file of a pool's VM states.
-public final class StateFileChecksums {
+public record StateFileChecksums(Context context, PoolSite site) {
   /// @param name `STATE/FILE`, relative to the folder of states
   record Row(String name, long checksum, long verifiedMillis, boolean damaged) {}
 
@@ -57,14 +57,6 @@ public final class StateFileChecksums {
   /// @param row null if it has no checksum yet
   record StateFile(
       Path path, String name, String subject, @Nullable Row row, List<StateRecord.Member> disks) {}
-
-  private final Context context;
-  private final PoolSite site;
-
-  public StateFileChecksums(Context context, PoolSite site) {
-    this.context = context;
-    this.site = site;
-  }
 
   /// Leaves out states that this user may not read.
   List<StateFile> files() throws IOException {

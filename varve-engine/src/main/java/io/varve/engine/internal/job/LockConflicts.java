@@ -18,17 +18,9 @@ import java.io.IOException;
 import java.nio.file.Path;
 
 /// Explains a conflict over an image lock if a server is its cause. No safety depends on this.
-final class LockConflicts {
+record LockConflicts(Context context, DiskWriters writers) {
   private static final String WRITES =
       ": image is in use: varve serve is writing to it for a client";
-
-  private final Context context;
-  private final DiskWriters writers;
-
-  LockConflicts(Context context, DiskWriters writers) {
-    this.context = context;
-    this.writers = writers;
-  }
 
   /// Explains why a job could not lock a file, and what will end the wait.
   JobWaitException explain(PoolSite site, JobRow job, ImageInUseException conflict) {

@@ -26,7 +26,7 @@ import java.util.concurrent.TimeUnit;
 ///
 /// Varve renews the stamps after its own changes, so that a hold or a merge does not make the next
 /// upkeep read a large base. A renewal that is missed, as after a crash, costs one verification.
-public final class FileStamps {
+public record FileStamps(Context context, PoolSite site) {
   private static final RowType<Stamp> ROWS =
       RowType.of(
           "file-stamp",
@@ -36,14 +36,6 @@ public final class FileStamps {
 
   /// @param size -1 if the file is missing
   public record Stamp(UUID layer, long size, long modifiedNanos) {}
-
-  private final Context context;
-  private final PoolSite site;
-
-  public FileStamps(Context context, PoolSite site) {
-    this.context = context;
-    this.site = site;
-  }
 
   /// The stamp that a layer's file has now. Take it before reading the file.
   public Stamp actual(UUID layer) throws IOException {

@@ -20,20 +20,9 @@ import java.nio.file.Path;
 import java.util.List;
 
 /// Adds the server's exports to VMs and removes them again.
-public final class GivenDisks {
+public record GivenDisks(
+    Context context, Resolver resolver, VmConnector connector, VmDisks vmDisks) {
   private static final String LIBVIRT = "libvirt:";
-
-  private final Context context;
-  private final Resolver resolver;
-  private final VmConnector connector;
-  private final VmDisks vmDisks;
-
-  public GivenDisks(Context context, Resolver resolver, VmConnector connector, VmDisks vmDisks) {
-    this.context = context;
-    this.resolver = resolver;
-    this.connector = connector;
-    this.vmDisks = vmDisks;
-  }
 
   public DiskHost.Defined define(String vm, DiskAddress disk, Path socket, boolean served)
       throws IOException {

@@ -21,16 +21,7 @@ import org.jspecify.annotations.Nullable;
 
 /// Presents the disks that a VM gets from `varve serve` as their active layers, for operations that
 /// treat a served VM like any other.
-public final class ServedFiles {
-  private final Context context;
-  private final Resolver resolver;
-  private final VmConnector connector;
-
-  public ServedFiles(Context context, Resolver resolver, VmConnector connector) {
-    this.context = context;
-    this.resolver = resolver;
-    this.connector = connector;
-  }
+public record ServedFiles(Context context, Resolver resolver, VmConnector connector) {
 
   /// The VM's local disks, followed by [#of].
   public List<VmDisk> withLocal(RunningVm guest) throws IOException {

@@ -17,19 +17,11 @@ import java.util.List;
 
 /// Registers a VM, and refuses a second name for it: operations under two names would not find each
 /// other's journal entries.
-public final class VmRegistration {
+public record VmRegistration(Context context, VmConnector connector) {
   /// How long a QEMU that has just started may take to open its monitor.
   private static final Duration STARTUP_TIMEOUT = Duration.ofSeconds(2);
 
   private static final Duration POLL_INTERVAL = Duration.ofMillis(50);
-
-  private final Context context;
-  private final VmConnector connector;
-
-  public VmRegistration(Context context, VmConnector connector) {
-    this.context = context;
-    this.connector = connector;
-  }
 
   public void add(RegisteredVm vm) throws IOException {
     VmCatalog catalog = connector.catalog();

@@ -30,12 +30,7 @@ import org.jspecify.annotations.Nullable;
 ///
 /// A transaction is atomic only within one pool. After a crash between two pools, readers follow
 /// the highest revision and refuse to work from rows that disagree; the next write repairs them.
-final class VmRows {
-  private final Context context;
-
-  VmRows(Context context) {
-    this.context = context;
-  }
+record VmRows(Context context) {
 
   VmRecord read(UUID id, Collection<VmRow.Pool> pools) {
     return context.read(tx -> VmRecord.read(tx, id, pools));

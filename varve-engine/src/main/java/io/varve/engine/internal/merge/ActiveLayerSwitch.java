@@ -42,7 +42,12 @@ import org.jspecify.annotations.Nullable;
 ///
 /// The job takes a snapshot and deletes it at once. The writer continues in a new layer, and the
 /// job merges only frozen layers. The merged layer stays beneath the new one: see [DeferredMerges].
-public final class ActiveLayerSwitch {
+public record ActiveLayerSwitch(
+    Context context,
+    OperationRunner operations,
+    VmConnector connector,
+    Reaper reaper,
+    LiveSnapshot snapshot) {
   /// Before a refresh, a larger active layer is frozen, so that libvirt copies an empty one.
   public static final long LARGEST_COPY = 64L << 20;
 
@@ -54,25 +59,6 @@ public final class ActiveLayerSwitch {
 
   /// Job argument: the active layer that the job was queued to freeze.
   private static final String REQUESTED = "freeze";
-
-  private final Context context;
-  private final OperationRunner operations;
-  private final VmConnector connector;
-  private final Reaper reaper;
-  private final LiveSnapshot snapshot;
-
-  public ActiveLayerSwitch(
-      Context context,
-      OperationRunner operations,
-      VmConnector connector,
-      Reaper reaper,
-      LiveSnapshot snapshot) {
-    this.context = context;
-    this.operations = operations;
-    this.connector = connector;
-    this.reaper = reaper;
-    this.snapshot = snapshot;
-  }
 
   /// Freezes the top layer of the job's merge range, if it has such a writer. The caller must not
   /// hold the family's lock.

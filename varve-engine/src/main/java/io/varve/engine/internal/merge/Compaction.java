@@ -43,16 +43,7 @@ import org.jspecify.annotations.Nullable;
 /// - Unreferenced data is punched out of retired layers that have several readers.
 ///
 /// A deep chain that consists only of snapshots cannot be shortened, and is reported.
-public final class Compaction {
-  private final Context context;
-  private final MergeQueue queue;
-  private final ReclaimJob reclaim;
-
-  public Compaction(Context context, MergeQueue queue, ReclaimJob reclaim) {
-    this.context = context;
-    this.queue = queue;
-    this.reclaim = reclaim;
-  }
+public record Compaction(Context context, MergeQueue queue, ReclaimJob reclaim) {
 
   /// The trigger of the compaction.
   private enum Mode {

@@ -38,17 +38,9 @@ import java.util.stream.Collectors;
 /// Merging it would freeze another layer, and so on forever. The job therefore records the layer in
 /// its row, and [MergeQueue] skips it. The record is cleared once a merge needs no new layer,
 /// because the client has disconnected or the disk has another snapshot.
-public final class DeferredMerges {
+public record DeferredMerges(Context context, MergeQueue queue) {
   /// Job argument: the layer that the job froze last.
   private static final String FROZEN = "frozen";
-
-  private final Context context;
-  private final MergeQueue queue;
-
-  public DeferredMerges(Context context, MergeQueue queue) {
-    this.context = context;
-    this.queue = queue;
-  }
 
   /// Records a layer that the job has frozen, and adds it to the layers to merge.
   static void noteFrozen(JobRun job, UUID layer) {

@@ -53,36 +53,21 @@ import java.util.concurrent.CancellationException;
 /// If a VM or the server writes to the child, [ActiveLayerSwitch] runs first.
 ///
 /// Step 2 saves checkpoints in the job's row. Repeating part of the copy after a crash is harmless.
-public final class MergeJob implements JobKind {
+public record MergeJob(
+    Context context,
+    MergeCommit commit,
+    Reaper reaper,
+    OpenSessions sessions,
+    ActiveLayerSwitch activeLayers,
+    VmReaders readers)
+    implements JobKind {
   static final String NAME = "merge";
 
   private static final int MAX_ROUNDS = 64;
   static final long CHECKPOINT = 256L << 20;
 
-  private final Context context;
-  private final MergeCommit commit;
-  private final Reaper reaper;
-  private final OpenSessions sessions;
-  private final ActiveLayerSwitch activeLayers;
-  private final VmReaders readers;
-
   /// Job argument for [ReclaimJob]: whether data from below the merged range may have been copied.
   static final String FROM_BENEATH = "from-beneath";
-
-  public MergeJob(
-      Context context,
-      MergeCommit commit,
-      Reaper reaper,
-      OpenSessions sessions,
-      ActiveLayerSwitch activeLayers,
-      VmReaders readers) {
-    this.context = context;
-    this.commit = commit;
-    this.reaper = reaper;
-    this.sessions = sessions;
-    this.activeLayers = activeLayers;
-    this.readers = readers;
-  }
 
   @Override
   public String name() {

@@ -24,15 +24,9 @@ import java.util.function.Predicate;
 
 /// Queues a job for each range of retired layers that has none, except for [DeferredMerges].
 /// Idempotent.
-public final class MergeQueue {
+public record MergeQueue(Context context) {
   private static final String LAYERS = "layers";
   private static final String CLONES = "clones";
-
-  private final Context context;
-
-  public MergeQueue(Context context) {
-    this.context = context;
-  }
 
   /// The layers that a merge job is responsible for.
   static Set<UUID> layers(Args args) {

@@ -14,17 +14,9 @@ import java.io.IOException;
 /// Handles merges on a nearly full file system. A merge normally frees space only after it has
 /// copied everything. If both copies do not fit, it locks out all readers and frees the source data
 /// in small chunks as it copies. Failing that, it waits for free space.
-final class MergeSpaceGuard {
+record MergeSpaceGuard(Context context, PoolSite site) {
   private static final long MIN_CHUNK = 256 << 10;
   private static final long MAX_CHUNK = 64 << 20;
-
-  private final Context context;
-  private final PoolSite site;
-
-  MergeSpaceGuard(Context context, PoolSite site) {
-    this.context = context;
-    this.site = site;
-  }
 
   private FreeSpaceGuard freeSpace() {
     return FreeSpaceGuard.in(context, site.folder());

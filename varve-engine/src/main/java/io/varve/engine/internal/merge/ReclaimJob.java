@@ -51,20 +51,11 @@ import java.util.UUID;
 ///    then discards it.
 ///
 /// It is safe to interrupt at any point, since it changes no visible data.
-public final class ReclaimJob implements JobKind {
+public record ReclaimJob(Context context, LayerSpaces spaces, VmReaders readers)
+    implements JobKind {
   public static final String NAME = "reclaim";
 
   private static final long PIECE = 256L << 20;
-
-  private final Context context;
-  private final LayerSpaces spaces;
-  private final VmReaders readers;
-
-  public ReclaimJob(Context context, LayerSpaces spaces, VmReaders readers) {
-    this.context = context;
-    this.spaces = spaces;
-    this.readers = readers;
-  }
 
   @Override
   public String name() {

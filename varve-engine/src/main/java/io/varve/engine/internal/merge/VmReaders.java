@@ -43,18 +43,8 @@ import java.util.UUID;
 /// replaced by an identical copy, which the job can fill while the VMs keep reading the original.
 /// The disks that this engine has open switch to the copy at once. The rename is atomic and changes
 /// no content, so it needs no journal entry.
-public final class VmReaders {
+public record VmReaders(Context context, VmConnector connector, OpenSessions sessions) {
   private static final long PIECE = 4L << 20;
-
-  private final Context context;
-  private final VmConnector connector;
-  private final OpenSessions sessions;
-
-  public VmReaders(Context context, VmConnector connector, OpenSessions sessions) {
-    this.context = context;
-    this.connector = connector;
-    this.sessions = sessions;
-  }
 
   /// Replaces the top layer of a run by a copy, if VMs that read it are why the job had to wait.
   /// The caller has closed the run, and holds only the job's lock.

@@ -20,19 +20,10 @@ import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 
 /// Updates VMs and their definitions when a job changes a backing chain.
-public final class ChainRefresh implements ChainListener {
+public record ChainRefresh(Context context, VmConnector connector, Definitions definitions)
+    implements ChainListener {
 
   private static final System.Logger LOGGER = System.getLogger("io.varve.engine");
-
-  private final Context context;
-  private final VmConnector connector;
-  private final Definitions definitions;
-
-  public ChainRefresh(Context context, VmConnector connector, Definitions definitions) {
-    this.context = context;
-    this.connector = connector;
-    this.definitions = definitions;
-  }
 
   @Override
   public void prepare(PoolSite site, UUID family) throws IOException {

@@ -51,28 +51,14 @@ import java.util.stream.Collectors;
 
 /// Refreshes the chains of running VMs that still have merged layers open (ADR 24). It stores
 /// nothing: a refresh that is skipped or interrupted is found again by the next call.
-public final class StaleChains {
+public record StaleChains(
+    Context context,
+    Journal journal,
+    OperationRunner operations,
+    VmConnector connector,
+    JobRunner jobs) {
   /// A delete that leaves less than this held does not pause the guest.
   private static final long WORTH_A_PAUSE = 1L << 20;
-
-  private final Context context;
-  private final Journal journal;
-  private final OperationRunner operations;
-  private final VmConnector connector;
-  private final JobRunner jobs;
-
-  public StaleChains(
-      Context context,
-      Journal journal,
-      OperationRunner operations,
-      VmConnector connector,
-      JobRunner jobs) {
-    this.context = context;
-    this.journal = journal;
-    this.operations = operations;
-    this.connector = connector;
-    this.jobs = jobs;
-  }
 
   /// Refreshes those of these disks that need it, and warns about each that it must skip.
   ///

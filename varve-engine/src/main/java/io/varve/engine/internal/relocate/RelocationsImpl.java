@@ -24,40 +24,18 @@ import java.nio.file.Path;
 import java.util.function.Consumer;
 
 /// Implements [Relocations].
-public final class RelocationsImpl implements Relocations {
-  private final Context context;
-  private final Journal journal;
-  private final Resolver resolver;
-  private final OperationRunner operations;
-  private final VmConnector connector;
-  private final VmDisks vmDisks;
-  private final ImageFiles imageFiles;
-  private final VmProtection protection;
-  private final Vms vms;
-  private final Consumer<String> refreshAdopted;
-
-  public RelocationsImpl(
-      Context context,
-      Journal journal,
-      Resolver resolver,
-      OperationRunner operations,
-      VmConnector connector,
-      VmDisks vmDisks,
-      ImageFiles imageFiles,
-      VmProtection protection,
-      Vms vms,
-      Consumer<String> refreshAdopted) {
-    this.context = context;
-    this.journal = journal;
-    this.resolver = resolver;
-    this.operations = operations;
-    this.connector = connector;
-    this.vmDisks = vmDisks;
-    this.imageFiles = imageFiles;
-    this.protection = protection;
-    this.vms = vms;
-    this.refreshAdopted = refreshAdopted;
-  }
+public record RelocationsImpl(
+    Context context,
+    Journal journal,
+    Resolver resolver,
+    OperationRunner operations,
+    VmConnector connector,
+    VmDisks vmDisks,
+    ImageFiles imageFiles,
+    VmProtection protection,
+    Vms vms,
+    Consumer<String> refreshAdopted)
+    implements Relocations {
 
   @Override
   public Relocation adopt(VmAdoptSpec spec) {

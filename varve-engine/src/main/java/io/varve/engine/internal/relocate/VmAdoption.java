@@ -41,34 +41,15 @@ import org.jspecify.annotations.Nullable;
 
 /// Registers a libvirt VM, adopts its disks, and takes over libvirt's records of their snapshots.
 /// Each part skips what is already done, so a second run completes an interrupted one.
-final class VmAdoption {
-  private final Context context;
-  private final Journal journal;
-  private final Resolver resolver;
-  private final OperationRunner operations;
-  private final VmConnector connector;
-  private final VmDisks vmDisks;
-  private final Vms vms;
-  private final VmAdoptSpec spec;
-
-  VmAdoption(
-      Context context,
-      Journal journal,
-      Resolver resolver,
-      OperationRunner operations,
-      VmConnector connector,
-      VmDisks vmDisks,
-      Vms vms,
-      VmAdoptSpec spec) {
-    this.context = context;
-    this.journal = journal;
-    this.resolver = resolver;
-    this.operations = operations;
-    this.connector = connector;
-    this.vmDisks = vmDisks;
-    this.vms = vms;
-    this.spec = spec;
-  }
+record VmAdoption(
+    Context context,
+    Journal journal,
+    Resolver resolver,
+    OperationRunner operations,
+    VmConnector connector,
+    VmDisks vmDisks,
+    Vms vms,
+    VmAdoptSpec spec) {
 
   Relocation run() throws IOException {
     PoolSite site = RelocationsImpl.virtualPool(resolver, spec.pool());

@@ -16,14 +16,7 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /// Lists schedules with their state.
-final class ScheduleViews {
-  private final Context context;
-  private final EngineServices services;
-
-  ScheduleViews(Context context, EngineServices services) {
-    this.context = context;
-    this.services = services;
-  }
+record ScheduleViews(Context context, EngineServices services) {
 
   List<ScheduleView> all(ScheduleAssignments units) {
     List<Schedule> schedules = new ArrayList<>(units.schedules());

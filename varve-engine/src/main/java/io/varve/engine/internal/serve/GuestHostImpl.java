@@ -26,28 +26,14 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /// Controls guests while the server reverts their disks.
-public final class GuestHostImpl implements GuestHost {
-  private final Context context;
-  private final Resolver resolver;
-  private final OperationRunner operations;
-  private final SnapshotViews snapshotViews;
-  private final VmsImpl vms;
-  private final ServedGuests guests;
-
-  public GuestHostImpl(
-      Context context,
-      Resolver resolver,
-      OperationRunner operations,
-      SnapshotViews snapshotViews,
-      ServedGuests guests,
-      VmsImpl vms) {
-    this.context = context;
-    this.resolver = resolver;
-    this.operations = operations;
-    this.snapshotViews = snapshotViews;
-    this.vms = vms;
-    this.guests = guests;
-  }
+public record GuestHostImpl(
+    Context context,
+    Resolver resolver,
+    OperationRunner operations,
+    SnapshotViews snapshotViews,
+    ServedGuests guests,
+    VmsImpl vms)
+    implements GuestHost {
 
   /// Connects for each request, because a monitor accepts only one client and a revert may need it
   /// in between.

@@ -30,16 +30,7 @@ import java.util.Set;
 import java.util.UUID;
 
 /// Previews the [Plan] of a delete, with the bytes that each step moves and frees.
-public final class DeletePreviews {
-  private final Context context;
-  private final PoolSite site;
-  private final Family family;
-
-  public DeletePreviews(Context context, PoolSite site, Family family) {
-    this.context = context;
-    this.site = site;
-    this.family = family;
-  }
+public record DeletePreviews(Context context, PoolSite site, Family family) {
 
   /// Previews the deletion of storage snapshots.
   DeletePreview ofSnapshots(List<SnapshotRow> rows) throws IOException {

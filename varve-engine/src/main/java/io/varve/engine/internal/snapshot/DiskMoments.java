@@ -33,31 +33,14 @@ import java.util.UUID;
 
 /// Provides a stable view of a disk's current state to operations that read it. If a VM writes to
 /// the disk, the operation reads a temporary live snapshot.
-public final class DiskMoments {
-  private final Context context;
-  private final Resolver resolver;
-  private final OperationRunner operations;
-  private final VmConnector connector;
-  private final Reaper reaper;
-  private final JobRunner jobRunner;
-  private final DiskSnapshots diskSnapshots;
-
-  public DiskMoments(
-      Context context,
-      Resolver resolver,
-      OperationRunner operations,
-      VmConnector connector,
-      Reaper reaper,
-      JobRunner jobRunner,
-      DiskSnapshots diskSnapshots) {
-    this.context = context;
-    this.resolver = resolver;
-    this.operations = operations;
-    this.connector = connector;
-    this.reaper = reaper;
-    this.jobRunner = jobRunner;
-    this.diskSnapshots = diskSnapshots;
-  }
+public record DiskMoments(
+    Context context,
+    Resolver resolver,
+    OperationRunner operations,
+    VmConnector connector,
+    Reaper reaper,
+    JobRunner jobRunner,
+    DiskSnapshots diskSnapshots) {
 
   /// @param source a disk, or a snapshot, which is returned unchanged
   public DiskMoment of(DiskAddress source) throws IOException {

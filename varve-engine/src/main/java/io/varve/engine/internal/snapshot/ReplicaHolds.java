@@ -24,21 +24,11 @@ import org.jspecify.annotations.Nullable;
 /// Holds the base of every replica on the sender, and of every live restore on the receiver. A
 /// snapshot has one hold, which they share; [ReplicationRow]s and [RestoreHoldRow]s record which of
 /// them need it.
-public final class ReplicaHolds {
+public record ReplicaHolds(Context context, OperationRunner operations, LabelSnapshot label) {
   /// Bounds what a peer can add to the metadata log.
   private static final int MAX_RESTORES = 64;
 
   private static final int MAX_HOLDER = 255;
-
-  private final Context context;
-  private final OperationRunner operations;
-  private final LabelSnapshot label;
-
-  public ReplicaHolds(Context context, OperationRunner operations, LabelSnapshot label) {
-    this.context = context;
-    this.operations = operations;
-    this.label = label;
-  }
 
   /// Holds the bases of this disk's replicas, and releases those that nothing needs.
   public void update(DiskAddress disk) {

@@ -41,30 +41,16 @@ import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /// Deletes snapshots of the disks of one family together, and previews that.
-public final class SnapshotDeletes {
+public record SnapshotDeletes(
+    Context context,
+    Resolver resolver,
+    OperationRunner operations,
+    Reaper reaper,
+    ComputeService compute) {
 
   /// The selected snapshots of one disk.
   private record Selected(
       Resolver.Found found, List<SnapshotRow> storage, List<DiskAddress> compute) {}
-
-  private final Context context;
-  private final Resolver resolver;
-  private final OperationRunner operations;
-  private final Reaper reaper;
-  private final ComputeService compute;
-
-  public SnapshotDeletes(
-      Context context,
-      Resolver resolver,
-      OperationRunner operations,
-      Reaper reaper,
-      ComputeService compute) {
-    this.context = context;
-    this.resolver = resolver;
-    this.operations = operations;
-    this.reaper = reaper;
-    this.compute = compute;
-  }
 
   /// See [Snapshots#related].
   List<List<DiskAddress>> related(List<DiskAddress> snapshots) {

@@ -46,27 +46,13 @@ import org.jspecify.annotations.Nullable;
 
 /// Deleted snapshots that can be undeleted during a grace period. Until it ends and they are
 /// collected, their layers are treated like those of snapshots: no merge changes them.
-public final class SnapshotTrash {
+public record SnapshotTrash(
+    Context context,
+    Journal journal,
+    SnapshotViews snapshotViews,
+    Reaper reaper,
+    UndeleteSnapshot undelete) {
   private static final Duration MAX_GRACE = Duration.ofDays(3650);
-
-  private final Context context;
-  private final Journal journal;
-  private final SnapshotViews snapshotViews;
-  private final Reaper reaper;
-  private final UndeleteSnapshot undelete;
-
-  public SnapshotTrash(
-      Context context,
-      Journal journal,
-      SnapshotViews snapshotViews,
-      Reaper reaper,
-      UndeleteSnapshot undelete) {
-    this.context = context;
-    this.journal = journal;
-    this.snapshotViews = snapshotViews;
-    this.reaper = reaper;
-    this.undelete = undelete;
-  }
 
   /// Refuses a grace period that is negative or longer than ten years.
   public static void requirePossible(Duration time) {

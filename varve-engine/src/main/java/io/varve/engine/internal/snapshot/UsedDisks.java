@@ -23,22 +23,8 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /// Refuses operations that need exclusive access to a disk, and names the VM that has it open.
-public final class UsedDisks {
-  private final Context context;
-  private final OperationRunner operations;
-  private final VmConnector connector;
-  private final ServedGuests servedGuests;
-
-  public UsedDisks(
-      Context context,
-      OperationRunner operations,
-      VmConnector connector,
-      ServedGuests servedGuests) {
-    this.context = context;
-    this.operations = operations;
-    this.connector = connector;
-    this.servedGuests = servedGuests;
-  }
+public record UsedDisks(
+    Context context, OperationRunner operations, VmConnector connector, ServedGuests servedGuests) {
 
   /// @param target the snapshot that the caller wants to revert the disk to, or null
   public void requireUnused(Resolver.Found found, @Nullable String target) throws IOException {

@@ -29,14 +29,7 @@ import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 
 /// Builds disk views. An unreadable file is reported as the view's problem.
-public final class DiskViews {
-  private final Context context;
-  private final LayerSpaces spaces;
-
-  public DiskViews(Context context, LayerSpaces spaces) {
-    this.context = context;
-    this.spaces = spaces;
-  }
+public record DiskViews(Context context, LayerSpaces spaces) {
 
   public DiskView of(Resolver.Found found) {
     return of(found, context.read(tx -> Family.read(tx, found.disk().family())));

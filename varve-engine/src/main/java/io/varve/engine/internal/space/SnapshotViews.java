@@ -31,17 +31,9 @@ import java.util.Objects;
 import java.util.function.Supplier;
 
 /// Builds snapshot views, including those of snapshots whose files are unreadable.
-public final class SnapshotViews {
+public record SnapshotViews(Context context, LayerSpaces spaces) {
   /// The data of a new snapshot with a larger index is estimated instead of counted.
   private static final long MAX_COUNTED_INDEX = 4L << 20;
-
-  private final Context context;
-  private final LayerSpaces spaces;
-
-  public SnapshotViews(Context context, LayerSpaces spaces) {
-    this.context = context;
-    this.spaces = spaces;
-  }
 
   /// All snapshots of a disk, oldest first. If its image is unreadable, the compute snapshots are
   /// left out with a warning.

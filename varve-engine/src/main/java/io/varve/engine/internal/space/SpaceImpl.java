@@ -39,25 +39,13 @@ import org.jspecify.annotations.Nullable;
 
 /// Space accounting. The totals are computed without locks, so a concurrent delete or merge gives
 /// the old figures, the new ones, or an unreadable layer.
-public final class SpaceImpl implements Space {
-  private final Context context;
-  private final Resolver resolver;
-  private final OperationRunner operations;
-  private final LayerSpaces spaces;
-  private final SnapshotViews snapshotViews;
-
-  public SpaceImpl(
-      Context context,
-      Resolver resolver,
-      OperationRunner operations,
-      LayerSpaces spaces,
-      SnapshotViews snapshotViews) {
-    this.context = context;
-    this.resolver = resolver;
-    this.operations = operations;
-    this.spaces = spaces;
-    this.snapshotViews = snapshotViews;
-  }
+public record SpaceImpl(
+    Context context,
+    Resolver resolver,
+    OperationRunner operations,
+    LayerSpaces spaces,
+    SnapshotViews snapshotViews)
+    implements Space {
 
   @Override
   public List<SpaceAccount> family(DiskAddress disk) {

@@ -35,16 +35,7 @@ import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 
 /// Builds a disk's snapshot tree.
-public final class TreeViews {
-  private final Context context;
-  private final LayerSpaces spaces;
-  private final DiskViews diskViews;
-
-  public TreeViews(Context context, LayerSpaces spaces, DiskViews diskViews) {
-    this.context = context;
-    this.spaces = spaces;
-    this.diskViews = diskViews;
-  }
+public record TreeViews(Context context, LayerSpaces spaces, DiskViews diskViews) {
 
   /// The disk's own layers, their ancestors, and the first layer of each clone.
   public SnapshotTree tree(Resolver.Found found, boolean withSpace) throws IOException {

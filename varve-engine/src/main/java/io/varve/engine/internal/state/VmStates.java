@@ -23,15 +23,9 @@ import java.util.stream.Collectors;
 /// The saved VM states of all pools. Each is stored in the pool of its VM's first disk.
 ///
 /// Thread-safe.
-public final class VmStates {
+public record VmStates(Context context) {
   /// An unfinished state of this age is abandoned.
   private static final Duration ABANDONED_AFTER = Duration.ofDays(1);
-
-  private final Context context;
-
-  public VmStates(Context context) {
-    this.context = context;
-  }
 
   private List<StateFolder> folders() {
     // All external pools share the folder in the home.

@@ -24,15 +24,9 @@ import java.util.Optional;
 import java.util.Set;
 
 /// Checks that names for new disks and snapshots are unused.
-public final class FreeNames {
+public record FreeNames(Context context) {
   /// For this many names, one scan of the pool is faster than a lookup of each.
   private static final int MANY = 32;
-
-  private final Context context;
-
-  public FreeNames(Context context) {
-    this.context = context;
-  }
 
   /// Refuses if a storage or compute snapshot of the disk has this name.
   public void require(Resolver.Found found, String name) throws IOException {

@@ -20,12 +20,7 @@ import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 
 /// Maps a file to its disk or layer, by any path to the file.
-public final class OwnFiles {
-  private final Context context;
-
-  public OwnFiles(Context context) {
-    this.context = context;
-  }
+public record OwnFiles(Context context) {
 
   /// The disk whose active layer is this file; null if no pool has it.
   public Resolver.@Nullable Found disk(Path file) throws IOException {

@@ -27,12 +27,7 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /// Builds pool views. An unavailable path is reported as the view's problem.
-public final class PoolViews {
-  private final Context context;
-
-  public PoolViews(Context context) {
-    this.context = context;
-  }
+public record PoolViews(Context context) {
 
   /// @param probe whether to test the file system's capabilities
   public PoolView view(PoolRow row, boolean probe) {

@@ -17,12 +17,7 @@ import java.util.UUID;
 import java.util.stream.Collectors;
 
 /// Resolves addresses to pools, disks and snapshots.
-public final class Resolver {
-  private final Context context;
-
-  public Resolver(Context context) {
-    this.context = context;
-  }
+public record Resolver(Context context) {
 
   /// A disk and its pool.
   public record Found(PoolSite site, DiskRow disk) {

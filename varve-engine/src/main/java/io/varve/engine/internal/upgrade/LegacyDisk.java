@@ -50,24 +50,12 @@ import java.util.UUID;
 /// These files cannot prove that a layer is unchanged since the crash. Its index shows some
 /// changes, and only its modification time shows the others. Either sign refuses the migration.
 /// Neither ever discards a write: that is the user's decision.
-final class LegacyDisk {
+record LegacyDisk(Context context, PoolSite site, DiskRow disk, Path socket) {
   private static final Path BOOT = Path.of("/proc/sys/kernel/random/boot_id");
   private static final String FROM = "from ";
 
   /// How long after its last heartbeat an old server may still have written.
   private static final long GRACE_MILLIS = 500;
-
-  private final Context context;
-  private final PoolSite site;
-  private final DiskRow disk;
-  private final Path socket;
-
-  LegacyDisk(Context context, PoolSite site, DiskRow disk, Path socket) {
-    this.context = context;
-    this.site = site;
-    this.disk = disk;
-    this.socket = socket;
-  }
 
   private Path beside(String suffix) {
     return socket.resolveSibling(disk.id() + suffix);

@@ -32,37 +32,16 @@ import java.util.List;
 
 /// Snapshots and reverts of VMs on external storage, whose snapshots are inside their images.
 /// Called under the locks of all their families.
-public final class ComputeVmSnapshots {
-  private final Context context;
-  private final VmConnector connector;
-  private final TakeInside takeInside;
-  private final RevertInside revertInside;
-  private final LoadInside loadInside;
-  private final RestartInside restartInside;
-  private final VmSnapshots snapshots;
-  private final VmStateCapture stateCapture;
-  private final VmFileRestore fileRestore;
-
-  public ComputeVmSnapshots(
-      Context context,
-      VmConnector connector,
-      TakeInside takeInside,
-      RevertInside revertInside,
-      LoadInside loadInside,
-      RestartInside restartInside,
-      VmFileRestore fileRestore,
-      VmStateCapture stateCapture,
-      VmSnapshots snapshots) {
-    this.context = context;
-    this.connector = connector;
-    this.takeInside = takeInside;
-    this.revertInside = revertInside;
-    this.loadInside = loadInside;
-    this.restartInside = restartInside;
-    this.snapshots = snapshots;
-    this.stateCapture = stateCapture;
-    this.fileRestore = fileRestore;
-  }
+public record ComputeVmSnapshots(
+    Context context,
+    VmConnector connector,
+    TakeInside takeInside,
+    RevertInside revertInside,
+    LoadInside loadInside,
+    RestartInside restartInside,
+    VmFileRestore fileRestore,
+    VmStateCapture stateCapture,
+    VmSnapshots snapshots) {
 
   /// True if these disks use compute snapshots, false if they use storage snapshots.
   ///

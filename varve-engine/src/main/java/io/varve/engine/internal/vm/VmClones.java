@@ -58,34 +58,15 @@ import org.jspecify.annotations.Nullable;
 
 /// Clones VMs from a VM snapshot: the disks, the UEFI variables, the definition and Varve's record,
 /// in this order. [CloneVm] journals these steps and recovers them.
-public final class VmClones {
-  private final Context context;
-  private final VmConnector connector;
-  private final ServedFiles servedFiles;
-  private final VmSnapshotter snapshotter;
-  private final VmDisks disks;
-  private final VmSnapshots states;
-  private final ClonesImpl clones;
-  private final CloneVm operation;
-
-  public VmClones(
-      Context context,
-      VmConnector connector,
-      ServedFiles servedFiles,
-      CloneVm operation,
-      ClonesImpl clones,
-      VmSnapshotter snapshotter,
-      VmDisks disks,
-      VmSnapshots states) {
-    this.context = context;
-    this.connector = connector;
-    this.servedFiles = servedFiles;
-    this.snapshotter = snapshotter;
-    this.disks = disks;
-    this.states = states;
-    this.clones = clones;
-    this.operation = operation;
-  }
+public record VmClones(
+    Context context,
+    VmConnector connector,
+    ServedFiles servedFiles,
+    CloneVm operation,
+    ClonesImpl clones,
+    VmSnapshotter snapshotter,
+    VmDisks disks,
+    VmSnapshots states) {
 
   /// The VM that is cloned.
   ///

@@ -47,43 +47,18 @@ import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /// Deletes VMs and VM snapshots, by applying `disk delete` or `snapshot delete` to each disk.
-public final class VmDeletes {
-  private final Context context;
-  private final Resolver resolver;
-  private final OperationRunner operations;
-  private final VmConnector connector;
-  private final DeleteInside deleteInside;
-  private final ServedFiles servedFiles;
-  private final VmDisks disks;
-  private final VmSnapshots states;
-  private final DisksImpl diskOperations;
-  private final SnapshotDeletes snapshotDeletes;
-  private final VmProtection protection;
-
-  public VmDeletes(
-      Context context,
-      Resolver resolver,
-      OperationRunner operations,
-      VmConnector connector,
-      DeleteInside deleteInside,
-      SnapshotDeletes snapshotDeletes,
-      ServedFiles servedFiles,
-      DisksImpl diskOperations,
-      VmDisks disks,
-      VmSnapshots states,
-      VmProtection protection) {
-    this.protection = protection;
-    this.context = context;
-    this.resolver = resolver;
-    this.operations = operations;
-    this.connector = connector;
-    this.deleteInside = deleteInside;
-    this.servedFiles = servedFiles;
-    this.disks = disks;
-    this.states = states;
-    this.diskOperations = diskOperations;
-    this.snapshotDeletes = snapshotDeletes;
-  }
+public record VmDeletes(
+    Context context,
+    Resolver resolver,
+    OperationRunner operations,
+    VmConnector connector,
+    DeleteInside deleteInside,
+    SnapshotDeletes snapshotDeletes,
+    ServedFiles servedFiles,
+    DisksImpl diskOperations,
+    VmDisks disks,
+    VmSnapshots states,
+    VmProtection protection) {
 
   Map<DiskAddress, DeletePreview> previewState(String vm, String snapshot) throws IOException {
     Map<DiskAddress, DeletePreview> previews = new LinkedHashMap<>();

@@ -20,14 +20,7 @@ import java.util.List;
 import java.util.Map;
 
 /// See [io.varve.engine.Vms#layerCounts].
-public final class VmLayerCounts {
-  private final Context context;
-  private final VmConnector connector;
-
-  public VmLayerCounts(Context context, VmConnector connector) {
-    this.context = context;
-    this.connector = connector;
-  }
+public record VmLayerCounts(Context context, VmConnector connector) {
 
   public List<VmLayerCount> all() throws IOException {
     List<VmLayerCount> counts = new ArrayList<>();

@@ -30,16 +30,7 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /// Saves a VM's state other than its disks, for snapshots that do not switch it to new layers.
-public final class VmStateCapture {
-  private final Context context;
-  private final VmConnector connector;
-  private final ServedFiles servedFiles;
-
-  public VmStateCapture(Context context, VmConnector connector, ServedFiles servedFiles) {
-    this.context = context;
-    this.connector = connector;
-    this.servedFiles = servedFiles;
-  }
+public record VmStateCapture(Context context, VmConnector connector, ServedFiles servedFiles) {
 
   /// The state of a VM that is off.
   Draft ofOff(String vm, List<Resolver.Found> disks, String snapshot, Consistency reached) {

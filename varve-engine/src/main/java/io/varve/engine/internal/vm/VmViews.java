@@ -31,18 +31,8 @@ import java.util.Map;
 import java.util.UUID;
 
 /// Builds the views of VMs, including unreachable ones.
-public final class VmViews {
-  private final Context context;
-  private final VmConnector connector;
-  private final VmDisks disks;
-  private final VmSnapshots snapshots;
-
-  public VmViews(Context context, VmConnector connector, VmDisks disks, VmSnapshots snapshots) {
-    this.context = context;
-    this.connector = connector;
-    this.disks = disks;
-    this.snapshots = snapshots;
-  }
+public record VmViews(
+    Context context, VmConnector connector, VmDisks disks, VmSnapshots snapshots) {
 
   private enum Mode {
     /// Uses the host view.

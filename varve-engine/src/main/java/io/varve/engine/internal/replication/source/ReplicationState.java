@@ -30,12 +30,7 @@ import java.util.function.UnaryOperator;
 import org.jspecify.annotations.Nullable;
 
 /// Reads and writes the sender's [ReplicationRow]s, and the marks of the snapshots that it sends.
-public final class ReplicationState {
-  private final Context context;
-
-  public ReplicationState(Context context) {
-    this.context = context;
-  }
+public record ReplicationState(Context context) {
 
   /// The rows of a pool, without those of deleted disks.
   public List<ReplicationRow> all(PoolSite site) {

@@ -24,31 +24,14 @@ import org.jspecify.annotations.Nullable;
 
 /// Creates, deletes and reverts to the compute snapshots of one disk, which is offline or open in a
 /// registered VM. The caller holds the family's lock.
-public final class ComputeService {
-  private final Context context;
-  private final Resolver resolver;
-  private final VmConnector connector;
-  private final OfflineComputeSnapshot compute;
-  private final TakeInside takeInside;
-  private final DeleteInside deleteInside;
-  private final LoadInside loadInside;
-
-  public ComputeService(
-      Context context,
-      Resolver resolver,
-      VmConnector connector,
-      OfflineComputeSnapshot compute,
-      TakeInside takeInside,
-      DeleteInside deleteInside,
-      LoadInside loadInside) {
-    this.context = context;
-    this.resolver = resolver;
-    this.connector = connector;
-    this.compute = compute;
-    this.takeInside = takeInside;
-    this.deleteInside = deleteInside;
-    this.loadInside = loadInside;
-  }
+public record ComputeService(
+    Context context,
+    Resolver resolver,
+    VmConnector connector,
+    OfflineComputeSnapshot compute,
+    TakeInside takeInside,
+    DeleteInside deleteInside,
+    LoadInside loadInside) {
 
   /// @param name an unused name
   public void create(Resolver.Found found, String name, PendingRemark remark) throws IOException {

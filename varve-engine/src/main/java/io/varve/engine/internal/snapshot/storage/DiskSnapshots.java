@@ -19,25 +19,12 @@ import java.util.List;
 
 /// Takes storage snapshots of a disk that is offline or open in a registered VM. The caller holds
 /// the lock of the disk's family.
-public final class DiskSnapshots {
-  private final Context context;
-  private final TakeSnapshot takeSnapshot;
-  private final VmConnector connector;
-  private final Definitions definitions;
-  private final TakeLiveSnapshot takeLive;
-
-  public DiskSnapshots(
-      Context context,
-      TakeSnapshot takeSnapshot,
-      VmConnector connector,
-      Definitions definitions,
-      TakeLiveSnapshot takeLive) {
-    this.context = context;
-    this.takeSnapshot = takeSnapshot;
-    this.connector = connector;
-    this.definitions = definitions;
-    this.takeLive = takeLive;
-  }
+public record DiskSnapshots(
+    Context context,
+    TakeSnapshot takeSnapshot,
+    VmConnector connector,
+    Definitions definitions,
+    TakeLiveSnapshot takeLive) {
 
   /// @param name an unused snapshot name
   public void take(Resolver.Found found, String name, PendingRemark remark) throws IOException {

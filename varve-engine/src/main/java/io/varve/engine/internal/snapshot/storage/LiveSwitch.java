@@ -26,14 +26,7 @@ import java.nio.file.Path;
 /// | none of these | not switched, or nothing was written since: a rollback loses nothing |
 ///
 /// Varve's server is asked directly, because it keeps an old layer locked if it could not flush it.
-final class LiveSwitch {
-  private final Context context;
-  private final LiveGroup group;
-
-  LiveSwitch(Context context, LiveGroup group) {
-    this.context = context;
-    this.group = group;
-  }
+record LiveSwitch(Context context, LiveGroup group) {
 
   boolean happened(VmConnector connector) throws IOException {
     for (LiveGroup.Member member : group.members()) {
