@@ -24,7 +24,7 @@ final class BitRot {
   /// Flips a bit of the data that a layer holds at a guest offset. Returns false if it holds none.
   static boolean inData(Path file, long guestOffset) throws IOException {
     LayerExtent extent;
-    try (Qcow2Layer layer = LayerFiles.openToLook(file)) {
+    try (Qcow2Layer layer = LayerFiles.openToInspect(file)) {
       if (guestOffset >= layer.size()) {
         return false;
       }

@@ -9,7 +9,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.varve.engine.internal.metadata.MetadataLogs;
 import io.varve.engine.internal.pool.Context;
-import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.upgrade.LegacyWrites;
 import io.varve.engine.model.SnapshotKindChoice;
 import io.varve.engine.serve.DiskHost;
@@ -99,8 +99,8 @@ class LegacyWritesTest {
 
   private void migrate(StepHook hook) throws IOException {
     Context context = MetadataLogs.context(bed.config.withSteps(hook));
-    PoolSite site = new PoolSite(context.read(tx -> tx.pools()).getFirst());
-    new LegacyWrites().migrateHome(context, site);
+    PoolDirectory poolDir = new PoolDirectory(context.read(tx -> tx.pools()).getFirst());
+    new LegacyWrites().migrateHome(context, poolDir);
   }
 
   private void assertReplayed() throws IOException {

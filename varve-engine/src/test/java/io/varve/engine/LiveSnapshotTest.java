@@ -8,7 +8,7 @@ import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
 
 import io.varve.engine.catalog.MemoryCatalog;
 import io.varve.engine.internal.pool.LayerFiles;
-import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.model.DoctorSpec;
 import io.varve.engine.model.SnapshotKindChoice;
 import io.varve.engine.model.SnapshotView;
@@ -93,7 +93,7 @@ class LiveSnapshotTest {
     Path[] files =
         clones.stream().map(each -> bed.varve.disks().path(at(each))).toArray(Path[]::new);
     Path layers = LayerFiles.folderOf(file());
-    Path index = layers.resolveSibling(PoolSite.INDEX);
+    Path index = layers.resolveSibling(PoolDirectory.INDEX);
     String family =
         String.valueOf(LayerFiles.list(index).getFirst().getFileName()).substring(0, 36);
     FamilyMap map = new FamilyMap(index, UUID.fromString(family), layers);
@@ -106,7 +106,7 @@ class LiveSnapshotTest {
 
         assertThat(taken).map(each -> at(each.disk()).disk()).isEqualTo(clones);
         for (SnapshotView each : taken) {
-          assertThat(map.isUnchanged(PoolSite.layerOf(each.file()).orElseThrow())).isTrue();
+          assertThat(map.isUnchanged(PoolDirectory.layerOf(each.file()).orElseThrow())).isTrue();
           assertThat(Files.getPosixFilePermissions(each.file()))
               .doesNotContain(PosixFilePermission.OWNER_WRITE);
         }

@@ -12,8 +12,8 @@ import io.varve.engine.internal.metadata.MetadataLogs;
 import io.varve.engine.internal.metadata.MigrationStep;
 import io.varve.engine.internal.metadata.OldPools;
 import io.varve.engine.internal.pool.Context;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.pool.PoolFile;
-import io.varve.engine.internal.pool.PoolSite;
 import io.varve.engine.internal.row.FieldReader;
 import io.varve.engine.internal.row.RowType;
 import io.varve.engine.model.DiskView;
@@ -48,19 +48,20 @@ class PoolMigrationTest {
     }
 
     @Override
-    public void migratePool(Context context, PoolSite site) throws IOException {
-      convert(context, site, site.root().resolve("old"));
+    public void migratePool(Context context, PoolDirectory poolDir) throws IOException {
+      convert(context, poolDir, poolDir.root().resolve("old"));
     }
 
     @Override
-    public void migrateHome(Context context, PoolSite site) throws IOException {
-      convert(context, site, context.config().home().resolve("old"));
+    public void migrateHome(Context context, PoolDirectory poolDir) throws IOException {
+      convert(context, poolDir, context.config().home().resolve("old"));
     }
 
-    private static void convert(Context context, PoolSite site, Path file) throws IOException {
+    private static void convert(Context context, PoolDirectory poolDir, Path file)
+        throws IOException {
       if (Files.exists(file)) {
         String text = Files.readString(file);
-        context.write(tx -> CONVERTED.in(tx, site.row().id()).put(text));
+        context.write(tx -> CONVERTED.in(tx, poolDir.row().id()).put(text));
         context.step("migrate", "delete");
         Files.delete(file);
       }
@@ -221,7 +222,7 @@ class PoolMigrationTest {
           }
 
           @Override
-          public void migratePool(Context context, PoolSite site) throws IOException {
+          public void migratePool(Context context, PoolDirectory poolDir) throws IOException {
             throw new IOException("the old file is unreadable");
           }
         };

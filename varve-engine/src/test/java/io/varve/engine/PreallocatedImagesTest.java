@@ -94,7 +94,8 @@ class PreallocatedImagesTest {
     }
     try (Qcow2Layer layer = LayerFiles.openForWriting(file)) {
       if (image == Image.COMPRESSED) {
-        try (Chain plain = Chain.of(List.of(LayerFiles.openToLook(create("plain", Image.PLAIN))))) {
+        try (Chain plain =
+            Chain.of(List.of(LayerFiles.openToInspect(create("plain", Image.PLAIN))))) {
           CopyOp.copyCompressed(plain, layer, 1, Progress.NONE);
         }
       } else {

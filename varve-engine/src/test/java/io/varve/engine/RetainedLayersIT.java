@@ -7,7 +7,7 @@ import static io.varve.engine.TestBed.at;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.varve.engine.internal.metadata.MetadataLogs;
-import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.readers.HeldSpace;
 import io.varve.engine.model.DoctorSpec;
 import io.varve.engine.model.JobState;
@@ -76,9 +76,9 @@ final class RetainedLayersIT {
         assertThat(retained(bed)).hasSize(1);
       }
       // No local process has it open, as if its reader were on another host.
-      PoolSite site =
-          new PoolSite(MetadataLogs.context(bed.config).read(tx -> tx.pools()).getFirst());
-      assertThat(HeldSpace.scanHost(site).bytes()).isGreaterThanOrEqualTo(10L * BLOCK);
+      PoolDirectory poolDir =
+          new PoolDirectory(MetadataLogs.context(bed.config).read(tx -> tx.pools()).getFirst());
+      assertThat(HeldSpace.scanHost(poolDir).bytes()).isGreaterThanOrEqualTo(10L * BLOCK);
 
       bed.runJobs();
       assertThat(retained(bed)).isEmpty();

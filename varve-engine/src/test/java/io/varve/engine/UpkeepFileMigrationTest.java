@@ -10,7 +10,7 @@ import io.varve.engine.internal.lifecycle.ClockJumps;
 import io.varve.engine.internal.lifecycle.ClockRow;
 import io.varve.engine.internal.metadata.MetadataLogs;
 import io.varve.engine.internal.pool.Context;
-import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.tree.Resolver;
 import io.varve.engine.internal.upgrade.UpkeepFileMigration;
 import io.varve.engine.model.CopyView;
@@ -91,9 +91,9 @@ class UpkeepFileMigrationTest {
     Context context =
         MetadataLogs.context(
             home.config.withSteps(steps).withProgress(TestBed.collecting(warnings)));
-    PoolSite site = new Resolver(context).pool(pool);
-    new UpkeepFileMigration().migratePool(context, site);
-    new UpkeepFileMigration().migrateHome(context, site);
+    PoolDirectory poolDir = new Resolver(context).pool(pool);
+    new UpkeepFileMigration().migratePool(context, poolDir);
+    new UpkeepFileMigration().migrateHome(context, poolDir);
   }
 
   private static List<String> schedules(TestBed home) {

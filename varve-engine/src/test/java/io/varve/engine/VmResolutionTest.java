@@ -9,6 +9,7 @@ import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
 import io.varve.engine.TestMachine.Writers;
 import io.varve.engine.internal.metadata.MetadataLogs;
 import io.varve.engine.internal.pool.PoolLocks;
+import io.varve.engine.internal.tree.ResolvedDisk;
 import io.varve.engine.internal.tree.Resolver;
 import io.varve.engine.model.SnapshotKindChoice;
 import io.varve.engine.model.VmRevertSpec;
@@ -70,8 +71,8 @@ class VmResolutionTest {
       bed.varve.vms().snapshot("shop", "one", VmSnapshotSpec.PLAIN);
       machine.write(2);
       Path plugged = bed.varve.disks().path(at("c"));
-      Resolver.Found a = new Resolver(MetadataLogs.context(bed.config)).disk(at("a"));
-      PoolLocks.Held held = new PoolLocks(bed.config).exclusive(a.site(), a.disk().family());
+      ResolvedDisk a = new Resolver(MetadataLogs.context(bed.config)).disk(at("a"));
+      PoolLocks.Held held = new PoolLocks(bed.config).exclusive(a.poolDir(), a.disk().family());
       Pause plug =
           _ -> {
             try (held) {

@@ -9,8 +9,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.varve.engine.internal.pool.Fence;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.pool.PoolLocks;
-import io.varve.engine.internal.pool.PoolSite;
 import io.varve.engine.internal.pool.TestPools;
 import io.varve.engine.model.DiskSpec;
 import io.varve.engine.model.DoctorReport;
@@ -49,17 +49,17 @@ class WorkFolderTest {
 
   @Test
   void aLockRemovesTheFoldersOfTheLocksThatItExcludes() throws IOException {
-    PoolSite site = TestPools.site(root);
+    PoolDirectory poolDir = TestPools.poolDir(root);
     PoolLocks locks = TestPools.locks(root);
     String other = "family-" + OTHER + ".a";
     String job = "job-" + ONE + ".a";
     leave("pool.a", "family-" + ONE + ".a", "family-" + ONE + ".b", other, job);
 
-    locks.shared(site, ONE).close();
+    locks.shared(poolDir, ONE).close();
     assertThat(workFolders(root)).containsExactly(other, job, "reserve");
-    locks.wholePool(site).close();
+    locks.wholePool(poolDir).close();
     assertThat(workFolders(root)).containsExactly(job, "reserve");
-    locks.tidyWorkFolders(site);
+    locks.tidyWorkFolders(poolDir);
     assertThat(workFolders(root)).containsExactly("reserve");
   }
 
@@ -71,7 +71,7 @@ class WorkFolderTest {
     Files.createSymbolicLink(root.resolve("work/pool.a/link"), outside);
     Files.createSymbolicLink(root.resolve("work/pool.b"), outside);
 
-    TestPools.locks(root).wholePool(TestPools.site(root)).close();
+    TestPools.locks(root).wholePool(TestPools.poolDir(root)).close();
 
     assertThat(workFolders(root)).containsExactly("reserve");
     assertThat(kept).exists();
@@ -81,19 +81,19 @@ class WorkFolderTest {
   void aFolderThatAnOpenDeletedFileKeepsLosesItsName() throws IOException {
     leave("pool.a");
     Files.writeString(root.resolve("work/pool.a/.nfs00000001"), "x");
-    TestPools.locks(root).wholePool(TestPools.site(root)).close();
+    TestPools.locks(root).wholePool(TestPools.poolDir(root)).close();
     assertThat(workFolders(root)).containsExactly("reserve", "revoked.pool.a");
 
     Files.delete(root.resolve("work/revoked.pool.a/.nfs00000001"));
-    TestPools.locks(root).shared(TestPools.site(root), ONE).close();
+    TestPools.locks(root).shared(TestPools.poolDir(root), ONE).close();
     assertThat(workFolders(root)).containsExactly("reserve");
   }
 
   @Test
   void aProcessThatLostItsLockLeavesTheFolderOfItsSuccessor() throws IOException {
-    PoolSite site = TestPools.site(root);
+    PoolDirectory poolDir = TestPools.poolDir(root);
     leave("log/log.successor");
-    assertThatThrownBy(() -> TestPools.locks(root).fenceLog(site, () -> false))
+    assertThatThrownBy(() -> TestPools.locks(root).fenceLog(poolDir, () -> false))
         .isInstanceOfSatisfying(
             StoreException.class, e -> assertThat(e.code()).isEqualTo(ProblemCode.LOCK_LOST));
     assertThat(root.resolve("work/log/log.successor/1")).exists();
@@ -101,11 +101,11 @@ class WorkFolderTest {
 
   @Test
   void aStaleRewriteOfTheLogFails() throws IOException {
-    PoolSite site = TestPools.site(root);
+    PoolDirectory poolDir = TestPools.poolDir(root);
     Path log = Files.writeString(root.resolve("log"), "acknowledged");
-    try (Fence stale = TestPools.locks(root).fenceLog(site, () -> true)) {
+    try (Fence stale = TestPools.locks(root).fenceLog(poolDir, () -> true)) {
       stale.createStaged(log, LockMode.NONE).close();
-      TestPools.locks(root).fenceLog(site, () -> true).close();
+      TestPools.locks(root).fenceLog(poolDir, () -> true).close();
       assertThatThrownBy(() -> stale.publish(log)).hasMessageContaining("has lost its lock");
     }
     assertThat(log).hasContent("acknowledged");

@@ -179,5 +179,5 @@ public interface RunningVm extends DiskWriter, GuestControl {
   ///
   /// @throws VmException with the fix if it cannot be resumed, or with the differences if its
   ///   configuration has changed. The call has no effect then
-  void goOn(SavedMemory memory) throws VmException;
+  void loadMemory(SavedMemory memory) throws VmException;
 }

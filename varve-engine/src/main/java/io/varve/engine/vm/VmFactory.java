@@ -47,7 +47,7 @@ public interface VmFactory {
   /// @param restored what [#define] stores before that start; null if the definition stays
   /// @param served the disks of `restored` that are then switched to the server
   /// @return a warning for each check that this host cannot run
-  /// @throws VmException with the difference if [RunningVm#goOn] would refuse
+  /// @throws VmException with the difference if [RunningVm#loadMemory] would refuse
   default List<String> checkResume(
       SavedMemory memory, @Nullable NewVm restored, List<GivenDisk> served) throws VmException {
     return List.of();

@@ -493,7 +493,7 @@ public final class FakeVm implements AutoCloseable {
     }
 
     @Override
-    public void goOn(SavedMemory memory) throws VmException {
+    public void loadMemory(SavedMemory memory) throws VmException {
       if (persistent && !runs()) {
         startDefined(List.of());
       }

@@ -239,7 +239,7 @@ final class SimulatedDomain implements RunningVm {
   }
 
   @Override
-  public void goOn(SavedMemory saved) throws VmException {
+  public void loadMemory(SavedMemory saved) throws VmException {
     throw neverRuns();
   }
 

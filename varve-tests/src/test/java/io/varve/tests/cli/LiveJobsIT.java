@@ -9,7 +9,7 @@ import io.varve.engine.DiskSession;
 import io.varve.engine.EngineConfig;
 import io.varve.engine.Varve;
 import io.varve.engine.internal.host.LocalHost;
-import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.model.JobState;
 import io.varve.engine.model.JobView;
 import io.varve.engine.shared.DiskOwner;
@@ -299,8 +299,8 @@ class LiveJobsIT {
     startClone();
     bed.host.virsh(
         "attach-disk", "copy", bed.file("web").toString(), "vdb", "--subdriver", "qcow2", "--live");
-    UUID gold = PoolSite.layerOf(bed.file("web@gold")).orElseThrow();
-    UUID web = PoolSite.layerOf(bed.file("web")).orElseThrow();
+    UUID gold = PoolDirectory.layerOf(bed.file("web@gold")).orElseThrow();
+    UUID web = PoolDirectory.layerOf(bed.file("web")).orElseThrow();
 
     bed.run(
         varve -> assertThat(Owners.of(varve).readers(gold, web)).isEqualTo(Readers.FOREIGN),

@@ -143,7 +143,7 @@ public final class TestVm implements RunningVm {
   }
 
   @Override
-  public void goOn(SavedMemory memory) throws VmException {
+  public void loadMemory(SavedMemory memory) throws VmException {
     throw new VmException("a VM without a guest has no memory", "");
   }
 

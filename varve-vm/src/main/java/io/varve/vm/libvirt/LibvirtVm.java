@@ -505,7 +505,7 @@ final class LibvirtVm implements RunningVm {
   }
 
   @Override
-  public void goOn(SavedMemory memory) throws VmException {
+  public void loadMemory(SavedMemory memory) throws VmException {
     answerAtLength(() -> {
       new MemoryStart(domain, memory).run();
       return true;

@@ -374,7 +374,7 @@ final class QmpVm implements RunningVm {
   }
 
   @Override
-  public void goOn(SavedMemory memory) throws VmException {
+  public void loadMemory(SavedMemory memory) throws VmException {
     new MemoryLoad(monitor).run(memory, definition());
   }
 

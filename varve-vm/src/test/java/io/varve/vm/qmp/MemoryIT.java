@@ -124,7 +124,7 @@ class MemoryIT {
     try (QemuGuest again = QemuGuest.start(from)) {
       try (RunningVm vm = new QmpLink().connect(again.monitor(0).toString())) {
         assertThat(vm.state()).isEqualTo(VmState.WAITING);
-        vm.goOn(saved);
+        vm.loadMemory(saved);
         assertThat(vm.state()).isEqualTo(VmState.RUNNING);
       }
       assertThat(again.awaitProgress()).isBetween(last, last + 1000);

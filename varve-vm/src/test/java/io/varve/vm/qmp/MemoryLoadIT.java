@@ -45,7 +45,7 @@ class MemoryLoadIT {
       SavedMemory other =
           new SavedMemory(memory, "QEMU 99.0.0", line.replace("-m 128", "-m 64 -device nvme"));
       assertThatExceptionOfType(VmException.class)
-          .isThrownBy(() -> vm.goOn(other))
+          .isThrownBy(() -> vm.loadMemory(other))
           .withMessageContaining("instead of 99.0.0 or newer")
           .withMessageContaining("-m 128 instead of -m 64; no -device nvme");
       assertThat(vm.state()).isEqualTo(VmState.WAITING);
@@ -54,7 +54,7 @@ class MemoryLoadIT {
           .withMessageContaining("waiting for its memory");
 
       assertThatExceptionOfType(VmException.class)
-          .isThrownBy(() -> vm.goOn(new SavedMemory(memory, vm.program(), line)))
+          .isThrownBy(() -> vm.loadMemory(new SavedMemory(memory, vm.program(), line)))
           .withMessageContaining("QEMU exited because it could not read the memory")
           // Older ones end before they tell why.
           .withMessageMatching(".*: (load of migration failed|no VM listens).*");
@@ -67,7 +67,7 @@ class MemoryLoadIT {
         RunningVm vm = connect(guest)) {
       SavedMemory memory = new SavedMemory(folder, vm.program(), vm.definition());
       assertThatExceptionOfType(VmException.class)
-          .isThrownBy(() -> vm.goOn(memory))
+          .isThrownBy(() -> vm.loadMemory(memory))
           .withMessageContaining("is not waiting for its memory")
           .satisfies(refusal -> assertThat(refusal.cure()).contains("-incoming defer"));
       assertThat(vm.state()).isEqualTo(VmState.PAUSED);

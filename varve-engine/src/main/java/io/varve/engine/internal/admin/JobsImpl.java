@@ -17,7 +17,7 @@ import io.varve.engine.internal.merge.DeferredMerges;
 import io.varve.engine.internal.merge.JobLayers;
 import io.varve.engine.internal.merge.ReclaimJob;
 import io.varve.engine.internal.pool.Context;
-import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.pool.Problems;
 import io.varve.engine.internal.pool.Waits;
 import io.varve.engine.internal.refresh.StaleChains;
@@ -142,10 +142,10 @@ public final class JobsImpl implements Jobs, OwnJobs {
       staying.queue(layer -> (only == null || layer.pool().equals(only)) && isUnwritten(layer));
       compaction.byPolicy(only);
       Set<UUID> jobs = runner.runAll(row -> only == null || row.pool().equals(only));
-      List<PoolSite> pools =
+      List<PoolDirectory> pools =
           context.read(tx -> tx.pools()).stream()
               .filter(each -> only == null || each.id().equals(only))
-              .map(PoolSite::new)
+              .map(PoolDirectory::new)
               .toList();
       if (unattended) {
         chains.refreshDue(pools, notFreed);
@@ -159,7 +159,7 @@ public final class JobsImpl implements Jobs, OwnJobs {
   private boolean isUnwritten(LayerRow layer) {
     PoolRow pool = context.read(tx -> tx.pool(layer.pool())).orElse(null);
     return pool != null
-        && !Problems.guard(() -> ImageUse.of(new PoolSite(pool).file(layer)).written());
+        && !Problems.guard(() -> ImageUse.of(new PoolDirectory(pool).file(layer)).written());
   }
 
   @Override

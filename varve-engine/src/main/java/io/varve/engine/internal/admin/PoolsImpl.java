@@ -27,9 +27,9 @@ import io.varve.engine.internal.metadata.ClusterRow;
 import io.varve.engine.internal.metadata.HostRow;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.Ownership;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.pool.PoolFile;
 import io.varve.engine.internal.pool.PoolLocks;
-import io.varve.engine.internal.pool.PoolSite;
 import io.varve.engine.internal.pool.Problems;
 import io.varve.engine.internal.refresh.StaleChains;
 import io.varve.engine.internal.snapshot.SnapshotTrash;
@@ -121,7 +121,7 @@ public final class PoolsImpl implements Pools {
         context
             .locks()
             .withAnyFence(
-                new PoolSite(row),
+                new PoolDirectory(row),
                 fence -> fence.write(path.resolve(PoolFile.FILE_NAME), file.bytes()));
       }
       context.write(tx -> tx.insert(row));
@@ -149,7 +149,7 @@ public final class PoolsImpl implements Pools {
       if (pool.kind() == PoolKind.EXTERNAL
           ? DevicePools.isSame(Path.of(real), Path.of(pool.path()))
           : pool.path().equals(real)) {
-        DevicePools.requireOwnVolume(context, new PoolSite(pool));
+        DevicePools.requireOwnVolume(context, new PoolDirectory(pool));
         throw new AlreadyExistsException(
             ProblemCode.POOL_EXISTS, real + " is pool '" + pool.name() + "' already", "");
       }
@@ -170,7 +170,7 @@ public final class PoolsImpl implements Pools {
           "Virtual storage requires a directory. Use --kind external for a block device.");
     }
     TraversableDirectory.create(path, 0755);
-    for (String part : List.of(PoolSite.LAYERS, PoolSite.INDEX)) {
+    for (String part : List.of(PoolDirectory.LAYERS, PoolDirectory.INDEX)) {
       Ownership.ensureSubfolder(path.resolve(part));
     }
     PoolLocks.prepare(path);
@@ -291,38 +291,38 @@ public final class PoolsImpl implements Pools {
   @Override
   public CompactionPlan compact(String pool, boolean dryRun) {
     return Problems.guard(() -> {
-      PoolSite site = resolver.pool(pool);
+      PoolDirectory poolDir = resolver.pool(pool);
       if (!dryRun) {
-        journal.recoverAll(site);
+        journal.recoverAll(poolDir);
       }
-      return compaction.byHand(site, dryRun);
+      return compaction.byHand(poolDir, dryRun);
     });
   }
 
   @Override
   public PoolView setReserve(String pool, StoreReserve reserve) {
     return Problems.guard(() -> {
-      PoolSite site = resolver.pool(pool);
-      if (!site.virtual()) {
+      PoolDirectory poolDir = resolver.pool(pool);
+      if (!poolDir.virtual()) {
         throw new RefusedException(
             ProblemCode.NOT_ALLOWED_HERE,
             "pool '" + pool + "' is external storage, where Varve stores no settings",
             "Set it for each command: VARVE_RESERVE=10G.");
       }
-      site.requirePresent();
+      poolDir.requirePresent();
       StoreReserve own = reserve.equals(StoreReserve.USUAL) ? null : reserve;
-      changePoolFile(site, file -> file.withReserve(own));
-      return views.view(site.row(), false);
+      changePoolFile(poolDir, file -> file.withReserve(own));
+      return views.view(poolDir.row(), false);
     });
   }
 
   @Override
   public StoreReserve reserve(String pool) {
     return Problems.guard(() -> {
-      PoolSite site = resolver.pool(pool);
+      PoolDirectory poolDir = resolver.pool(pool);
       StoreReserve own =
-          site.virtual() && PoolFile.isIn(site.root())
-              ? PoolFile.read(site.root()).reserve()
+          poolDir.virtual() && PoolFile.isIn(poolDir.root())
+              ? PoolFile.read(poolDir.root()).reserve()
               : null;
       return own == null ? StoreReserve.USUAL : own;
     });
@@ -331,8 +331,8 @@ public final class PoolsImpl implements Pools {
   @Override
   public PoolView setExtendedL2(String pool, boolean on) {
     return Problems.guard(() -> {
-      PoolSite site = resolver.pool(pool);
-      if (!site.virtual()) {
+      PoolDirectory poolDir = resolver.pool(pool);
+      if (!poolDir.virtual()) {
         throw new RefusedException(
             ProblemCode.NOT_ALLOWED_HERE,
             "pool '" + pool + "' is external storage, where Varve creates no layers",
@@ -340,25 +340,25 @@ public final class PoolsImpl implements Pools {
                 + pool
                 + "/NAME 10G --extended-l2.");
       }
-      site.requirePresent();
-      changePoolFile(site, file -> file.withExtendedL2(on));
-      return views.view(site.row(), false);
+      poolDir.requirePresent();
+      changePoolFile(poolDir, file -> file.withExtendedL2(on));
+      return views.view(poolDir.row(), false);
     });
   }
 
   @Override
   public PoolView setAutoRefresh(String pool, boolean on) {
     return Problems.guard(() -> {
-      PoolSite site = resolver.pool(pool);
-      if (!site.virtual()) {
+      PoolDirectory poolDir = resolver.pool(pool);
+      if (!poolDir.virtual()) {
         throw new RefusedException(
             ProblemCode.NOT_ALLOWED_HERE,
             "pool '" + pool + "' is external storage, which has no layers to release",
             "Omit --auto-refresh.");
       }
-      site.requirePresent();
-      changePoolFile(site, file -> file.withAutoRefresh(on));
-      return views.view(site.row(), false);
+      poolDir.requirePresent();
+      changePoolFile(poolDir, file -> file.withAutoRefresh(on));
+      return views.view(poolDir.row(), false);
     });
   }
 
@@ -367,16 +367,17 @@ public final class PoolsImpl implements Pools {
     return Problems.guard(() -> resolver.pool(pool).autoRefresh());
   }
 
-  private void changePoolFile(PoolSite site, UnaryOperator<PoolFile> change) throws IOException {
-    context.rows().requireWritable(site);
+  private void changePoolFile(PoolDirectory poolDir, UnaryOperator<PoolFile> change)
+      throws IOException {
+    context.rows().requireWritable(poolDir);
     context
         .locks()
         .withAnyFence(
-            site,
+            poolDir,
             fence ->
                 fence.write(
-                    site.root().resolve(PoolFile.FILE_NAME),
-                    change.apply(site.requirePoolFile()).bytes()));
+                    poolDir.root().resolve(PoolFile.FILE_NAME),
+                    change.apply(poolDir.requirePoolFile()).bytes()));
   }
 
   private PoolView change(String pool, BiConsumer<CatalogTx, PoolRow> change) {
@@ -424,31 +425,32 @@ public final class PoolsImpl implements Pools {
   @Override
   public CollectOutcome collect(String pool, boolean now) {
     return Problems.guard(() -> {
-      PoolSite site = resolver.pool(pool);
-      site.requirePresent();
-      journal.recoverUnborn(site);
-      HeldOpen before = new HeldAccounts(context, site).ofPool();
+      PoolDirectory poolDir = resolver.pool(pool);
+      poolDir.requirePresent();
+      journal.recoverUnborn(poolDir);
+      HeldOpen before = new HeldAccounts(context, poolDir).ofPool();
       CollectOutcome all = new CollectOutcome(0, 0, 0, 0, List.of());
-      for (UUID family : families(site)) {
-        all = sum(all, collect(site, family, now));
+      for (UUID family : families(poolDir)) {
+        all = sum(all, collect(poolDir, family, now));
       }
-      staleChains.refreshPools(List.of(site));
-      HeldOpen held = new HeldAccounts(context, site).ofPool();
+      staleChains.refreshPools(List.of(poolDir));
+      HeldOpen held = new HeldAccounts(context, poolDir).ofPool();
       long freed = all.freedBytes() + before.bytes() - held.bytes();
       return new CollectOutcome(
           all.removed(), freed, all.movedBytes(), all.kept(), all.notes(), held);
     });
   }
 
-  private CollectOutcome collect(PoolSite site, UUID family, boolean all) throws IOException {
+  private CollectOutcome collect(PoolDirectory poolDir, UUID family, boolean all)
+      throws IOException {
     Reaper.Collected now;
-    try (PoolLocks.Held _ = context.locks().exclusive(site, family)) {
-      journal.recover(site, family);
-      rename.settle(site, family);
+    try (PoolLocks.Held _ = context.locks().exclusive(poolDir, family)) {
+      journal.recover(poolDir, family);
+      rename.settle(poolDir, family);
       if (all) {
-        reaper.endGraces(site, family, Long.MAX_VALUE);
+        reaper.endGraces(poolDir, family, Long.MAX_VALUE);
       }
-      now = reaper.collect(site, family, true);
+      now = reaper.collect(poolDir, family, true);
     }
     long freed = now.freedBytes();
     long moved = 0;
@@ -478,9 +480,12 @@ public final class PoolsImpl implements Pools {
                 .count());
   }
 
-  private List<UUID> families(PoolSite site) {
+  private List<UUID> families(PoolDirectory poolDir) {
     return context.read(tx ->
-        tx.layersOfPool(site.row().id()).stream().map(layer -> layer.family()).distinct().toList());
+        tx.layersOfPool(poolDir.row().id()).stream()
+            .map(layer -> layer.family())
+            .distinct()
+            .toList());
   }
 
   private static CollectOutcome sum(CollectOutcome a, CollectOutcome b) {
@@ -497,15 +502,15 @@ public final class PoolsImpl implements Pools {
   @Override
   public void forget(String pool, boolean withDisks) {
     Problems.guard(() -> {
-      PoolSite site = resolver.pool(pool);
-      try (PoolLocks.Held _ = lockIfThere(site)) {
-        context.read(tx -> requireForgettable(tx, site, withDisks));
-        if (Files.exists(site.folder())) {
-          recoverOperations(site);
+      PoolDirectory poolDir = resolver.pool(pool);
+      try (PoolLocks.Held _ = lockIfThere(poolDir)) {
+        context.read(tx -> requireForgettable(tx, poolDir, withDisks));
+        if (Files.exists(poolDir.folder())) {
+          recoverOperations(poolDir);
         }
         context.write(tx -> {
-          requireForgettable(tx, site, withDisks);
-          tx.deletePool(site.row().id());
+          requireForgettable(tx, poolDir, withDisks);
+          tx.deletePool(poolDir.row().id());
         });
       }
       return true;
@@ -513,37 +518,40 @@ public final class PoolsImpl implements Pools {
   }
 
   /// A pool whose directory is missing can still be forgotten.
-  private PoolLocks.Held lockIfThere(PoolSite site) throws IOException {
-    return Files.exists(site.folder()) ? context.locks().wholePool(site) : PoolLocks.nothing();
+  private PoolLocks.Held lockIfThere(PoolDirectory poolDir) throws IOException {
+    return Files.exists(poolDir.folder())
+        ? context.locks().wholePool(poolDir)
+        : PoolLocks.nothing();
   }
 
   /// Recovers interrupted operations first. They may span other pools, whose recovery depends on
   /// this pool's files.
-  private void recoverOperations(PoolSite site) {
-    List<IntentRow> rows = context.read(tx -> tx.intents(site.row().id()));
+  private void recoverOperations(PoolDirectory poolDir) {
+    List<IntentRow> rows = context.read(tx -> tx.intents(poolDir.row().id()));
     for (IntentRow row : rows) {
       try {
-        journal.recover(site, row);
+        journal.recover(poolDir, row);
       } catch (IOException | VarveException e) {
         VarveException why = Problems.of(e);
         throw new BusyException(
             ProblemCode.BUSY,
             "an operation in pool '%s' was interrupted and cannot be completed: %s"
-                .formatted(site.row().name(), why.reason()),
+                .formatted(poolDir.row().name(), why.reason()),
             why.cure().isEmpty()
-                ? "Check the pool: varve doctor " + site.row().name() + "."
+                ? "Check the pool: varve doctor " + poolDir.row().name() + "."
                 : why.cure(),
             e);
       }
     }
   }
 
-  private static boolean requireForgettable(CatalogTx tx, PoolSite site, boolean withDisks) {
-    List<DiskRow> disks = tx.disksOfPool(site.row().id());
+  private static boolean requireForgettable(
+      CatalogTx tx, PoolDirectory poolDir, boolean withDisks) {
+    List<DiskRow> disks = tx.disksOfPool(poolDir.row().id());
     if (!disks.isEmpty() && !withDisks) {
       throw new RefusedException(
           ProblemCode.POOL_NOT_EMPTY,
-          "pool '" + site.row().name() + "' has " + Count.of(disks.size(), "disk"),
+          "pool '" + poolDir.row().name() + "' has " + Count.of(disks.size(), "disk"),
           "Add --with-disks to forget them too; their files are kept.");
     }
     return true;

@@ -14,7 +14,7 @@ import io.varve.engine.internal.machine.VmConnector;
 import io.varve.engine.internal.machine.VmDisks;
 import io.varve.engine.internal.merge.Compaction;
 import io.varve.engine.internal.pool.Context;
-import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.pool.Problems;
 import io.varve.engine.internal.relocate.AdoptDisks;
 import io.varve.engine.internal.relocate.AdoptPlan;
@@ -47,36 +47,36 @@ public record UpkeepImpl(
   public AdoptReport adopt(AdoptSpec spec) {
     requireNames(spec);
     return Problems.guard(() -> {
-      PoolSite site = resolver.pool(spec.pool());
-      if (!site.virtual()) {
+      PoolDirectory poolDir = resolver.pool(spec.pool());
+      if (!poolDir.virtual()) {
         throw new RefusedException(
             ProblemCode.NOT_ALLOWED_HERE,
             "pool '"
-                + site.row().name()
+                + poolDir.row().name()
                 + "' is on external storage, where each disk is a single image",
             "Adopt into a pool on virtual storage, or use 'varve disk register' for one image.");
       }
-      site.requirePresent();
-      AdoptScan scan = new AdoptScan(context, site, spec);
+      poolDir.requirePresent();
+      AdoptScan scan = new AdoptScan(context, poolDir, spec);
       AdoptPlan plan = scan.plan();
       if (plan.files().size() > plan.disks().size()) {
-        Policy.require(context, site, Verb.STORAGE_SNAPSHOT);
+        Policy.require(context, poolDir, Verb.STORAGE_SNAPSHOT);
       }
-      AdoptReport planned = plan.report(site, scan.notes(), false);
+      AdoptReport planned = plan.report(poolDir, scan.notes(), false);
       // With a copy, VMs keep the original files.
       AdoptedVms vms = spec.copy() ? null : new AdoptedVms(connector, vmDisks, planned);
       if (spec.dryRun()) {
-        context.write(tx -> AdoptDisks.requireFree(tx, site, plan));
+        context.write(tx -> AdoptDisks.requireFree(tx, poolDir, plan));
         return vms == null ? planned : vms.follow(planned);
       }
       operations.inPool(
-          site,
+          poolDir,
           plan.family(),
           () -> {
-            adopt.adopt(site, plan);
+            adopt.adopt(poolDir, plan);
             return true;
           });
-      AdoptReport done = plan.report(site, scan.notes(), true);
+      AdoptReport done = plan.report(poolDir, scan.notes(), true);
       return vms == null ? done : vms.follow(done);
     });
   }

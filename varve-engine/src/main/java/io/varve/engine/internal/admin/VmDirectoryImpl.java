@@ -23,6 +23,7 @@ import io.varve.engine.internal.pool.Problems;
 import io.varve.engine.internal.replication.source.FollowFiles;
 import io.varve.engine.internal.restore.BootTestLabels;
 import io.varve.engine.internal.row.RowTable;
+import io.varve.engine.internal.tree.ResolvedDisk;
 import io.varve.engine.internal.tree.Resolver;
 import io.varve.engine.model.ScheduleSubject;
 import io.varve.engine.view.VmDirectory;
@@ -75,7 +76,7 @@ public final class VmDirectoryImpl implements VmDirectory {
   @Override
   public List<String> protection(String vm, List<DiskAddress> disks) {
     Resolver resolver = new Resolver(context);
-    List<Resolver.Found> existing =
+    List<ResolvedDisk> existing =
         disks.stream()
             .filter(disk -> disk.snapshot() == null && resolver.idOf(disk.toString()).isPresent())
             .map(resolver::disk)
@@ -144,16 +145,16 @@ public final class VmDirectoryImpl implements VmDirectory {
 
   /// Settings get the VM's id before the rename, and their new label after it. If that is
   /// interrupted, the next upkeep corrects the labels that it uses.
-  private boolean renameLocked(String vm, String newName, List<Resolver.Found> disks)
+  private boolean renameLocked(String vm, String newName, List<ResolvedDisk> disks)
       throws IOException {
     catalog.require(vm);
     if (machines.hasIntents(vm)) {
       throw new BusyException(
           ProblemCode.BUSY, "an operation on VM '" + vm + "' is unfinished", "Try again.");
     }
-    for (Resolver.Found disk : disks) {
+    for (ResolvedDisk disk : disks) {
       RestoreRow.requireComplete(context, disk.disk());
-      if (ClusterRow.isShared(context, disk.site())) {
+      if (ClusterRow.isShared(context, disk.poolDir())) {
         throw new RefusedException(
             ProblemCode.VM_REFUSED,
             "VM '" + vm + "' has a disk in a shared pool, and the other hosts use its name",
@@ -169,7 +170,7 @@ public final class VmDirectoryImpl implements VmDirectory {
     context.step("vm-record", "relabel");
     new FollowFiles(context.config().home()).bindVms(catalog);
     bootTests.updateSchedules();
-    for (Resolver.Found disk : disks) {
+    for (ResolvedDisk disk : disks) {
       bootTests.relabelResults(disk.disk(), vm, newName);
       relabelSnapshots(disk.disk(), vm, newName);
     }

@@ -13,11 +13,11 @@ import io.varve.engine.internal.machine.VmCatalog;
 import io.varve.engine.internal.machine.VmProtection;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.HiddenPools;
-import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.replication.source.FollowFiles;
 import io.varve.engine.internal.restore.BootTestLabels;
 import io.varve.engine.internal.snapshot.ReplicaHolds;
-import io.varve.engine.internal.tree.Resolver;
+import io.varve.engine.internal.tree.ResolvedDisk;
 import io.varve.engine.model.ScheduleSubject;
 import java.io.IOException;
 import java.util.ArrayList;
@@ -43,12 +43,12 @@ public final class VmProtectionImpl implements VmProtection {
   }
 
   @Override
-  public List<String> parts(String vm, List<Resolver.Found> disks) throws IOException {
+  public List<String> parts(String vm, List<ResolvedDisk> disks) throws IOException {
     List<String> parts = new ArrayList<>();
     if (vms.hasSchedule(vm)) {
       parts.add("the schedule");
     }
-    for (Resolver.Found disk : disks) {
+    for (ResolvedDisk disk : disks) {
       DiskRow row = disk.disk();
       if (context.read(tx -> ScheduleRow.ROWS.in(tx, row.pool()).get(row.id())).isPresent()) {
         parts.add("the schedule of " + disk.address());
@@ -73,14 +73,14 @@ public final class VmProtectionImpl implements VmProtection {
   }
 
   @Override
-  public void end(String vm, List<Resolver.Found> disks) throws IOException {
+  public void end(String vm, List<ResolvedDisk> disks) throws IOException {
     bootTests.unschedule(vm);
     List<FollowFiles.Follow> ending = follows(vm, disks);
     List<String> ofVm = destinations(vm);
-    for (Resolver.Found disk : recordedDisks(vm)) {
+    for (ResolvedDisk disk : recordedDisks(vm)) {
       forgetReplicas(disk, ofVm::contains);
     }
-    for (Resolver.Found disk : disks) {
+    for (ResolvedDisk disk : disks) {
       forgetReplicas(disk, _ -> true);
       endSchedule(disk.disk());
       bootTests.deleteResults(disk.disk());
@@ -115,8 +115,7 @@ public final class VmProtectionImpl implements VmProtection {
   }
 
   /// The file of an earlier release has only the name of its VM or disk.
-  private List<FollowFiles.Follow> follows(String vm, List<Resolver.Found> disks)
-      throws IOException {
+  private List<FollowFiles.Follow> follows(String vm, List<ResolvedDisk> disks) throws IOException {
     UUID id = vms.id(vm).orElse(null);
     // Upkeep reports damaged files.
     return follows.all(_ -> {}).stream()
@@ -136,27 +135,28 @@ public final class VmProtectionImpl implements VmProtection {
         .toList();
   }
 
-  private List<Resolver.Found> recordedDisks(String vm) throws IOException {
-    List<Resolver.Found> found = new ArrayList<>();
+  private List<ResolvedDisk> recordedDisks(String vm) throws IOException {
+    List<ResolvedDisk> found = new ArrayList<>();
     for (RecordedDisk disk : vms.disks(vm)) {
       context
           .read(tx ->
               Optional.ofNullable(disk.id())
                   .flatMap(tx::disk)
                   .flatMap(row ->
-                      tx.pool(row.pool()).map(pool -> new Resolver.Found(new PoolSite(pool), row))))
+                      tx.pool(row.pool())
+                          .map(pool -> new ResolvedDisk(new PoolDirectory(pool), row))))
           .ifPresent(found::add);
     }
     return found;
   }
 
-  private List<ReplicationRow> replicas(Resolver.Found disk) {
+  private List<ReplicationRow> replicas(ResolvedDisk disk) {
     return context.read(tx -> ReplicationRow.ofPool(tx, disk.disk().pool())).stream()
         .filter(row -> row.disk().equals(disk.disk().id()))
         .toList();
   }
 
-  private void forgetReplicas(Resolver.Found disk, Predicate<String> destination) {
+  private void forgetReplicas(ResolvedDisk disk, Predicate<String> destination) {
     DiskRow row = disk.disk();
     for (ReplicationRow replica : replicas(disk)) {
       String to = replica.destination();

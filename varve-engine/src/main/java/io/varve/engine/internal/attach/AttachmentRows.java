@@ -6,13 +6,13 @@ import io.varve.engine.catalog.CatalogTx;
 import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.internal.host.LocalHost;
 import io.varve.engine.internal.pool.Context;
-import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.pool.Problems;
 import io.varve.engine.internal.row.FieldReader;
 import io.varve.engine.internal.row.FieldWriter;
 import io.varve.engine.internal.row.RowTable;
 import io.varve.engine.internal.row.RowType;
-import io.varve.engine.internal.tree.Resolver;
+import io.varve.engine.internal.tree.ResolvedDisk;
 import io.varve.engine.model.NodeRole;
 import io.varve.engine.serve.Attachment;
 import io.varve.engine.serve.AttachmentState;
@@ -97,10 +97,10 @@ public final class AttachmentRows {
 
   /// A new attachment of a server on this host, in [AttachmentState#AWAITING_RECONNECT].
   public Attachment create(
-      Resolver.Found disk, String server, String protocol, Set<ClientProcess> clients) {
+      ResolvedDisk disk, String server, String protocol, Set<ClientProcess> clients) {
     return new Attachment(
         context.newId(),
-        disk.site().row().id(),
+        disk.poolDir().row().id(),
         disk.disk().id(),
         DiskAddress.parse(disk.address()),
         new Attachment.Owner(host().id(), host().name(), host().bootId(), server),
@@ -144,18 +144,18 @@ public final class AttachmentRows {
     return ofDisk(tx, pool, disk).stream().filter(row -> !row.isRevoked()).findFirst().orElse(null);
   }
 
-  public @Nullable Attachment live(Resolver.Found disk) {
+  public @Nullable Attachment live(ResolvedDisk disk) {
     return context
-        .read(tx -> Optional.ofNullable(live(tx, disk.site().row().id(), disk.disk().id())))
+        .read(tx -> Optional.ofNullable(live(tx, disk.poolDir().row().id(), disk.disk().id())))
         .orElse(null);
   }
 
   /// True if this is the active layer of an attached disk, and its server has it open.
-  public boolean isWritten(PoolSite site, LayerRow layer) throws IOException {
+  public boolean isWritten(PoolDirectory poolDir, LayerRow layer) throws IOException {
     return layer.role() == NodeRole.ACTIVE
         && context
-            .read(tx -> Optional.ofNullable(live(tx, site.row().id(), layer.disk())))
+            .read(tx -> Optional.ofNullable(live(tx, poolDir.row().id(), layer.disk())))
             .isPresent()
-        && ImageUse.of(site.file(layer)).written();
+        && ImageUse.of(poolDir.file(layer)).written();
   }
 }

@@ -8,11 +8,12 @@ import io.varve.engine.catalog.CatalogTx;
 import io.varve.engine.internal.journal.Args;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.PendingWrites;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.pool.PoolLocks;
-import io.varve.engine.internal.pool.PoolSite;
 import io.varve.engine.internal.pool.Waits;
 import io.varve.engine.internal.row.RowTable;
 import io.varve.engine.internal.tree.Layers;
+import io.varve.engine.internal.tree.ResolvedDisk;
 import io.varve.engine.internal.tree.Resolver;
 import io.varve.engine.serve.Attachment;
 import io.varve.engine.serve.ClientProcess;
@@ -63,8 +64,8 @@ public final class AttachmentStore {
   /// family's lock.
   ///
   /// @throws BusyException if another server has the disk, or its guest must be reset first
-  public Claimed claim(Resolver.Found disk, DiskHost.Claim claim) {
-    UUID pool = disk.site().row().id();
+  public Claimed claim(ResolvedDisk disk, DiskHost.Claim claim) {
+    UUID pool = disk.poolDir().row().id();
     return context
         .rows()
         .change(tx -> {
@@ -167,8 +168,8 @@ public final class AttachmentStore {
 
   /// See [Attachments#seal].
   public void seal(Attachment awaited) throws IOException {
-    Resolver.Found disk = resolver.again(awaited.disk(), awaited.export());
-    try (PoolLocks.Held lock = context.locks().tryExclusive(disk.site(), disk.disk().family())) {
+    ResolvedDisk disk = resolver.again(awaited.disk(), awaited.export());
+    try (PoolLocks.Held lock = context.locks().tryExclusive(disk.poolDir(), disk.disk().family())) {
       // An operation that has the lock is about to replace the active layer.
       if (lock != null) {
         AwaitedLayerRow.seal(context, resolver.again(awaited.disk(), awaited.export()));
@@ -221,8 +222,8 @@ public final class AttachmentStore {
     if (context.read(tx -> tx.disk(stale.disk())).isEmpty()) {
       return true;
     }
-    Resolver.Found disk = resolver.again(stale.disk(), stale.export());
-    try (PoolLocks.Held lock = context.locks().tryExclusive(disk.site(), disk.disk().family())) {
+    ResolvedDisk disk = resolver.again(stale.disk(), stale.export());
+    try (PoolLocks.Held lock = context.locks().tryExclusive(disk.poolDir(), disk.disk().family())) {
       if (lock == null) {
         return false;
       }
@@ -248,7 +249,7 @@ public final class AttachmentStore {
 
   /// See [Attachments#revoke]. Interrupted operations are not recovered first, because one may be
   /// waiting for just this.
-  public @Nullable Attachment revoke(Resolver.Found disk) throws IOException {
+  public @Nullable Attachment revoke(ResolvedDisk disk) throws IOException {
     Attachment revoked;
     try (PoolLocks.Held lock = tryLock(disk)) {
       revoked = revokeRow(disk);
@@ -263,9 +264,9 @@ public final class AttachmentStore {
   }
 
   /// The lock's holder may be the very host that hangs. The disk then counts as changed.
-  private PoolLocks.@Nullable Held tryLock(Resolver.Found disk) throws IOException {
+  private PoolLocks.@Nullable Held tryLock(ResolvedDisk disk) throws IOException {
     try {
-      return context.locks().exclusive(disk.site(), disk.disk().family());
+      return context.locks().exclusive(disk.poolDir(), disk.disk().family());
     } catch (BusyException _) {
       return null;
     }
@@ -274,8 +275,8 @@ public final class AttachmentStore {
   /// Performs the cleanup that a running server does when it closes a revoked disk.
   ///
   /// @param revoked null if an earlier call has revoked it
-  private @Nullable Attachment finishWithoutServer(
-      Resolver.Found disk, @Nullable Attachment revoked) throws IOException {
+  private @Nullable Attachment finishWithoutServer(ResolvedDisk disk, @Nullable Attachment revoked)
+      throws IOException {
     boolean lost = false;
     for (Path layer : writtenLayers(disk)) {
       lost |= PendingWrites.discard(layer);
@@ -287,7 +288,7 @@ public final class AttachmentStore {
       return revoked;
     }
     context.config().progress().warning("discarded the unflushed writes of " + disk.address());
-    UUID pool = disk.site().row().id();
+    UUID pool = disk.poolDir().row().id();
     List<Attachment> all = context.read(tx -> rows.ofDisk(tx, pool, disk.disk().id()));
     context.write(tx ->
         all.stream()
@@ -298,17 +299,17 @@ public final class AttachmentStore {
   }
 
   /// The active layer, and the next one of an interrupted snapshot.
-  List<Path> writtenLayers(Resolver.Found found) {
+  List<Path> writtenLayers(ResolvedDisk found) {
     Stream<Path> next =
-        context.read(tx -> tx.intents(found.site().row().id(), found.disk().family())).stream()
+        context.read(tx -> tx.intents(found.poolDir().row().id(), found.disk().family())).stream()
             .map(intent -> Args.decode(intent.args()))
             .filter(args -> found.disk().id().toString().equals(args.textOrNull("disk")))
             .flatMap(args -> Stream.ofNullable(args.idOrNull("next")))
-            .map(layer -> found.site().file(PoolSite.fileName(layer)));
+            .map(layer -> found.poolDir().file(PoolDirectory.fileName(layer)));
     return Stream.concat(Stream.of(activeFile(found)), next).filter(Files::exists).toList();
   }
 
-  private @Nullable Attachment revokeRow(Resolver.Found disk) {
+  private @Nullable Attachment revokeRow(ResolvedDisk disk) {
     owners.of(disk).filter(DiskOwner::isExclusive).ifPresent(owners::release);
     Attachment live = rows.live(disk);
     return live == null
@@ -316,7 +317,7 @@ public final class AttachmentStore {
         : update(List.of(live), Attachment::revoked).stream().findFirst().orElse(null);
   }
 
-  private void awaitClosed(Resolver.Found disk, Attachment revoked) throws IOException {
+  private void awaitClosed(ResolvedDisk disk, Attachment revoked) throws IOException {
     long attempts = context.config().lockWait().dividedBy(POLL);
     while (ImageUse.of(activeFile(disk)).written() && rows.live(disk) == null) {
       if (attempts-- <= 0) {
@@ -336,8 +337,8 @@ public final class AttachmentStore {
           .isPresent()) {
         return;
       }
-      Resolver.Found disk = resolver.again(revoked.disk(), revoked.export());
-      try (PoolLocks.Held _ = context.locks().exclusive(disk.site(), disk.disk().family())) {
+      ResolvedDisk disk = resolver.again(revoked.disk(), revoked.export());
+      try (PoolLocks.Held _ = context.locks().exclusive(disk.poolDir(), disk.disk().family())) {
         // Unless the layer is still locked, the disk may have changed since it was closed.
         boolean open = ImageUse.of(activeFile(disk)).written();
         closed = true;
@@ -353,7 +354,7 @@ public final class AttachmentStore {
     }
   }
 
-  private void mark(Resolver.Found disk) throws IOException {
+  private void mark(ResolvedDisk disk) throws IOException {
     try {
       AutoclearBit.UNWRITTEN.set(activeFile(disk));
     } catch (ImageInUseException _) {
@@ -361,9 +362,9 @@ public final class AttachmentStore {
     }
   }
 
-  private Path activeFile(Resolver.Found disk) {
-    Resolver.Found now = resolver.again(disk.disk().id(), DiskAddress.parse(disk.address()));
-    return now.site().file(Layers.active(context, now.disk()));
+  private Path activeFile(ResolvedDisk disk) {
+    ResolvedDisk now = resolver.again(disk.disk().id(), DiskAddress.parse(disk.address()));
+    return now.poolDir().file(Layers.active(context, now.disk()));
   }
 
   /// See [Attachments#isUnchanged].
@@ -377,7 +378,7 @@ public final class AttachmentStore {
   }
 
   /// See [Attachments#reinstate]. The caller holds the family's exclusive lock.
-  public boolean reinstate(Resolver.Found disk, Attachment revoked, String server)
+  public boolean reinstate(ResolvedDisk disk, Attachment revoked, String server)
       throws IOException {
     if (!isUnchanged(revoked)) {
       return false;

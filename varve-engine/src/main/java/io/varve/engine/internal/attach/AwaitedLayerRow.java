@@ -5,7 +5,7 @@ import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.row.RowType;
 import io.varve.engine.internal.tree.Layers;
-import io.varve.engine.internal.tree.Resolver;
+import io.varve.engine.internal.tree.ResolvedDisk;
 import java.io.IOException;
 import java.util.Optional;
 import java.util.UUID;
@@ -24,30 +24,30 @@ public record AwaitedLayerRow(UUID disk, UUID layer, @Nullable UUID parent) {
               in -> new AwaitedLayerRow(in.id(), in.id(), in.idOrNull()))
           .ownedBy(AwaitedLayerRow::disk);
 
-  private static AwaitedLayerRow of(Resolver.Found disk, LayerRow active) {
+  private static AwaitedLayerRow of(ResolvedDisk disk, LayerRow active) {
     return new AwaitedLayerRow(disk.disk().id(), active.id(), active.parent());
   }
 
-  private static Optional<AwaitedLayerRow> stored(Context context, Resolver.Found disk) {
+  private static Optional<AwaitedLayerRow> stored(Context context, ResolvedDisk disk) {
     return context.read(tx -> ROWS.in(tx, disk.disk().pool()).get(disk.disk().id()));
   }
 
   /// The seal is durable before the row, so a crash in between raises no false alarm.
-  static void seal(Context context, Resolver.Found disk) throws IOException {
+  static void seal(Context context, ResolvedDisk disk) throws IOException {
     LayerRow active = Layers.active(context, disk.disk());
-    if (AutoclearBit.SEAL.set(disk.site().file(active))) {
+    if (AutoclearBit.SEAL.set(disk.poolDir().file(active))) {
       context.write(tx -> ROWS.in(tx, disk.disk().pool()).put(of(disk, active)));
     }
   }
 
   /// True if another program has opened the sealed layer for writing.
-  public static boolean isBroken(Context context, Resolver.Found disk) throws IOException {
+  public static boolean isBroken(Context context, ResolvedDisk disk) throws IOException {
     LayerRow active = Layers.active(context, disk.disk());
     return stored(context, disk).equals(Optional.of(of(disk, active)))
-        && !AutoclearBit.SEAL.isSet(disk.site().file(active));
+        && !AutoclearBit.SEAL.isSet(disk.poolDir().file(active));
   }
 
-  public static void delete(Context context, Resolver.Found disk) {
+  public static void delete(Context context, ResolvedDisk disk) {
     if (stored(context, disk).isPresent()) {
       context.write(tx -> ROWS.in(tx, disk.disk().pool()).delete(disk.disk().id()));
     }

@@ -7,6 +7,7 @@ import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.LeakedClusters;
 import io.varve.engine.internal.pool.PendingWrites;
 import io.varve.engine.internal.pool.PoolLocks;
+import io.varve.engine.internal.tree.ResolvedDisk;
 import io.varve.engine.internal.tree.Resolver;
 import io.varve.engine.serve.Attachment;
 import io.varve.engine.shared.DiskOwner;
@@ -36,12 +37,12 @@ public final class DiskSeizure {
   /// See [io.varve.engine.shared.Takeovers#seize].
   public boolean seize(DiskOwner expected, Runnable beforeCommit) throws IOException {
     while (true) {
-      Resolver.Found before = resolver.again(expected.disk(), expected.address());
-      before.site().requirePresent();
-      context.rows().requireWritable(before.site());
+      ResolvedDisk before = resolver.again(expected.disk(), expected.address());
+      before.poolDir().requirePresent();
+      context.rows().requireWritable(before.poolDir());
       UUID family = before.disk().family();
-      try (PoolLocks.Held _ = context.locks().exclusive(before.site(), family)) {
-        Resolver.Found disk = resolver.again(expected.disk(), expected.address());
+      try (PoolLocks.Held _ = context.locks().exclusive(before.poolDir(), family)) {
+        ResolvedDisk disk = resolver.again(expected.disk(), expected.address());
         if (disk.disk().family().equals(family)) {
           return seize(disk, expected.epoch(), beforeCommit);
         }
@@ -50,7 +51,7 @@ public final class DiskSeizure {
   }
 
   /// The redo logs go first. If this host then dies, the old owner finds its writes lost.
-  private boolean seize(Resolver.Found disk, UUID epoch, Runnable beforeCommit) throws IOException {
+  private boolean seize(ResolvedDisk disk, UUID epoch, Runnable beforeCommit) throws IOException {
     DiskOwner owner = owners.of(disk).filter(now -> now.epoch().equals(epoch)).orElse(null);
     if (owner == null) {
       return false;
@@ -70,7 +71,7 @@ public final class DiskSeizure {
     return true;
   }
 
-  private void discardLogs(Resolver.Found disk, DiskOwner owner) throws IOException {
+  private void discardLogs(ResolvedDisk disk, DiskOwner owner) throws IOException {
     List<Path> layers = store.writtenLayers(disk);
     for (Path layer : layers) {
       if (ImageUse.of(layer).written()) {

@@ -9,7 +9,7 @@ import io.varve.engine.internal.host.LocalHost;
 import io.varve.engine.internal.metadata.ClusterRow;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.row.RowTable;
-import io.varve.engine.internal.tree.Resolver;
+import io.varve.engine.internal.tree.ResolvedDisk;
 import io.varve.engine.serve.Attachment;
 import io.varve.engine.serve.AttachmentState;
 import io.varve.engine.serve.ClientProcess;
@@ -96,15 +96,15 @@ public final class MigrationRows {
 
   /// Returns the ID of the new migration. The caller holds the locks of the disks' families.
   public UUID begin(
-      List<Resolver.Found> disks,
+      List<ResolvedDisk> disks,
       @Nullable String vm,
       Host target,
       Migration.Mode mode,
       @Nullable ClientProcess process) {
     UUID id = context.newId();
     context.write(tx -> {
-      for (Resolver.Found disk : disks) {
-        UUID pool = disk.site().row().id();
+      for (ResolvedDisk disk : disks) {
+        UUID pool = disk.poolDir().row().id();
         Attachment live = attachments.live(tx, pool, disk.disk().id());
         requireMovable(tx, disk, live);
         DiskOwner owner = owners.claim(tx, pool, disk.disk().id(), vm, target);
@@ -119,9 +119,9 @@ public final class MigrationRows {
     return id;
   }
 
-  private void requireMovable(CatalogTx tx, Resolver.Found disk, @Nullable Attachment live) {
-    UUID pool = disk.site().row().id();
-    if (!disk.site().virtual() || ClusterRow.of(tx, pool).isEmpty()) {
+  private void requireMovable(CatalogTx tx, ResolvedDisk disk, @Nullable Attachment live) {
+    UUID pool = disk.poolDir().row().id();
+    if (!disk.poolDir().virtual() || ClusterRow.of(tx, pool).isEmpty()) {
       throw new RefusedException(
           ProblemCode.NOT_ALLOWED_HERE,
           "disk '%s' is in a pool that other hosts do not share".formatted(disk.address()),

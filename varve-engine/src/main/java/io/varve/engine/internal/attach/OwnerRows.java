@@ -8,9 +8,9 @@ import io.varve.engine.catalog.CatalogTx;
 import io.varve.engine.catalog.DiskRow;
 import io.varve.engine.internal.metadata.ClusterRow;
 import io.varve.engine.internal.pool.Context;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.pool.PoolLocks;
-import io.varve.engine.internal.pool.PoolSite;
-import io.varve.engine.internal.tree.Resolver;
+import io.varve.engine.internal.tree.ResolvedDisk;
 import io.varve.engine.serve.Attachment;
 import io.varve.engine.shared.DiskOwner;
 import io.varve.engine.shared.DiskOwner.State;
@@ -47,19 +47,19 @@ public record OwnerRows(Context context, AttachmentRows attachments) {
         attachments.live(tx, pool, disk));
   }
 
-  public Optional<DiskOwner> of(Resolver.Found disk) {
-    return context.read(tx -> of(tx, disk.site().row().id(), disk.disk().id()));
+  public Optional<DiskOwner> of(ResolvedDisk disk) {
+    return context.read(tx -> of(tx, disk.poolDir().row().id(), disk.disk().id()));
   }
 
   /// The owner of a disk in a shared pool, if it is another host.
-  public Optional<DiskOwner> otherHost(Resolver.Found disk) {
-    return isShared(disk.site())
+  public Optional<DiskOwner> otherHost(ResolvedDisk disk) {
+    return isShared(disk.poolDir())
         ? of(disk).filter(owner -> !isSelf(owner.host()))
         : Optional.empty();
   }
 
-  public boolean isShared(PoolSite site) {
-    return ClusterRow.isShared(context, site);
+  public boolean isShared(PoolDirectory poolDir) {
+    return ClusterRow.isShared(context, poolDir);
   }
 
   /// The owners of a pool's disks.
@@ -121,7 +121,7 @@ public record OwnerRows(Context context, AttachmentRows attachments) {
   }
 
   /// @throws BusyException if another host owns the disk, or QEMU is taking its file to another
-  public void requireChangeable(Resolver.Found disk) {
+  public void requireChangeable(ResolvedDisk disk) {
     of(disk)
         .ifPresent(owner -> {
           requireNoOtherHost(owner);
@@ -151,11 +151,11 @@ public record OwnerRows(Context context, AttachmentRows attachments) {
   }
 
   /// See [Owners#claim].
-  public List<DiskOwner> claim(List<Resolver.Found> disks, @Nullable String vm) {
+  public List<DiskOwner> claim(List<ResolvedDisk> disks, @Nullable String vm) {
     // Not locked in advance, because a server repeats its claims.
     return context.read(tx ->
         disks.stream()
-            .map(disk -> claim(tx, disk.site().row().id(), disk.disk().id(), vm, null))
+            .map(disk -> claim(tx, disk.poolDir().row().id(), disk.disk().id(), vm, null))
             .toList());
   }
 
@@ -214,16 +214,16 @@ public record OwnerRows(Context context, AttachmentRows attachments) {
 
   /// Marks a disk whose VM is starting, until the result is closed. Its VM is still off then, but
   /// its claim must stay.
-  public PoolLocks.Held starting(Resolver.Found disk) throws IOException {
-    return context.locks().reading(disk.site(), startMark(disk));
+  public PoolLocks.Held starting(ResolvedDisk disk) throws IOException {
+    return context.locks().reading(disk.poolDir(), startMark(disk));
   }
 
-  public boolean isStarting(Resolver.Found disk) throws IOException {
-    return context.locks().isTaken(disk.site(), startMark(disk));
+  public boolean isStarting(ResolvedDisk disk) throws IOException {
+    return context.locks().isTaken(disk.poolDir(), startMark(disk));
   }
 
   /// Not the disk's id, which may also be that of its family.
-  private static UUID startMark(Resolver.Found disk) {
+  private static UUID startMark(ResolvedDisk disk) {
     return UUID.nameUUIDFromBytes(("start " + disk.disk().id()).getBytes(StandardCharsets.UTF_8));
   }
 

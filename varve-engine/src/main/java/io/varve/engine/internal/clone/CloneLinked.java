@@ -13,7 +13,7 @@ import io.varve.engine.internal.pool.EmptyLayer;
 import io.varve.engine.internal.pool.Fence;
 import io.varve.engine.internal.pool.LayerFiles;
 import io.varve.engine.internal.pool.Overlays;
-import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.tree.Layers;
 import io.varve.image.qcow2.Qcow2Info;
 import io.varve.image.qcow2.Qcow2Layer;
@@ -57,10 +57,10 @@ public final class CloneLinked extends StepListOperation<CloneLinked.Batch> {
   /// @param base the backing layer, whose chain the caller has checked
   /// @param names unused disk names
   /// @param disks an unused ID for each name
-  public void make(PoolSite site, LayerRow base, List<String> names, List<UUID> disks)
+  public void make(PoolDirectory poolDir, LayerRow base, List<String> names, List<UUID> disks)
       throws IOException {
     Qcow2Info info;
-    try (Qcow2Layer layer = LayerFiles.openToLook(site.file(base))) {
+    try (Qcow2Layer layer = LayerFiles.openToInspect(poolDir.file(base))) {
       LayerFiles.requireLayer(layer, base.id());
       info = layer.info();
     }
@@ -68,19 +68,20 @@ public final class CloneLinked extends StepListOperation<CloneLinked.Batch> {
     long when = Math.max(context.now(), base.frozenMillis() + 1);
     Batch batch = new Batch(base.id(), info.virtualSize(), names, disks, layers, when);
     run(
-        site,
+        poolDir,
         base.family(),
         batch,
-        steps -> steps.step(null, () -> overlays(site, base, info, batch)));
+        steps -> steps.step(null, () -> overlays(poolDir, base, info, batch)));
   }
 
-  private void overlays(PoolSite site, LayerRow base, Qcow2Info info, Batch batch)
+  private void overlays(PoolDirectory poolDir, LayerRow base, Qcow2Info info, Batch batch)
       throws IOException {
-    List<Path> files = batch.layers.stream().map(id -> site.file(PoolSite.fileName(id))).toList();
-    EmptyLayer overlay = EmptyLayer.of(Overlays.on(site, info, base.file(), batch.identity(0)));
-    Fence fence = Fence.of(site, base.family());
+    List<Path> files =
+        batch.layers.stream().map(id -> poolDir.file(PoolDirectory.fileName(id))).toList();
+    EmptyLayer overlay = EmptyLayer.of(Overlays.on(poolDir, info, base.file(), batch.identity(0)));
+    Fence fence = Fence.of(poolDir, base.family());
     List<Path> staged = new ArrayList<>();
-    try (FolderFlush folder = FolderFlush.open(site.folder())) {
+    try (FolderFlush folder = FolderFlush.open(poolDir.folder())) {
       for (int i = 0; i < files.size(); i++) {
         context.step(name(), "overlay");
         try (FileStorage storage = fence.createStaged(files.get(i), LockMode.NONE)) {
@@ -99,7 +100,7 @@ public final class CloneLinked extends StepListOperation<CloneLinked.Batch> {
     }
   }
 
-  private static void commit(CatalogTx tx, PoolSite site, Batch batch) {
+  private static void commit(CatalogTx tx, PoolDirectory poolDir, Batch batch) {
     UUID family = Layers.require(tx, batch.base).family();
     List<DiskRow> disks = new ArrayList<>();
     List<LayerRow> layers = new ArrayList<>();
@@ -107,7 +108,7 @@ public final class CloneLinked extends StepListOperation<CloneLinked.Batch> {
       DiskRow disk =
           new DiskRow(
               batch.disks.get(i),
-              site.row().id(),
+              poolDir.row().id(),
               family,
               batch.names.get(i),
               batch.size,
@@ -124,22 +125,22 @@ public final class CloneLinked extends StepListOperation<CloneLinked.Batch> {
 
   @Override
   protected void list(Steps steps, Batch batch) throws IOException {
-    PoolSite site = steps.site();
+    PoolDirectory poolDir = steps.poolDir();
     if (!steps.recovering()) {
-      steps.commit(tx -> commit(tx, site, batch));
+      steps.commit(tx -> commit(tx, poolDir, batch));
       return;
     }
-    List<UUID> used = filter(batch, layer -> LayerUse.of(site, layer));
+    List<UUID> used = filter(batch, layer -> LayerUse.of(poolDir, layer));
     List<UUID> existing = filter(batch, layer -> LayerFiles.isLayer(steps.file(layer), layer));
     // Skip layers that have been frozen since. A rescan finds the current state of those disks.
-    List<UUID> active = filter(batch, layer -> LayerUse.isActive(site, layer));
+    List<UUID> active = filter(batch, layer -> LayerUse.isActive(poolDir, layer));
     // A used clone proves that the operation completed, and that the metadata is an older copy.
     boolean completed = steps.crashed() && existing.equals(batch.layers) || !used.isEmpty();
     steps
         .onRollback(null, () -> remove(steps.fence(), batch.layers))
         .commitPoint(() -> completed && !active.isEmpty())
         .unlessTaken()
-        .commit(tx -> commit(tx, site, batch.only(active)))
+        .commit(tx -> commit(tx, poolDir, batch.only(active)))
         .step(null, () -> remove(steps.fence(), batch.layers));
   }
 
@@ -159,12 +160,12 @@ public final class CloneLinked extends StepListOperation<CloneLinked.Batch> {
 
   /// Deletes the overlays that are neither recorded nor used.
   private void remove(Fence fence, List<UUID> layers) throws IOException {
-    PoolSite site = fence.site();
-    try (FolderFlush folder = FolderFlush.open(site.folder())) {
+    PoolDirectory poolDir = fence.poolDir();
+    try (FolderFlush folder = FolderFlush.open(poolDir.folder())) {
       for (UUID layer : layers) {
-        Path file = site.file(PoolSite.fileName(layer));
+        Path file = poolDir.file(PoolDirectory.fileName(layer));
         fence.discardStaged(file);
-        if (context.read(tx -> tx.layer(layer)).isEmpty() && !LayerUse.of(site, layer)) {
+        if (context.read(tx -> tx.layer(layer)).isEmpty() && !LayerUse.of(poolDir, layer)) {
           fence.delete(file);
         }
       }

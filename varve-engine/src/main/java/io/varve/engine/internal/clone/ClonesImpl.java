@@ -26,7 +26,7 @@ import io.varve.engine.internal.merge.PromotePlan;
 import io.varve.engine.internal.open.Sources;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.FreeSpaceGuard;
-import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.pool.Problems;
 import io.varve.engine.internal.snapshot.DiskMoments;
 import io.varve.engine.internal.snapshot.storage.DiskSnapshots;
@@ -36,6 +36,7 @@ import io.varve.engine.internal.tree.Family;
 import io.varve.engine.internal.tree.FreeNames;
 import io.varve.engine.internal.tree.Layers;
 import io.varve.engine.internal.tree.Policy;
+import io.varve.engine.internal.tree.ResolvedDisk;
 import io.varve.engine.internal.tree.Resolver;
 import io.varve.engine.internal.tree.Standing;
 import io.varve.engine.model.CloneOutcome;
@@ -118,11 +119,11 @@ public final class ClonesImpl implements Clones {
   }
 
   private List<CloneOutcome> fast(
-      Resolver.Found found, DiskAddress source, List<String> names, List<UUID> disks)
+      ResolvedDisk found, DiskAddress source, List<String> names, List<UUID> disks)
       throws IOException {
-    Policy.require(context, found.site(), Verb.FAST_CLONE);
-    new FreeNames(context).requireForDisks(found.site(), names);
-    FreeSpaceGuard.requireForLayer(context, found.site());
+    Policy.require(context, found.poolDir(), Verb.FAST_CLONE);
+    new FreeNames(context).requireForDisks(found.poolDir(), names);
+    FreeSpaceGuard.requireForLayer(context, found.poolDir());
     boolean taken = source.snapshot() == null;
     String snapshot =
         taken ? diskSnapshots.takeForClone(found, names.getFirst()) : requireStorage(found, source);
@@ -130,11 +131,11 @@ public final class ClonesImpl implements Clones {
     LayerRow base = context.read(tx -> Layers.require(tx, row.layer()));
     if (!taken) {
       // Taking a snapshot would already have checked the chain.
-      Standing.require(context, found.site(), base);
+      Standing.require(context, found.poolDir(), base);
     }
-    cloneLinked.make(found.site(), base, names, disks);
+    cloneLinked.make(found.poolDir(), base, names, disks);
     String from = found.address() + "@" + snapshot;
-    return diskViews.ofNew(found.site(), disks).stream()
+    return diskViews.ofNew(found.poolDir(), disks).stream()
         .map(view -> new CloneOutcome(view, from, taken, 0, 0, 0))
         .toList();
   }
@@ -145,7 +146,7 @@ public final class ClonesImpl implements Clones {
     return operations.onDisk(
         source,
         found -> {
-          Policy.require(context, found.site(), Verb.FULL_CLONE);
+          Policy.require(context, found.poolDir(), Verb.FULL_CLONE);
           CloneOutcome made =
               fast(found, source, List.of(newName), List.of(context.newId())).getFirst();
           UUID job = context.read(tx -> queueFill(tx, found, newName, made));
@@ -153,13 +154,13 @@ public final class ClonesImpl implements Clones {
         });
   }
 
-  private UUID queueFill(CatalogTx tx, Resolver.Found found, String name, CloneOutcome made) {
-    DiskRow disk = tx.disk(found.site().row().id(), name).orElseThrow();
+  private UUID queueFill(CatalogTx tx, ResolvedDisk found, String name, CloneOutcome made) {
+    DiskRow disk = tx.disk(found.poolDir().row().id(), name).orElseThrow();
     UUID taken = made.snapshotTaken() ? Layers.require(tx, disk.activeLayer()).parent() : null;
     return queueFlatten(tx, made.disk().address(), disk, taken);
   }
 
-  private String requireStorage(Resolver.Found found, DiskAddress source) {
+  private String requireStorage(ResolvedDisk found, DiskAddress source) {
     SnapshotRow row = resolver.storageSnapshot(found.disk(), source);
     if (row.kind() != SnapshotKind.STORAGE) {
       throw new RefusedException(
@@ -182,8 +183,8 @@ public final class ClonesImpl implements Clones {
     return Problems.guard(() -> {
       try (DiskMoment moment = moments.of(source);
           Sources.Opened from = open(moment.address())) {
-        Resolver.Found found = resolver.disk(source);
-        PoolSite target = targetPool == null ? found.site() : resolver.pool(targetPool);
+        ResolvedDisk found = resolver.disk(source);
+        PoolDirectory target = targetPool == null ? found.poolDir() : resolver.pool(targetPool);
         Policy.require(context, target, Verb.FULL_CLONE);
         new KnownDamage(context).requireNone(found, moment.address(), RangeSet.ALL);
         return full(from, source, found, newName, target, id);
@@ -210,9 +211,9 @@ public final class ClonesImpl implements Clones {
   private CloneOutcome full(
       Sources.Opened from,
       DiskAddress source,
-      Resolver.Found found,
+      ResolvedDisk found,
       String newName,
-      PoolSite target,
+      PoolDirectory target,
       UUID id)
       throws IOException {
     target.requirePresent();
@@ -244,13 +245,13 @@ public final class ClonesImpl implements Clones {
 
   /// The server flattens only into frozen layers, so take a snapshot and delete it at once.
   private boolean freezeIfServed(DiskAddress disk) throws IOException {
-    Resolver.Found found = resolver.disk(disk);
+    ResolvedDisk found = resolver.disk(disk);
     boolean needed =
         context.read(tx -> FlattenJob.filling(tx, found.disk())).isPresent()
             && connector
                 .writers()
                 .rows()
-                .isWritten(found.site(), Layers.active(context, found.disk()));
+                .isWritten(found.poolDir(), Layers.active(context, found.disk()));
     if (needed) {
       moments.of(disk).close();
     }
@@ -263,7 +264,7 @@ public final class ClonesImpl implements Clones {
         found -> {
           DiskRow row = found.disk();
           FlattenPlan plan = context.read(tx -> FlattenPlan.of(Family.read(tx, row.family()), row));
-          FlattenJob.requireNoneInside(found.site(), plan);
+          FlattenJob.requireNoneInside(found.poolDir(), plan);
           return context.read(
               tx -> queueFlatten(tx, found.address(), row, FlattenJob.taken(tx, row).orElse(null)));
         });
@@ -277,7 +278,7 @@ public final class ClonesImpl implements Clones {
           PromotePlan plan = promote.promote(found);
           return new PromoteOutcome(
               diskViews.of(resolver.again(found.disk().id(), clone)),
-              found.site().row().name() + "/" + plan.owner().name(),
+              found.poolDir().row().name() + "/" + plan.owner().name(),
               plan.names().reversed().stream().map(SnapshotRow::name).toList());
         });
   }

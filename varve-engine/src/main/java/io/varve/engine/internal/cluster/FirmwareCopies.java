@@ -6,9 +6,9 @@ import io.varve.engine.ProblemCode;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.Fence;
 import io.varve.engine.internal.pool.Ownership;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.pool.PoolLocks;
-import io.varve.engine.internal.pool.PoolSite;
-import io.varve.engine.internal.tree.Resolver;
+import io.varve.engine.internal.tree.ResolvedDisk;
 import io.varve.engine.shared.FirmwareCopy;
 import io.varve.engine.vm.VmFile;
 import io.varve.image.storage.FileStorage;
@@ -39,8 +39,8 @@ import org.jspecify.annotations.Nullable;
 record FirmwareCopies(Context context) {
   private static final int MAX_BYTES = 256 << 20;
 
-  private static Path folder(PoolSite site) {
-    return site.root().resolve(PoolSite.FIRMWARE);
+  private static Path folder(PoolDirectory poolDir) {
+    return poolDir.root().resolve(PoolDirectory.FIRMWARE);
   }
 
   private static String digest(byte[] bytes) {
@@ -71,51 +71,51 @@ record FirmwareCopies(Context context) {
   /// Returns `last` if it is still current, or if the guest is changing the files. It stays in the
   /// pool until the next change, because the caller may fail to record its successor.
   @Nullable FirmwareCopy save(
-      Resolver.Found disk, UUID vm, List<VmFile> files, @Nullable FirmwareCopy last)
+      ResolvedDisk disk, UUID vm, List<VmFile> files, @Nullable FirmwareCopy last)
       throws IOException {
     if (files.isEmpty()) {
       return null;
     }
     byte[] content = pack(files);
     String digest = digest(content);
-    Path file = folder(disk.site()).resolve(vm + "-" + digest);
+    Path file = folder(disk.poolDir()).resolve(vm + "-" + digest);
     if (last != null && last.digest().equals(digest) && Files.exists(file)) {
       return last;
     }
     if (!Arrays.equals(content, pack(files))) {
       return last;
     }
-    context.rows().requireWritable(disk.site());
-    try (PoolLocks.Held lock = context.locks().exclusive(disk.site(), disk.disk().family())) {
-      Ownership.ensureSubfolder(folder(disk.site()));
-      lock.fence().write(file, content, Ownership.of(folder(disk.site()))::giveOwnerTo);
+    context.rows().requireWritable(disk.poolDir());
+    try (PoolLocks.Held lock = context.locks().exclusive(disk.poolDir(), disk.disk().family())) {
+      Ownership.ensureSubfolder(folder(disk.poolDir()));
+      lock.fence().write(file, content, Ownership.of(folder(disk.poolDir()))::giveOwnerTo);
       deleteExcept(lock.fence(), vm, List.of(digest, last == null ? digest : last.digest()));
     }
     return new FirmwareCopy(digest, context.config().clock().instant());
   }
 
   /// Deletes all copies of a VM.
-  void delete(PoolSite site, UUID vm) throws IOException {
-    if (!copies(site, vm).isEmpty()) {
-      try (PoolLocks.Held lock = context.locks().wholePool(site)) {
+  void delete(PoolDirectory poolDir, UUID vm) throws IOException {
+    if (!copies(poolDir, vm).isEmpty()) {
+      try (PoolLocks.Held lock = context.locks().wholePool(poolDir)) {
         deleteExcept(lock.fence(), vm, List.of());
       }
     }
   }
 
   private static void deleteExcept(Fence fence, UUID vm, List<String> digests) throws IOException {
-    for (Path file : copies(fence.site(), vm)) {
+    for (Path file : copies(fence.poolDir(), vm)) {
       if (digests.stream().noneMatch(file.toString()::endsWith)) {
         fence.delete(file);
       }
     }
   }
 
-  private static List<Path> copies(PoolSite site, UUID vm) throws IOException {
-    if (!Files.isDirectory(folder(site))) {
+  private static List<Path> copies(PoolDirectory poolDir, UUID vm) throws IOException {
+    if (!Files.isDirectory(folder(poolDir))) {
       return List.of();
     }
-    try (Stream<Path> files = Files.list(folder(site))) {
+    try (Stream<Path> files = Files.list(folder(poolDir))) {
       return files.filter(file -> String.valueOf(file.getFileName()).startsWith(vm + "-")).toList();
     }
   }
@@ -126,8 +126,8 @@ record FirmwareCopies(Context context) {
   }
 
   /// @throws DamagedException if the copy does not match its digest
-  void open(Resolver.Found disk, UUID vm, FirmwareCopy copy, Use use) throws IOException {
-    Path file = folder(disk.site()).resolve(vm + "-" + copy.digest());
+  void open(ResolvedDisk disk, UUID vm, FirmwareCopy copy, Use use) throws IOException {
+    Path file = folder(disk.poolDir()).resolve(vm + "-" + copy.digest());
     byte[] content;
     try (InputStream in = Files.newInputStream(file, LinkOption.NOFOLLOW_LINKS)) {
       content = in.readNBytes(MAX_BYTES);
@@ -138,14 +138,14 @@ record FirmwareCopies(Context context) {
           file + ": the copy of the UEFI variables and TPM state does not match its digest",
           "Define the VM by hand, or restore it from a replica.");
     }
-    context.rows().requireWritable(disk.site());
-    try (PoolLocks.Held lock = context.locks().exclusive(disk.site(), disk.disk().family())) {
+    context.rows().requireWritable(disk.poolDir());
+    try (PoolLocks.Held lock = context.locks().exclusive(disk.poolDir(), disk.disk().family())) {
       List<VmFile> files = new ArrayList<>();
       DataInputStream in = new DataInputStream(new ByteArrayInputStream(content));
       while (in.available() > 0) {
         String name = in.readUTF();
         // It is never published, and disappears with the lock's work folder.
-        Path part = folder(disk.site()).resolve(vm + "." + files.size());
+        Path part = folder(disk.poolDir()).resolve(vm + "." + files.size());
         try (FileStorage storage = lock.fence().createStaged(part, LockMode.NONE)) {
           storage.write(0, ByteBuffer.wrap(in.readNBytes(in.readInt())));
         }

@@ -8,13 +8,14 @@ import io.varve.engine.RefusedException;
 import io.varve.engine.internal.machine.Machine;
 import io.varve.engine.internal.machine.MachineDisk;
 import io.varve.engine.internal.machine.RegisteredVm;
-import io.varve.engine.internal.machine.Runner;
 import io.varve.engine.internal.machine.VmCatalog;
 import io.varve.engine.internal.machine.VmConnector;
 import io.varve.engine.internal.machine.VmDisks;
+import io.varve.engine.internal.machine.VmSession;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.Problems;
 import io.varve.engine.internal.tree.Layers;
+import io.varve.engine.internal.tree.ResolvedDisk;
 import io.varve.engine.internal.tree.Resolver;
 import io.varve.engine.internal.vm.VmsImpl;
 import io.varve.engine.shared.Guests;
@@ -83,9 +84,9 @@ public final class GuestsImpl implements Guests {
     return Problems.guard(() -> {
       vmDisks.requireFinished(vm);
       catalog.requirePools(vm);
-      try (Runner runner = connector.hypervisor(vm)) {
+      try (VmSession session = connector.hypervisor(vm)) {
         if (catalog.require(vm).hasHypervisor()) {
-          return inventory(vmDisks.read(runner));
+          return inventory(vmDisks.read(session));
         }
       } catch (VmGoneException _) {
         // Its guest has left.
@@ -115,20 +116,20 @@ public final class GuestsImpl implements Guests {
 
   private DiskAddress qualified(String export) {
     DiskAddress name = DiskAddress.parse(export);
-    Resolver.Found found = resolver.disk(name);
-    return new DiskAddress(found.site().row().name(), found.disk().name(), name.snapshot());
+    ResolvedDisk found = resolver.disk(name);
+    return new DiskAddress(found.poolDir().row().name(), found.disk().name(), name.snapshot());
   }
 
   private Inventory recorded(String vm) throws IOException {
     Map<DiskAddress, Path> files = new LinkedHashMap<>();
     List<DiskAddress> served = new ArrayList<>();
     RegisteredVm entry = catalog.require(vm);
-    for (Resolver.Found disk : vmDisks.recordedDisks(entry)) {
+    for (ResolvedDisk disk : vmDisks.recordedDisks(entry)) {
       DiskAddress address = DiskAddress.parse(disk.address());
       if (entry.isServed() || connector.writers().serverOf(disk) != null) {
         served.add(address);
       } else {
-        files.put(address, disk.site().file(Layers.active(context, disk.disk())));
+        files.put(address, disk.poolDir().file(Layers.active(context, disk.disk())));
       }
     }
     return new Inventory(files, served);
@@ -137,8 +138,8 @@ public final class GuestsImpl implements Guests {
   @Override
   public <T> T call(String guest, T ifGone, Request<T> request) {
     return Problems.guard(() -> {
-      try (Runner runner = VmConnector.hypervisor(guest, guest)) {
-        return request.run(runner.vm());
+      try (VmSession session = VmConnector.hypervisor(guest, guest)) {
+        return request.run(session.vm());
       } catch (VmGoneException _) {
         return ifGone;
       }
@@ -152,8 +153,8 @@ public final class GuestsImpl implements Guests {
     Problems.guard(() -> {
       // A VM that has not connected to the server yet reports no disks.
       catalog.publisher().joinByName(vm);
-      try (Runner runner = connector.hypervisor(vm)) {
-        catalog.paths().recordFiles(vm, runner.vm().files());
+      try (VmSession session = connector.hypervisor(vm)) {
+        catalog.paths().recordFiles(vm, session.vm().files());
       } catch (VmGoneException _) {
         // Its next snapshot records them.
       }

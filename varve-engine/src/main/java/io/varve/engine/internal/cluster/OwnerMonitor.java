@@ -13,11 +13,11 @@ import io.varve.engine.internal.machine.VmConnector;
 import io.varve.engine.internal.metadata.ClusterRow;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.EngineCall;
-import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.pool.Problems;
 import io.varve.engine.internal.refresh.ChainRefresh;
 import io.varve.engine.internal.tree.Layers;
-import io.varve.engine.internal.tree.Resolver;
+import io.varve.engine.internal.tree.ResolvedDisk;
 import io.varve.engine.internal.vm.VmsImpl;
 import io.varve.engine.model.VmStatus;
 import io.varve.engine.shared.DiskOwner;
@@ -43,7 +43,7 @@ import java.util.stream.Stream;
 final class OwnerMonitor implements Consumer<Consumer<String>> {
 
   /// A disk and its layers, from the active one down.
-  private record Seen(Resolver.Found disk, List<UUID> chain) {}
+  private record Seen(ResolvedDisk disk, List<UUID> chain) {}
 
   private final VmConnector connector;
   private final Definitions definitions;
@@ -69,7 +69,7 @@ final class OwnerMonitor implements Consumer<Consumer<String>> {
   public synchronized void accept(Consumer<String> failures) {
     Set<UUID> used = new HashSet<>();
     for (RegisteredVm vm : Problems.guard(connector.catalog()::all)) {
-      for (Resolver.Found disk : sharedDisks(vm)) {
+      for (ResolvedDisk disk : sharedDisks(vm)) {
         used.add(disk.disk().id());
         attempt(disk, failures, () -> updateRow(disk, vm.name()));
       }
@@ -90,7 +90,7 @@ final class OwnerMonitor implements Consumer<Consumer<String>> {
   /// See [Owners#recordVms].
   void recordVms() throws IOException {
     for (RegisteredVm vm : connector.catalog().all()) {
-      for (Resolver.Found disk : sharedDisks(vm)) {
+      for (ResolvedDisk disk : sharedDisks(vm)) {
         updateRow(disk, vm.name());
       }
     }
@@ -100,7 +100,7 @@ final class OwnerMonitor implements Consumer<Consumer<String>> {
     void run() throws IOException;
   }
 
-  private static void attempt(Resolver.Found disk, Consumer<String> failures, Step step) {
+  private static void attempt(ResolvedDisk disk, Consumer<String> failures, Step step) {
     try {
       Problems.guard(() -> {
         step.run();
@@ -111,9 +111,9 @@ final class OwnerMonitor implements Consumer<Consumer<String>> {
     }
   }
 
-  private List<Resolver.Found> sharedDisks(RegisteredVm vm) {
+  private List<ResolvedDisk> sharedDisks(RegisteredVm vm) {
     return Problems.guard(() ->
-        EngineCall.asOneLook(() ->
+        EngineCall.withCachedRows(() ->
             vm.recordedDisks().stream()
                 .filter(disk -> !disk.address().contains("@"))
                 .map(RecordedDisk::id)
@@ -123,12 +123,12 @@ final class OwnerMonitor implements Consumer<Consumer<String>> {
   }
 
   /// Empty unless the disk is in a shared pool.
-  private Optional<Resolver.Found> find(UUID id) {
+  private Optional<ResolvedDisk> find(UUID id) {
     return context.read(tx ->
         tx.disk(id)
             .filter(disk -> ClusterRow.of(tx, disk.pool()).isPresent())
             .flatMap(disk ->
-                tx.pool(disk.pool()).map(pool -> new Resolver.Found(new PoolSite(pool), disk))));
+                tx.pool(disk.pool()).map(pool -> new ResolvedDisk(new PoolDirectory(pool), disk))));
   }
 
   private List<DiskOwner> ownDisks() {
@@ -140,7 +140,7 @@ final class OwnerMonitor implements Consumer<Consumer<String>> {
             .toList());
   }
 
-  private void updateRow(Resolver.Found disk, String vm) throws IOException {
+  private void updateRow(ResolvedDisk disk, String vm) throws IOException {
     DiskOwner owner = rows.of(disk).orElse(null);
     boolean open = owner != null && owner.isExclusive();
     if (owner != null && open && (owner.state() != State.OPEN || !rows.isSelf(owner.host()))) {
@@ -160,7 +160,7 @@ final class OwnerMonitor implements Consumer<Consumer<String>> {
     if (status == VmStatus.SAVED || (written && !off && status != VmStatus.UNREACHABLE)) {
       rows.claim(List.of(disk), vm);
     } else if (owner == null) {
-      rows.recordStopped(disk.site().row().id(), disk.disk().id(), vm);
+      rows.recordStopped(disk.poolDir().row().id(), disk.disk().id(), vm);
     } else if (open && off && !rows.isStarting(disk) && !isWritten(disk)) {
       // In this order, because a start may have ended since the VM was asked.
       rows.stop(owner);
@@ -168,20 +168,20 @@ final class OwnerMonitor implements Consumer<Consumer<String>> {
   }
 
   /// For a disk that no VM of this host has.
-  private void release(Resolver.Found disk, DiskOwner owner) throws IOException {
+  private void release(ResolvedDisk disk, DiskOwner owner) throws IOException {
     if (owner.state() == State.STOPPED
         || (owner.state() == State.OPEN && !owner.served() && !isWritten(disk))) {
       rows.releaseUnchanged(owner);
     }
   }
 
-  private boolean isWritten(Resolver.Found disk) throws IOException {
-    return ImageUse.of(disk.site().file(Layers.active(context, disk.disk()))).written();
+  private boolean isWritten(ResolvedDisk disk) throws IOException {
+    return ImageUse.of(disk.poolDir().file(Layers.active(context, disk.disk()))).written();
   }
 
   /// A merge on another host leaves this host's VMs with deleted files open, and a snapshot there
   /// leaves their definitions with a frozen layer.
-  private void followChain(Resolver.Found disk) throws IOException {
+  private void followChain(ResolvedDisk disk) throws IOException {
     DiskOwner owner = rows.of(disk).filter(DiskOwner::isExclusive).orElse(null);
     if (owner != null && (owner.state() != State.OPEN || !rows.isSelf(owner.host()))) {
       return;
@@ -197,7 +197,8 @@ final class OwnerMonitor implements Consumer<Consumer<String>> {
             ? owner != null && !owner.served()
             : !Set.copyOf(now.chain()).containsAll(before.chain());
     if (merged) {
-      new ChainRefresh(context, connector, definitions).mergedElsewhere(disk.site(), disk.disk());
+      new ChainRefresh(context, connector, definitions)
+          .mergedElsewhere(disk.poolDir(), disk.disk());
     }
     seen.put(disk.disk().id(), now);
   }

@@ -84,7 +84,7 @@ final class OwnersImpl implements Owners {
 
   @Override
   public @Nullable DiskOwner of(DiskAddress disk) {
-    return Problems.guard(() -> EngineCall.asOneLook(() -> rows.of(resolver.disk(disk))))
+    return Problems.guard(() -> EngineCall.withCachedRows(() -> rows.of(resolver.disk(disk))))
         .orElse(null);
   }
 
@@ -98,7 +98,7 @@ final class OwnersImpl implements Owners {
   @Override
   public List<DiskOwner> ofVm(String vm) {
     return Problems.guard(() ->
-        EngineCall.asOneLook(() -> {
+        EngineCall.withCachedRows(() -> {
           List<UUID> disks =
               connector.catalog().requireListed(vm).recordedDisks().stream()
                   .filter(disk -> !disk.address().contains("@"))

@@ -14,17 +14,18 @@ import io.varve.engine.internal.machine.DiskWriters;
 import io.varve.engine.internal.machine.RecordedDisk;
 import io.varve.engine.internal.machine.RegisteredVm;
 import io.varve.engine.internal.machine.RemovedVms;
-import io.varve.engine.internal.machine.Runner;
 import io.varve.engine.internal.machine.VmCatalog;
 import io.varve.engine.internal.machine.VmConnector;
 import io.varve.engine.internal.machine.VmDisks;
 import io.varve.engine.internal.machine.VmFirmware;
+import io.varve.engine.internal.machine.VmSession;
 import io.varve.engine.internal.metadata.ClusterRow;
 import io.varve.engine.internal.pool.Context;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.pool.PoolLocks;
-import io.varve.engine.internal.pool.PoolSite;
 import io.varve.engine.internal.tree.Layers;
 import io.varve.engine.internal.tree.OwnFiles;
+import io.varve.engine.internal.tree.ResolvedDisk;
 import io.varve.engine.internal.tree.Resolver;
 import io.varve.engine.model.VmCloneChange;
 import io.varve.engine.shared.DiskOwner;
@@ -108,11 +109,11 @@ final class PortableVms {
   }
 
   List<String> pools(PortableVm vm) {
-    return disks(vm).stream().map(disk -> disk.site().row().name()).distinct().sorted().toList();
+    return disks(vm).stream().map(disk -> disk.poolDir().row().name()).distinct().sorted().toList();
   }
 
   VmPower power(String name) throws IOException {
-    try (Runner guest = connector.hypervisor(name)) {
+    try (VmSession guest = connector.hypervisor(name)) {
       if (guest.vm().state() != VmState.OFF) {
         return VmPower.RUNNING;
       }
@@ -133,9 +134,9 @@ final class PortableVms {
   Optional<PortableVm> describe(String name) throws IOException {
     // The disks of a missing pool would look like local files.
     catalog.requirePools(name);
-    try (Runner runner = connector.hypervisor(name)) {
-      StoredVm stored = runner.vm().stored();
-      return stored == null ? Optional.empty() : describe(name, runner.vm(), stored.definition());
+    try (VmSession session = connector.hypervisor(name)) {
+      StoredVm stored = session.vm().stored();
+      return stored == null ? Optional.empty() : describe(name, session.vm(), stored.definition());
     } catch (VmGoneException _) {
       return Optional.empty();
     }
@@ -197,12 +198,13 @@ final class PortableVms {
         .isPresent();
   }
 
-  private Resolver.Found disk(PortableVm vm, UUID id) {
+  private ResolvedDisk disk(PortableVm vm, UUID id) {
     return context
         .read(tx ->
             tx.disk(id)
                 .flatMap(row ->
-                    tx.pool(row.pool()).map(pool -> new Resolver.Found(new PoolSite(pool), row))))
+                    tx.pool(row.pool())
+                        .map(pool -> new ResolvedDisk(new PoolDirectory(pool), row))))
         .orElseThrow(() ->
             new NotFoundException(
                 ProblemCode.DISK_NOT_FOUND,
@@ -211,7 +213,7 @@ final class PortableVms {
                 "Check the pools of this host: varve pool list."));
   }
 
-  private List<Resolver.Found> disks(PortableVm vm) {
+  private List<ResolvedDisk> disks(PortableVm vm) {
     return vm.disks().stream().map(id -> disk(vm, id)).toList();
   }
 
@@ -224,7 +226,7 @@ final class PortableVms {
     }
     disks(vm).forEach(owners::requireChangeable);
     requireNoNamesake(vm);
-    for (Resolver.Found disk : disks(vm)) {
+    for (ResolvedDisk disk : disks(vm)) {
       requireNoForeignWriter(disk);
       dropStalePages(disk);
     }
@@ -235,8 +237,8 @@ final class PortableVms {
     Map<String, Path> files = new TreeMap<>();
     vm.files()
         .forEach((device, id) -> {
-          Resolver.Found disk = disk(vm, id);
-          files.put(device, disk.site().file(Layers.active(context, disk.disk())));
+          ResolvedDisk disk = disk(vm, id);
+          files.put(device, disk.poolDir().file(Layers.active(context, disk.disk())));
         });
     List<VmCloneChange> changes =
         VmConnector.factory(vm.address())
@@ -246,15 +248,15 @@ final class PortableVms {
   }
 
   void requireUnused(PortableVm vm) throws IOException {
-    for (Resolver.Found disk : disks(vm)) {
+    for (ResolvedDisk disk : disks(vm)) {
       requireNoForeignWriter(disk);
     }
   }
 
   /// A host whose server is down does not record that somebody has started its VM.
-  private void requireNoForeignWriter(Resolver.Found disk) throws IOException {
+  private void requireNoForeignWriter(ResolvedDisk disk) throws IOException {
     if (owners.of(disk).filter(DiskOwner::isExclusive).isEmpty()
-        && ImageUse.of(disk.site().file(Layers.active(context, disk.disk()))).written()) {
+        && ImageUse.of(disk.poolDir().file(Layers.active(context, disk.disk()))).written()) {
       throw new BusyException(
           ProblemCode.BUSY,
           "a process writes to disk '" + disk.address() + "'",
@@ -290,8 +292,8 @@ final class PortableVms {
     if (server == null || vm.exports().isEmpty()) {
       return;
     }
-    try (Runner runner = VmConnector.hypervisor(vm.name(), vm.address())) {
-      Objects.requireNonNull(runner.vm().stored()).useServer(DiskWriters.nbdSocket(server));
+    try (VmSession session = VmConnector.hypervisor(vm.name(), vm.address())) {
+      Objects.requireNonNull(session.vm().stored()).useServer(DiskWriters.nbdSocket(server));
     }
   }
 
@@ -299,10 +301,10 @@ final class PortableVms {
   private void requireNoNamesake(PortableVm vm) throws IOException {
     boolean taken =
         catalog.find(vm.name()).filter(own -> !own.guestAddress().equals(vm.address())).isPresent();
-    try (Runner runner = VmConnector.hypervisor(vm.name(), vm.address())) {
+    try (VmSession session = VmConnector.hypervisor(vm.name(), vm.address())) {
       boolean same =
-          runner.vm().served().stream().anyMatch(disk -> vm.exports().contains(disk.name()));
-      for (VmDisk disk : runner.vm().disks()) {
+          session.vm().served().stream().anyMatch(disk -> vm.exports().contains(disk.name()));
+      for (VmDisk disk : session.vm().disks()) {
         LayerRow layer = new OwnFiles(context).layer(disk.file());
         same |= layer != null && vm.disks().contains(layer.disk());
       }
@@ -321,7 +323,8 @@ final class PortableVms {
   void register(PortableVm vm) {
     migratingGuests.connect(vm.name(), vm.address());
     disks(vm)
-        .forEach(disk -> owners.recordArrived(disk.site().row().id(), disk.disk().id(), vm.name()));
+        .forEach(
+            disk -> owners.recordArrived(disk.poolDir().row().id(), disk.disk().id(), vm.name()));
   }
 
   /// Claimed first, so that no other host changes a disk before QEMU has locked it.
@@ -330,7 +333,7 @@ final class PortableVms {
     start(vm, disks(vm).iterator());
   }
 
-  private void start(PortableVm vm, Iterator<Resolver.Found> unmarked) throws IOException {
+  private void start(PortableVm vm, Iterator<ResolvedDisk> unmarked) throws IOException {
     if (unmarked.hasNext()) {
       try (PoolLocks.Held _ = owners.starting(unmarked.next())) {
         start(vm, unmarked);
@@ -339,7 +342,7 @@ final class PortableVms {
     }
     owners.claim(disks(vm), vm.name());
     // Another host may have taken a snapshot while this one was down.
-    for (Resolver.Found disk : disks(vm)) {
+    for (ResolvedDisk disk : disks(vm)) {
       definitions.catchUp(disk, null);
       dropStalePages(disk);
     }
@@ -347,10 +350,10 @@ final class PortableVms {
   }
 
   /// QEMU may read through the page cache, which can be outdated after another host's writes.
-  void dropStalePages(Resolver.Found disk) throws IOException {
+  void dropStalePages(ResolvedDisk disk) throws IOException {
     LayerRow top = Layers.active(context, disk.disk());
     for (LayerRow layer : context.read(tx -> Layers.chain(tx, top))) {
-      try (Fd fd = Fd.open(disk.site().file(layer), 0)) {
+      try (Fd fd = Fd.open(disk.poolDir().file(layer), 0)) {
         PageCache.revalidate(fd, fd.stat());
       } catch (SystemCallException e) {
         // A merge deletes a file before its row. Opening the chain reports any other missing file.
@@ -375,7 +378,7 @@ final class PortableVms {
   }
 
   private boolean usesSharedDisk(String address) throws IOException {
-    try (Runner guest = VmConnector.hypervisor(address, address)) {
+    try (VmSession guest = VmConnector.hypervisor(address, address)) {
       for (VmDisk disk : guest.vm().disks()) {
         LayerRow layer = new OwnFiles(context).layer(disk.file());
         if (layer != null && isShared(layer.disk())) {
@@ -391,7 +394,7 @@ final class PortableVms {
   }
 
   boolean powerOff(String name) throws IOException {
-    try (Runner guest = guest(name)) {
+    try (VmSession guest = guest(name)) {
       if (guest == null || guest.vm().state() == VmState.OFF) {
         return false;
       }
@@ -401,7 +404,7 @@ final class PortableVms {
   }
 
   Optional<Takeovers.LocalCopy> localCopy(String name) throws IOException {
-    try (Runner guest = guest(name)) {
+    try (VmSession guest = guest(name)) {
       StoredVm stored = guest == null ? null : guest.vm().stored();
       if (guest == null || stored == null) {
         return Optional.empty();
@@ -413,7 +416,7 @@ final class PortableVms {
   }
 
   boolean differsOnlyInLayers(String name, PortableVm other) throws IOException {
-    try (Runner guest = guest(name)) {
+    try (VmSession guest = guest(name)) {
       StoredVm stored = guest == null ? null : guest.vm().stored();
       if (guest == null || stored == null) {
         return false;
@@ -430,7 +433,7 @@ final class PortableVms {
   }
 
   void abandon(String name) throws IOException {
-    try (Runner guest = guest(name)) {
+    try (VmSession guest = guest(name)) {
       StoredVm stored = guest == null ? null : guest.vm().stored();
       if (stored != null) {
         stored.undefine();
@@ -440,7 +443,7 @@ final class PortableVms {
   }
 
   /// Finds the guest by its identity alone, because the pools may be unreadable after an eviction.
-  private @Nullable Runner guest(String name) throws IOException {
+  private @Nullable VmSession guest(String name) throws IOException {
     RegisteredVm entry = catalog.find(name).orElse(null);
     if (entry == null || entry.isDamaged() || !entry.hasHypervisor()) {
       return null;

@@ -20,9 +20,9 @@ import io.varve.engine.internal.machine.VmConnector;
 import io.varve.engine.internal.metadata.ClusterRow;
 import io.varve.engine.internal.metadata.HostRow;
 import io.varve.engine.internal.pool.Context;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.pool.PoolFile;
 import io.varve.engine.internal.pool.PoolLocks;
-import io.varve.engine.internal.pool.PoolSite;
 import io.varve.engine.internal.pool.Problems;
 import io.varve.engine.internal.pool.Waits;
 import io.varve.engine.internal.tree.Resolver;
@@ -79,19 +79,19 @@ public record SharedPoolsImpl(
   public List<VarveException> unavailable() {
     return Problems.guard(() -> context.read(CatalogTx::pools)).stream()
         .filter(pool -> pool.kind() == PoolKind.VIRTUAL)
-        .flatMap(pool -> Stream.ofNullable(context.rows().unavailable(new PoolSite(pool))))
+        .flatMap(pool -> Stream.ofNullable(context.rows().unavailable(new PoolDirectory(pool))))
         .toList();
   }
 
   @Override
   public boolean hasUncoordinatedHosts(String pool) {
     return Problems.guard(() -> {
-      PoolSite site = resolver.pool(pool);
-      UUID id = site.row().id();
-      return site.virtual()
+      PoolDirectory poolDir = resolver.pool(pool);
+      UUID id = poolDir.row().id();
+      return poolDir.virtual()
           && context.read(tx -> ClusterRow.of(tx, id)).isEmpty()
           && (context.read(tx -> HostRow.ROWS.in(tx, id).list()).size() > 1
-              || NetworkMount.contains(site.root()));
+              || NetworkMount.contains(poolDir.root()));
     });
   }
 
@@ -103,15 +103,15 @@ public record SharedPoolsImpl(
   @Override
   public SharedPool share(String pool, boolean trust) {
     return Problems.guard(() -> {
-      PoolSite site = resolver.pool(pool);
-      UUID id = site.row().id();
-      if (!site.virtual()) {
+      PoolDirectory poolDir = resolver.pool(pool);
+      UUID id = poolDir.row().id();
+      if (!poolDir.virtual()) {
         throw external(pool);
       }
-      UUID cluster = requireOwnCluster(pool, site.requirePoolFile().cluster());
+      UUID cluster = requireOwnCluster(pool, poolDir.requirePoolFile().cluster());
       context.write(tx -> ClusterRow.set(tx, id, cluster, trust));
-      writePoolFile(site, cluster);
-      return view(site.row(), context.read(tx -> ClusterRow.of(tx, id)).orElseThrow());
+      writePoolFile(poolDir, cluster);
+      return view(poolDir.row(), context.read(tx -> ClusterRow.of(tx, id)).orElseThrow());
     });
   }
 
@@ -170,8 +170,8 @@ public record SharedPoolsImpl(
       if (find(folder) == null) {
         requireSafe(folder, trust);
         PoolsImpl.makeFolder(folder);
-        PoolSite site =
-            new PoolSite(
+        PoolDirectory poolDir =
+            new PoolDirectory(
                 new PoolRow(
                     context.newId(),
                     spec.name(),
@@ -179,7 +179,7 @@ public record SharedPoolsImpl(
                     spec.kind(),
                     spec.profile(),
                     0));
-        try (PoolLocks.Held _ = lockCreation(site)) {
+        try (PoolLocks.Held _ = lockCreation(poolDir)) {
           if (find(folder) == null) {
             requireNoUnsharedPool(folder);
             return share(pools.create(spec).name(), trust);
@@ -208,16 +208,16 @@ public record SharedPoolsImpl(
     }
   }
 
-  private PoolLocks.Held lockCreation(PoolSite site) throws IOException {
+  private PoolLocks.Held lockCreation(PoolDirectory poolDir) throws IOException {
     for (long i = CREATION_WAIT.dividedBy(POLL); i > 0; i--) {
-      PoolLocks.Held held = context.locks().tryJob(site, CREATION);
+      PoolLocks.Held held = context.locks().tryJob(poolDir, CREATION);
       if (held != null) {
         return held;
       }
       Waits.pause(context.config(), POLL);
     }
     throw new BusyException(
-        ProblemCode.BUSY, "another host is creating a pool in " + site.root(), "Try again.");
+        ProblemCode.BUSY, "another host is creating a pool in " + poolDir.root(), "Try again.");
   }
 
   @Override
@@ -247,9 +247,9 @@ public record SharedPoolsImpl(
   @Override
   public void unshare(String pool) {
     Problems.guard(() -> {
-      PoolSite site = resolver.pool(pool);
-      UUID id = site.row().id();
-      site.requirePresent();
+      PoolDirectory poolDir = resolver.pool(pool);
+      UUID id = poolDir.row().id();
+      poolDir.requirePresent();
       OwnerRows owners = new OwnerRows(context, connector.writers().rows());
       context.write(tx -> {
         if (ClusterRow.of(tx, id).isPresent()) {
@@ -258,21 +258,21 @@ public record SharedPoolsImpl(
           ClusterRow.set(tx, id, null, false);
         }
       });
-      writePoolFile(site, null);
+      writePoolFile(poolDir, null);
       return true;
     });
   }
 
-  private void writePoolFile(PoolSite site, @Nullable UUID cluster) throws IOException {
-    if (site.virtual() && !Objects.equals(site.requirePoolFile().cluster(), cluster)) {
+  private void writePoolFile(PoolDirectory poolDir, @Nullable UUID cluster) throws IOException {
+    if (poolDir.virtual() && !Objects.equals(poolDir.requirePoolFile().cluster(), cluster)) {
       context
           .locks()
           .withAnyFence(
-              site,
+              poolDir,
               fence ->
                   fence.write(
-                      site.root().resolve(PoolFile.FILE_NAME),
-                      site.requirePoolFile().withCluster(cluster).bytes()));
+                      poolDir.root().resolve(PoolFile.FILE_NAME),
+                      poolDir.requirePoolFile().withCluster(cluster).bytes()));
     }
   }
 

@@ -20,7 +20,7 @@ import io.varve.engine.internal.metadata.ClusterRow;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.EngineCall;
 import io.varve.engine.internal.pool.Fence;
-import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.pool.Problems;
 import io.varve.engine.internal.row.RowType;
 import io.varve.engine.internal.tree.Layers;
@@ -137,21 +137,21 @@ public final class TakeoversImpl implements Takeovers {
 
   @Override
   public LockMonitor monitorLocks() {
-    return new SentinelLocks(() -> EngineCall.asOneLook(this::openOnNfs), Fence::stillLocks);
+    return new SentinelLocks(() -> EngineCall.withCachedRows(this::openOnNfs), Fence::stillLocks);
   }
 
   private List<SentinelLocks.OpenDisk> openOnNfs() throws IOException {
     List<SentinelLocks.OpenDisk> open = new ArrayList<>();
     for (PoolRow pool : context.read(CatalogTx::pools)) {
-      PoolSite site = new PoolSite(pool);
-      if (!site.virtual() || !NfsMount.contains(site.root())) {
+      PoolDirectory poolDir = new PoolDirectory(pool);
+      if (!poolDir.virtual() || !NfsMount.contains(poolDir.root())) {
         continue;
       }
       for (DiskOwner owner : context.read(tx -> owners.all(tx, pool.id()))) {
         if (owner.isExclusive() && owners.isSelf(owner.host())) {
           DiskRow disk = resolver.again(owner.disk(), owner.address()).disk();
-          Path file = site.file(Layers.active(context, disk));
-          open.add(new SentinelLocks.OpenDisk(disk.id(), owner.address(), site.root(), file));
+          Path file = poolDir.file(Layers.active(context, disk));
+          open.add(new SentinelLocks.OpenDisk(disk.id(), owner.address(), poolDir.root(), file));
         }
       }
     }
@@ -223,7 +223,7 @@ public final class TakeoversImpl implements Takeovers {
 
   @Override
   public @Nullable PortableVm describe(String vm) {
-    return Problems.guard(() -> EngineCall.asOneLook(() -> vms.describe(vm))).orElse(null);
+    return Problems.guard(() -> EngineCall.withCachedRows(() -> vms.describe(vm))).orElse(null);
   }
 
   @Override

@@ -10,11 +10,11 @@ import io.varve.engine.internal.lifecycle.PendingRemark;
 import io.varve.engine.internal.open.Sources;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.LayerFiles;
-import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.tree.ComputeSnapshots;
 import io.varve.engine.internal.tree.Layers;
 import io.varve.engine.internal.tree.Policy;
-import io.varve.engine.internal.tree.Resolver;
+import io.varve.engine.internal.tree.ResolvedDisk;
 import io.varve.engine.model.ApplySpec;
 import io.varve.engine.policy.Verb;
 import io.varve.image.chain.Chain;
@@ -56,8 +56,8 @@ final class ApplyInside {
   }
 
   /// Receives the stream as a new snapshot. Returns true if the disk was reverted to it.
-  boolean change(Resolver.Found found, String name) throws IOException {
-    Policy.require(deps.context(), found.site(), Verb.COMPUTE_SNAPSHOT);
+  boolean change(ResolvedDisk found, String name) throws IOException {
+    Policy.require(deps.context(), found.poolDir(), Verb.COMPUTE_SNAPSHOT);
     requireNoBitmaps(found);
     DiffHeader header = stream.header();
     if (ComputeSnapshots.find(inside(found), name).isPresent()) {
@@ -72,7 +72,7 @@ final class ApplyInside {
       throw ApplyStream.movedOn(found, base.name());
     }
     SnapshotRequest request = SnapshotRequest.ofDisk(name, now()).withOrigin(origin);
-    Path image = found.site().file(Layers.active(deps.context(), found.disk()));
+    Path image = found.poolDir().file(Layers.active(deps.context(), found.disk()));
     Path folder = LayerFiles.folderOf(image);
     InternalSnapshot made =
         deps.receiveInside()
@@ -100,13 +100,13 @@ final class ApplyInside {
   }
 
   /// The stream's resulting snapshot if an earlier run has stored it, otherwise null.
-  @Nullable InternalSnapshot there(Resolver.Found found) throws IOException {
+  @Nullable InternalSnapshot there(ResolvedDisk found) throws IOException {
     return copyOf(found, origin);
   }
 
   /// Resumes a run that was interrupted between storing and reverting, unless the disk has changed
   /// since. Returns true if the disk is now at the received snapshot.
-  boolean goOn(Resolver.Found found, InternalSnapshot there) throws IOException {
+  boolean resume(ResolvedDisk found, InternalSnapshot there) throws IOException {
     if (spec.stay() || isUnchangedSince(found, there)) {
       return !spec.stay();
     }
@@ -121,7 +121,7 @@ final class ApplyInside {
     return true;
   }
 
-  private void revertTo(Resolver.Found found, InternalSnapshot made) throws IOException {
+  private void revertTo(ResolvedDisk found, InternalSnapshot made) throws IOException {
     String kept = spec.keepAs();
     if (kept != null) {
       deps.compute().create(found, kept, PendingRemark.NONE);
@@ -130,17 +130,17 @@ final class ApplyInside {
   }
 
   /// Atomically creates a disk whose first snapshot has the stream's contents.
-  static Resolver.Found make(
+  static ResolvedDisk make(
       StreamDependencies deps,
-      PoolSite site,
+      PoolDirectory poolDir,
       String disk,
       String name,
       DiffReader stream,
       UUID origin)
       throws IOException {
     Context context = deps.context();
-    Policy.require(context, site, Verb.COMPUTE_SNAPSHOT);
-    MakeDisk.Plan plan = deps.makeDisk().plan(site, Names.check("disk", disk), false);
+    Policy.require(context, poolDir, Verb.COMPUTE_SNAPSHOT);
+    MakeDisk.Plan plan = deps.makeDisk().plan(poolDir, Names.check("disk", disk), false);
     MakeDisk.Filler<Boolean> filler =
         (file, identity) -> {
           Qcow2Create.create(
@@ -153,21 +153,22 @@ final class ApplyInside {
           }
           return true;
         };
-    deps.operations().inPool(site, plan.family(), () -> deps.makeDisk().make(plan, filler));
-    return deps.resolver().again(plan.disk(), DiskAddress.disk(site.row().name(), disk));
+    deps.operations().inPool(poolDir, plan.family(), () -> deps.makeDisk().make(plan, filler));
+    return deps.resolver().again(plan.disk(), DiskAddress.disk(poolDir.row().name(), disk));
   }
 
-  private Qcow2Layer openImage(Resolver.Found found) throws IOException {
-    return LayerFiles.openToLook(found.site().file(Layers.active(deps.context(), found.disk())));
+  private Qcow2Layer openImage(ResolvedDisk found) throws IOException {
+    return LayerFiles.openToInspect(
+        found.poolDir().file(Layers.active(deps.context(), found.disk())));
   }
 
-  private List<InternalSnapshot> inside(Resolver.Found found) throws IOException {
+  private List<InternalSnapshot> inside(ResolvedDisk found) throws IOException {
     try (Qcow2Layer image = openImage(found)) {
       return image.snapshots().list();
     }
   }
 
-  private void requireNoBitmaps(Resolver.Found found) throws IOException {
+  private void requireNoBitmaps(ResolvedDisk found) throws IOException {
     try (Qcow2Layer image = openImage(found)) {
       List<BitmapState> bitmaps = image.bitmaps().list();
       if (!bitmaps.isEmpty()) {
@@ -185,7 +186,7 @@ final class ApplyInside {
     }
   }
 
-  private boolean isUnchangedSince(Resolver.Found found, InternalSnapshot snapshot)
+  private boolean isUnchangedSince(ResolvedDisk found, InternalSnapshot snapshot)
       throws IOException {
     try (Qcow2Layer image = openImage(found)) {
       return image.snapshots().isDisk(snapshot);
@@ -193,7 +194,7 @@ final class ApplyInside {
   }
 
   /// The newest snapshot that is this one or a copy of it.
-  private @Nullable InternalSnapshot copyOf(Resolver.Found found, UUID id) throws IOException {
+  private @Nullable InternalSnapshot copyOf(ResolvedDisk found, UUID id) throws IOException {
     return inside(found).reversed().stream()
         .filter(s ->
             ComputeSnapshots.isCopyOf(s, id) || ComputeSnapshots.idOf(found.disk(), s).equals(id))
@@ -202,7 +203,7 @@ final class ApplyInside {
   }
 
   /// Finds the stream's base snapshot, by the same rules as [StreamBase].
-  private InternalSnapshot base(Resolver.Found found, DiffHeader header) throws IOException {
+  private InternalSnapshot base(ResolvedDisk found, DiffHeader header) throws IOException {
     String trusted = spec.trustBase();
     if (trusted != null) {
       return named(found, trusted);
@@ -231,17 +232,17 @@ final class ApplyInside {
     return named(found, name);
   }
 
-  private InternalSnapshot named(Resolver.Found found, String name) throws IOException {
+  private InternalSnapshot named(ResolvedDisk found, String name) throws IOException {
     try (Qcow2Layer image = openImage(found)) {
       return ComputeSnapshots.find(image, name, address(found, name));
     }
   }
 
-  private static DiskAddress address(Resolver.Found found, @Nullable String snapshot) {
-    return new DiskAddress(found.site().row().name(), found.disk().name(), snapshot);
+  private static DiskAddress address(ResolvedDisk found, @Nullable String snapshot) {
+    return new DiskAddress(found.poolDir().row().name(), found.disk().name(), snapshot);
   }
 
-  private boolean has(Resolver.Found found, @Nullable String snapshot, long size, byte[] expected)
+  private boolean has(ResolvedDisk found, @Nullable String snapshot, long size, byte[] expected)
       throws IOException {
     try (Sources.Opened opened =
         deps.sources().open(found, address(found, snapshot), false, UnaryOperator.identity())) {

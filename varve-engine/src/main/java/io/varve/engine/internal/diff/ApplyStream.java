@@ -18,11 +18,12 @@ import io.varve.engine.internal.open.Sources;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.FreeSpaceGuard;
 import io.varve.engine.internal.pool.Overlays;
-import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.tree.DiskChanges;
 import io.varve.engine.internal.tree.FreeNames;
 import io.varve.engine.internal.tree.Layers;
 import io.varve.engine.internal.tree.Policy;
+import io.varve.engine.internal.tree.ResolvedDisk;
 import io.varve.engine.internal.tree.Resolver;
 import io.varve.engine.model.ApplyOutcome;
 import io.varve.engine.model.ApplySpec;
@@ -96,14 +97,14 @@ public final class ApplyStream {
     if (origin == null) {
       throw new DiffStreamException("the stream has no id for its result");
     }
-    Resolver.Found found = find(header);
+    ResolvedDisk found = find(header);
     if (found == null) {
       return makeDisk(stream, origin);
     }
-    if (!spec.stay() || !found.site().virtual()) {
+    if (!spec.stay() || !found.poolDir().virtual()) {
       deps.definitions().requireNotSaved(List.of(found));
     }
-    if (!found.site().virtual()) {
+    if (!found.poolDir().virtual()) {
       return applyInside(stream, origin);
     }
     SnapshotRow there = new CopyOfSnapshot(deps.context(), found).find(origin);
@@ -111,12 +112,12 @@ public final class ApplyStream {
       readToEnd(stream);
       return outcome(found, there.name(), true, resume(there), stream, false);
     }
-    Policy.require(deps.context(), found.site(), Verb.STORAGE_SNAPSHOT);
+    Policy.require(deps.context(), found.poolDir(), Verb.STORAGE_SNAPSHOT);
     requireBase(header, found);
     return receive(stream, origin, found);
   }
 
-  private static void requireBase(DiffHeader header, Resolver.Found found) {
+  private static void requireBase(DiffHeader header, ResolvedDisk found) {
     if (!header.hasBase()) {
       throw new AlreadyExistsException(
           ProblemCode.DISK_EXISTS,
@@ -147,13 +148,13 @@ public final class ApplyStream {
             });
   }
 
-  private ApplyOutcome applyInside(ApplyInside inside, DiffReader stream, Resolver.Found found)
+  private ApplyOutcome applyInside(ApplyInside inside, DiffReader stream, ResolvedDisk found)
       throws IOException {
     deps.operations().requireNoGuest(List.of(found));
     InternalSnapshot there = inside.there(found);
     if (there != null) {
       readToEnd(stream);
-      return outcome(found, there.name(), true, inside.goOn(found, there), stream, false);
+      return outcome(found, there.name(), true, inside.resume(found, there), stream, false);
     }
     requireBase(stream.header(), found);
     String name = snapshotName(stream.header());
@@ -171,13 +172,13 @@ public final class ApplyStream {
       };
 
   /// The target; null if it must be created.
-  private Resolver.@Nullable Found find(DiffHeader header) throws IOException {
+  private @Nullable ResolvedDisk find(DiffHeader header) throws IOException {
     try {
       // Recover interrupted operations first. One may already have received this stream.
       String pool = target.pool();
       deps.journal()
           .recoverUnborn(
-              pool == null ? deps.resolver().disk(target).site() : deps.resolver().pool(pool));
+              pool == null ? deps.resolver().disk(target).poolDir() : deps.resolver().pool(pool));
       return deps.operations().onDisk(target, found -> found);
     } catch (NotFoundException e) {
       if (header.hasBase() || e.code() != ProblemCode.DISK_NOT_FOUND) {
@@ -196,20 +197,20 @@ public final class ApplyStream {
     }
   }
 
-  private ApplyOutcome receive(DiffReader stream, UUID origin, Resolver.Found before)
+  private ApplyOutcome receive(DiffReader stream, UUID origin, ResolvedDisk before)
       throws IOException {
     DiffHeader header = stream.header();
     String name = snapshotName(header);
     SnapshotRow base = new StreamBase(deps, before, header, spec.trustBase()).find();
     // Reread the disk, because finding the base may have taken a snapshot of it.
-    Resolver.Found found = deps.resolver().again(before.disk().id(), target);
+    ResolvedDisk found = deps.resolver().again(before.disk().id(), target);
     boolean move = !spec.stay();
     if (move) {
       requireMovable(found, base);
     }
     deps.context().write(tx -> requireFree(tx, found, name));
     String owner = deps.context().read(tx -> Layers.requireDisk(tx, base.disk())).name();
-    DiskAddress baseAddress = new DiskAddress(found.site().row().name(), owner, base.name());
+    DiskAddress baseAddress = new DiskAddress(found.poolDir().row().name(), owner, base.name());
     try (Sources.Opened opened =
         deps.operations()
             .opening(
@@ -220,7 +221,7 @@ public final class ApplyStream {
       LayerRow layer = deps.context().read(tx -> Layers.require(tx, base.layer()));
       ReceiveSnapshot.Plan plan =
           new ReceiveSnapshot.Plan(
-              found.site(),
+              found.poolDir(),
               found.disk(),
               layer,
               deps.context().newId(),
@@ -228,14 +229,14 @@ public final class ApplyStream {
               name,
               origin,
               Overlays.shape(
-                  found.site(), ((Qcow2Layer) opened.chain().top()).info(), header.toSize()),
+                  found.poolDir(), ((Qcow2Layer) opened.chain().top()).info(), header.toSize()),
               remark,
               taken);
       deps.receive()
           .receive(
               plan,
               opened,
-              chain -> fill(deps.context(), found.site().folder(), stream, chain),
+              chain -> fill(deps.context(), found.poolDir().folder(), stream, chain),
               tx -> requireFree(tx, found, name));
     }
     boolean moved = move && moveTo(found, name, base);
@@ -245,15 +246,15 @@ public final class ApplyStream {
   private ApplyOutcome makeDisk(DiffReader stream, UUID origin) throws IOException {
     DiffHeader header = stream.header();
     Context context = deps.context();
-    PoolSite site = deps.resolver().pool(poolName());
+    PoolDirectory poolDir = deps.resolver().pool(poolName());
     String name = snapshotName(header);
-    if (!site.virtual()) {
-      Resolver.Found made = ApplyInside.make(deps, site, target.disk(), name, stream, origin);
+    if (!poolDir.virtual()) {
+      ResolvedDisk made = ApplyInside.make(deps, poolDir, target.disk(), name, stream, origin);
       return outcome(made, name, false, true, stream, stream.result() != null);
     }
-    Policy.require(context, site, Verb.STORAGE_SNAPSHOT);
+    Policy.require(context, poolDir, Verb.STORAGE_SNAPSHOT);
     UUID disk = context.newId();
-    UUID pool = site.row().id();
+    UUID pool = poolDir.row().id();
     DiskRow row =
         new DiskRow(
             disk,
@@ -267,7 +268,7 @@ public final class ApplyStream {
             0);
     ReceiveSnapshot.Plan plan =
         new ReceiveSnapshot.Plan(
-            site,
+            poolDir,
             row,
             null,
             context.newId(),
@@ -275,20 +276,20 @@ public final class ApplyStream {
             name,
             origin,
             Qcow2CreateOptions.ofSize(header.toSize())
-                .withExtendedL2(Overlays.extendedL2(site, DiskSpec.DEFAULT_CLUSTER_SIZE, 3)),
+                .withExtendedL2(Overlays.extendedL2(poolDir, DiskSpec.DEFAULT_CLUSTER_SIZE, 3)),
             remark,
             taken);
     deps.receive()
         .receive(
             plan,
             null,
-            chain -> fill(deps.context(), site.folder(), stream, chain),
+            chain -> fill(deps.context(), poolDir.folder(), stream, chain),
             tx -> {
               if (tx.disk(pool, row.name()).isPresent()) {
-                throw FreeNames.diskExists(site, row.name());
+                throw FreeNames.diskExists(poolDir, row.name());
               }
             });
-    Resolver.Found made = new Resolver.Found(site, row);
+    ResolvedDisk made = new ResolvedDisk(poolDir, row);
     return outcome(made, name, false, true, stream, stream.result() != null);
   }
 
@@ -314,13 +315,13 @@ public final class ApplyStream {
     return Names.check("snapshot", wanted);
   }
 
-  private static void requireFree(CatalogTx tx, Resolver.Found found, String name) {
+  private static void requireFree(CatalogTx tx, ResolvedDisk found, String name) {
     if (tx.snapshot(found.disk().id(), name).isPresent()) {
       throw nameTaken(found, name);
     }
   }
 
-  static AlreadyExistsException nameTaken(Resolver.Found found, String name) {
+  static AlreadyExistsException nameTaken(ResolvedDisk found, String name) {
     return new AlreadyExistsException(
         ProblemCode.SNAPSHOT_EXISTS,
         "a snapshot '" + found.address() + "@" + name + "' exists already, with other content",
@@ -355,14 +356,14 @@ public final class ApplyStream {
     }
   }
 
-  private void requireMovable(Resolver.Found found, SnapshotRow base) throws IOException {
+  private void requireMovable(ResolvedDisk found, SnapshotRow base) throws IOException {
     if (spec.keepAs() != null || spec.discard() || isUnchangedSince(found, base)) {
       return;
     }
     throw movedOn(found, base.name());
   }
 
-  static RefusedException movedOn(Resolver.Found found, String base) {
+  static RefusedException movedOn(ResolvedDisk found, String base) {
     return new RefusedException(
         ProblemCode.NOT_THE_BASE,
         "disk '"
@@ -375,12 +376,12 @@ public final class ApplyStream {
   }
 
   /// True if the disk is unchanged since the snapshot.
-  private boolean isUnchangedSince(Resolver.Found found, SnapshotRow snapshot) throws IOException {
+  private boolean isUnchangedSince(ResolvedDisk found, SnapshotRow snapshot) throws IOException {
     return DiskChanges.equalsSnapshot(deps.context(), found, snapshot);
   }
 
   /// Reverts the disk to the received snapshot, after rechecking it for changes under the lock.
-  private boolean moveTo(Resolver.Found before, String name, SnapshotRow base) {
+  private boolean moveTo(ResolvedDisk before, String name, SnapshotRow base) {
     return deps.operations()
         .onDisk(
             target,
@@ -395,11 +396,11 @@ public final class ApplyStream {
             });
   }
 
-  private void revert(Resolver.Found found, SnapshotRow to) throws IOException {
+  private void revert(ResolvedDisk found, SnapshotRow to) throws IOException {
     deps.operations().requireNoGuest(List.of(found));
     LayerRow layer = deps.context().read(tx -> Layers.require(tx, to.layer()));
     deps.revert().revert(found, layer, spec.keepAs());
-    deps.reaper().collect(found.site(), found.disk().family(), false);
+    deps.reaper().collect(found.poolDir(), found.disk().family(), false);
   }
 
   /// Resumes a run that was interrupted between storing and moving. A disk that has changed since
@@ -429,7 +430,7 @@ public final class ApplyStream {
   }
 
   private static ApplyOutcome outcome(
-      Resolver.Found found,
+      ResolvedDisk found,
       String name,
       boolean already,
       boolean moved,

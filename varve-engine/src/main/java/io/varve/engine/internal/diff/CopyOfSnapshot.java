@@ -5,9 +5,9 @@ import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.catalog.SnapshotRow;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.LayerFiles;
-import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.tree.Beneath;
-import io.varve.engine.internal.tree.Resolver;
+import io.varve.engine.internal.tree.ResolvedDisk;
 import io.varve.engine.model.SnapshotKind;
 import io.varve.image.qcow2.format.VarveIdentity;
 import java.io.IOException;
@@ -19,9 +19,9 @@ import org.jspecify.annotations.Nullable;
 /// header.
 public final class CopyOfSnapshot {
   private final Context context;
-  private final Resolver.Found found;
+  private final ResolvedDisk found;
 
-  CopyOfSnapshot(Context context, Resolver.Found found) {
+  CopyOfSnapshot(Context context, ResolvedDisk found) {
     this.context = context;
     this.found = found;
   }
@@ -50,7 +50,7 @@ public final class CopyOfSnapshot {
     }
     // Newest first, because that is usually the base.
     for (SnapshotRow row : rows) {
-      if (id.equals(origin(context, found.site(), row))) {
+      if (id.equals(origin(context, found.poolDir(), row))) {
         return row;
       }
     }
@@ -58,12 +58,12 @@ public final class CopyOfSnapshot {
   }
 
   /// The id at the source of a received storage snapshot; null for any other snapshot.
-  public static @Nullable UUID origin(Context context, PoolSite site, SnapshotRow row)
+  public static @Nullable UUID origin(Context context, PoolDirectory poolDir, SnapshotRow row)
       throws IOException {
     LayerRow layer = context.read(tx -> tx.layer(row.layer())).orElse(null);
     if (layer == null || row.kind() != SnapshotKind.STORAGE) {
       return null;
     }
-    return LayerFiles.identity(site.file(layer)).map(VarveIdentity::origin).orElse(null);
+    return LayerFiles.identity(poolDir.file(layer)).map(VarveIdentity::origin).orElse(null);
   }
 }

@@ -12,11 +12,12 @@ import io.varve.engine.internal.integrity.OutsideChanges;
 import io.varve.engine.internal.job.OperationRunner;
 import io.varve.engine.internal.open.Sources;
 import io.varve.engine.internal.pool.Context;
-import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.pool.Problems;
 import io.varve.engine.internal.space.RangeSet;
 import io.varve.engine.internal.tree.ComputeSnapshots;
 import io.varve.engine.internal.tree.Layers;
+import io.varve.engine.internal.tree.ResolvedDisk;
 import io.varve.engine.internal.tree.Resolver;
 import io.varve.engine.model.SnapshotKind;
 import io.varve.image.diff.DiffOp;
@@ -46,7 +47,7 @@ public record DiffSource(@Nullable State from, State to, DiffOp.Sides sides)
   /// @param createdMillis the snapshot's time, or 0 for a disk
   public record State(
       Sources.Opened opened,
-      Resolver.Found found,
+      ResolvedDisk found,
       String address,
       List<UUID> layers,
       @Nullable UUID id,
@@ -100,18 +101,18 @@ public record DiffSource(@Nullable State from, State to, DiffOp.Sides sides)
   ///   damaged
   public void requireUndamaged(Context context) throws IOException {
     UUID base = from == null ? null : from.layers.getFirst();
-    new KnownDamage(context).requireNone(to.found.site(), to.layers.getFirst(), base);
+    new KnownDamage(context).requireNone(to.found.poolDir(), to.layers.getFirst(), base);
   }
 
   /// Refuses a state that another program has changed, because the difference would lack that. A
   /// pool that this process can only read is not verified.
   void requireUnmodified(Context context) throws IOException {
     for (State state : from == null ? List.of(to) : List.of(from, to)) {
-      PoolSite site = state.found.site();
-      if (site.virtual()
-          && context.rows().hostRefusal(site) == null
-          && Files.isWritable(site.root())) {
-        new OutsideChanges(context, site).requireNone(state.layers.getFirst());
+      PoolDirectory poolDir = state.found.poolDir();
+      if (poolDir.virtual()
+          && context.rows().hostRefusal(poolDir) == null
+          && Files.isWritable(poolDir.root())) {
+        new OutsideChanges(context, poolDir).requireNone(state.layers.getFirst());
       }
     }
   }
@@ -140,7 +141,7 @@ public record DiffSource(@Nullable State from, State to, DiffOp.Sides sides)
   }
 
   private static State describe(
-      Context context, Resolver.Found found, DiskAddress address, Sources.Opened opened) {
+      Context context, ResolvedDisk found, DiskAddress address, Sources.Opened opened) {
     String name = address.snapshot();
     LayerRow top = null;
     UUID id = null;
@@ -182,7 +183,7 @@ public record DiffSource(@Nullable State from, State to, DiffOp.Sides sides)
   private static List<DiffOp.Range> accepted(Context context, State base) {
     RangeSet ranges =
         Optional.ofNullable(base.id)
-            .flatMap(id -> AcceptedChange.of(context, base.found.site(), id))
+            .flatMap(id -> AcceptedChange.of(context, base.found.poolDir(), id))
             .map(AcceptedChange::ranges)
             .orElse(RangeSet.NONE);
     return IntStream.range(0, ranges.count())

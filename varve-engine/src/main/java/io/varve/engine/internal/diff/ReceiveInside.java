@@ -8,11 +8,11 @@ import io.varve.engine.internal.journal.Steps;
 import io.varve.engine.internal.open.NewImage;
 import io.varve.engine.internal.open.OpenChain;
 import io.varve.engine.internal.pool.Context;
-import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.snapshot.compute.OfflineComputeSnapshot;
 import io.varve.engine.internal.tree.ComputeSnapshots;
 import io.varve.engine.internal.tree.Layers;
-import io.varve.engine.internal.tree.Resolver;
+import io.varve.engine.internal.tree.ResolvedDisk;
 import io.varve.image.chain.Chain;
 import io.varve.image.qcow2.InternalSnapshot;
 import io.varve.image.qcow2.Qcow2Layer;
@@ -44,17 +44,17 @@ public final class ReceiveInside extends StepListOperation<ReceiveInside.Receive
   /// @param request the name and origin
   /// @param content writes the changes to a chain that presents the new state
   public InternalSnapshot receive(
-      Resolver.Found found,
+      ResolvedDisk found,
       InternalSnapshot base,
       long size,
       SnapshotRequest request,
       ReceiveSnapshot.Content content)
       throws IOException {
-    PoolSite site = found.site();
+    PoolDirectory poolDir = found.poolDir();
     LayerRow active = Layers.active(context, found.disk());
     List<InternalSnapshot> made = new ArrayList<>();
     run(
-        site,
+        poolDir,
         found.disk().family(),
         new Received(
             found.disk().id(), active.file(), request.origin(), request.when().toEpochMilli()),
@@ -63,7 +63,8 @@ public final class ReceiveInside extends StepListOperation<ReceiveInside.Receive
                 "fill",
                 () -> {
                   try (Chain chain =
-                      new OpenChain(context, site, active).open(true, UnaryOperator.identity())) {
+                      new OpenChain(context, poolDir, active)
+                          .open(true, UnaryOperator.identity())) {
                     Qcow2Layer image = (Qcow2Layer) chain.top();
                     made.add(
                         image.snapshots().receive(base, size, request, () -> content.fill(chain)));
@@ -76,7 +77,7 @@ public final class ReceiveInside extends StepListOperation<ReceiveInside.Receive
 
   @Override
   protected void list(Steps steps, Received it) {
-    Path file = steps.site().file(it.file);
+    Path file = steps.poolDir().file(it.file);
     steps
         .beforeRecovery(() -> {
           if (steps.crashed()) {

@@ -20,7 +20,7 @@ import io.varve.engine.internal.pool.LayerFiles;
 import io.varve.engine.internal.pool.Overlays;
 import io.varve.engine.internal.pool.Ownership;
 import io.varve.engine.internal.pool.PoolAccess;
-import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.tree.Layers;
 import io.varve.image.Layer;
 import io.varve.image.chain.Chain;
@@ -78,7 +78,7 @@ public final class ReceiveSnapshot extends StepListOperation<ReceiveSnapshot.Rec
   /// @param options the size and cluster layout
   /// @param taken the snapshot's time, or null for the time of arrival
   public record Plan(
-      PoolSite site,
+      PoolDirectory poolDir,
       DiskRow disk,
       @Nullable LayerRow base,
       UUID layer,
@@ -98,7 +98,7 @@ public final class ReceiveSnapshot extends StepListOperation<ReceiveSnapshot.Rec
     }
 
     private Fence fence() {
-      return Fence.of(site, family());
+      return Fence.of(poolDir, family());
     }
 
     /// The header of the new layer.
@@ -112,7 +112,7 @@ public final class ReceiveSnapshot extends StepListOperation<ReceiveSnapshot.Rec
     }
 
     Path file() {
-      return site.file(PoolSite.fileName(layer));
+      return poolDir.file(PoolDirectory.fileName(layer));
     }
   }
 
@@ -150,9 +150,9 @@ public final class ReceiveSnapshot extends StepListOperation<ReceiveSnapshot.Rec
     Received it =
         new Received(plan.disk.id(), plan.layer, active, context.now(), plan.remark.encode());
     operations.inPool(
-        plan.site,
+        plan.poolDir,
         family,
-        () -> run(plan.site, family, it, steps -> add(steps, plan, fill, check, it)));
+        () -> run(plan.poolDir, family, it, steps -> add(steps, plan, fill, check, it)));
   }
 
   private void add(Steps steps, Plan plan, Fence.Action fill, Check check, Received it) {
@@ -166,13 +166,13 @@ public final class ReceiveSnapshot extends StepListOperation<ReceiveSnapshot.Rec
 
   /// Adds the step that records the new layers, under the lock of the disk's family.
   private void addCommit(Steps steps, Received it, Check check) {
-    PoolSite site = steps.site();
+    PoolDirectory poolDir = steps.poolDir();
     if (it.active != null) {
       steps.commit(() -> {
-        Published made = Published.of(site, it.layers());
+        Published made = Published.of(poolDir, it.layers());
         return tx -> {
           check.run(tx);
-          made.insert(tx, site, steps.family());
+          made.insert(tx, poolDir, steps.family());
           commitRemark(tx, it);
         };
       });
@@ -182,10 +182,10 @@ public final class ReceiveSnapshot extends StepListOperation<ReceiveSnapshot.Rec
     steps.commitUnder(
         family,
         () -> {
-          Published made = Published.of(site, it.layers());
+          Published made = Published.of(poolDir, it.layers());
           return tx -> {
             check.run(tx);
-            made.insert(tx, site, Layers.requireDisk(tx, it.disk).family());
+            made.insert(tx, poolDir, Layers.requireDisk(tx, it.disk).family());
             commitRemark(tx, it);
           };
         });
@@ -197,11 +197,11 @@ public final class ReceiveSnapshot extends StepListOperation<ReceiveSnapshot.Rec
   }
 
   private static void publish(Plan plan) throws IOException {
-    Path active = plan.site.file(PoolSite.fileName(plan.disk.activeLayer()));
+    Path active = plan.poolDir.file(PoolDirectory.fileName(plan.disk.activeLayer()));
     if (!plan.newDisk() && Ownership.isPrivileged()) {
       try {
         // The disk's VM reads this layer after a revert.
-        Ownership vm = PoolAccess.of(plan.site).successorOf(active);
+        Ownership vm = PoolAccess.of(plan.poolDir).successorOf(active);
         if (vm.user() != 0 || vm.group() != 0) {
           vm.giveTo(plan.fence().staged(plan.file()));
         }
@@ -211,7 +211,7 @@ public final class ReceiveSnapshot extends StepListOperation<ReceiveSnapshot.Rec
     }
     plan.fence().publish(plan.file());
     LayerFiles.freeze(plan.file());
-    Directories.flush(plan.site.folder());
+    Directories.flush(plan.poolDir.folder());
   }
 
   @Override
@@ -239,7 +239,7 @@ public final class ReceiveSnapshot extends StepListOperation<ReceiveSnapshot.Rec
   private boolean isUsed(Steps steps, Received it) throws IOException {
     return isKnown(it.layer)
         || (steps.crashed() && Files.exists(steps.file(it.layer)))
-        || (it.active == null ? steps.isUsed(it.layer) : LayerUse.of(steps.site(), it.active));
+        || (it.active == null ? steps.isUsed(it.layer) : LayerUse.of(steps.poolDir(), it.active));
   }
 
   private void fill(Plan plan, Sources.@Nullable Opened base, Content content) throws IOException {
@@ -264,11 +264,11 @@ public final class ReceiveSnapshot extends StepListOperation<ReceiveSnapshot.Rec
     DiskRow disk = plan.disk;
     UUID active = disk.activeLayer();
     VarveIdentity own = VarveIdentity.active(active, plan.layer, disk.id(), disk.name(), when + 1);
-    try (Qcow2Layer layer = LayerFiles.openToLook(plan.fence().staged(plan.file()))) {
+    try (Qcow2Layer layer = LayerFiles.openToInspect(plan.fence().staged(plan.file()))) {
       LayerFiles.make(
           plan.fence(),
-          plan.site.file(PoolSite.fileName(active)),
-          Overlays.on(plan.site, layer.info(), PoolSite.fileName(plan.layer), own));
+          plan.poolDir.file(PoolDirectory.fileName(active)),
+          Overlays.on(plan.poolDir, layer.info(), PoolDirectory.fileName(plan.layer), own));
     }
   }
 }

@@ -9,6 +9,7 @@ import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.catalog.SnapshotRow;
 import io.varve.engine.internal.lifecycle.PendingRemark;
 import io.varve.engine.internal.open.Sources;
+import io.varve.engine.internal.tree.ResolvedDisk;
 import io.varve.engine.internal.tree.Resolver;
 import io.varve.engine.model.SnapshotKind;
 import io.varve.image.diff.DiffHeader;
@@ -23,12 +24,12 @@ import org.jspecify.annotations.Nullable;
 /// received snapshot keeps, and otherwise by content digest if the stream has one.
 final class StreamBase {
   private final StreamDependencies deps;
-  private final Resolver.Found found;
+  private final ResolvedDisk found;
   private final DiffHeader header;
   private final @Nullable String trusted;
 
   StreamBase(
-      StreamDependencies deps, Resolver.Found found, DiffHeader header, @Nullable String trusted) {
+      StreamDependencies deps, ResolvedDisk found, DiffHeader header, @Nullable String trusted) {
     this.deps = deps;
     this.found = found;
     this.header = header;
@@ -57,7 +58,7 @@ final class StreamBase {
     throw unknown(found, header);
   }
 
-  static RefusedException unknown(Resolver.Found found, DiffHeader header) {
+  static RefusedException unknown(ResolvedDisk found, DiffHeader header) {
     return new RefusedException(
         ProblemCode.NOT_THE_BASE,
         "disk '" + found.address() + "' has no snapshot that is a copy of " + baseName(header),
@@ -65,7 +66,7 @@ final class StreamBase {
             + " means, send with --base-checksum or name it (--base SNAP).");
   }
 
-  static RefusedException otherContent(Resolver.Found found, DiffHeader header) {
+  static RefusedException otherContent(ResolvedDisk found, DiffHeader header) {
     return new RefusedException(
         ProblemCode.NOT_THE_BASE,
         "neither disk '"
@@ -82,7 +83,7 @@ final class StreamBase {
   }
 
   private SnapshotRow named(String name) {
-    DiskAddress address = new DiskAddress(found.site().row().name(), found.disk().name(), name);
+    DiskAddress address = new DiskAddress(found.poolDir().row().name(), found.disk().name(), name);
     return deps.context()
         .read(tx -> tx.snapshot(found.disk().id(), name))
         .filter(row -> row.kind() == SnapshotKind.STORAGE)
@@ -102,7 +103,7 @@ final class StreamBase {
     String name =
         freeName(
             header, n -> deps.context().read(tx -> tx.snapshot(found.disk().id(), n)).isEmpty());
-    DiskAddress disk = new DiskAddress(found.site().row().name(), found.disk().name(), null);
+    DiskAddress disk = new DiskAddress(found.poolDir().row().name(), found.disk().name(), null);
     SnapshotRow kept =
         deps.operations()
             .onDisk(
@@ -133,7 +134,8 @@ final class StreamBase {
   }
 
   private boolean has(@Nullable String snapshot, byte[] expected) throws IOException {
-    DiskAddress address = new DiskAddress(found.site().row().name(), found.disk().name(), snapshot);
+    DiskAddress address =
+        new DiskAddress(found.poolDir().row().name(), found.disk().name(), snapshot);
     try (Sources.Opened opened =
         deps.operations()
             .opening(

@@ -16,11 +16,12 @@ import io.varve.engine.internal.pool.ChainIndexes;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.FreeSpaceGuard;
 import io.varve.engine.internal.pool.LayerFiles;
-import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.pool.Problems;
 import io.varve.engine.internal.snapshot.DiskMoments;
 import io.varve.engine.internal.space.RangeSet;
 import io.varve.engine.internal.tree.Layers;
+import io.varve.engine.internal.tree.ResolvedDisk;
 import io.varve.engine.internal.tree.Resolver;
 import io.varve.engine.model.DiskIo;
 import io.varve.engine.model.IoProbeRow;
@@ -59,9 +60,9 @@ public record DataImpl(
   }
 
   private Session session(DiskAddress source, boolean writable) {
-    Resolver.Found[] disk = new Resolver.Found[1];
+    ResolvedDisk[] disk = new ResolvedDisk[1];
     if (writable) {
-      context.rows().requireWritable(resolver.disk(source).site());
+      context.rows().requireWritable(resolver.disk(source).poolDir());
     }
     Session session =
         operations.opening(
@@ -84,7 +85,7 @@ public record DataImpl(
     UUID unmapped = session.opened().unmapped();
     if (unmapped != null) {
       // Build the chain index, to speed up the next open.
-      new ChainIndexes(context).catchUp(disk[0].site(), disk[0].disk().family(), unmapped);
+      new ChainIndexes(context).catchUp(disk[0].poolDir(), disk[0].disk().family(), unmapped);
     }
     return session;
   }
@@ -161,8 +162,8 @@ public record DataImpl(
   }
 
   private Path file(DiskAddress disk) {
-    Resolver.Found found = resolver.disk(disk);
-    return found.site().file(Layers.active(context, found.disk()));
+    ResolvedDisk found = resolver.disk(disk);
+    return found.poolDir().file(Layers.active(context, found.disk()));
   }
 
   /// Refuses a write that does not fit, before it fills the file system under running VMs.
@@ -229,7 +230,7 @@ public record DataImpl(
   @Override
   public DiskIo io(DiskAddress disk) {
     return Problems.guard(() -> {
-      Resolver.Found found = resolver.disk(disk);
+      ResolvedDisk found = resolver.disk(disk);
       return context.read(tx -> tx.diskIo(found.disk().id()));
     });
   }
@@ -237,7 +238,7 @@ public record DataImpl(
   @Override
   public void resetIo(DiskAddress disk) {
     Problems.guard(() -> {
-      Resolver.Found found = resolver.disk(disk);
+      ResolvedDisk found = resolver.disk(disk);
       context.write(tx -> tx.resetDiskIo(found.disk().id()));
       return true;
     });
@@ -246,9 +247,9 @@ public record DataImpl(
   @Override
   public List<IoProbeRow> ioProbe(String pool, IoProbeSpec spec) {
     return Problems.guard(() -> {
-      PoolSite site = resolver.pool(pool);
-      site.requirePresent();
-      return new IoProbe(context, site, spec).run();
+      PoolDirectory poolDir = resolver.pool(pool);
+      poolDir.requirePresent();
+      return new IoProbe(context, poolDir, spec).run();
     });
   }
 }

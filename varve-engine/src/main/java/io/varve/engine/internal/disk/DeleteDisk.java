@@ -13,11 +13,11 @@ import io.varve.engine.internal.merge.RetireLayer;
 import io.varve.engine.internal.open.OldLayer;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.LayerFiles;
-import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.pool.RenameMarkers;
 import io.varve.engine.internal.pool.UnknownReaders;
 import io.varve.engine.internal.tree.Layers;
-import io.varve.engine.internal.tree.Resolver;
+import io.varve.engine.internal.tree.ResolvedDisk;
 import io.varve.engine.model.Count;
 import io.varve.engine.model.DeleteOutcome;
 import io.varve.engine.model.DeleteOutcome.How;
@@ -55,23 +55,23 @@ public final class DeleteDisk extends StepListOperation<DeleteDisk.Deleted> {
   /// Deletes the disk, under the family's lock.
   ///
   /// @throws io.varve.image.ImageInUseException before any change, if a file to remove is open
-  public DeleteOutcome delete(Resolver.Found found) throws IOException {
-    PoolSite site = found.site();
+  public DeleteOutcome delete(ResolvedDisk found) throws IOException {
+    PoolDirectory poolDir = found.poolDir();
     DiskRow disk = found.disk();
     Fate fate = fate(disk);
     for (LayerRow layer : fate.doomed) {
-      requireUnused(site, layer);
-      UnknownReaders.requireNoneOn(context, site, layer);
+      requireUnused(poolDir, layer);
+      UnknownReaders.requireNoneOn(context, poolDir, layer);
     }
-    requireThere(site, fate.kept);
-    UnknownReaders.of(context, site).requireNone(fate.doomed);
+    requireThere(poolDir, fate.kept);
+    UnknownReaders.of(context, poolDir).requireNone(fate.doomed);
     long waiting =
         Stream.of(fate.doomed, fate.kept)
             .flatMap(List::stream)
             .filter(layer -> layer.role() == NodeRole.DELETED)
             .count();
     Deleted deleted = new Deleted(disk.id(), OldLayer.UNWATCHED);
-    long freed = run(site, disk.family(), deleted).freed();
+    long freed = run(poolDir, disk.family(), deleted).freed();
     List<String> notes = new ArrayList<>();
     if (!fate.kept.isEmpty()) {
       notes.add("kept for dependent clones: " + Count.of(fate.kept.size(), "retired layer"));
@@ -84,21 +84,21 @@ public final class DeleteDisk extends StepListOperation<DeleteDisk.Deleted> {
   }
 
   /// Checks, before any change, that all files whose headers will be updated exist.
-  static void requireThere(PoolSite site, List<LayerRow> layers) throws IOException {
+  static void requireThere(PoolDirectory poolDir, List<LayerRow> layers) throws IOException {
     for (LayerRow layer : layers) {
-      if (!Files.exists(site.file(layer))) {
-        throw new NoSuchFileException(site.file(layer).toString());
+      if (!Files.exists(poolDir.file(layer))) {
+        throw new NoSuchFileException(poolDir.file(layer).toString());
       }
     }
   }
 
   /// Refuses a layer that is in use or does not match the metadata.
-  static void requireUnused(PoolSite site, LayerRow layer) throws IOException {
-    if (Files.exists(site.file(layer))) {
-      requireMatchingHeader(site, layer);
-      LayerFiles.claim(site.file(layer)).close();
+  static void requireUnused(PoolDirectory poolDir, LayerRow layer) throws IOException {
+    if (Files.exists(poolDir.file(layer))) {
+      requireMatchingHeader(poolDir, layer);
+      LayerFiles.claim(poolDir.file(layer)).close();
       if (layer.role() != NodeRole.ACTIVE) {
-        LayerFiles.freeze(site.file(layer));
+        LayerFiles.freeze(poolDir.file(layer));
       }
     }
   }
@@ -106,16 +106,17 @@ public final class DeleteDisk extends StepListOperation<DeleteDisk.Deleted> {
   /// The header takes precedence over the metadata. A layer that was frozen through another catalog
   /// backs an unknown overlay, and a file with another identity is not ours. A damaged layer may be
   /// deleted.
-  private static void requireMatchingHeader(PoolSite site, LayerRow layer) throws IOException {
-    Path file = site.file(layer);
-    try (Qcow2Layer open = LayerFiles.openToLook(file)) {
+  private static void requireMatchingHeader(PoolDirectory poolDir, LayerRow layer)
+      throws IOException {
+    Path file = poolDir.file(layer);
+    try (Qcow2Layer open = LayerFiles.openToInspect(file)) {
       VarveIdentity own = LayerFiles.requireLayer(open, layer.id());
       if (layer.role() == NodeRole.ACTIVE && own.role() != VarveIdentity.Role.ACTIVE) {
         throw new DamagedException(
             ProblemCode.FROZEN,
             file + " is frozen, but the metadata lists it as an active layer",
             "First rebuild the metadata from the files: varve pool rescan "
-                + site.row().name()
+                + poolDir.row().name()
                 + ".");
       }
     } catch (WrongFormatException e) {
@@ -131,7 +132,7 @@ public final class DeleteDisk extends StepListOperation<DeleteDisk.Deleted> {
             ProblemCode.FOREIGN_FILE,
             file + " is not wiped, because its image cannot be identified",
             "Remove the pool and leave the device as it is: varve pool forget %s --with-disks."
-                .formatted(site.row().name()),
+                .formatted(poolDir.row().name()),
             e);
       }
     }
@@ -195,7 +196,7 @@ public final class DeleteDisk extends StepListOperation<DeleteDisk.Deleted> {
   protected void list(Steps steps, Deleted it) {
     DiskRow disk = context.read(tx -> Layers.requireDisk(tx, it.disk));
     Fate fate = fate(disk);
-    steps.commitPoint(() -> !steps.crashed() || !isImage(active(steps.site(), disk)));
+    steps.commitPoint(() -> !steps.crashed() || !isImage(active(steps.poolDir(), disk)));
     // Remove the active layer first, so that no VM can start on a partly deleted disk.
     unlink(steps, fate, row -> row.id().equals(disk.activeLayer()));
     steps.relabelUnlessOpen(
@@ -213,7 +214,7 @@ public final class DeleteDisk extends StepListOperation<DeleteDisk.Deleted> {
 
   private static void unlink(Steps steps, Fate fate, Predicate<LayerRow> which) {
     for (LayerRow row : fate.doomed.stream().filter(which).toList()) {
-      Path file = steps.site().file(row);
+      Path file = steps.poolDir().file(row);
       steps.unlink("unlink", file, row.id(), row.role() == NodeRole.ACTIVE);
     }
   }
@@ -233,7 +234,7 @@ public final class DeleteDisk extends StepListOperation<DeleteDisk.Deleted> {
   /// False for a deleted file, and for a block device that has been wiped.
   private static boolean isImage(Path file) throws IOException {
     try {
-      LayerFiles.openToLook(file).close();
+      LayerFiles.openToInspect(file).close();
       return true;
     } catch (NoSuchFileException | WrongFormatException | CorruptImageException _) {
       return false;
@@ -241,10 +242,10 @@ public final class DeleteDisk extends StepListOperation<DeleteDisk.Deleted> {
   }
 
   /// The active layer's file, which may have any name on external storage.
-  private Path active(PoolSite site, DiskRow disk) {
+  private Path active(PoolDirectory poolDir, DiskRow disk) {
     return context
         .read(tx -> tx.layer(disk.activeLayer()))
-        .map(site::file)
-        .orElse(site.file(PoolSite.fileName(disk.activeLayer())));
+        .map(poolDir::file)
+        .orElse(poolDir.file(PoolDirectory.fileName(disk.activeLayer())));
   }
 }

@@ -14,11 +14,12 @@ import io.varve.engine.catalog.PoolRow;
 import io.varve.engine.internal.journal.Journal;
 import io.varve.engine.internal.merge.Reaper;
 import io.varve.engine.internal.pool.Context;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.pool.PoolLocks;
-import io.varve.engine.internal.pool.PoolSite;
 import io.varve.engine.internal.snapshot.SnapshotTrash;
 import io.varve.engine.internal.space.DiskViews;
 import io.varve.engine.internal.tree.Layers;
+import io.varve.engine.internal.tree.ResolvedDisk;
 import io.varve.engine.internal.tree.Resolver;
 import io.varve.engine.model.DeleteOutcome;
 import io.varve.engine.model.DeleteOutcome.How;
@@ -47,7 +48,8 @@ public record DeletedDisks(
   ///
   /// @param top the row of its former active layer, which has the disk's name and ID
   /// @param snapshots the snapshots that were deleted with it
-  private record Deleted(PoolSite site, UUID family, DeletedRow top, List<DeletedRow> snapshots) {}
+  private record Deleted(
+      PoolDirectory poolDir, UUID family, DeletedRow top, List<DeletedRow> snapshots) {}
 
   /// True if the row represents a deleted disk rather than a snapshot.
   static boolean isDisk(LayerRow layer, DeletedRow row) {
@@ -75,7 +77,7 @@ public record DeletedDisks(
                 .filter(each -> each != row && each.untilMillis() == row.untilMillis())
                 .filter(each -> Layers.require(tx, each.layer()).disk().equals(layer.disk()))
                 .toList();
-        found.add(new Deleted(new PoolSite(pool), layer.family(), row, snapshots));
+        found.add(new Deleted(new PoolDirectory(pool), layer.family(), row, snapshots));
       }
     }
     return found;
@@ -85,12 +87,12 @@ public record DeletedDisks(
   List<DeletedDiskView> list(@Nullable String pool) {
     return find(pool).stream()
         .map(each -> {
-          long bytes = SnapshotTrash.allocated(each.site, each.top.layer());
+          long bytes = SnapshotTrash.allocated(each.poolDir, each.top.layer());
           for (DeletedRow row : each.snapshots) {
-            bytes += SnapshotTrash.allocated(each.site, row.layer());
+            bytes += SnapshotTrash.allocated(each.poolDir, row.layer());
           }
           return new DeletedDiskView(
-              each.site.row().name() + "/" + each.top.name(),
+              each.poolDir.row().name() + "/" + each.top.name(),
               Instant.ofEpochMilli(each.top.untilMillis()),
               each.snapshots.size(),
               bytes);
@@ -99,11 +101,11 @@ public record DeletedDisks(
   }
 
   /// Deletes a disk with an undelete period, under the family's lock.
-  DeleteOutcome delete(Resolver.Found found, long grace) throws IOException {
+  DeleteOutcome delete(ResolvedDisk found, long grace) throws IOException {
     requireReturn(found);
     long until = context.now() + grace;
     withdraw.withdraw(found, until);
-    Reaper.Collected collected = reaper.collect(found.site(), found.disk().family(), false);
+    Reaper.Collected collected = reaper.collect(found.poolDir(), found.disk().family(), false);
     return new DeleteOutcome(
         How.WAITING,
         collected.freedBytes(),
@@ -118,8 +120,8 @@ public record DeletedDisks(
   }
 
   /// @throws RefusedException if the pool does not support undelete
-  static void requireReturn(Resolver.Found found) {
-    if (!found.site().virtual()) {
+  static void requireReturn(ResolvedDisk found) {
+    if (!found.poolDir().virtual()) {
       throw new RefusedException(
           ProblemCode.NOT_ALLOWED_HERE,
           "'"
@@ -133,10 +135,10 @@ public record DeletedDisks(
   /// Undeletes a disk. If several have the name, chooses the one that expires last.
   DiskView undelete(DiskAddress address, @Nullable String newName) throws IOException {
     Deleted first = require(address);
-    PoolSite site = first.site;
-    try (PoolLocks.Held _ = context.locks().exclusive(site, first.family)) {
-      journal.recover(site, first.family);
-      Resolver.Found back = there(first);
+    PoolDirectory poolDir = first.poolDir;
+    try (PoolLocks.Held _ = context.locks().exclusive(poolDir, first.family)) {
+      journal.recover(poolDir, first.family);
+      ResolvedDisk back = there(first);
       if (back != null) {
         return diskViews.of(back);
       }
@@ -146,25 +148,25 @@ public record DeletedDisks(
             ProblemCode.CONFLICT, "'" + address + "' was modified concurrently", "Try again.");
       }
       String name = newName == null ? now.top.name() : newName;
-      requireFree(site, name);
-      restore.restore(site, now.family, now.top, now.snapshots, name);
+      requireFree(poolDir, name);
+      restore.restore(poolDir, now.family, now.top, now.snapshots, name);
     }
     return diskViews.of(resolver.again(first.top.snapshot(), address));
   }
 
   /// The disk, if the recovery of an interrupted undelete has already restored it.
-  private Resolver.@Nullable Found there(Deleted disk) {
+  private @Nullable ResolvedDisk there(Deleted disk) {
     return context
         .read(tx -> tx.disk(disk.top.snapshot()))
-        .map(row -> new Resolver.Found(disk.site, row))
+        .map(row -> new ResolvedDisk(disk.poolDir, row))
         .orElse(null);
   }
 
-  private void requireFree(PoolSite site, String name) {
-    if (context.read(tx -> tx.disk(site.row().id(), name)).isPresent()) {
+  private void requireFree(PoolDirectory poolDir, String name) {
+    if (context.read(tx -> tx.disk(poolDir.row().id(), name)).isPresent()) {
       throw new AlreadyExistsException(
           ProblemCode.DISK_EXISTS,
-          "there is a disk '" + site.row().name() + "/" + name + "' already",
+          "there is a disk '" + poolDir.row().name() + "/" + name + "' already",
           "Recover it under another name (--as NEW-NAME).");
     }
   }
@@ -174,7 +176,7 @@ public record DeletedDisks(
         find(address.pool()).stream()
             .filter(each -> each.top.name().equals(address.disk()))
             .toList();
-    if (named.stream().map(each -> each.site.row().id()).distinct().count() > 1) {
+    if (named.stream().map(each -> each.poolDir.row().id()).distinct().count() > 1) {
       throw new InvalidRequestException(
           ProblemCode.AMBIGUOUS_DISK,
           "disks named '" + address.disk() + "' were deleted in several pools",

@@ -22,7 +22,7 @@ import io.varve.engine.internal.pool.EngineCall;
 import io.varve.engine.internal.pool.FreeSpaceGuard;
 import io.varve.engine.internal.pool.LayerFiles;
 import io.varve.engine.internal.pool.Overlays;
-import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.pool.Problems;
 import io.varve.engine.internal.pool.RefusedLayers;
 import io.varve.engine.internal.snapshot.DeletePreviews;
@@ -37,6 +37,7 @@ import io.varve.engine.internal.tree.DiskChanges;
 import io.varve.engine.internal.tree.Family;
 import io.varve.engine.internal.tree.FreeNames;
 import io.varve.engine.internal.tree.Layers;
+import io.varve.engine.internal.tree.ResolvedDisk;
 import io.varve.engine.internal.tree.Resolver;
 import io.varve.engine.model.ChainSummary;
 import io.varve.engine.model.CloneOutcome;
@@ -92,13 +93,13 @@ public record DisksImpl(
     Names.check("disk", name);
     requireShape(spec);
     return Problems.guard(() -> {
-      PoolSite site = resolver.pool(pool);
-      site.requirePresent();
-      Qcow2CreateOptions options = options(site, spec);
-      MakeDisk.Plan plan = makeDisk.plan(site, name, spec.formatDevice());
-      DevicePools.requireConfirmed(context, site);
-      FreeSpaceGuard.requireForLayer(context, site);
-      operations.inPool(site, plan.family(), () -> makeDisk.make(plan, MakeDisk.empty(options)));
+      PoolDirectory poolDir = resolver.pool(pool);
+      poolDir.requirePresent();
+      Qcow2CreateOptions options = options(poolDir, spec);
+      MakeDisk.Plan plan = makeDisk.plan(poolDir, name, spec.formatDevice());
+      DevicePools.requireConfirmed(context, poolDir);
+      FreeSpaceGuard.requireForLayer(context, poolDir);
+      operations.inPool(poolDir, plan.family(), () -> makeDisk.make(plan, MakeDisk.empty(options)));
       return view(plan.disk(), pool, name);
     });
   }
@@ -113,10 +114,11 @@ public record DisksImpl(
     }
   }
 
-  private static Qcow2CreateOptions options(PoolSite site, DiskSpec spec) throws IOException {
+  private static Qcow2CreateOptions options(PoolDirectory poolDir, DiskSpec spec)
+      throws IOException {
     Boolean asked = spec.extendedL2();
     boolean extended =
-        asked == null ? Overlays.extendedL2(site, spec.clusterSize(), spec.version()) : asked;
+        asked == null ? Overlays.extendedL2(poolDir, spec.clusterSize(), spec.version()) : asked;
     return Qcow2CreateOptions.ofSize(spec.size())
         .withVersion(spec.version())
         .withClusterBits(Integer.numberOfTrailingZeros(spec.clusterSize()))
@@ -142,8 +144,8 @@ public record DisksImpl(
   public DiskView register(String pool, String name, Path image) {
     Names.check("disk", name);
     return Problems.guard(() -> {
-      PoolSite site = resolver.pool(pool);
-      if (site.virtual()) {
+      PoolDirectory poolDir = resolver.pool(pool);
+      if (poolDir.virtual()) {
         throw new RefusedException(
             ProblemCode.NOT_ALLOWED_HERE,
             "pool '" + pool + "' is virtual storage, where Varve creates the files itself",
@@ -152,10 +154,10 @@ public record DisksImpl(
       ImageFiles.requireFile(image);
       UUID disk = context.newId();
       operations.inPool(
-          site,
+          poolDir,
           disk,
           () -> {
-            register.register(site, name, image, disk);
+            register.register(poolDir, name, image, disk);
             return disk;
           });
       return view(disk, pool, name);
@@ -180,17 +182,17 @@ public record DisksImpl(
   @Override
   public List<DiskView> list(@Nullable String pool) {
     return Problems.guard(() -> {
-      List<Resolver.Found> found = new ArrayList<>();
+      List<ResolvedDisk> found = new ArrayList<>();
       if (pool != null) {
-        PoolSite site = resolver.pool(pool);
-        journal.mark(site);
-        rows(site.row()).forEach(disk -> found.add(new Resolver.Found(site, disk)));
+        PoolDirectory poolDir = resolver.pool(pool);
+        journal.mark(poolDir);
+        rows(poolDir.row()).forEach(disk -> found.add(new ResolvedDisk(poolDir, disk)));
       } else {
         List<PoolRow> pools = context.respondingPools();
         for (PoolRow row : pools) {
-          PoolSite site = new PoolSite(row);
-          journal.mark(site);
-          rows(row).forEach(disk -> found.add(new Resolver.Found(site, disk)));
+          PoolDirectory poolDir = new PoolDirectory(row);
+          journal.mark(poolDir);
+          rows(row).forEach(disk -> found.add(new ResolvedDisk(poolDir, disk)));
         }
       }
       return views(found);
@@ -202,15 +204,15 @@ public record DisksImpl(
   }
 
   /// Reads each family once: a thousand clones are one family.
-  private List<DiskView> views(List<Resolver.Found> found) {
+  private List<DiskView> views(List<ResolvedDisk> found) {
     Map<UUID, Family> families = new HashMap<>();
     Map<UUID, ChainHealth> chains = new HashMap<>();
-    for (Resolver.Found each : found) {
+    for (ResolvedDisk each : found) {
       Family family =
           families.computeIfAbsent(
               each.disk().family(), id -> context.read(tx -> Family.read(tx, id)));
       chains.computeIfAbsent(
-          each.disk().family(), _ -> new ChainHealth(each.site(), family, spaces));
+          each.disk().family(), _ -> new ChainHealth(each.poolDir(), family, spaces));
     }
     return (found.size() < MANY ? found.stream() : found.parallelStream())
             .map(each -> {
@@ -226,8 +228,8 @@ public record DisksImpl(
             .toList();
   }
 
-  private DiskView view(Resolver.Found disk, Family family) {
-    return Problems.guard(() -> EngineCall.asOneLook(() -> diskViews.of(disk, family)));
+  private DiskView view(ResolvedDisk disk, Family family) {
+    return Problems.guard(() -> EngineCall.withCachedRows(() -> diskViews.of(disk, family)));
   }
 
   /// Adds any missing or replaced layer as the view's problem.
@@ -239,20 +241,20 @@ public record DisksImpl(
   @Override
   public DiskView show(DiskAddress disk) {
     return Problems.guard(() -> {
-      Resolver.Found found = operations.look(disk);
+      ResolvedDisk found = operations.look(disk);
       Family family = context.read(tx -> Family.read(tx, found.disk().family()));
       DiskView view = diskViews.of(found, family);
       return DiskViews.marked(
-          withChainProblem(view, found.disk(), new ChainHealth(found.site(), family, spaces)));
+          withChainProblem(view, found.disk(), new ChainHealth(found.poolDir(), family, spaces)));
     });
   }
 
   @Override
   public ChainSummary chain(DiskAddress disk) {
     return Problems.guard(() ->
-        EngineCall.asOneLook(() -> {
-          Resolver.Found found = resolver.disk(disk);
-          PoolRow pool = found.site().row();
+        EngineCall.withCachedRows(() -> {
+          ResolvedDisk found = resolver.disk(disk);
+          PoolRow pool = found.poolDir().row();
           UUID active = found.disk().activeLayer();
           List<LayerRow> chain =
               context.read(tx -> Family.read(tx, found.disk().family())).chain(active);
@@ -262,7 +264,7 @@ public record DisksImpl(
                   pool.name(),
                   found.disk().name(),
                   pool.kind(),
-                  found.site().file(Layers.active(context, found.disk())),
+                  found.poolDir().file(Layers.active(context, found.disk())),
                   chain.size());
         }));
   }
@@ -278,18 +280,18 @@ public record DisksImpl(
         disk.diskOnly(),
         found -> {
           LayerRow active = Layers.active(context, found.disk());
-          RefusedLayers.requireNone(found.site(), active.id());
-          if (found.site().virtual() && LayerUse.isFrozen(found.site(), active.id())) {
+          RefusedLayers.requireNone(found.poolDir(), active.id());
+          if (found.poolDir().virtual() && LayerUse.isFrozen(found.poolDir(), active.id())) {
             throw new DamagedException(
                 ProblemCode.FOREIGN_FILE,
                 "disk '%s' has a newer active layer than the pool's metadata lists"
                     .formatted(found.address()),
                 "Rebuild the metadata from the files: varve pool rescan "
-                    + found.site().row().name()
+                    + found.poolDir().row().name()
                     + ".");
           }
-          DevicePools.requireOwnVolume(context, found.site());
-          return found.site().file(active);
+          DevicePools.requireOwnVolume(context, found.poolDir());
+          return found.poolDir().file(active);
         });
   }
 
@@ -299,7 +301,7 @@ public record DisksImpl(
     return operations.onDisk(
         disk.diskOnly(),
         found -> {
-          new FreeNames(context).requireForDisks(found.site(), List.of(newName));
+          new FreeNames(context).requireForDisks(found.poolDir(), List.of(newName));
           operations.requireNameUnused(found);
           RestoreRow.requireComplete(context, found.disk());
           RestoreRow.requireUnclaimed(context, found.disk().pool(), newName);
@@ -334,13 +336,13 @@ public record DisksImpl(
         found -> {
           usedDisks.requireNoGuest(found, null);
           requireDeletable(found, withSnapshots);
-          long time = grace == null ? found.site().row().undeleteMillis() : grace.toMillis();
+          long time = grace == null ? found.poolDir().row().undeleteMillis() : grace.toMillis();
           if (time > 0) {
             return deleted.delete(found, time);
           }
           DeleteOutcome outcome = deleteDisk.delete(found);
           // This disk may have been the last reader of layers of earlier deleted disks.
-          Reaper.Collected others = reaper.collect(found.site(), found.disk().family(), false);
+          Reaper.Collected others = reaper.collect(found.poolDir(), found.disk().family(), false);
           return outcome.plus(
               new DeleteOutcome(
                   outcome.how(),
@@ -374,7 +376,7 @@ public record DisksImpl(
         disk.diskOnly(),
         found -> {
           // A running VM can revert to a compute snapshot that includes its memory.
-          if (disk.snapshot() == null || found.site().virtual()) {
+          if (disk.snapshot() == null || found.poolDir().virtual()) {
             usedDisks.requireUnused(found, disk.snapshot());
           }
           return true;
@@ -387,7 +389,7 @@ public record DisksImpl(
         disk.diskOnly(), found -> DiskChanges.isUnchanged(context, found) && hasOwnParent(found));
   }
 
-  private boolean hasOwnParent(Resolver.Found found) {
+  private boolean hasOwnParent(ResolvedDisk found) {
     String parent = diskViews.of(found).parent();
     return parent != null && !parent.contains("@");
   }
@@ -403,18 +405,18 @@ public record DisksImpl(
         disk, found -> previewDelete(found, requireDeletableWithVm(found)));
   }
 
-  private DeletePreview previewDelete(Resolver.Found found, List<String> snapshots)
+  private DeletePreview previewDelete(ResolvedDisk found, List<String> snapshots)
       throws IOException {
     DiskRow row = found.disk();
     Family family = context.read(tx -> Family.read(tx, row.family()));
     DeletePreview preview =
-        new DeletePreviews(context, found.site(), family).ofDisk(row, snapshots);
-    return SnapshotTrash.noted(preview, found.site(), "disks");
+        new DeletePreviews(context, found.poolDir(), family).ofDisk(row, snapshots);
+    return SnapshotTrash.noted(preview, found.poolDir(), "disks");
   }
 
   /// Like [#requireDeletable] with all snapshots, for a VM whose replication ends first.
-  public List<String> requireDeletableWithVm(Resolver.Found found) throws IOException {
-    Layers.requireAny(context, found.site());
+  public List<String> requireDeletableWithVm(ResolvedDisk found) throws IOException {
+    Layers.requireAny(context, found.poolDir());
     Holds.requireFreeWithoutReplicas(
         context, found, context.read(tx -> tx.snapshots(found.disk().id())));
     return snapshots(found);
@@ -422,9 +424,9 @@ public record DisksImpl(
 
   /// Refuses a disk with a held snapshot, or with any snapshot unless `withSnapshots` is set.
   /// Returns the snapshots' names.
-  public List<String> requireDeletable(Resolver.Found found, boolean withSnapshots)
+  public List<String> requireDeletable(ResolvedDisk found, boolean withSnapshots)
       throws IOException {
-    Layers.requireAny(context, found.site());
+    Layers.requireAny(context, found.poolDir());
     List<String> snapshots = snapshots(found);
     if (!snapshots.isEmpty() && !withSnapshots) {
       throw new RefusedException(
@@ -437,22 +439,22 @@ public record DisksImpl(
   }
 
   /// Refuses an undelete period in a pool that does not support it.
-  public void requireGrace(Resolver.Found found, @Nullable Duration grace) {
-    long time = grace == null ? found.site().row().undeleteMillis() : grace.toMillis();
+  public void requireGrace(ResolvedDisk found, @Nullable Duration grace) {
+    long time = grace == null ? found.poolDir().row().undeleteMillis() : grace.toMillis();
     if (time > 0) {
       DeletedDisks.requireReturn(found);
     }
   }
 
-  private List<String> snapshots(Resolver.Found found) throws IOException {
+  private List<String> snapshots(ResolvedDisk found) throws IOException {
     Family family = context.read(tx -> Family.read(tx, found.disk().family()));
     List<String> names = new ArrayList<>();
     family.storageNames(found.disk().id()).forEach(row -> names.add(row.name()));
     LayerRow active = family.layer(found.disk().activeLayer());
-    if (active == null || !Files.exists(found.site().file(active))) {
+    if (active == null || !Files.exists(found.poolDir().file(active))) {
       return names;
     }
-    try (Qcow2Layer layer = LayerFiles.openToLook(found.site().file(active))) {
+    try (Qcow2Layer layer = LayerFiles.openToInspect(found.poolDir().file(active))) {
       layer.snapshots().list().forEach(inside -> names.add(inside.name()));
     } catch (ImageException _) {
       // A damaged image can still be deleted.

@@ -12,10 +12,11 @@ import io.varve.engine.internal.integrity.KnownDamage;
 import io.varve.engine.internal.job.OperationRunner;
 import io.varve.engine.internal.open.Sources;
 import io.varve.engine.internal.pool.Context;
-import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.snapshot.DiskMoments;
 import io.varve.engine.internal.space.DiskViews;
 import io.varve.engine.internal.space.RangeSet;
+import io.varve.engine.internal.tree.ResolvedDisk;
 import io.varve.engine.internal.tree.Resolver;
 import io.varve.engine.model.CloneOutcome;
 import io.varve.engine.model.ExportSpec;
@@ -78,11 +79,11 @@ public final class ImageFiles {
     }
   }
 
-  CloneOutcome takeIn(PoolSite site, String name, ImportSpec spec) throws IOException {
+  CloneOutcome takeIn(PoolDirectory poolDir, String name, ImportSpec spec) throws IOException {
     Path image = spec.file();
     requireFile(image);
-    site.requirePresent();
-    MakeDisk.Plan plan = makeDisk.plan(site, name, false);
+    poolDir.requirePresent();
+    MakeDisk.Plan plan = makeDisk.plan(poolDir, name, false);
     if (spec.format() == LayerFormat.QCOW2) {
       Intake.requireFit(context, spec);
     }
@@ -91,8 +92,9 @@ public final class ImageFiles {
         Intake.requireWhole(layer, spec);
       }
       Resize.requireSize(from.size());
-      CopySource.Copied copied = operations.inPool(site, plan.family(), () -> copyIn(plan, from));
-      Resolver.Found made = resolver.again(plan.disk(), DiskAddress.disk(site.row().name(), name));
+      CopySource.Copied copied =
+          operations.inPool(poolDir, plan.family(), () -> copyIn(plan, from));
+      ResolvedDisk made = resolver.again(plan.disk(), DiskAddress.disk(poolDir.row().name(), name));
       return copied.outcome(diskViews.of(made), "");
     }
   }
@@ -108,13 +110,13 @@ public final class ImageFiles {
   /// On virtual storage, each internal snapshot or backing file becomes a storage snapshot. On
   /// external storage, internal snapshots are kept and a chain is flattened.
   private CopySource.Copied copyIn(MakeDisk.Plan plan, Chain from) throws IOException {
-    if (from.depth() > 1 && plan.site().virtual()) {
+    if (from.depth() > 1 && plan.poolDir().virtual()) {
       return importTree.make(plan, from);
     }
     if (!(from.top() instanceof Qcow2Layer image) || image.snapshots().list().isEmpty()) {
       return makeDisk.make(plan, copies.toDisk(from, from.top(), "import"));
     }
-    return plan.site().virtual()
+    return plan.poolDir().virtual()
         ? importTree.make(plan, image)
         : makeDisk.make(plan, copies.withSnapshots(image));
   }
@@ -138,7 +140,7 @@ public final class ImageFiles {
         Sources.Opened from = open(moment.address())) {
       new KnownDamage(context).requireNone(resolver.disk(source), moment.address(), RangeSet.ALL);
       CopySource.Copied copied = write(from.chain(), absolute, spec);
-      Resolver.Found found = resolver.disk(source);
+      ResolvedDisk found = resolver.disk(source);
       String snapshot = source.snapshot() == null ? "" : found.address() + "@" + source.snapshot();
       return copied.outcome(diskViews.of(found), snapshot);
     }
@@ -151,7 +153,7 @@ public final class ImageFiles {
 
   private static void requireWritable(ExportSpec spec, Path target) {
     if (!spec.format().writable()) {
-      Path between = target.resolveSibling(target.getFileName() + PoolSite.SUFFIX);
+      Path between = target.resolveSibling(target.getFileName() + PoolDirectory.SUFFIX);
       throw new RefusedException(
           ProblemCode.INVALID_REQUEST,
           "images of format " + spec.format().id() + " can be read but not written",
@@ -217,7 +219,7 @@ public final class ImageFiles {
   private CopySource.Copied write(Chain from, Path target, ExportSpec spec) throws IOException {
     Path unfinished =
         target.resolveSibling(
-            "." + target.getFileName() + "." + context.newId() + PoolSite.UNFINISHED);
+            "." + target.getFileName() + "." + context.newId() + PoolDirectory.UNFINISHED);
     try {
       CopySource.Copied copied;
       try (FileStorage file = FileStorage.createPrivate(unfinished, LockMode.WRITER)) {

@@ -11,7 +11,7 @@ import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.FreeSpaceGuard;
 import io.varve.engine.internal.pool.LayerFiles;
 import io.varve.engine.internal.pool.Overlays;
-import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.image.chain.Chain;
 import io.varve.image.diff.DiffOp;
 import io.varve.image.qcow2.Qcow2Create;
@@ -51,23 +51,23 @@ public final class ImportTree extends StepListOperation<ImportTree.Imported> {
   /// @param plan the new disk. Its layer ID is used for the root layer, which identifies the family
   public CopySource.Copied make(MakeDisk.Plan plan, Qcow2Layer image) throws IOException {
     List<State> states = InsideTree.of(context, image, plan.layer());
-    return make(plan, states, Overlays.shape(plan.site(), image.info(), image.size()));
+    return make(plan, states, Overlays.shape(plan.poolDir(), image.info(), image.size()));
   }
 
   /// Like [#make(MakeDisk.Plan, Qcow2Layer)], for a chain.
   public CopySource.Copied make(MakeDisk.Plan plan, Chain chain) throws IOException {
     List<State> states = InsideTree.ofChain(context, chain, plan.layer());
-    return make(plan, states, Overlays.shape(plan.site(), chain.size()));
+    return make(plan, states, Overlays.shape(plan.poolDir(), chain.size()));
   }
 
   private CopySource.Copied make(MakeDisk.Plan plan, List<State> states, Qcow2CreateOptions shape)
       throws IOException {
-    FreeSpaceGuard space = FreeSpaceGuard.in(context, plan.site().folder());
+    FreeSpaceGuard space = FreeSpaceGuard.in(context, plan.poolDir().folder());
     space.require("the import", need(space, states));
     Imported it = new Imported(plan.disk(), states.stream().map(State::layer).toList());
     long[] copied = new long[1];
     run(
-        plan.site(),
+        plan.poolDir(),
         plan.family(),
         it,
         steps -> {
@@ -90,13 +90,13 @@ public final class ImportTree extends StepListOperation<ImportTree.Imported> {
         .unlessUsed(() ->
             steps.crashed()
                 && (Files.exists(steps.file(active))
-                    || LayerUse.ofDisks(context, steps.site(), it.layers, List.of(it.disk))));
+                    || LayerUse.ofDisks(context, steps.poolDir(), it.layers, List.of(it.disk))));
     for (UUID layer : it.layers) {
       steps.onRollback(null, () -> LayerFiles.undo(steps.fence(), steps.file(layer)));
     }
     steps.commit(() -> {
-      Published made = Published.of(steps.site(), it.layers);
-      return tx -> made.insert(tx, steps.site(), steps.family());
+      Published made = Published.of(steps.poolDir(), it.layers);
+      return tx -> made.insert(tx, steps.poolDir(), steps.family());
     });
   }
 
@@ -121,7 +121,7 @@ public final class ImportTree extends StepListOperation<ImportTree.Imported> {
         LayerFiles.freeze(file);
       }
     }
-    Directories.flush(steps.site().folder());
+    Directories.flush(steps.poolDir().folder());
   }
 
   private static Qcow2CreateOptions options(
@@ -136,7 +136,7 @@ public final class ImportTree extends StepListOperation<ImportTree.Imported> {
                 state.active() ? own : own.asSnapshot(state.name(), state.id(), state.when()));
     return base == null
         ? options
-        : options.withBacking(Overlays.reference(PoolSite.fileName(base)));
+        : options.withBacking(Overlays.reference(PoolDirectory.fileName(base)));
   }
 
   /// Returns the bytes that were copied.

@@ -80,7 +80,7 @@ public final class Intake {
 
   /// Validates the image without changing it.
   public static void requireFit(Context context, Path image) throws IOException {
-    try (Qcow2Layer layer = LayerFiles.openToLook(image)) {
+    try (Qcow2Layer layer = LayerFiles.openToInspect(image)) {
       requireFit(context, layer, image);
     } catch (EncryptionException e) {
       throw refused(image, e);

@@ -7,7 +7,7 @@ import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.Fence;
 import io.varve.engine.internal.pool.LayerFiles;
 import io.varve.engine.internal.pool.Overlays;
-import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.model.GuestIo;
 import io.varve.engine.model.IoProbeRow;
 import io.varve.engine.model.IoProbeRow.Phase;
@@ -41,14 +41,14 @@ final class IoProbe {
   private static final int MOST_WRITES = 1 << 14;
 
   private final Context context;
-  private final PoolSite site;
+  private final PoolDirectory poolDir;
   private final Path folder;
   private final IoProbeSpec spec;
 
-  IoProbe(Context context, PoolSite site, IoProbeSpec spec) {
+  IoProbe(Context context, PoolDirectory poolDir, IoProbeSpec spec) {
     this.context = context;
-    this.site = site;
-    this.folder = site.folder();
+    this.poolDir = poolDir;
+    this.folder = poolDir.folder();
     this.spec = spec;
     boolean possible =
         spec.writes() > 0
@@ -73,7 +73,7 @@ final class IoProbe {
 
   List<IoProbeRow> run() throws IOException {
     List<IoProbeRow> rows = new ArrayList<>();
-    context.locks().withAnyFence(site, fence -> run(fence, rows));
+    context.locks().withAnyFence(poolDir, fence -> run(fence, rows));
     return rows;
   }
 

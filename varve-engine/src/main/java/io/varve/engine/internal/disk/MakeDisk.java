@@ -12,7 +12,7 @@ import io.varve.engine.internal.open.NewImage;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.Fence;
 import io.varve.engine.internal.pool.LayerFiles;
-import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.tree.FreeNames;
 import io.varve.image.qcow2.Qcow2Create;
 import io.varve.image.qcow2.Qcow2CreateOptions;
@@ -58,17 +58,17 @@ public final class MakeDisk extends StepListOperation<MakeDisk.Made> {
   /// @param file the file name to store in the metadata
   /// @param inPlace true for a block device, which has no temporary name
   public record Plan(
-      PoolSite site, String name, UUID disk, UUID layer, String file, boolean inPlace) {
+      PoolDirectory poolDir, String name, UUID disk, UUID layer, String file, boolean inPlace) {
     public Plan withDisk(UUID id) {
-      return new Plan(site, name, id, layer, file, inPlace);
+      return new Plan(poolDir, name, id, layer, file, inPlace);
     }
 
     Path path() {
-      return site.file(file);
+      return poolDir.file(file);
     }
 
     private Fence fence() {
-      return Fence.of(site, family());
+      return Fence.of(poolDir, family());
     }
 
     /// The new family's ID, which is locked during creation. It is the root layer's ID, as a rescan
@@ -89,45 +89,45 @@ public final class MakeDisk extends StepListOperation<MakeDisk.Made> {
   /// Plans a disk in a pool where its name is free.
   ///
   /// @param formatDevice on a pool that is a block device: overwrite what it holds
-  public Plan plan(PoolSite site, String name, boolean formatDevice) {
+  public Plan plan(PoolDirectory poolDir, String name, boolean formatDevice) {
     UUID layer = context.newId();
-    boolean device = !site.virtual() && !Files.isDirectory(site.root());
+    boolean device = !poolDir.virtual() && !Files.isDirectory(poolDir.root());
     if (device && !formatDevice) {
       throw new RefusedException(
           ProblemCode.FILE_EXISTS,
-          "this would overwrite the content of the block device " + site.root(),
+          "this would overwrite the content of the block device " + poolDir.root(),
           ("To create an empty disk on it: varve disk create %1$s SIZE --format-device; or write an"
                   + " image to it (qemu-img convert -O qcow2 IMAGE %2$s), and register that:"
                   + " varve disk register %1$s %2$s.")
-              .formatted(site.row().name() + "/" + name, ShellWord.of(site.root())));
+              .formatted(poolDir.row().name() + "/" + name, ShellWord.of(poolDir.root())));
     }
     String file =
-        site.virtual()
-            ? PoolSite.fileName(layer)
-            : device ? site.root().toString() : imageFile(site, name);
-    Plan plan = new Plan(site, name, context.newId(), layer, file, device);
+        poolDir.virtual()
+            ? PoolDirectory.fileName(layer)
+            : device ? poolDir.root().toString() : imageFile(poolDir, name);
+    Plan plan = new Plan(poolDir, name, context.newId(), layer, file, device);
     requireFree(plan);
     return plan;
   }
 
   /// Names the file after the disk, with a suffix if a renamed disk still uses that file name.
-  private String imageFile(PoolSite site, String name) {
+  private String imageFile(PoolDirectory poolDir, String name) {
     Set<String> taken =
-        context.read(tx -> tx.layersOfPool(site.row().id())).stream()
+        context.read(tx -> tx.layersOfPool(poolDir.row().id())).stream()
             .map(LayerRow::file)
             .collect(Collectors.toSet());
-    String file = site.root().resolve(name + PoolSite.SUFFIX).toString();
+    String file = poolDir.root().resolve(name + PoolDirectory.SUFFIX).toString();
     for (int i = 2; taken.contains(file); i++) {
-      file = site.root().resolve(name + "-" + i + PoolSite.SUFFIX).toString();
+      file = poolDir.root().resolve(name + "-" + i + PoolDirectory.SUFFIX).toString();
     }
     return file;
   }
 
   private void requireFree(Plan plan) {
-    UUID pool = plan.site.row().id();
+    UUID pool = plan.poolDir.row().id();
     context.write(tx -> {
       if (tx.disk(pool, plan.name).isPresent()) {
-        throw FreeNames.diskExists(plan.site, plan.name);
+        throw FreeNames.diskExists(plan.poolDir, plan.name);
       }
       if (plan.inPlace && !tx.disksOfPool(pool).isEmpty()) {
         throw new AlreadyExistsException(
@@ -141,7 +141,7 @@ public final class MakeDisk extends StepListOperation<MakeDisk.Made> {
           ProblemCode.FILE_EXISTS,
           "there is a file " + plan.path() + " already",
           "Move it away, or register it as the disk: varve disk register "
-              + plan.site.row().name()
+              + plan.poolDir.row().name()
               + "/NAME "
               + ShellWord.of(plan.path())
               + ".");
@@ -153,7 +153,7 @@ public final class MakeDisk extends StepListOperation<MakeDisk.Made> {
     Made it = new Made(plan.disk, plan.layer, plan.name, plan.file, plan.inPlace, context.now());
     List<T> result = new ArrayList<>(1);
     run(
-        plan.site,
+        plan.poolDir,
         plan.family(),
         it,
         steps -> {
@@ -188,7 +188,7 @@ public final class MakeDisk extends StepListOperation<MakeDisk.Made> {
           ProblemCode.FILE_EXISTS,
           plan.path() + " was created by another program at the same time",
           "Choose another name for the disk, or register that file: varve disk register "
-              + plan.site.row().name()
+              + plan.poolDir.row().name()
               + "/NAME "
               + ShellWord.of(plan.path())
               + ".");
@@ -205,8 +205,8 @@ public final class MakeDisk extends StepListOperation<MakeDisk.Made> {
 
   @Override
   protected void list(Steps steps, Made it) {
-    Path file = steps.site().file(it.file);
-    UUID pool = steps.site().row().id();
+    Path file = steps.poolDir().file(it.file);
+    UUID pool = steps.poolDir().row().id();
     steps
         .onRollback(null, () -> remove(steps.fence(), file, it))
         .commitPoint(() -> steps.crashed() && RegisterImage.isMarked(file, it.layer))

@@ -12,7 +12,7 @@ import io.varve.engine.internal.open.NewImage;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.Fence;
 import io.varve.engine.internal.pool.LayerFiles;
-import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.tree.DevicePools;
 import io.varve.engine.internal.tree.FreeNames;
 import io.varve.image.WrongFormatException;
@@ -46,11 +46,12 @@ public final class RegisterImage extends StepListOperation<RegisterImage.Registe
   }
 
   /// Registers it, under the lock of the new family, whose id is `disk`.
-  public void register(PoolSite site, String name, Path image, UUID disk) throws IOException {
+  public void register(PoolDirectory poolDir, String name, Path image, UUID disk)
+      throws IOException {
     Path real =
-        DevicePools.isSame(image, site.root()) ? site.root() : DevicePools.storedName(image);
-    requireInside(site, real);
-    requireNew(site, name, real);
+        DevicePools.isSame(image, poolDir.root()) ? poolDir.root() : DevicePools.storedName(image);
+    requireInside(poolDir, real);
+    requireNew(poolDir, name, real);
     try {
       Intake.requireFit(context, real);
     } catch (WrongFormatException e) {
@@ -60,7 +61,7 @@ public final class RegisterImage extends StepListOperation<RegisterImage.Registe
     UUID layer = known == null ? context.newId() : known;
     Registered it = new Registered(disk, layer, name, real.toString(), context.now());
     run(
-        site,
+        poolDir,
         disk,
         it,
         steps -> {
@@ -80,21 +81,21 @@ public final class RegisterImage extends StepListOperation<RegisterImage.Registe
         .orElse(null);
   }
 
-  private static void requireInside(PoolSite site, Path real) throws IOException {
-    if (!real.toRealPath().startsWith(site.root().toRealPath())) {
+  private static void requireInside(PoolDirectory poolDir, Path real) throws IOException {
+    if (!real.toRealPath().startsWith(poolDir.root().toRealPath())) {
       throw new RefusedException(
           ProblemCode.IMPORT_REFUSED,
-          real + " is outside the pool's location " + site.root(),
+          real + " is outside the pool's location " + poolDir.root(),
           "Register it in a pool for its directory, or import a copy of it.");
     }
   }
 
-  private void requireNew(PoolSite site, String name, Path real) throws IOException {
-    if (context.read(tx -> tx.disk(site.row().id(), name)).isPresent()) {
-      throw FreeNames.diskExists(site, name);
+  private void requireNew(PoolDirectory poolDir, String name, Path real) throws IOException {
+    if (context.read(tx -> tx.disk(poolDir.row().id(), name)).isPresent()) {
+      throw FreeNames.diskExists(poolDir, name);
     }
-    for (LayerRow layer : context.read(tx -> tx.layersOfPool(site.row().id()))) {
-      if (DevicePools.isSame(real, site.file(layer))) {
+    for (LayerRow layer : context.read(tx -> tx.layersOfPool(poolDir.row().id()))) {
+      if (DevicePools.isSame(real, poolDir.file(layer))) {
         throw new AlreadyExistsException(
             ProblemCode.DISK_EXISTS, real + " is already a disk of this pool", "");
       }
@@ -111,7 +112,7 @@ public final class RegisterImage extends StepListOperation<RegisterImage.Registe
   /// The disk exists only once the metadata records it, so the header needs no rollback.
   @Override
   protected void list(Steps steps, Registered it) {
-    UUID pool = steps.site().row().id();
+    UUID pool = steps.poolDir().row().id();
     steps
         .commitPoint(() -> isMarked(Path.of(it.file), it.layer))
         .unlessTaken()

@@ -12,10 +12,10 @@ import io.varve.engine.internal.pool.ChainIndexes;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.Fence;
 import io.varve.engine.internal.pool.LayerFiles;
-import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.pool.RenameMarkers;
 import io.varve.engine.internal.tree.Layers;
-import io.varve.engine.internal.tree.Resolver;
+import io.varve.engine.internal.tree.ResolvedDisk;
 import io.varve.engine.model.NodeRole;
 import io.varve.image.ImageInUseException;
 import java.io.IOException;
@@ -51,24 +51,24 @@ public final class RenameDisk extends StepListOperation<RenameDisk.Renamed> {
   /// Renames the disk. The caller holds the family's lock and has checked the name.
   ///
   /// @throws ImageInUseException before any change, if an external image has a writer
-  public void rename(Resolver.Found found, String name) throws IOException {
+  public void rename(ResolvedDisk found, String name) throws IOException {
     DiskRow disk = found.disk();
-    run(found.site(), disk.family(), new Renamed(disk.id(), disk.name(), name));
+    run(found.poolDir(), disk.family(), new Renamed(disk.id(), disk.name(), name));
   }
 
   /// Rolls back if another disk has taken the name meanwhile.
   @Override
   protected void list(Steps steps, Renamed it) {
-    PoolSite site = steps.site();
+    PoolDirectory poolDir = steps.poolDir();
     steps
         .onRollback(
             null,
             () -> {
-              if (happened(site, it.disk, it.name)) {
+              if (happened(poolDir, it.disk, it.name)) {
                 writeName(steps.fence(), it.disk, it.old);
               }
             })
-        .commitPoint(() -> happened(site, it.disk, it.name))
+        .commitPoint(() -> happened(poolDir, it.disk, it.name))
         .unlessTaken()
         .step(null, () -> writeName(steps.fence(), it.disk, it.name))
         .commit(tx -> tx.update(Layers.requireDisk(tx, it.disk).withName(it.name)));
@@ -76,12 +76,12 @@ public final class RenameDisk extends StepListOperation<RenameDisk.Renamed> {
 
   /// Writes the name to the marker file and the headers.
   private void writeName(Fence fence, UUID disk, String name) throws IOException {
-    PoolSite site = fence.site();
+    PoolDirectory poolDir = fence.poolDir();
     context.step(name(), "note");
-    if (site.virtual()) {
+    if (poolDir.virtual()) {
       RenameMarkers.note(fence, disk, name);
     }
-    if (mark(site, disk, name, MOST_AT_ONCE)) {
+    if (mark(poolDir, disk, name, MOST_AT_ONCE)) {
       context.step(name(), "settle");
       RenameMarkers.forget(fence, disk);
     }
@@ -90,7 +90,7 @@ public final class RenameDisk extends StepListOperation<RenameDisk.Renamed> {
   /// Updates the headers. Returns false if any still has the old name.
   ///
   /// @param most with more layers than this, only the active one is updated
-  private boolean mark(PoolSite site, UUID disk, String name, int most) throws IOException {
+  private boolean mark(PoolDirectory poolDir, UUID disk, String name, int most) throws IOException {
     DiskRow row = context.read(tx -> Layers.requireDisk(tx, disk));
     List<LayerRow> own =
         context.read(tx -> tx.layersOfFamily(row.family())).stream()
@@ -103,27 +103,27 @@ public final class RenameDisk extends StepListOperation<RenameDisk.Renamed> {
         continue;
       }
       context.step(name(), "mark");
-      all &= mark(site, layer, name);
+      all &= mark(poolDir, layer, name);
     }
     // Restored metadata may lack the real active layer, which is updated after a rescan.
-    return all && (!site.virtual() || LayerUse.isActive(site, row.activeLayer()));
+    return all && (!poolDir.virtual() || LayerUse.isActive(poolDir, row.activeLayer()));
   }
 
   /// False if it is in use, so that its header could not be changed.
-  private boolean mark(PoolSite site, LayerRow layer, String name) throws IOException {
-    Path file = site.file(layer);
+  private boolean mark(PoolDirectory poolDir, LayerRow layer, String name) throws IOException {
+    Path file = poolDir.file(layer);
     if (!Files.exists(file)) {
       return true;
     }
     ChainIndexes.Change change =
         layer.role() == NodeRole.ACTIVE
             ? null
-            : new ChainIndexes(context).before(site, layer.family(), List.of(layer.id()));
-    FileStamps.Change stamp = new FileStamps(context, site).before(List.of(layer.id()));
+            : new ChainIndexes(context).before(poolDir, layer.family(), List.of(layer.id()));
+    FileStamps.Change stamp = new FileStamps(context, poolDir).before(List.of(layer.id()));
     try {
       LayerFiles.relabel(file, layer.id(), own -> own.withDisk(own.diskId(), name));
     } catch (ImageInUseException e) {
-      if (!site.virtual()) {
+      if (!poolDir.virtual()) {
         throw e;
       }
       return false;
@@ -135,20 +135,20 @@ public final class RenameDisk extends StepListOperation<RenameDisk.Renamed> {
     return true;
   }
 
-  private boolean happened(PoolSite site, UUID disk, String name) throws IOException {
-    if (site.virtual()) {
-      return RenameMarkers.of(site, disk).filter(name::equals).isPresent()
-          || headerHasName(site, disk, name);
+  private boolean happened(PoolDirectory poolDir, UUID disk, String name) throws IOException {
+    if (poolDir.virtual()) {
+      return RenameMarkers.of(poolDir, disk).filter(name::equals).isPresent()
+          || headerHasName(poolDir, disk, name);
     }
-    return headerHasName(site, disk, name);
+    return headerHasName(poolDir, disk, name);
   }
 
-  private boolean headerHasName(PoolSite site, UUID disk, String name) throws IOException {
+  private boolean headerHasName(PoolDirectory poolDir, UUID disk, String name) throws IOException {
     DiskRow row = context.read(tx -> Layers.requireDisk(tx, disk));
     LayerRow active = context.read(tx -> tx.layer(row.activeLayer())).orElse(null);
     return active != null
-        && Files.exists(site.file(active))
-        && LayerFiles.identity(site.file(active))
+        && Files.exists(poolDir.file(active))
+        && LayerFiles.identity(poolDir.file(active))
             .filter(own -> own.diskName().equals(name))
             .isPresent();
   }
@@ -157,12 +157,12 @@ public final class RenameDisk extends StepListOperation<RenameDisk.Renamed> {
   /// family's or the pool's lock.
   ///
   /// @param family the family to update, or null for the whole pool
-  public void settle(PoolSite site, @Nullable UUID family) throws IOException {
-    for (Map.Entry<UUID, String> marker : RenameMarkers.all(site).entrySet()) {
+  public void settle(PoolDirectory poolDir, @Nullable UUID family) throws IOException {
+    for (Map.Entry<UUID, String> marker : RenameMarkers.all(poolDir).entrySet()) {
       Optional<DiskRow> disk = context.read(tx -> tx.disk(marker.getKey()));
       boolean selected = disk.isPresent() && (family == null || disk.get().family().equals(family));
-      if (selected && mark(site, marker.getKey(), marker.getValue(), Integer.MAX_VALUE)) {
-        RenameMarkers.forget(Fence.of(site, disk.get().family()), marker.getKey());
+      if (selected && mark(poolDir, marker.getKey(), marker.getValue(), Integer.MAX_VALUE)) {
+        RenameMarkers.forget(Fence.of(poolDir, disk.get().family()), marker.getKey());
       }
     }
   }

@@ -12,16 +12,16 @@ import io.varve.engine.internal.journal.StepListOperation;
 import io.varve.engine.internal.journal.Steps;
 import io.varve.engine.internal.machine.DiskWriters;
 import io.varve.engine.internal.machine.LiveDisk;
-import io.varve.engine.internal.machine.Runner;
 import io.varve.engine.internal.machine.VmConnector;
+import io.varve.engine.internal.machine.VmSession;
 import io.varve.engine.internal.open.NewImage;
 import io.varve.engine.internal.open.Sources;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.FreeSpaceGuard;
 import io.varve.engine.internal.pool.LayerFiles;
-import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.tree.Layers;
-import io.varve.engine.internal.tree.Resolver;
+import io.varve.engine.internal.tree.ResolvedDisk;
 import io.varve.engine.vm.VmDisk;
 import io.varve.engine.vm.VmGoneException;
 import io.varve.engine.vm.VmState;
@@ -57,13 +57,13 @@ public final class Resize extends StepListOperation<Resize.Resized> {
   }
 
   /// Resizes, under the family's lock.
-  public void resize(Resolver.Found found, long newSize, boolean allowShrink) throws IOException {
+  public void resize(ResolvedDisk found, long newSize, boolean allowShrink) throws IOException {
     requireSize(newSize);
     LayerRow active = Layers.active(context, found.disk());
     requireAllowed(found, active, newSize, allowShrink);
     DiskAddress address = new DiskAddress(null, found.disk().name(), null);
     run(
-        found.site(),
+        found.poolDir(),
         found.disk().family(),
         new Resized(found.disk().id(), active.file(), null),
         steps ->
@@ -85,13 +85,13 @@ public final class Resize extends StepListOperation<Resize.Resized> {
   ///
   /// @return false if the disk has no client, or would not grow; nothing was changed
   /// @throws RefusedException if a client could not be notified
-  public boolean growServed(Resolver.Found found, long newSize) throws IOException {
+  public boolean growServed(ResolvedDisk found, long newSize) throws IOException {
     requireSize(newSize);
     String server = writers.serverOf(found);
     String device = found.disk().id().toString();
     if (server == null
         || newSize <= found.disk().size()
-        || writers.statuses(found.site().row().id()).stream()
+        || writers.statuses(found.poolDir().row().id()).stream()
             .flatMap(status -> status.open().stream())
             .noneMatch(open -> open.disk().device().equals(device) && open.clients() > 0)) {
       return false;
@@ -99,7 +99,7 @@ public final class Resize extends StepListOperation<Resize.Resized> {
     LayerRow active = Layers.active(context, found.disk());
     requireAllowed(found, active, newSize, false);
     run(
-        found.site(),
+        found.poolDir(),
         found.disk().family(),
         new Resized(found.disk().id(), active.file(), null),
         steps ->
@@ -117,10 +117,10 @@ public final class Resize extends StepListOperation<Resize.Resized> {
   ///
   /// @return false if no hypervisor writes to the file; nothing was changed
   /// @throws RefusedException if the disk would shrink
-  public boolean growRunning(Resolver.Found found, long newSize) throws IOException {
+  public boolean growRunning(ResolvedDisk found, long newSize) throws IOException {
     requireSize(newSize);
     LayerRow active = Layers.active(context, found.disk());
-    Path file = found.site().file(active);
+    Path file = found.poolDir().file(active);
     if (writers.serverOf(found) != null || !Files.exists(file) || !ImageUse.of(file).written()) {
       return false;
     }
@@ -128,31 +128,31 @@ public final class Resize extends StepListOperation<Resize.Resized> {
       LayerFiles.claim(file).close();
       return false;
     } catch (ImageInUseException e) {
-      try (Runner runner = connector.search().hypervisorHolding(file, e)) {
-        grow(runner, found, active, newSize);
+      try (VmSession session = connector.search().hypervisorHolding(file, e)) {
+        grow(session, found, active, newSize);
         return true;
       }
     }
   }
 
-  private void grow(Runner runner, Resolver.Found found, LayerRow active, long newSize)
+  private void grow(VmSession session, ResolvedDisk found, LayerRow active, long newSize)
       throws IOException {
     // QEMU would shrink without asking, and the recorded size is stale after `virsh blockresize`.
-    if (newSize < NewImage.of(found.site().file(active)).size()) {
+    if (newSize < NewImage.of(found.poolDir().file(active)).size()) {
       throw new RefusedException(
           ProblemCode.VM_RUNS,
           "disk '%s' cannot shrink while VM '%s' is running"
-              .formatted(found.address(), runner.name()),
+              .formatted(found.address(), session.name()),
           "Shrink the guest's file system, shut the VM down, and resize with --shrink.");
     }
     requireAllowed(found, active, newSize, false);
-    VmDisk disk = LiveDisk.of(context, runner, found).open();
+    VmDisk disk = LiveDisk.of(context, session, found).open();
     run(
-        found.site(),
+        found.poolDir(),
         found.disk().family(),
-        new Resized(found.disk().id(), active.file(), runner.name()),
+        new Resized(found.disk().id(), active.file(), session.name()),
         steps ->
-            steps.onFailure(runner::close).step("resize", () -> runner.vm().grow(disk, newSize)));
+            steps.onFailure(session::close).step("resize", () -> session.vm().grow(disk, newSize)));
   }
 
   private static RefusedException cannotNotify(String disk) {
@@ -187,8 +187,8 @@ public final class Resize extends StepListOperation<Resize.Resized> {
   }
 
   private void requireAllowed(
-      Resolver.Found found, LayerRow active, long newSize, boolean allowShrink) throws IOException {
-    try (Qcow2Layer layer = LayerFiles.openToLook(found.site().file(active))) {
+      ResolvedDisk found, LayerRow active, long newSize, boolean allowShrink) throws IOException {
+    try (Qcow2Layer layer = LayerFiles.openToInspect(found.poolDir().file(active))) {
       if (newSize < layer.size() && !allowShrink) {
         throw new RefusedException(
             ProblemCode.WOULD_SHRINK,
@@ -199,7 +199,7 @@ public final class Resize extends StepListOperation<Resize.Resized> {
                 + " it would lose the data beyond the new size",
             "Shrink the guest's file system first, then add --shrink.");
       }
-      Path file = found.site().file(active);
+      Path file = found.poolDir().file(active);
       long taken = l1Bytes(layer.info(), newSize) - l1Bytes(layer.info(), layer.size());
       if (taken > 0 && Files.isRegularFile(file)) {
         FreeSpaceGuard.in(context, LayerFiles.folderOf(file))
@@ -216,10 +216,10 @@ public final class Resize extends StepListOperation<Resize.Resized> {
   }
 
   /// Waits for the server, which completes a request even if its sender has died.
-  private void awaitServer(PoolSite site, UUID disk) throws IOException {
+  private void awaitServer(PoolDirectory poolDir, UUID disk) throws IOException {
     String server =
         writers.serverOf(
-            new Resolver.Found(site, context.read(tx -> Layers.requireDisk(tx, disk))));
+            new ResolvedDisk(poolDir, context.read(tx -> Layers.requireDisk(tx, disk))));
     if (server != null && !writers.isGone(server)) {
       writers.connect(server).settle();
     }
@@ -230,10 +230,10 @@ public final class Resize extends StepListOperation<Resize.Resized> {
     if (!ImageUse.of(file).written()) {
       return;
     }
-    try (Runner runner = connector.hypervisor(name)) {
-      VmDisk disk = VmConnector.disk(runner, file).orElse(null);
-      if (disk != null && runner.vm().state() != VmState.OFF) {
-        runner.vm().awaitGrowth(disk);
+    try (VmSession session = connector.hypervisor(name)) {
+      VmDisk disk = VmConnector.disk(session, file).orElse(null);
+      if (disk != null && session.vm().state() != VmState.OFF) {
+        session.vm().awaitGrowth(disk);
       }
     } catch (VmGoneException | NotFoundException _) {
       // The VM has ended or is no longer registered.
@@ -245,12 +245,12 @@ public final class Resize extends StepListOperation<Resize.Resized> {
   protected void list(Steps steps, Resized it) {
     steps.commit(() -> {
       if (steps.recovering()) {
-        awaitServer(steps.site(), it.disk);
+        awaitServer(steps.poolDir(), it.disk);
         if (it.vm != null) {
-          awaitVm(it.vm, steps.site().file(it.file));
+          awaitVm(it.vm, steps.poolDir().file(it.file));
         }
       }
-      long size = NewImage.of(steps.site().file(it.file)).size();
+      long size = NewImage.of(steps.poolDir().file(it.file)).size();
       return tx -> tx.update(Layers.requireDisk(tx, it.disk).withSize(size));
     });
   }

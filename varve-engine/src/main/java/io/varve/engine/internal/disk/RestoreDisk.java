@@ -10,7 +10,7 @@ import io.varve.engine.internal.journal.Steps;
 import io.varve.engine.internal.open.NewImage;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.Fence;
-import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.pool.StateMismatch;
 import io.varve.engine.internal.snapshot.storage.UndeleteSnapshot;
 import io.varve.engine.internal.tree.Layers;
@@ -42,11 +42,11 @@ public final class RestoreDisk extends StepListOperation<RestoreDisk.Restored> {
   /// @param top the row of its former active layer
   /// @param snapshots the snapshots that were deleted with it
   public void restore(
-      PoolSite site, UUID family, DeletedRow top, List<DeletedRow> snapshots, String name)
+      PoolDirectory poolDir, UUID family, DeletedRow top, List<DeletedRow> snapshots, String name)
       throws IOException {
-    StateMismatch.requireSnapshot(site, context.read(tx -> Layers.require(tx, top.layer())));
+    StateMismatch.requireSnapshot(poolDir, context.read(tx -> Layers.require(tx, top.layer())));
     List<UUID> layers = snapshots.stream().map(DeletedRow::layer).toList();
-    run(site, family, new Restored(top.snapshot(), top.layer(), name, layers));
+    run(poolDir, family, new Restored(top.snapshot(), top.layer(), name, layers));
   }
 
   @Override

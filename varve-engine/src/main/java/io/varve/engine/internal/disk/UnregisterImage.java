@@ -10,9 +10,9 @@ import io.varve.engine.internal.journal.StepListOperation;
 import io.varve.engine.internal.journal.Steps;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.LayerFiles;
-import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.tree.Layers;
-import io.varve.engine.internal.tree.Resolver;
+import io.varve.engine.internal.tree.ResolvedDisk;
 import io.varve.image.CorruptImageException;
 import io.varve.image.ReadOnlyImageException;
 import io.varve.image.WrongFormatException;
@@ -41,22 +41,22 @@ public final class UnregisterImage extends StepListOperation<UnregisterImage.Unr
   /// Unregisters the disk, under the family's lock.
   ///
   /// @throws io.varve.image.ImageInUseException before any change, if the image is open
-  public void unregister(Resolver.Found found) throws IOException {
-    PoolSite site = found.site();
+  public void unregister(ResolvedDisk found) throws IOException {
+    PoolDirectory poolDir = found.poolDir();
     DiskRow disk = found.disk();
-    if (site.virtual()) {
+    if (poolDir.virtual()) {
       throw new RefusedException(
           ProblemCode.NOT_ALLOWED_HERE,
           "pool '"
-              + site.row().name()
+              + poolDir.row().name()
               + "' is virtual storage, where a disk consists of several files that Varve manages",
           "Export the disk to a standalone image, then delete it.");
     }
-    Path file = site.file(Layers.active(context, disk));
+    Path file = poolDir.file(Layers.active(context, disk));
     if (Files.exists(file)) {
       LayerFiles.claim(file).close();
     }
-    run(site, disk.family(), new Unregistered(disk.id(), file.toString()));
+    run(poolDir, disk.family(), new Unregistered(disk.id(), file.toString()));
   }
 
   @Override

@@ -10,7 +10,7 @@ import io.varve.engine.catalog.SnapshotRow;
 import io.varve.engine.internal.open.Sources;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.tree.Family;
-import io.varve.engine.internal.tree.Resolver;
+import io.varve.engine.internal.tree.ResolvedDisk;
 import io.varve.engine.model.NodeRole;
 import io.varve.engine.model.WhereExtent;
 import io.varve.image.ExtentKind;
@@ -32,12 +32,12 @@ import org.jspecify.annotations.Nullable;
 
 /// Maps guest ranges to the layers that store them, named by disk and snapshot.
 final class WhereViews {
-  private final Resolver.Found found;
+  private final ResolvedDisk found;
   private final DiskAddress source;
   private final Family family;
   private final Map<Layer, @Nullable UUID> ids = new HashMap<>();
 
-  WhereViews(Context context, Resolver.Found found, DiskAddress source) {
+  WhereViews(Context context, ResolvedDisk found, DiskAddress source) {
     this.found = found;
     this.source = source;
     this.family = context.read(tx -> Family.read(tx, found.disk().family()));
@@ -136,6 +136,6 @@ final class WhereViews {
     DiskRow owner = family.disk(row.disk());
     String disk = owner == null ? "?" : owner.name();
     SnapshotRow name = family.name(row.id());
-    return name == null ? found.site().row().name() + "/" + disk : disk + "@" + name.name();
+    return name == null ? found.poolDir().row().name() + "/" + disk : disk + "@" + name.name();
   }
 }

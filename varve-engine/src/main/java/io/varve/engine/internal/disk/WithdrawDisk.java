@@ -14,7 +14,7 @@ import io.varve.engine.internal.open.OldLayer;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.RenameMarkers;
 import io.varve.engine.internal.tree.Layers;
-import io.varve.engine.internal.tree.Resolver;
+import io.varve.engine.internal.tree.ResolvedDisk;
 import io.varve.engine.model.NodeRole;
 import io.varve.image.qcow2.format.VarveIdentity;
 import java.io.IOException;
@@ -51,18 +51,18 @@ public final class WithdrawDisk extends StepListOperation<WithdrawDisk.Withdrawn
   ///
   /// @param until the end of the undelete period, in epoch milliseconds
   /// @throws io.varve.image.ImageInUseException before any change, if the disk is in use
-  public void withdraw(Resolver.Found found, long until) throws IOException {
+  public void withdraw(ResolvedDisk found, long until) throws IOException {
     DiskRow disk = found.disk();
     LayerRow active = Layers.active(context, disk);
-    DeleteDisk.requireUnused(found.site(), active);
+    DeleteDisk.requireUnused(found.poolDir(), active);
     List<LayerRow> snapshots =
         context.read(tx -> tx.layersOfFamily(disk.family())).stream()
             .filter(row -> row.disk().equals(disk.id()) && row.role() == NodeRole.SNAPSHOT)
             .toList();
-    DeleteDisk.requireThere(found.site(), snapshots);
-    DeleteDisk.requireThere(found.site(), List.of(active));
+    DeleteDisk.requireThere(found.poolDir(), snapshots);
+    DeleteDisk.requireThere(found.poolDir(), List.of(active));
     run(
-        found.site(),
+        found.poolDir(),
         disk.family(),
         new Withdrawn(
             disk.id(),

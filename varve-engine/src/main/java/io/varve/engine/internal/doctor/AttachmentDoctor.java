@@ -5,7 +5,7 @@ import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.internal.attach.AttachmentErrors;
 import io.varve.engine.internal.attach.AttachmentRows;
 import io.varve.engine.internal.pool.Context;
-import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.model.DoctorReport;
 import io.varve.engine.serve.Attachment;
 import io.varve.image.storage.ImageUse;
@@ -18,9 +18,9 @@ import java.nio.file.Path;
 final class AttachmentDoctor {
   private AttachmentDoctor() {}
 
-  static void run(Context context, PoolSite site, Findings found) throws IOException {
+  static void run(Context context, PoolDirectory poolDir, Findings found) throws IOException {
     AttachmentRows rows = new AttachmentRows(context);
-    for (Attachment row : context.read(tx -> rows.all(tx, site.row().id()))) {
+    for (Attachment row : context.read(tx -> rows.all(tx, poolDir.row().id()))) {
       LayerRow active =
           context
               .read(tx -> tx.disk(row.disk()).flatMap(disk -> tx.layer(disk.activeLayer())))
@@ -28,7 +28,7 @@ final class AttachmentDoctor {
       if (row.isRevoked() || rows.isStale(row) || active == null) {
         continue;
       }
-      Path file = site.file(active);
+      Path file = poolDir.file(active);
       if (Files.exists(file) && !ImageUse.of(file).written()) {
         found.report(
             DoctorReport.Kind.AWAITS_SERVER,

@@ -7,7 +7,7 @@ import io.varve.engine.catalog.DiskRow;
 import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.catalog.SnapshotRow;
 import io.varve.engine.internal.pool.Context;
-import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.pool.RefusedLayers;
 import io.varve.engine.internal.pool.Rows;
 import io.varve.engine.internal.pool.SetAside;
@@ -34,13 +34,13 @@ final class CatalogDoctor {
           + " rescan ";
 
   private final Context context;
-  private final PoolSite site;
+  private final PoolDirectory poolDir;
   private final Findings findings;
   private final List<Findings.Finding> differences = new ArrayList<>();
 
-  CatalogDoctor(Context context, PoolSite site, Findings findings) {
+  CatalogDoctor(Context context, PoolDirectory poolDir, Findings findings) {
     this.context = context;
-    this.site = site;
+    this.poolDir = poolDir;
     this.findings = findings;
   }
 
@@ -52,9 +52,9 @@ final class CatalogDoctor {
     if (hasMixedFiles(files)) {
       return List.of();
     }
-    UnknownReaders unknown = UnknownReaders.of(context, site).compared();
+    UnknownReaders unknown = UnknownReaders.of(context, poolDir).compared();
     context.write(tx -> compare(tx, files.found(), unknown));
-    for (UUID layer : RefusedLayers.all(site)) {
+    for (UUID layer : RefusedLayers.all(poolDir)) {
       FoundLayer file = files.found().get(layer);
       if (file != null) {
         differs(
@@ -63,10 +63,10 @@ final class CatalogDoctor {
     }
     context
         .rows()
-        .lostTransactions(site)
+        .lostTransactions(poolDir)
         .ifPresent(evidence ->
             differs(
-                site.root().resolve(Rows.FILE_NAME),
+                poolDir.root().resolve(Rows.FILE_NAME),
                 "it has lost transactions or was restored from a backup: " + evidence));
     if (differences.isEmpty()) {
       return List.of();
@@ -78,18 +78,18 @@ final class CatalogDoctor {
     if (!needsDecision) {
       return List.copyOf(differences);
     }
-    String cure = RESCAN + site.row().name() + ".";
+    String cure = RESCAN + poolDir.row().name() + ".";
     differences.forEach(each -> findings.report(each.kind(), each.file(), each.problem(), cure));
     return List.of();
   }
 
   /// An interrupted operation leaves similar files, so it must be recovered first.
   private boolean hasMixedFiles(LayerDoctor files) throws IOException {
-    if (!site.virtual() || !context.read(tx -> tx.intents(site.row().id())).isEmpty()) {
+    if (!poolDir.virtual() || !context.read(tx -> tx.intents(poolDir.row().id())).isEmpty()) {
       return false;
     }
     VarveException refusal =
-        MixedFiles.of(context, site, files.found(), RescanSpec.REFUSE).refusal();
+        MixedFiles.of(context, poolDir, files.found(), RescanSpec.REFUSE).refusal();
     if (refusal != null) {
       findings.report(Kind.MIXED_FILES, null, refusal.reason(), refusal.cure());
     }
@@ -105,9 +105,9 @@ final class CatalogDoctor {
 
   private boolean missing() {
     boolean missing = false;
-    List<LayerRow> rows = context.read(tx -> tx.layersOfPool(site.row().id()));
+    List<LayerRow> rows = context.read(tx -> tx.layersOfPool(poolDir.row().id()));
     for (LayerRow row : rows) {
-      Path file = site.file(row);
+      Path file = poolDir.file(row);
       if (!Files.exists(file)) {
         missing = true;
         findings.report(
@@ -117,7 +117,7 @@ final class CatalogDoctor {
             "Restore it from a backup or from "
                 + SetAside.FOLDER
                 + "; if it is lost: "
-                + context.read(tx -> new RecoveryHint(tx, site).without(row.id(), row.disk()))
+                + context.read(tx -> new RecoveryHint(tx, poolDir).without(row.id(), row.disk()))
                 + ".");
       }
     }
@@ -126,16 +126,16 @@ final class CatalogDoctor {
 
   /// Reports the disks for which a rescan found no active layer.
   private boolean withoutActive(CatalogTx tx) {
-    if (!site.virtual()) {
+    if (!poolDir.virtual()) {
       return false;
     }
     boolean missing = false;
-    for (DiskRow disk : tx.disksOfPool(site.row().id())) {
+    for (DiskRow disk : tx.disksOfPool(poolDir.row().id())) {
       if (tx.layer(disk.activeLayer()).isPresent()
-          || Files.exists(site.file(PoolSite.fileName(disk.activeLayer())))) {
+          || Files.exists(poolDir.file(PoolDirectory.fileName(disk.activeLayer())))) {
         continue;
       }
-      String hint = new RecoveryHint(tx, site).withoutActive(disk);
+      String hint = new RecoveryHint(tx, poolDir).withoutActive(disk);
       if (hint != null) {
         missing = true;
         findings.report(
@@ -160,7 +160,7 @@ final class CatalogDoctor {
   private void compare(CatalogTx tx, Map<UUID, FoundLayer> found, UnknownReaders unknown) {
     Set<UUID> known = new HashSet<>();
     Set<UUID> read = new HashSet<>();
-    for (LayerRow row : tx.layersOfPool(site.row().id())) {
+    for (LayerRow row : tx.layersOfPool(poolDir.row().id())) {
       known.add(row.id());
       UUID parent = row.parent();
       if (parent != null) {
@@ -181,10 +181,10 @@ final class CatalogDoctor {
             Kind.UNREAD,
             file.file(),
             "it is retired, and nothing reads it",
-            "Remove it: varve pool collect " + site.row().name() + ".");
+            "Remove it: varve pool collect " + poolDir.row().name() + ".");
       }
     }
-    for (DiskRow disk : tx.disksOfPool(site.row().id())) {
+    for (DiskRow disk : tx.disksOfPool(poolDir.row().id())) {
       FoundLayer file = found.get(disk.activeLayer());
       if (file != null && file.size() != disk.size()) {
         differences.add(

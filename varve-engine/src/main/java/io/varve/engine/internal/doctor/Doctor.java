@@ -18,9 +18,9 @@ import io.varve.engine.internal.pool.ChainIndexes;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.Fence;
 import io.varve.engine.internal.pool.LayerFiles;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.pool.PoolFile;
 import io.varve.engine.internal.pool.PoolLocks;
-import io.varve.engine.internal.pool.PoolSite;
 import io.varve.engine.internal.pool.RefusedLayers;
 import io.varve.engine.internal.pool.RenameMarkers;
 import io.varve.engine.internal.pool.RetainedLayers;
@@ -54,17 +54,17 @@ public final class Doctor {
           PoolFile.FILE_NAME,
           Rows.FILE_NAME,
           "varve-pool.lock",
-          PoolSite.LAYERS,
+          PoolDirectory.LAYERS,
           StateFolder.NAME,
-          PoolSite.INDEX,
-          PoolSite.CHECKSUMS,
-          PoolSite.FIRMWARE,
-          PoolSite.WORK,
+          PoolDirectory.INDEX,
+          PoolDirectory.CHECKSUMS,
+          PoolDirectory.FIRMWARE,
+          PoolDirectory.WORK,
           RenameMarkers.FOLDER,
           RefusedLayers.FOLDER,
-          PoolSite.RECEIVING,
-          PoolSite.RESTORING,
-          PoolSite.SAVES,
+          PoolDirectory.RECEIVING,
+          PoolDirectory.RESTORING,
+          PoolDirectory.SAVES,
           RetainedLayers.FOLDER,
           SetAside.FOLDER);
 
@@ -74,7 +74,7 @@ public final class Doctor {
   private final VmConnector connector;
   private final Compaction compaction;
   private final Rescan rescan;
-  private final PoolSite site;
+  private final PoolDirectory poolDir;
   private final DoctorSpec spec;
   private final Findings found;
 
@@ -85,7 +85,7 @@ public final class Doctor {
       VmConnector connector,
       Compaction compaction,
       Rescan rescan,
-      PoolSite site,
+      PoolDirectory poolDir,
       DoctorSpec spec) {
     this.context = context;
     this.journal = journal;
@@ -93,7 +93,7 @@ public final class Doctor {
     this.connector = connector;
     this.compaction = compaction;
     this.rescan = rescan;
-    this.site = site;
+    this.poolDir = poolDir;
     this.spec = spec;
     this.found = new Findings(spec.fix());
   }
@@ -102,25 +102,25 @@ public final class Doctor {
     if (lostPoolFile()
         && !found.mend(
             Kind.POOL_FILE,
-            site.root().resolve(PoolFile.FILE_NAME),
+            poolDir.root().resolve(PoolFile.FILE_NAME),
             "it is missing, and the directory is not a pool without it",
             "recreate it",
             this::writePoolFile)) {
-      return new DoctorReport(site.row().name(), 0, List.copyOf(found.all()));
+      return new DoctorReport(poolDir.row().name(), 0, List.copyOf(found.all()));
     }
-    site.requirePresent();
-    VarveException damage = context.rows().damage(site);
+    poolDir.requirePresent();
+    VarveException damage = context.rows().damage(poolDir);
     if (damage != null
         && !found.mend(
             Kind.BOOKS,
-            site.root().resolve(Rows.FILE_NAME),
+            poolDir.root().resolve(Rows.FILE_NAME),
             damage.reason(),
             "rebuild it from the pool's files",
             this::rebuildLog)) {
-      return new DoctorReport(site.row().name(), 0, List.copyOf(found.all()));
+      return new DoctorReport(poolDir.row().name(), 0, List.copyOf(found.all()));
     }
     if (!deviceName()) {
-      return new DoctorReport(site.row().name(), 0, List.copyOf(found.all()));
+      return new DoctorReport(poolDir.row().name(), 0, List.copyOf(found.all()));
     }
     int layers;
     List<Findings.Finding> behind;
@@ -128,39 +128,40 @@ public final class Doctor {
     if (spec.fix()) {
       journalBeforeLocking();
     }
-    try (PoolLocks.Held _ = spec.fix() ? locks.wholePool(site) : locks.wholePoolToLook(site)) {
+    try (PoolLocks.Held _ =
+        spec.fix() ? locks.wholePool(poolDir) : locks.wholePoolToLook(poolDir)) {
       journal();
-      SetAside aside = new SetAside(site);
-      LayerDoctor files = new LayerDoctor(context, site, spec, found, aside);
+      SetAside aside = new SetAside(poolDir);
+      LayerDoctor files = new LayerDoctor(context, poolDir, spec, found, aside);
       files.run();
       layers = files.looked();
-      if (site.virtual()) {
+      if (poolDir.virtual()) {
         strayFiles(aside);
         if (spec.fix()) {
-          locks.tidyWorkFolders(site);
+          locks.tidyWorkFolders(poolDir);
         }
         index(files);
         retainedLayers();
-        LeftSnapshots.look(context, site, found);
+        LeftSnapshots.look(context, poolDir, found);
       }
-      behind = new CatalogDoctor(context, site, found).behind(files);
+      behind = new CatalogDoctor(context, poolDir, found).behind(files);
     }
     // Outside of the pool's lock, which a rescan takes for itself.
     found.mendAll(
         behind,
         "rescan the pool, which rebuilds the metadata from the files",
-        () -> rescan.runAll(site));
-    new ExposureDoctor(context, resolver, connector, site, found).run(spec.fix());
+        () -> rescan.runAll(poolDir));
+    new ExposureDoctor(context, resolver, connector, poolDir, found).run(spec.fix());
     depth();
     checksums();
-    AttachmentDoctor.run(context, site, found);
-    new VmDoctor(context, resolver, connector, site, found).run();
-    return new DoctorReport(site.row().name(), layers, List.copyOf(found.all()));
+    AttachmentDoctor.run(context, poolDir, found);
+    new VmDoctor(context, resolver, connector, poolDir, found).run();
+    return new DoctorReport(poolDir.row().name(), layers, List.copyOf(found.all()));
   }
 
   private void rebuildLog() throws IOException {
     try {
-      rescan.run(site);
+      rescan.run(poolDir);
     } catch (DamagedException e) {
       // The log has been rebuilt, and the comparison with the files reports the refused disks.
       if (e.code() != ProblemCode.MIXED_FILES) {
@@ -171,24 +172,24 @@ public final class Doctor {
 
   /// Returns false if the device is another volume, which must not be repaired.
   private boolean deviceName() throws IOException {
-    boolean other = DevicePools.isOtherVolume(context, site);
-    if (other || DevicePools.isUnconfirmed(context, site)) {
+    boolean other = DevicePools.isOtherVolume(context, poolDir);
+    if (other || DevicePools.isUnconfirmed(context, poolDir)) {
       found.report(
           Kind.DEVICE_NAME,
-          site.root(),
-          other ? DevicePools.otherVolume(site) : DevicePools.unconfirmed(site),
-          DevicePools.cure(context, site));
+          poolDir.root(),
+          other ? DevicePools.otherVolume(poolDir) : DevicePools.unconfirmed(poolDir),
+          DevicePools.cure(context, poolDir));
     }
     return !other;
   }
 
   /// True if the pool file is missing but layers exist, which rules out an empty mount point.
   private boolean lostPoolFile() throws IOException {
-    if (!site.virtual() || PoolFile.isIn(site.root())) {
+    if (!poolDir.virtual() || PoolFile.isIn(poolDir.root())) {
       return false;
     }
-    for (LayerRow row : context.read(tx -> tx.layersOfPool(site.row().id()))) {
-      if (LayerFiles.isLayer(site.file(row), row.id())) {
+    for (LayerRow row : context.read(tx -> tx.layersOfPool(poolDir.row().id()))) {
+      if (LayerFiles.isLayer(poolDir.file(row), row.id())) {
         return true;
       }
     }
@@ -198,40 +199,41 @@ public final class Doctor {
   /// Recreates the pool file. Its subcluster setting is inferred from the layers.
   private void writePoolFile() throws IOException {
     boolean extended = false;
-    for (LayerRow row : context.read(tx -> tx.layersOfPool(site.row().id()))) {
-      if (!extended && Files.exists(site.file(row))) {
-        try (Qcow2Layer layer = LayerFiles.openToLook(site.file(row))) {
+    for (LayerRow row : context.read(tx -> tx.layersOfPool(poolDir.row().id()))) {
+      if (!extended && Files.exists(poolDir.file(row))) {
+        try (Qcow2Layer layer = LayerFiles.openToInspect(poolDir.file(row))) {
           extended = layer.info().extendedL2();
         }
       }
     }
     PoolFile file =
-        new PoolFile(site.row().id(), site.row().name(), extended)
+        new PoolFile(poolDir.row().id(), poolDir.row().name(), extended)
             .withCluster(
                 context
-                    .read(tx -> ClusterRow.of(tx, site.row().id()))
+                    .read(tx -> ClusterRow.of(tx, poolDir.row().id()))
                     .map(ClusterRow::cluster)
                     .orElse(null))
-            .withBooks(context.rows().hadLog(site));
+            .withBooks(context.rows().hadLog(poolDir));
     context
         .locks()
         .withAnyFence(
-            site, fence -> fence.write(site.root().resolve(PoolFile.FILE_NAME), file.bytes()));
+            poolDir,
+            fence -> fence.write(poolDir.root().resolve(PoolFile.FILE_NAME), file.bytes()));
   }
 
   /// A deep examination verifies the checksums that exist. It computes no new ones.
   private void checksums() throws IOException {
-    if (!site.virtual()) {
+    if (!poolDir.virtual()) {
       return;
     }
-    String pool = site.row().name();
+    String pool = poolDir.row().name();
     if (spec.deep()) {
       for (String skipped :
-          new ScrubPass(context, connector.writers(), site, ScrubSpec.of(pool)).verify()) {
+          new ScrubPass(context, connector.writers(), poolDir, ScrubSpec.of(pool)).verify()) {
         found.report(Kind.UNREADABLE, null, skipped, "Try again later: varve scrub " + pool + ".");
       }
     }
-    for (Damage damage : new KnownDamage(context).all(site)) {
+    for (Damage damage : new KnownDamage(context).all(poolDir)) {
       found.report(
           Kind.CHECKSUM,
           damage.file(),
@@ -241,7 +243,7 @@ public final class Doctor {
   }
 
   private void depth() {
-    List<DeepDisk> disks = context.read(tx -> compaction.deep(tx, site));
+    List<DeepDisk> disks = context.read(tx -> compaction.deep(tx, poolDir));
     for (DeepDisk disk : disks) {
       found.report(
           Kind.DEEP_CHAIN,
@@ -250,17 +252,17 @@ public final class Doctor {
               .formatted(
                   disk.disk(),
                   disk.depth(),
-                  site.row().compaction().softDepth(),
+                  poolDir.row().compaction().softDepth(),
                   Count.of(disk.snapshots(), "snapshot"),
                   Count.of(disk.shared(), "layer")),
           "Delete snapshots that are not needed, or allow more layers: varve pool set "
-              + site.row().name()
+              + poolDir.row().name()
               + " --compact-depth N.");
     }
   }
 
   private void journal() {
-    List<IntentRow> rows = context.read(tx -> tx.intents(site.row().id()));
+    List<IntentRow> rows = context.read(tx -> tx.intents(poolDir.row().id()));
     for (IntentRow row : rows) {
       if (!spec.fix() || !journal.locksOtherFamilies(row)) {
         recover(row);
@@ -270,9 +272,9 @@ public final class Doctor {
 
   /// Recovers the operations that cannot be recovered under the pool's lock. Skips running ones.
   private void journalBeforeLocking() throws IOException {
-    for (IntentRow row : context.read(tx -> tx.intents(site.row().id()))) {
+    for (IntentRow row : context.read(tx -> tx.intents(poolDir.row().id()))) {
       if (journal.locksOtherFamilies(row)) {
-        try (PoolLocks.Held held = context.locks().tryExclusive(site, row.family())) {
+        try (PoolLocks.Held held = context.locks().tryExclusive(poolDir, row.family())) {
           if (held != null) {
             recover(row);
           }
@@ -287,14 +289,14 @@ public final class Doctor {
         null,
         "operation " + row.verb() + " was interrupted",
         "complete it or roll it back",
-        () -> journal.recover(site, row));
+        () -> journal.recover(poolDir, row));
   }
 
   /// Reports unexpected files in the pool's root directory.
   private void strayFiles(SetAside aside) throws IOException {
-    for (Path file : LayerFiles.list(site.root())) {
+    for (Path file : LayerFiles.list(poolDir.root())) {
       String name = String.valueOf(file.getFileName());
-      if (name.equals(PoolFile.FILE_NAME + PoolSite.UNFINISHED)) {
+      if (name.equals(PoolFile.FILE_NAME + PoolDirectory.UNFINISHED)) {
         found.mend(
             Kind.UNFINISHED,
             file,
@@ -309,14 +311,14 @@ public final class Doctor {
 
   /// A file that is kept for its readers is no problem, but explains used space.
   private void retainedLayers() throws IOException {
-    for (Path file : RetainedLayers.list(site)) {
+    for (Path file : RetainedLayers.list(poolDir)) {
       if (RetainedLayers.isUnread(file)) {
         found.mend(
             Kind.UNREAD,
             file,
             "it was kept for a reader that has closed it",
             "delete it",
-            () -> Fence.current(site).delete(file));
+            () -> Fence.current(poolDir).delete(file));
       } else {
         context.config().progress().warning(file + " is kept until no host reads it");
       }
@@ -328,23 +330,23 @@ public final class Doctor {
     Set<UUID> families =
         context.read(tx -> {
           Set<UUID> known = new HashSet<>(files.found().keySet());
-          tx.layersOfPool(site.row().id()).forEach(layer -> known.add(layer.family()));
+          tx.layersOfPool(poolDir.row().id()).forEach(layer -> known.add(layer.family()));
           return known;
         });
-    Path folder = site.root().resolve(PoolSite.INDEX);
+    Path folder = poolDir.root().resolve(PoolDirectory.INDEX);
     if (!Files.isDirectory(folder)) {
       return;
     }
     for (Path file : LayerFiles.list(folder)) {
       String name = String.valueOf(file.getFileName());
       boolean ours = ChainIndexes.isOf(file, families);
-      if (!ours || name.endsWith(PoolSite.UNFINISHED)) {
+      if (!ours || name.endsWith(PoolDirectory.UNFINISHED)) {
         found.mend(
             Kind.STALE_INDEX,
             file,
             ours ? "it is incomplete" : "it is a chain index of layers that no longer exist",
             "delete it; chain indexes are rebuilt from the layers",
-            () -> Fence.current(site).delete(file));
+            () -> Fence.current(poolDir).delete(file));
       }
     }
   }

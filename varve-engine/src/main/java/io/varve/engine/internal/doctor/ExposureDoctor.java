@@ -5,14 +5,14 @@ import io.varve.engine.DiskAddress;
 import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.internal.machine.RecordedDisk;
 import io.varve.engine.internal.machine.RegisteredVm;
-import io.varve.engine.internal.machine.Runner;
 import io.varve.engine.internal.machine.VmConnector;
+import io.varve.engine.internal.machine.VmSession;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.Exposure;
 import io.varve.engine.internal.pool.LayerFiles;
 import io.varve.engine.internal.pool.Ownership;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.pool.PoolLocks;
-import io.varve.engine.internal.pool.PoolSite;
 import io.varve.engine.internal.pool.SetAside;
 import io.varve.engine.internal.state.StateFolder;
 import io.varve.engine.internal.tree.OwnFiles;
@@ -45,16 +45,16 @@ final class ExposureDoctor {
   private static final String PROBLEM = "it holds guest data and is open to every local user";
   private static final List<String> FOLDERS =
       List.of(
-          PoolSite.CHECKSUMS,
-          PoolSite.RECEIVING,
-          PoolSite.RESTORING,
+          PoolDirectory.CHECKSUMS,
+          PoolDirectory.RECEIVING,
+          PoolDirectory.RESTORING,
           StateFolder.NAME,
           SetAside.FOLDER);
 
   private final Context context;
   private final Resolver resolver;
   private final VmConnector connector;
-  private final PoolSite site;
+  private final PoolDirectory poolDir;
   private final Findings found;
 
   /// The disks that registered VMs write to.
@@ -64,11 +64,15 @@ final class ExposureDoctor {
   private final Map<UUID, String> uncertain = new HashMap<>();
 
   ExposureDoctor(
-      Context context, Resolver resolver, VmConnector connector, PoolSite site, Findings found) {
+      Context context,
+      Resolver resolver,
+      VmConnector connector,
+      PoolDirectory poolDir,
+      Findings found) {
     this.context = context;
     this.resolver = resolver;
     this.connector = connector;
-    this.site = site;
+    this.poolDir = poolDir;
     this.found = found;
   }
 
@@ -86,17 +90,17 @@ final class ExposureDoctor {
       }
     }
     PoolLocks locks = context.locks();
-    try (PoolLocks.Held _ = fix ? locks.wholePool(site) : locks.wholePoolToLook(site)) {
+    try (PoolLocks.Held _ = fix ? locks.wholePool(poolDir) : locks.wholePoolToLook(poolDir)) {
       List<LayerRow> layers = layers();
-      Exposure exposure = new Exposure(site, layers);
+      Exposure exposure = new Exposure(poolDir, layers);
       Map<Path, String> needed = new HashMap<>();
       uncertain.forEach((disk, reason) ->
           Exposure.readBy(Set.of(disk), layers)
-              .forEach(layer -> needed.put(site.file(layer), reason)));
+              .forEach(layer -> needed.put(poolDir.file(layer), reason)));
       for (LayerRow layer : Exposure.readBy(written, layers)) {
-        if (Files.exists(site.file(layer)) && exposure.hasUnknownWriter(site.file(layer))) {
+        if (Files.exists(poolDir.file(layer)) && exposure.hasUnknownWriter(poolDir.file(layer))) {
           needed.put(
-              site.file(layer),
+              poolDir.file(layer),
               "It backs a layer that users other than its owner may write to, and their VM may need"
                   + " it.");
         }
@@ -121,17 +125,17 @@ final class ExposureDoctor {
   }
 
   private List<LayerRow> layers() {
-    return context.read(tx -> tx.layersOfPool(site.row().id()));
+    return context.read(tx -> tx.layersOfPool(poolDir.row().id()));
   }
 
   private List<Path> exposed() throws IOException {
     List<Path> files = new ArrayList<>();
     for (LayerRow layer : layers()) {
-      collect(site.file(layer), files);
+      collect(poolDir.file(layer), files);
     }
-    if (site.virtual()) {
+    if (poolDir.virtual()) {
       for (String folder : FOLDERS) {
-        collect(site.root().resolve(folder), files);
+        collect(poolDir.root().resolve(folder), files);
       }
     }
     return files;
@@ -154,9 +158,9 @@ final class ExposureDoctor {
   }
 
   private void inspect(RegisteredVm vm) throws IOException {
-    try (Runner runner = connector.hypervisor(vm.name())) {
-      Set<VmDisk> devices = new HashSet<>(runner.vm().disks());
-      runner.vm().references().forEach(reference -> devices.add(reference.disk()));
+    try (VmSession session = connector.hypervisor(vm.name())) {
+      Set<VmDisk> devices = new HashSet<>(session.vm().disks());
+      session.vm().references().forEach(reference -> devices.add(reference.disk()));
       for (VmDisk device : devices) {
         inspect(device);
       }
@@ -185,7 +189,7 @@ final class ExposureDoctor {
   }
 
   private @Nullable Path backingFile(Path file) {
-    try (Qcow2Layer image = LayerFiles.openToLook(file)) {
+    try (Qcow2Layer image = LayerFiles.openToInspect(file)) {
       return image.backing().map(backing -> file.resolveSibling(backing.name())).orElse(null);
     } catch (WrongFormatException _) {
       return null;

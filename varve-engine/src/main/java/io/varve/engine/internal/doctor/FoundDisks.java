@@ -7,7 +7,7 @@ import io.varve.engine.catalog.DiskRow;
 import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.catalog.SnapshotRow;
 import io.varve.engine.internal.pool.Context;
-import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.tree.AutomaticNames;
 import io.varve.engine.internal.tree.ComputeSnapshots;
 import io.varve.engine.internal.tree.Layers;
@@ -176,7 +176,7 @@ final class FoundDisks {
         scan.found(
             layer.file(),
             "its backing file "
-                + PoolSite.fileName(parent)
+                + PoolDirectory.fileName(parent)
                 + " is missing, so its data is incomplete",
             "Restore the backing file and rescan again. If it is lost, run: varve doctor "
                 + scan.pool()

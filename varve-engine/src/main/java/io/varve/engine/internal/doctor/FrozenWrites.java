@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.doctor;
 
-import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.model.DoctorReport.Kind;
 import io.varve.image.qcow2.format.VarveIdentity;
 import io.varve.image.storage.ImageUse;
@@ -12,20 +12,20 @@ import java.util.List;
 /// locks reveal a current writer, and the header's seal a past one. A write that leaves the seal
 /// intact, such as `qemu-img commit`, is found by the checksums.
 final class FrozenWrites {
-  private final PoolSite site;
+  private final PoolDirectory poolDir;
   private final Findings findings;
 
-  FrozenWrites(PoolSite site, Findings findings) {
-    this.site = site;
+  FrozenWrites(PoolDirectory poolDir, Findings findings) {
+    this.poolDir = poolDir;
     this.findings = findings;
   }
 
   /// @param workedWith whether the header's seal is broken
   void look(FoundLayer layer, boolean workedWith) throws IOException {
-    if (!site.virtual() || layer.role() == VarveIdentity.Role.ACTIVE) {
+    if (!poolDir.virtual() || layer.role() == VarveIdentity.Role.ACTIVE) {
       return;
     }
-    String disk = site.row().name() + "/" + layer.identity().diskName();
+    String disk = poolDir.row().name() + "/" + layer.identity().diskName();
     if (ImageUse.of(layer.file()).written()) {
       findings.report(
           Kind.FROZEN_WRITTEN,
@@ -44,7 +44,7 @@ final class FrozenWrites {
               + describe(layer, disk)
               + ", and another program has opened it for writing since it was frozen",
           "Compare it with its checksums: varve scrub %s. If it has none, restore the file from a backup, or verify the data of the disks that it backs."
-                  .formatted(site.row().name())
+                  .formatted(poolDir.row().name())
               + rescue(layer, disk));
     }
   }

@@ -4,7 +4,7 @@ package io.varve.engine.internal.doctor;
 import io.varve.engine.internal.merge.MergeCommit;
 import io.varve.engine.internal.pool.Fence;
 import io.varve.engine.internal.pool.LayerFiles;
-import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.image.qcow2.format.VarveIdentity;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -21,17 +21,17 @@ import org.jspecify.annotations.Nullable;
 /// whose journal is lost. The target then has the identity of the top layer but its own file name.
 /// Rolling forward is unsafe, because a VM may since have written to the old top layer.
 final class HalfMerges {
-  private final PoolSite site;
+  private final PoolDirectory poolDir;
   private final Map<UUID, VarveIdentity> byFile = new HashMap<>();
 
-  private HalfMerges(PoolSite site) {
-    this.site = site;
+  private HalfMerges(PoolDirectory poolDir) {
+    this.poolDir = poolDir;
   }
 
   /// Returns the files that were rolled back. The caller holds the pool's lock.
-  static List<Path> undo(PoolSite site) throws IOException {
-    return site.virtual() && Files.isDirectory(site.folder())
-        ? new HalfMerges(site).undoAll()
+  static List<Path> undo(PoolDirectory poolDir) throws IOException {
+    return poolDir.virtual() && Files.isDirectory(poolDir.folder())
+        ? new HalfMerges(poolDir).undoAll()
         : List.of();
   }
 
@@ -43,10 +43,10 @@ final class HalfMerges {
       if (top.equals(entry.getKey())) {
         continue;
       }
-      Path file = site.file(PoolSite.fileName(entry.getKey()));
-      if (Fence.isSameFile(file, site.file(PoolSite.fileName(top)))) {
+      Path file = poolDir.file(PoolDirectory.fileName(entry.getKey()));
+      if (Fence.isSameFile(file, poolDir.file(PoolDirectory.fileName(top)))) {
         // It has replaced the top layer, and still has its old name too.
-        Fence.current(site).delete(file);
+        Fence.current(poolDir).delete(file);
       } else if (isBackedBy(top, entry.getKey())) {
         LayerFiles.relabel(file, top, own -> MergeCommit.beneath(own, entry.getKey()));
         undone.add(file);
@@ -56,7 +56,7 @@ final class HalfMerges {
   }
 
   private void read() throws IOException {
-    try (Stream<Path> files = Files.list(site.folder())) {
+    try (Stream<Path> files = Files.list(poolDir.folder())) {
       for (Path file : files.sorted().toList()) {
         UUID id = idOf(file);
         if (id != null) {
@@ -77,8 +77,8 @@ final class HalfMerges {
   private static @Nullable UUID idOf(Path file) {
     String name = String.valueOf(file.getFileName());
     try {
-      return name.endsWith(PoolSite.SUFFIX)
-          ? UUID.fromString(name.substring(0, name.length() - PoolSite.SUFFIX.length()))
+      return name.endsWith(PoolDirectory.SUFFIX)
+          ? UUID.fromString(name.substring(0, name.length() - PoolDirectory.SUFFIX.length()))
           : null;
     } catch (IllegalArgumentException _) {
       return null;

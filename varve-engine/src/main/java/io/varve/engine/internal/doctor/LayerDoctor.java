@@ -7,7 +7,7 @@ import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.Fence;
 import io.varve.engine.internal.pool.LayerFiles;
 import io.varve.engine.internal.pool.PendingWrites;
-import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.pool.Problems;
 import io.varve.engine.internal.pool.SetAside;
 import io.varve.engine.internal.tree.FileFacts;
@@ -43,16 +43,17 @@ import org.jspecify.annotations.Nullable;
 /// Checks each layer file of a pool, and the backing references between them.
 final class LayerDoctor {
   private final Context context;
-  private final PoolSite site;
+  private final PoolDirectory poolDir;
   private final DoctorSpec spec;
   private final Findings findings;
   private final SetAside aside;
   private final Map<UUID, FoundLayer> found = new LinkedHashMap<>();
   private int checked;
 
-  LayerDoctor(Context context, PoolSite site, DoctorSpec spec, Findings findings, SetAside aside) {
+  LayerDoctor(
+      Context context, PoolDirectory poolDir, DoctorSpec spec, Findings findings, SetAside aside) {
     this.context = context;
-    this.site = site;
+    this.poolDir = poolDir;
     this.spec = spec;
     this.findings = findings;
     this.aside = aside;
@@ -68,16 +69,16 @@ final class LayerDoctor {
   }
 
   void run() throws IOException {
-    if (site.virtual()) {
-      for (Path file : LayerFiles.list(site.folder())) {
+    if (poolDir.virtual()) {
+      for (Path file : LayerFiles.list(poolDir.folder())) {
         checkFile(file);
       }
       bases();
       return;
     }
     // Other files on external storage do not belong to Varve.
-    for (LayerRow row : context.read(tx -> tx.layersOfPool(site.row().id()))) {
-      Path file = site.file(row);
+    for (LayerRow row : context.read(tx -> tx.layersOfPool(poolDir.row().id()))) {
+      Path file = poolDir.file(row);
       if (Files.exists(file)) {
         image(file, file.toString());
       }
@@ -85,7 +86,7 @@ final class LayerDoctor {
   }
 
   private static boolean isOverlay(Path file) {
-    try (Qcow2Layer image = LayerFiles.openToLook(file)) {
+    try (Qcow2Layer image = LayerFiles.openToInspect(file)) {
       return image.backing().isPresent();
     } catch (IOException _) {
       return false;
@@ -94,14 +95,14 @@ final class LayerDoctor {
 
   private void checkFile(Path file) {
     String name = String.valueOf(file.getFileName());
-    if (name.endsWith(PoolSite.UNFINISHED)) {
+    if (name.endsWith(PoolDirectory.UNFINISHED)) {
       findings.mend(
           Kind.UNFINISHED,
           file,
           "it is incomplete, and no operation refers to it",
           "move it to " + SetAside.FOLDER,
           () -> aside.take(file));
-    } else if (Files.isRegularFile(file) && name.endsWith(PoolSite.SUFFIX)) {
+    } else if (Files.isRegularFile(file) && name.endsWith(PoolDirectory.SUFFIX)) {
       image(file, name);
     } else if (isOverlay(file)) {
       findings.report(
@@ -145,22 +146,22 @@ final class LayerDoctor {
 
   /// Returns null for a foreign image, or if the backing file contradicts the identity.
   private @Nullable FoundLayer read(Path file, String storedName) throws IOException {
-    try (Qcow2Layer layer = LayerFiles.openToLook(file)) {
+    try (Qcow2Layer layer = LayerFiles.openToInspect(file)) {
       VarveIdentity own = layer.identity().orElse(null);
       if (own == null) {
         findings.report(
             Kind.FOREIGN_LAYER,
             file,
             "it has no Varve identity; another program created it",
-            site.virtual()
+            poolDir.virtual()
                 ? "Move it out of the pool and import it. If it is backed by a layer of the pool,"
                     + " first convert it to a standalone image (qemu-img convert)."
                 : "Restore the disk's own file, or register this one.");
         return null;
       }
-      String parent = own.parentId() == null ? null : PoolSite.fileName(own.parentId());
+      String parent = own.parentId() == null ? null : PoolDirectory.fileName(own.parentId());
       String named = layer.backing().map(BackingReference::name).orElse(null);
-      if (site.virtual() && !Objects.equals(parent, named)) {
+      if (poolDir.virtual() && !Objects.equals(parent, named)) {
         findings.report(
             Kind.WRONG_BASE,
             file,
@@ -174,7 +175,8 @@ final class LayerDoctor {
         return null;
       }
       marks(layer, file);
-      boolean empty = site.virtual() && own.role() == VarveIdentity.Role.ACTIVE && isEmpty(layer);
+      boolean empty =
+          poolDir.virtual() && own.role() == VarveIdentity.Role.ACTIVE && isEmpty(layer);
       return new FoundLayer(file, storedName, own, layer.size(), empty, layer.snapshots().list());
     }
   }
@@ -199,19 +201,19 @@ final class LayerDoctor {
   }
 
   private boolean isInPlace(FoundLayer layer, Path file) throws IOException {
-    String right = PoolSite.fileName(layer.id());
+    String right = PoolDirectory.fileName(layer.id());
     // An interrupted rename leaves a file with two names.
-    boolean secondName = site.virtual() && Fence.isSameFile(file, site.file(right));
+    boolean secondName = poolDir.virtual() && Fence.isSameFile(file, poolDir.file(right));
     FoundLayer twin = found.get(layer.id());
     if (twin != null && !secondName) {
       findings.report(Kind.COPY, file, "it has the identity of " + twin.file(), twinCure());
       return false;
     }
-    if (!site.virtual() || layer.spelled().equals(right)) {
+    if (!poolDir.virtual() || layer.spelled().equals(right)) {
       return true;
     }
-    if (Files.exists(site.file(right)) && !secondName) {
-      findings.report(Kind.COPY, file, "it has the identity of " + site.file(right), twinCure());
+    if (Files.exists(poolDir.file(right)) && !secondName) {
+      findings.report(Kind.COPY, file, "it has the identity of " + poolDir.file(right), twinCure());
       return false;
     }
     findings.mend(
@@ -223,10 +225,10 @@ final class LayerDoctor {
             : "rename it to " + right + ", which is unused",
         () -> {
           LayerFiles.claim(file).close();
-          Fence.current(site).replace(file, site.file(right));
+          Fence.current(poolDir).replace(file, poolDir.file(right));
           mode(
               new FoundLayer(
-                  site.file(right), right, layer.identity(), layer.size(), false, List.of()));
+                  poolDir.file(right), right, layer.identity(), layer.size(), false, List.of()));
         });
     return false;
   }
@@ -238,7 +240,7 @@ final class LayerDoctor {
   }
 
   private void mode(FoundLayer layer) throws IOException {
-    if (!site.virtual()) {
+    if (!poolDir.virtual()) {
       return;
     }
     Set<PosixFilePermission> mode = Files.getPosixFilePermissions(layer.file());
@@ -262,15 +264,15 @@ final class LayerDoctor {
 
   private void writes(FoundLayer layer) throws IOException {
     boolean workedWith;
-    try (Qcow2Layer image = LayerFiles.openToLook(layer.file())) {
+    try (Qcow2Layer image = LayerFiles.openToInspect(layer.file())) {
       workedWith = image.isWorkedWith();
     }
-    new FrozenWrites(site, findings).look(layer, workedWith);
+    new FrozenWrites(poolDir, findings).look(layer, workedWith);
   }
 
   private void health(Path file, FoundLayer layer) throws IOException {
     boolean dirty;
-    try (Qcow2Layer image = LayerFiles.openToLook(file)) {
+    try (Qcow2Layer image = LayerFiles.openToInspect(file)) {
       dirty = image.info().dirty();
       if (image.redoStatus().replayed() > 0) {
         findings.mend(
@@ -281,7 +283,7 @@ final class LayerDoctor {
             () -> PendingWrites.replay(file, LockMode.FILLER));
       }
     }
-    boolean frozen = layer.role() != VarveIdentity.Role.ACTIVE && site.virtual();
+    boolean frozen = layer.role() != VarveIdentity.Role.ACTIVE && poolDir.virtual();
     if (dirty) {
       findings.mend(
           Kind.DIRTY,
@@ -356,15 +358,15 @@ final class LayerDoctor {
       UUID parent = layer.parent();
       if (parent != null
           && !found.containsKey(parent)
-          && !Files.exists(site.file(PoolSite.fileName(parent)))) {
+          && !Files.exists(poolDir.file(PoolDirectory.fileName(parent)))) {
         findings.report(
             Kind.MISSING_BASE,
             layer.file(),
             "its backing file "
-                + PoolSite.fileName(parent)
+                + PoolDirectory.fileName(parent)
                 + " is missing, so its data is incomplete",
             "Restore the backing file and run doctor again. If it is lost: "
-                + context.read(tx -> new RecoveryHint(tx, site).without(parent, layer.disk()))
+                + context.read(tx -> new RecoveryHint(tx, poolDir).without(parent, layer.disk()))
                 + ".");
       }
       checkCycle(layer, sound);

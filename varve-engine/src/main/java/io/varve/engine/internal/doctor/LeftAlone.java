@@ -7,7 +7,7 @@ import io.varve.engine.catalog.DiskRow;
 import io.varve.engine.catalog.IntentRow;
 import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.internal.journal.Args;
-import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.vm.VmException;
 import io.varve.engine.vm.VmGoneException;
 import io.varve.image.storage.ImageUse;
@@ -27,7 +27,7 @@ import java.util.UUID;
 ///
 /// It also skips the families that [MixedFiles] refuses.
 final class LeftAlone {
-  private final PoolSite site;
+  private final PoolDirectory poolDir;
 
   private final Map<UUID, Family> families = new HashMap<>();
 
@@ -53,8 +53,8 @@ final class LeftAlone {
     }
   }
 
-  LeftAlone(PoolSite site) {
-    this.site = site;
+  LeftAlone(PoolDirectory poolDir) {
+    this.poolDir = poolDir;
   }
 
   /// @throws VarveException the recovery error, if any family was skipped
@@ -106,7 +106,8 @@ final class LeftAlone {
   }
 
   /// True if a VM writes to one of the operation's layers, or does not respond.
-  static boolean isAlive(PoolSite site, IntentRow row, Exception failure) throws IOException {
+  static boolean isAlive(PoolDirectory poolDir, IntentRow row, Exception failure)
+      throws IOException {
     for (Throwable each = failure; each != null; each = each.getCause()) {
       if (each instanceof VmException && !(each instanceof VmGoneException)) {
         return true;
@@ -114,8 +115,8 @@ final class LeftAlone {
     }
     Args args = Args.decode(row.args());
     for (String key : List.of("layer", "old", "next")) {
-      UUID layer = site.virtual() ? args.idOrNull(key) : null;
-      Path file = layer == null ? null : site.file(PoolSite.fileName(layer));
+      UUID layer = poolDir.virtual() ? args.idOrNull(key) : null;
+      Path file = layer == null ? null : poolDir.file(PoolDirectory.fileName(layer));
       if (file != null && Files.exists(file) && ImageUse.of(file).written()) {
         return true;
       }
@@ -129,7 +130,7 @@ final class LeftAlone {
     scan.layers().values().removeIf(layer -> isTheirs(layer, all));
     for (Family family : families.values()) {
       scan.found(
-          site.folder(),
+          poolDir.folder(),
           family.words()
               + " not rescanned because of an interrupted operation: "
               + family.why.reason(),

@@ -6,7 +6,7 @@ import io.varve.engine.catalog.DiskRow;
 import io.varve.engine.catalog.SnapshotRow;
 import io.varve.engine.internal.merge.TakenSnapshot;
 import io.varve.engine.internal.pool.Context;
-import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.tree.AutomaticNames;
 import io.varve.engine.model.DoctorReport;
 import java.io.IOException;
@@ -18,14 +18,14 @@ final class LeftSnapshots {
   private LeftSnapshots() {}
 
   /// Under the pool's lock.
-  static void look(Context context, PoolSite site, Findings found) throws IOException {
-    for (SnapshotRow row : context.read(tx -> unneeded(tx, site))) {
+  static void look(Context context, PoolDirectory poolDir, Findings found) throws IOException {
+    for (SnapshotRow row : context.read(tx -> unneeded(tx, poolDir))) {
       DiskRow disk = context.read(tx -> tx.disk(row.disk())).orElse(null);
       if (disk == null) {
         continue;
       }
-      String name = site.row().name() + "/" + disk.name() + "@" + row.name();
-      if (AutomaticNames.isForReading(row.name()) && !context.locks().isTaken(site, row.id())) {
+      String name = poolDir.row().name() + "/" + disk.name() + "@" + row.name();
+      if (AutomaticNames.isForReading(row.name()) && !context.locks().isTaken(poolDir, row.id())) {
         found.report(
             DoctorReport.Kind.LEFT_SNAPSHOT,
             null,
@@ -50,8 +50,8 @@ final class LeftSnapshots {
         .anyMatch(job -> !job.state().ended() && AutomaticNames.isForJob(row.name(), job.id()));
   }
 
-  private static List<SnapshotRow> unneeded(CatalogTx tx, PoolSite site) {
-    return tx.layersOfPool(site.row().id()).stream()
+  private static List<SnapshotRow> unneeded(CatalogTx tx, PoolDirectory poolDir) {
+    return tx.layersOfPool(poolDir.row().id()).stream()
         .flatMap(layer -> TakenSnapshot.unneeded(tx, layer.id()).stream())
         .toList();
   }

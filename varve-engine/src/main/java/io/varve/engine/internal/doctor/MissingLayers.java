@@ -6,7 +6,7 @@ import static java.util.stream.Collectors.toSet;
 import io.varve.engine.catalog.CatalogTx;
 import io.varve.engine.catalog.DiskRow;
 import io.varve.engine.catalog.LayerRow;
-import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.model.SnapshotKind;
 import io.varve.image.qcow2.format.VarveIdentity;
 import java.nio.file.Files;
@@ -23,14 +23,14 @@ final class MissingLayers {
   private MissingLayers() {}
 
   /// Adds each missing layer that a scanned one depends on, as the metadata describes it.
-  static void addTo(PoolScan scan, CatalogTx tx, PoolSite site, LeftAlone left) {
+  static void addTo(PoolScan scan, CatalogTx tx, PoolDirectory poolDir, LeftAlone left) {
     for (FoundLayer layer : List.copyOf(scan.layers().values())) {
       UUID parent = layer.parent();
       while (parent != null && !scan.layers().containsKey(parent)) {
         Optional<FoundLayer> missing =
             tx.layer(parent)
-                .filter(row -> isMissing(site, left, row))
-                .flatMap(row -> describe(tx, site, row));
+                .filter(row -> isMissing(poolDir, left, row))
+                .flatMap(row -> describe(tx, poolDir, row));
         missing.ifPresent(scan::addMissing);
         parent = missing.map(FoundLayer::parent).orElse(null);
       }
@@ -38,9 +38,9 @@ final class MissingLayers {
   }
 
   /// Describes the effects of files that have disappeared since the metadata was written.
-  static List<String> warnings(PoolScan scan, CatalogTx tx, PoolSite site, LeftAlone left) {
+  static List<String> warnings(PoolScan scan, CatalogTx tx, PoolDirectory poolDir, LeftAlone left) {
     List<String> warnings = new ArrayList<>();
-    List<String> dropped = dropped(scan, tx, site, left);
+    List<String> dropped = dropped(scan, tx, poolDir, left);
     if (!dropped.isEmpty()) {
       warnings.add(
           "no longer listed, because their files are missing: "
@@ -52,7 +52,8 @@ final class MissingLayers {
   }
 
   /// The disks and snapshots that the rescan is about to drop because their files are missing.
-  private static List<String> dropped(PoolScan scan, CatalogTx tx, PoolSite site, LeftAlone left) {
+  private static List<String> dropped(
+      PoolScan scan, CatalogTx tx, PoolDirectory poolDir, LeftAlone left) {
     Set<UUID> found =
         scan.layers().values().stream()
             .filter(layer ->
@@ -61,11 +62,11 @@ final class MissingLayers {
             .map(FoundLayer::disk)
             .collect(toSet());
     List<String> names = new ArrayList<>();
-    for (DiskRow disk : tx.disksOfPool(site.row().id())) {
+    for (DiskRow disk : tx.disksOfPool(poolDir.row().id())) {
       Predicate<UUID> gone =
           id ->
               !scan.layers().containsKey(id)
-                  && tx.layer(id).filter(row -> isMissing(site, left, row)).isPresent();
+                  && tx.layer(id).filter(row -> isMissing(poolDir, left, row)).isPresent();
       if (!found.contains(disk.id()) && gone.test(disk.activeLayer())) {
         names.add(disk.name());
       } else {
@@ -77,20 +78,20 @@ final class MissingLayers {
     return names;
   }
 
-  private static boolean isMissing(PoolSite site, LeftAlone left, LayerRow row) {
-    return row.pool().equals(site.row().id())
+  private static boolean isMissing(PoolDirectory poolDir, LeftAlone left, LayerRow row) {
+    return row.pool().equals(poolDir.row().id())
         && !left.holds(row.family())
-        && Files.notExists(site.file(row));
+        && Files.notExists(poolDir.file(row));
   }
 
-  private static Optional<FoundLayer> describe(CatalogTx tx, PoolSite site, LayerRow row) {
+  private static Optional<FoundLayer> describe(CatalogTx tx, PoolDirectory poolDir, LayerRow row) {
     Optional<DiskRow> disk = tx.disk(row.disk());
     String diskName = disk.map(DiskRow::name).orElse("deleted");
     long size = disk.map(DiskRow::size).orElse(0L);
     VarveIdentity created =
         VarveIdentity.active(row.id(), row.parent(), row.disk(), diskName, row.createdMillis());
     return frozen(tx, row, created)
-        .map(own -> new FoundLayer(site.file(row), row.file(), own, size, false, List.of()));
+        .map(own -> new FoundLayer(poolDir.file(row), row.file(), own, size, false, List.of()));
   }
 
   private static Optional<VarveIdentity> frozen(CatalogTx tx, LayerRow row, VarveIdentity own) {

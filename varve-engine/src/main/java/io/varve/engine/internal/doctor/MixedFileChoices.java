@@ -8,7 +8,7 @@ import io.varve.engine.ProblemCode;
 import io.varve.engine.catalog.DiskRow;
 import io.varve.engine.internal.doctor.ActiveLayers.Question;
 import io.varve.engine.internal.doctor.BackingMismatches.Mismatch;
-import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.pool.SetAside;
 import io.varve.image.qcow2.format.VarveIdentity.Role;
 import java.io.IOException;
@@ -25,14 +25,15 @@ import java.util.function.Function;
 final class MixedFileChoices {
   private static final int MOST_NAMES = 6;
 
-  private final PoolSite site;
+  private final PoolDirectory poolDir;
   private final ScannedTree tree;
   private final List<Mismatch> mismatches;
   private final Set<UUID> within;
 
   /// @param within the layers to consider
-  MixedFileChoices(PoolSite site, ScannedTree tree, List<Mismatch> mismatches, Set<UUID> within) {
-    this.site = site;
+  MixedFileChoices(
+      PoolDirectory poolDir, ScannedTree tree, List<Mismatch> mismatches, Set<UUID> within) {
+    this.poolDir = poolDir;
     this.tree = tree;
     this.mismatches = mismatches;
     this.within = within;
@@ -71,7 +72,7 @@ final class MixedFileChoices {
     return new DamagedException(
         ProblemCode.MIXED_FILES,
         "pool '%s' has files of different ages:\n    %s"
-            .formatted(site.row().name(), String.join("\n    ", problems)),
+            .formatted(poolDir.row().name(), String.join("\n    ", problems)),
         cure.toString());
   }
 
@@ -90,7 +91,7 @@ final class MixedFileChoices {
 
   private void offer(StringBuilder cure, String effect, String options) {
     cure.append(
-        "\n    %s:\n      varve pool rescan %s%s".formatted(effect, site.row().name(), options));
+        "\n    %s:\n      varve pool rescan %s%s".formatted(effect, poolDir.row().name(), options));
   }
 
   private static String answers(
@@ -126,7 +127,7 @@ final class MixedFileChoices {
     DiskRow disk = tree.disk(oldest.disk());
     if (question.candidates().size() == 1 && disk != null) {
       return "refused %s: its active layer %s is outdated; the metadata lists the later %s"
-          .formatted(disk.name(), oldest.spelled(), PoolSite.fileName(disk.activeLayer()));
+          .formatted(disk.name(), oldest.spelled(), PoolDirectory.fileName(disk.activeLayer()));
     }
     return "refused %s: it has several active layers: %s"
         .formatted(

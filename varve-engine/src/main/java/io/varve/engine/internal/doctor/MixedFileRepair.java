@@ -9,7 +9,7 @@ import io.varve.engine.internal.integrity.ChecksumEvidence;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.Fence;
 import io.varve.engine.internal.pool.LayerFiles;
-import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.pool.RefusedLayers;
 import io.varve.engine.internal.pool.RefusedLayers.Dropped;
 import io.varve.engine.internal.pool.SetAside;
@@ -31,19 +31,19 @@ import java.util.UUID;
 /// the rest.
 final class MixedFileRepair {
   private final Context context;
-  private final PoolSite site;
+  private final PoolDirectory poolDir;
   private final PoolScan scan;
   private final MixedFiles plan;
   private final ScannedTree tree;
   private final ChecksumEvidence checksums;
 
-  MixedFileRepair(Context context, PoolSite site, PoolScan scan, MixedFiles plan) {
+  MixedFileRepair(Context context, PoolDirectory poolDir, PoolScan scan, MixedFiles plan) {
     this.context = context;
-    this.site = site;
+    this.poolDir = poolDir;
     this.scan = scan;
     this.plan = plan;
     this.tree = plan.tree();
-    this.checksums = new ChecksumEvidence(context, site);
+    this.checksums = new ChecksumEvidence(context, poolDir);
   }
 
   void run() throws IOException {
@@ -60,7 +60,7 @@ final class MixedFileRepair {
     // An accepted backing file keeps its checksums, with which a scrub finds the gaps.
     Set<UUID> accepted = MixedFiles.backings(plan.accepted());
     checksums.forget(
-        Fence.current(site),
+        Fence.current(poolDir),
         scan.layers().values().stream()
             .filter(layer -> layer.isUnfrozen() && !accepted.contains(layer.id()))
             .filter(layer -> !rejected.contains(layer.id()))
@@ -118,11 +118,11 @@ final class MixedFileRepair {
   }
 
   private void markRefused() throws IOException {
-    Fence fence = Fence.current(site);
+    Fence fence = Fence.current(poolDir);
     for (UUID layer : plan.refused()) {
       RefusedLayers.refuse(fence, layer);
     }
-    for (UUID layer : RefusedLayers.all(site)) {
+    for (UUID layer : RefusedLayers.all(poolDir)) {
       if (plan.skipped().contains(layer)
           && !plan.refused().contains(layer)
           && tree.file(layer) != null
@@ -150,10 +150,10 @@ final class MixedFileRepair {
             ? backing.identity().frozenEpochMillis()
             : layer.identity().createdEpochMillis();
     RefusedLayers.drop(
-        Fence.current(site),
+        Fence.current(poolDir),
         layer.id(),
         new Dropped(layer.disk(), layer.parent(), Objects.requireNonNullElse(listed, frozen)));
-    new SetAside(site).take(layer.file());
+    new SetAside(poolDir).take(layer.file());
     scan.layers().remove(layer.id());
     scan.found(
         layer.file(),
@@ -209,16 +209,16 @@ final class MixedFileRepair {
         long frozen =
             Objects.requireNonNullElse(tree.listedFreeze(row.parent()), row.createdMillis());
         RefusedLayers.drop(
-            Fence.current(site), row.id(), new Dropped(row.disk(), row.parent(), frozen));
+            Fence.current(poolDir), row.id(), new Dropped(row.disk(), row.parent(), frozen));
       }
     }
   }
 
   /// Releases the layers that the rescan has listed.
   void releaseListed() throws IOException {
-    for (UUID layer : RefusedLayers.all(site)) {
+    for (UUID layer : RefusedLayers.all(poolDir)) {
       if (scan.hasFile(layer)) {
-        RefusedLayers.clear(Fence.current(site), layer);
+        RefusedLayers.clear(Fence.current(poolDir), layer);
       }
     }
   }

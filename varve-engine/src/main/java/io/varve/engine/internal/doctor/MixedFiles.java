@@ -10,7 +10,7 @@ import io.varve.engine.internal.doctor.ActiveLayers.Question;
 import io.varve.engine.internal.doctor.BackingMismatches.Mismatch;
 import io.varve.engine.internal.integrity.ChecksumEvidence;
 import io.varve.engine.internal.pool.Context;
-import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.model.RescanSpec;
 import io.varve.image.qcow2.format.VarveIdentity.Role;
 import java.io.IOException;
@@ -47,16 +47,16 @@ record MixedFiles(
     @Nullable DamagedException refusal) {
 
   static MixedFiles of(
-      Context context, PoolSite site, Map<UUID, FoundLayer> layers, RescanSpec spec)
+      Context context, PoolDirectory poolDir, Map<UUID, FoundLayer> layers, RescanSpec spec)
       throws IOException {
-    ScannedTree all = new ScannedTree(context, site, layers);
-    requireValid(site, all, spec);
+    ScannedTree all = new ScannedTree(context, poolDir, layers);
+    requireValid(poolDir, all, spec);
     List<FoundLayer> unused = ActiveLayers.unusedOverlays(all, spec.active());
     Map<UUID, FoundLayer> used = new LinkedHashMap<>(layers);
     unused.forEach(layer -> used.remove(layer.id()));
-    ScannedTree tree = unused.isEmpty() ? all : new ScannedTree(context, site, used);
+    ScannedTree tree = unused.isEmpty() ? all : new ScannedTree(context, poolDir, used);
 
-    List<Mismatch> mismatches = BackingMismatches.in(tree, new ChecksumEvidence(context, site));
+    List<Mismatch> mismatches = BackingMismatches.in(tree, new ChecksumEvidence(context, poolDir));
     List<Mismatch> accepted = new ArrayList<>();
     List<Mismatch> rejected = new ArrayList<>();
     mismatches.forEach(
@@ -73,7 +73,7 @@ record MixedFiles(
     Set<UUID> skipped = all.connectedTo(open);
     List<Mismatch> unresolved =
         mismatches.stream().filter(each -> skipped.contains(each.backing().id())).toList();
-    MixedFileChoices choices = new MixedFileChoices(site, tree, unresolved, skipped);
+    MixedFileChoices choices = new MixedFileChoices(poolDir, tree, unresolved, skipped);
     return new MixedFiles(
         tree,
         unused.stream().filter(each -> !skipped.contains(each.id())).toList(),
@@ -117,29 +117,30 @@ record MixedFiles(
     return candidates;
   }
 
-  private static void requireValid(PoolSite site, ScannedTree tree, RescanSpec spec) {
+  private static void requireValid(PoolDirectory poolDir, ScannedTree tree, RescanSpec spec) {
     for (UUID id : spec.accept()) {
       if (tree.file(id) == null) {
-        throw invalid(site, "pool '%s' has no layer %s".formatted(site.row().name(), id));
+        throw invalid(poolDir, "pool '%s' has no layer %s".formatted(poolDir.row().name(), id));
       }
     }
     Set<UUID> disks = new HashSet<>();
     for (UUID id : spec.active()) {
       FoundLayer layer = tree.file(id);
       if (layer == null || layer.role() != Role.ACTIVE) {
-        throw invalid(site, "pool '%s' has no active layer %s".formatted(site.row().name(), id));
+        throw invalid(
+            poolDir, "pool '%s' has no active layer %s".formatted(poolDir.row().name(), id));
       }
       if (!disks.add(layer.disk())) {
         throw invalid(
-            site, "disk '%s' can continue on only one layer".formatted(tree.diskName(layer)));
+            poolDir, "disk '%s' can continue on only one layer".formatted(tree.diskName(layer)));
       }
     }
   }
 
-  private static InvalidRequestException invalid(PoolSite site, String reason) {
+  private static InvalidRequestException invalid(PoolDirectory poolDir, String reason) {
     return new InvalidRequestException(
         ProblemCode.INVALID_REQUEST,
         reason,
-        "List the choices: varve pool rescan " + site.row().name() + ".");
+        "List the choices: varve pool rescan " + poolDir.row().name() + ".");
   }
 }

@@ -5,7 +5,7 @@ import io.varve.engine.catalog.CatalogTx;
 import io.varve.engine.catalog.DiskRow;
 import io.varve.engine.catalog.PoolRow;
 import io.varve.engine.internal.pool.LayerFiles;
-import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.pool.RenameMarkers;
 import io.varve.engine.internal.tree.FileFacts;
 import io.varve.engine.model.RescanReport.Finding;
@@ -30,25 +30,25 @@ import java.util.UUID;
 
 /// Reads the headers of all files of a pool. Changes nothing.
 public final class PoolScan {
-  private final PoolSite site;
+  private final PoolDirectory poolDir;
   private final Map<UUID, FoundLayer> layers = new LinkedHashMap<>();
   private final Set<UUID> missing = new HashSet<>();
   private final List<Finding> findings = new ArrayList<>();
 
   private final Map<UUID, String> newNames;
 
-  private PoolScan(PoolSite site) throws IOException {
-    this.site = site;
-    this.newNames = RenameMarkers.all(site);
+  private PoolScan(PoolDirectory poolDir) throws IOException {
+    this.poolDir = poolDir;
+    this.newNames = RenameMarkers.all(poolDir);
   }
 
   /// @param known the registered images of an external pool, which may be in any directory
-  static PoolScan of(PoolSite site, List<Path> known) throws IOException {
-    PoolScan scan = new PoolScan(site);
+  static PoolScan of(PoolDirectory poolDir, List<Path> known) throws IOException {
+    PoolScan scan = new PoolScan(poolDir);
     Set<Path> files = new LinkedHashSet<>(scan.files());
     known.stream().filter(Files::exists).forEach(files::add);
     for (Path file : files) {
-      if (site.virtual()) {
+      if (poolDir.virtual()) {
         scan.readLayer(file);
       } else if (known.contains(file) || !scan.isUnfinished(file)) {
         scan.readExternal(file);
@@ -77,7 +77,7 @@ public final class PoolScan {
   }
 
   String pool() {
-    return site.row().name();
+    return poolDir.row().name();
   }
 
   List<Finding> findings() {
@@ -85,17 +85,17 @@ public final class PoolScan {
   }
 
   private List<Path> files() throws IOException {
-    if (!Files.isDirectory(site.folder())) {
-      return Files.exists(site.folder()) ? List.of(site.folder()) : List.of();
+    if (!Files.isDirectory(poolDir.folder())) {
+      return Files.exists(poolDir.folder()) ? List.of(poolDir.folder()) : List.of();
     }
-    return LayerFiles.list(site.folder());
+    return LayerFiles.list(poolDir.folder());
   }
 
   private void readLayer(Path file) {
     String name = String.valueOf(file.getFileName());
-    if (name.endsWith(PoolSite.UNFINISHED)) {
+    if (name.endsWith(PoolDirectory.UNFINISHED)) {
       found(file, "it is incomplete: its creation was interrupted", "Delete it.");
-    } else if (!name.endsWith(PoolSite.SUFFIX)) {
+    } else if (!name.endsWith(PoolDirectory.SUFFIX)) {
       found(file, "it is not a layer", "Move it out of the pool.");
     } else {
       read(file, name, false);
@@ -104,7 +104,7 @@ public final class PoolScan {
 
   /// A command in another home may still be writing the file, and will rename it when done.
   private boolean isUnfinished(Path file) {
-    boolean unfinished = file.toString().endsWith(PoolSite.SUFFIX + PoolSite.UNFINISHED);
+    boolean unfinished = file.toString().endsWith(PoolDirectory.SUFFIX + PoolDirectory.UNFINISHED);
     if (unfinished) {
       found(
           file,
@@ -121,7 +121,7 @@ public final class PoolScan {
   }
 
   private void read(Path file, String storedName, boolean external) {
-    try (Qcow2Layer layer = LayerFiles.openToLook(file)) {
+    try (Qcow2Layer layer = LayerFiles.openToInspect(file)) {
       Optional<VarveIdentity> own = layer.identity();
       if (own.isEmpty()) {
         found(
@@ -161,15 +161,15 @@ public final class PoolScan {
     if (external) {
       return true;
     }
-    if (!found.spelled().equals(PoolSite.fileName(found.id()))) {
+    if (!found.spelled().equals(PoolDirectory.fileName(found.id()))) {
       found(
           found.file(),
           "its file name does not match its layer id " + found.id(),
-          "Rename it to " + PoolSite.fileName(found.id()) + ", then rescan again.");
+          "Rename it to " + PoolDirectory.fileName(found.id()) + ", then rescan again.");
       return false;
     }
     UUID parent = found.parent();
-    String expected = parent == null ? null : PoolSite.fileName(parent);
+    String expected = parent == null ? null : PoolDirectory.fileName(parent);
     String named = backing.map(BackingReference::name).orElse(null);
     if (!Objects.equals(expected, named)) {
       found(
@@ -185,7 +185,7 @@ public final class PoolScan {
   PoolScan withoutCopies(CatalogTx tx) {
     for (FoundLayer layer : List.copyOf(layers.values())) {
       DiskRow twin = tx.disk(layer.disk()).orElse(null);
-      if (twin != null && !twin.pool().equals(site.row().id())) {
+      if (twin != null && !twin.pool().equals(poolDir.row().id())) {
         layers.remove(layer.id());
         String pool = tx.pool(twin.pool()).map(PoolRow::name).orElse("?");
         found(

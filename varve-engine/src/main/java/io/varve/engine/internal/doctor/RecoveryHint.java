@@ -5,7 +5,7 @@ import io.varve.engine.catalog.CatalogTx;
 import io.varve.engine.catalog.DiskRow;
 import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.catalog.SnapshotRow;
-import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.model.SnapshotKind;
 import java.nio.file.Files;
 import java.util.ArrayDeque;
@@ -20,11 +20,11 @@ import org.jspecify.annotations.Nullable;
 /// Suggests the command to run when one of a disk's files is permanently lost.
 final class RecoveryHint {
   private final CatalogTx tx;
-  private final PoolSite site;
+  private final PoolDirectory poolDir;
 
-  RecoveryHint(CatalogTx tx, PoolSite site) {
+  RecoveryHint(CatalogTx tx, PoolDirectory poolDir) {
     this.tx = tx;
-    this.site = site;
+    this.poolDir = poolDir;
   }
 
   /// If the lost layer is in the disk's chain, suggests a revert to an intact snapshot. Otherwise
@@ -32,11 +32,11 @@ final class RecoveryHint {
   ///
   /// @param owner the disk's ID
   String without(UUID lost, UUID owner) {
-    DiskRow disk = site.virtual() ? tx.disk(owner).orElse(null) : null;
+    DiskRow disk = poolDir.virtual() ? tx.disk(owner).orElse(null) : null;
     if (disk != null && reads(disk, lost)) {
       return leave(disk, lost);
     }
-    if (!site.virtual()) {
+    if (!poolDir.virtual()) {
       return rescan();
     }
     List<LayerRow> branch = branch(lost);
@@ -90,11 +90,11 @@ final class RecoveryHint {
   }
 
   private String permanently() {
-    return site.row().undeleteMillis() > 0 ? " --grace none" : "";
+    return poolDir.row().undeleteMillis() > 0 ? " --grace none" : "";
   }
 
   private String collect() {
-    return "varve pool collect " + site.row().name() + " --now";
+    return "varve pool collect " + poolDir.row().name() + " --now";
   }
 
   /// The hint for a disk that has no active layer in the metadata. Null if no snapshot is intact.
@@ -128,7 +128,7 @@ final class RecoveryHint {
     SnapshotRow newest = null;
     for (UUID at = layer; at != null; at = parent(at)) {
       LayerRow row = tx.layer(at).orElse(null);
-      if (row == null || !Files.exists(site.file(row))) {
+      if (row == null || !Files.exists(poolDir.file(row))) {
         newest = null;
       } else if (newest == null) {
         newest = tx.snapshotOfLayer(at).filter(each -> each.disk().equals(disk.id())).orElse(null);
@@ -142,10 +142,10 @@ final class RecoveryHint {
   }
 
   private String address(DiskRow disk) {
-    return site.row().name() + "/" + disk.name();
+    return poolDir.row().name() + "/" + disk.name();
   }
 
   private String rescan() {
-    return "varve pool rescan " + site.row().name();
+    return "varve pool rescan " + poolDir.row().name();
   }
 }

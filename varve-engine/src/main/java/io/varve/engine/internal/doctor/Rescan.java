@@ -19,9 +19,9 @@ import io.varve.engine.internal.journal.Journal;
 import io.varve.engine.internal.merge.MergeJob;
 import io.varve.engine.internal.pool.ChainIndexes;
 import io.varve.engine.internal.pool.Context;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.pool.PoolFile;
 import io.varve.engine.internal.pool.PoolLocks;
-import io.varve.engine.internal.pool.PoolSite;
 import io.varve.engine.internal.pool.Problems;
 import io.varve.engine.internal.pool.Rows;
 import io.varve.engine.internal.tree.ComputeSnapshots;
@@ -59,39 +59,41 @@ public record Rescan(Context context, Journal journal, RenameDisk rename) {
     }
     Set<UUID> known =
         context.read(CatalogTx::pools).stream().map(PoolRow::id).collect(Collectors.toSet());
-    PoolSite site = add(folder);
+    PoolDirectory poolDir = add(folder);
 
-    VarveException refusal = context.rows().hostRefusal(site);
-    if (refusal == null || known.contains(site.row().id())) {
-      return runUnlessReadOnly(site);
+    VarveException refusal = context.rows().hostRefusal(poolDir);
+    if (refusal == null || known.contains(poolDir.row().id())) {
+      return runUnlessReadOnly(poolDir);
     }
     context.warn("the pool was added without a scan, and this host can only read it", refusal);
-    return recorded(site);
+    return recorded(poolDir);
   }
 
   /// A backup disk is often mounted read-only. An intact log describes its pool without a scan.
-  private RescanReport runUnlessReadOnly(PoolSite site) throws IOException {
+  private RescanReport runUnlessReadOnly(PoolDirectory poolDir) throws IOException {
     try {
-      return run(site);
+      return run(poolDir);
     } catch (IOException | VarveException e) {
       boolean readOnlyMount =
           Problems.of(e).reason().matches("(?s).*(EROFS|Read-only file system).*");
-      if (!readOnlyMount || !context.rows().hadLog(site) || context.rows().damage(site) != null) {
+      if (!readOnlyMount
+          || !context.rows().hadLog(poolDir)
+          || context.rows().damage(poolDir) != null) {
         throw e;
       }
       context
           .config()
           .progress()
           .warning("the pool was added without a scan, because its file system is read-only");
-      return recorded(site);
+      return recorded(poolDir);
     }
   }
 
-  private RescanReport recorded(PoolSite site) {
-    UUID pool = site.row().id();
+  private RescanReport recorded(PoolDirectory poolDir) {
+    UUID pool = poolDir.row().id();
     return context.read(tx ->
         new RescanReport(
-            site.row().name(),
+            poolDir.row().name(),
             tx.disksOfPool(pool).size(),
             tx.countSnapshots(pool),
             tx.layersOfPool(pool).size(),
@@ -99,7 +101,7 @@ public record Rescan(Context context, Journal journal, RenameDisk rename) {
   }
 
   /// Adds the pool in this folder to the catalog, or records its new path. Reads no layer.
-  public PoolSite add(Path folder) throws IOException {
+  public PoolDirectory add(Path folder) throws IOException {
     Path real = folder.toRealPath();
     if (!PoolFile.isIn(real)) {
       throw noPool(real);
@@ -109,7 +111,7 @@ public record Rescan(Context context, Journal journal, RenameDisk rename) {
     if (known.isPresent() && !known.get().path().equals(real.toString())) {
       requireMoved(known.get(), real);
     }
-    return new PoolSite(context.read(tx -> adopt(tx, file, real.toString())));
+    return new PoolDirectory(context.read(tx -> adopt(tx, file, real.toString())));
   }
 
   /// An external pool has no pool file, and must be rescanned by name.
@@ -182,81 +184,82 @@ public record Rescan(Context context, Journal journal, RenameDisk rename) {
     }
   }
 
-  public RescanReport run(PoolSite site) throws IOException {
-    return run(site, RescanSpec.REFUSE);
+  public RescanReport run(PoolDirectory poolDir) throws IOException {
+    return run(poolDir, RescanSpec.REFUSE);
   }
 
   /// @throws io.varve.engine.DamagedException if a disk has files of different ages that `spec`
   ///   does not resolve, after the other families have been rescanned
-  public RescanReport run(PoolSite site, RescanSpec spec) throws IOException {
-    if (!site.virtual() && !spec.equals(RescanSpec.REFUSE)) {
+  public RescanReport run(PoolDirectory poolDir, RescanSpec spec) throws IOException {
+    if (!poolDir.virtual() && !spec.equals(RescanSpec.REFUSE)) {
       throw new InvalidRequestException(
           ProblemCode.INVALID_REQUEST,
-          "pool '" + site.row().name() + "' is on external storage, where a disk is one file",
-          "Rescan it without choices: varve pool rescan " + site.row().name() + ".");
+          "pool '" + poolDir.row().name() + "' is on external storage, where a disk is one file",
+          "Rescan it without choices: varve pool rescan " + poolDir.row().name() + ".");
     }
-    return run(site, spec, new LeftAlone(site));
+    return run(poolDir, spec, new LeftAlone(poolDir));
   }
 
-  /// Like [#run(PoolSite)], but treats a skipped disk as an error.
+  /// Like [#run(PoolDirectory)], but treats a skipped disk as an error.
   ///
   /// @throws VarveException the reason for skipping it, after the other disks have been rescanned
-  void runAll(PoolSite site) throws IOException {
-    LeftAlone left = new LeftAlone(site);
-    run(site, RescanSpec.REFUSE, left);
+  void runAll(PoolDirectory poolDir) throws IOException {
+    LeftAlone left = new LeftAlone(poolDir);
+    run(poolDir, RescanSpec.REFUSE, left);
     left.requireNone();
   }
 
-  private RescanReport run(PoolSite site, RescanSpec spec, LeftAlone left) throws IOException {
-    site.requirePresent();
+  private RescanReport run(PoolDirectory poolDir, RescanSpec spec, LeftAlone left)
+      throws IOException {
+    poolDir.requirePresent();
     Rows rows = context.rows();
-    if (!rows.isMigrated(site) && rows.damage(site) != null) {
+    if (!rows.isMigrated(poolDir) && rows.damage(poolDir) != null) {
       // The migration needs a readable log, and cannot run under the pool's lock.
-      try (PoolLocks.Held held = context.locks().wholePool(site)) {
-        renewIfDamaged(site, held);
+      try (PoolLocks.Held held = context.locks().wholePool(poolDir)) {
+        renewIfDamaged(poolDir, held);
       }
     }
-    rows.requireWritable(site);
-    if (!Files.isSymbolicLink(site.root())) {
+    rows.requireWritable(poolDir);
+    if (!Files.isSymbolicLink(poolDir.root())) {
       // Behind a kernel name, other content is more likely another volume than a replaced disk.
-      DevicePools.requireOwnVolume(context, site);
+      DevicePools.requireOwnVolume(context, poolDir);
     }
-    if (context.rows().damage(site) == null) {
+    if (context.rows().damage(poolDir) == null) {
       // These recoveries may lock another family, which is impossible under the pool's lock.
-      journal.recoverUnborn(site);
+      journal.recoverUnborn(poolDir);
     }
-    try (PoolLocks.Held held = context.locks().wholePool(site)) {
-      renewIfDamaged(site, held);
-      List<String> failed = recover(site, left);
-      List<Path> undone = HalfMerges.undo(site);
-      PoolScan scan = PoolScan.of(site, registered(site));
+    try (PoolLocks.Held held = context.locks().wholePool(poolDir)) {
+      renewIfDamaged(poolDir, held);
+      List<String> failed = recover(poolDir, left);
+      List<Path> undone = HalfMerges.undo(poolDir);
+      PoolScan scan = PoolScan.of(poolDir, registered(poolDir));
       undone.forEach(file ->
           scan.found(
               file,
               "a merge into it was interrupted before its last step",
-              "Nothing is lost. To merge again: varve pool collect " + site.row().name() + "."));
+              "Nothing is lost. To merge again: varve pool collect " + poolDir.row().name() + "."));
       failed.forEach(why ->
           scan.found(
-              site.folder(),
+              poolDir.folder(),
               "an interrupted operation could not be completed: " + why,
               "The metadata was rebuilt from the files."));
       left.takeOutOf(scan);
-      if (!site.virtual()) {
+      if (!poolDir.virtual()) {
         context.read(scan::withoutCopies);
-        return finish(site, list(site, scan, left));
+        return finish(poolDir, list(poolDir, scan, left));
       }
-      MixedFiles mixed = MixedFiles.of(context, site, scan.layers(), spec);
+      MixedFiles mixed = MixedFiles.of(context, poolDir, scan.layers(), spec);
       left.addRefused(mixed, scan);
-      MixedFileRepair repair = new MixedFileRepair(context, site, scan, mixed);
+      MixedFileRepair repair = new MixedFileRepair(context, poolDir, scan, mixed);
       repair.run();
       HalfPromotes.finish(scan);
-      context.write(tx -> MissingLayers.addTo(scan, tx, site, left));
+      context.write(tx -> MissingLayers.addTo(scan, tx, poolDir, left));
       repair.rememberDropped(left);
-      RescanReport report = list(site, scan, left);
+      RescanReport report = list(poolDir, scan, left);
       repair.releaseListed();
       VarveException refusal = mixed.refusal();
       if (refusal == null) {
-        return finish(site, report);
+        return finish(poolDir, report);
       }
       for (RescanReport.Finding each : report.findings()) {
         context
@@ -269,45 +272,47 @@ public record Rescan(Context context, Journal journal, RenameDisk rename) {
   }
 
   /// Replaces the metadata with what the scan has found.
-  private RescanReport list(PoolSite site, PoolScan scan, LeftAlone left) {
-    List<String> warnings = context.read(tx -> MissingLayers.warnings(scan, tx, site, left));
+  private RescanReport list(PoolDirectory poolDir, PoolScan scan, LeftAlone left) {
+    List<String> warnings = context.read(tx -> MissingLayers.warnings(scan, tx, poolDir, left));
     FoundDisks disks = FoundDisks.of(scan, context, left.diskNames());
-    RescanReport report = context.read(tx -> rebuild(tx, site, scan, disks, left));
+    RescanReport report = context.read(tx -> rebuild(tx, poolDir, scan, disks, left));
     warnings.forEach(context.config().progress()::warning);
     Set<UUID> families = new HashSet<>(left.families());
-    disks.layers(site.row().id()).forEach(layer -> families.add(layer.family()));
-    ChainIndexes.keepOnly(site, families);
+    disks.layers(poolDir.row().id()).forEach(layer -> families.add(layer.family()));
+    ChainIndexes.keepOnly(poolDir, families);
     return report;
   }
 
-  private RescanReport finish(PoolSite site, RescanReport report) throws IOException {
-    rename.settle(site, null);
-    context.rows().rescanned(site);
+  private RescanReport finish(PoolDirectory poolDir, RescanReport report) throws IOException {
+    rename.settle(poolDir, null);
+    context.rows().rescanned(poolDir);
     return report;
   }
 
-  private void renewIfDamaged(PoolSite site, PoolLocks.Held pool) throws IOException {
-    if (context.rows().damage(site) != null) {
-      context.rows().renew(site, pool.fence());
+  private void renewIfDamaged(PoolDirectory poolDir, PoolLocks.Held pool) throws IOException {
+    if (context.rows().damage(poolDir) != null) {
+      context.rows().renew(poolDir, pool.fence());
     }
   }
 
-  private List<Path> registered(PoolSite site) {
-    return site.virtual()
+  private List<Path> registered(PoolDirectory poolDir) {
+    return poolDir.virtual()
         ? List.of()
-        : context.read(tx -> tx.layersOfPool(site.row().id())).stream().map(site::file).toList();
+        : context.read(tx -> tx.layersOfPool(poolDir.row().id())).stream()
+            .map(poolDir::file)
+            .toList();
   }
 
   /// Recovers interrupted operations. Returns the failures that the scan must resolve from the
   /// files.
-  private List<String> recover(PoolSite site, LeftAlone left) throws IOException {
+  private List<String> recover(PoolDirectory poolDir, LeftAlone left) throws IOException {
     List<String> failed = new ArrayList<>();
-    List<IntentRow> rows = context.read(tx -> tx.intents(site.row().id()));
+    List<IntentRow> rows = context.read(tx -> tx.intents(poolDir.row().id()));
     for (IntentRow row : rows) {
       try {
-        journal.recover(site, row);
+        journal.recover(poolDir, row);
       } catch (IOException | VarveException | CatalogConflictException e) {
-        if (LeftAlone.isAlive(site, row, e)) {
+        if (LeftAlone.isAlive(poolDir, row, e)) {
           VarveException why = Problems.of(e);
           context.write(tx -> left.add(tx, row, why));
         } else {
@@ -319,8 +324,8 @@ public record Rescan(Context context, Journal journal, RenameDisk rename) {
   }
 
   private RescanReport rebuild(
-      CatalogTx tx, PoolSite site, PoolScan scan, FoundDisks found, LeftAlone left) {
-    UUID pool = site.row().id();
+      CatalogTx tx, PoolDirectory poolDir, PoolScan scan, FoundDisks found, LeftAlone left) {
+    UUID pool = poolDir.row().id();
     Map<UUID, DiskIo> counters = new HashMap<>();
     Map<UUID, List<SnapshotRow>> knownCompute = new HashMap<>();
     Map<UUID, DiskRow> knownDisks = new HashMap<>();
@@ -357,7 +362,7 @@ public record Rescan(Context context, Journal journal, RenameDisk rename) {
     MergeJob.forgetProgress(tx, pool);
     restoreHolds(tx, scan, knownHolds, context.now());
     return new RescanReport(
-        site.row().name(),
+        poolDir.row().name(),
         found.disks().size(),
         tx.countSnapshots(pool),
         found.layers(pool).size(),

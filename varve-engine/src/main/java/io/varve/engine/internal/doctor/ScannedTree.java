@@ -5,7 +5,7 @@ import io.varve.engine.catalog.DiskRow;
 import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.internal.merge.MergeJob;
 import io.varve.engine.internal.pool.Context;
-import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.pool.RefusedLayers;
 import io.varve.engine.internal.pool.RefusedLayers.Dropped;
 import io.varve.engine.internal.tree.Family;
@@ -37,8 +37,9 @@ final class ScannedTree {
   /// The layers that an unfinished merge may have changed.
   private final Set<UUID> merging;
 
-  ScannedTree(Context context, PoolSite site, Map<UUID, FoundLayer> found) throws IOException {
-    UUID pool = site.row().id();
+  ScannedTree(Context context, PoolDirectory poolDir, Map<UUID, FoundLayer> found)
+      throws IOException {
+    UUID pool = poolDir.row().id();
     this.files = new LinkedHashMap<>(found);
     this.headers = Family.of(files.values().stream().map(it -> it.row(pool, pool)).toList());
     context.read(tx -> tx.layersOfPool(pool)).forEach(row -> rows.put(row.id(), row));
@@ -49,8 +50,8 @@ final class ScannedTree {
             rows.keySet().stream()
                 .filter(id -> tx.snapshotOfLayer(id).filter(it -> it.id().equals(id)).isPresent())
                 .toList()));
-    for (UUID layer : RefusedLayers.all(site)) {
-      RefusedLayers.dropped(site, layer).ifPresent(it -> dropped.put(layer, it));
+    for (UUID layer : RefusedLayers.all(poolDir)) {
+      RefusedLayers.dropped(poolDir, layer).ifPresent(it -> dropped.put(layer, it));
     }
   }
 

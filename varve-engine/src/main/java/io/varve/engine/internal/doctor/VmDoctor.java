@@ -5,18 +5,19 @@ import io.varve.engine.DiskAddress;
 import io.varve.engine.catalog.DiskRow;
 import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.internal.machine.RegisteredVm;
-import io.varve.engine.internal.machine.Runner;
 import io.varve.engine.internal.machine.VmConnector;
 import io.varve.engine.internal.machine.VmMembership;
+import io.varve.engine.internal.machine.VmSession;
 import io.varve.engine.internal.metadata.ClusterRow;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.LayerFiles;
-import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.pool.RefusedLayers;
 import io.varve.engine.internal.tree.DevicePools;
 import io.varve.engine.internal.tree.FileFacts;
 import io.varve.engine.internal.tree.Layers;
 import io.varve.engine.internal.tree.OwnFiles;
+import io.varve.engine.internal.tree.ResolvedDisk;
 import io.varve.engine.internal.tree.Resolver;
 import io.varve.engine.model.DoctorReport.Kind;
 import io.varve.engine.serve.ExportConfig;
@@ -46,16 +47,20 @@ final class VmDoctor {
   private final Context context;
   private final Resolver resolver;
   private final VmConnector connector;
-  private final PoolSite site;
+  private final PoolDirectory poolDir;
   private final Findings found;
   private final OwnFiles files;
 
   VmDoctor(
-      Context context, Resolver resolver, VmConnector connector, PoolSite site, Findings found) {
+      Context context,
+      Resolver resolver,
+      VmConnector connector,
+      PoolDirectory poolDir,
+      Findings found) {
     this.context = context;
     this.resolver = resolver;
     this.connector = connector;
-    this.site = site;
+    this.poolDir = poolDir;
     this.found = found;
     this.files = new OwnFiles(context);
   }
@@ -66,25 +71,25 @@ final class VmDoctor {
         checkRecordedDisks(entry);
         continue;
       }
-      try (Runner runner = connector.hypervisor(entry.name())) {
-        List<DiskReference> references = runner.vm().references();
+      try (VmSession session = connector.hypervisor(entry.name())) {
+        List<DiskReference> references = session.vm().references();
         for (DiskReference reference : references) {
           // A repair changes both definitions if they name the same file.
           boolean saved =
               references.stream()
                   .anyMatch(each -> each.saved() && each.disk().equals(reference.disk()));
-          check(entry, runner.vm(), reference, saved ? runner.vm().managedSave() : null);
+          check(entry, session.vm(), reference, saved ? session.vm().managedSave() : null);
         }
-        List<ServedDisk> served = runner.vm().served();
+        List<ServedDisk> served = session.vm().served();
         for (ServedDisk disk : served) {
           check(entry, disk);
         }
         boolean writesLayer = writesLayer(references);
         if (writesLayer) {
-          checkHook(runner.vm());
+          checkHook(session.vm());
         }
         if (writesLayer || served.stream().anyMatch(this::isInPool)) {
-          checkAutostart(entry, runner.vm());
+          checkAutostart(entry, session.vm());
         }
       } catch (VmGoneException _) {
         // It has no definition.
@@ -103,10 +108,10 @@ final class VmDoctor {
   /// Without a definition, only the record shows which disks a VM needs.
   private void checkRecordedDisks(RegisteredVm entry) throws IOException {
     VmMembership membership = new VmMembership(context);
-    if (connector.catalog().pools(entry.name()).contains(site.row().name())) {
+    if (connector.catalog().pools(entry.name()).contains(poolDir.row().name())) {
       VmDirectory.Listing vm = membership.of(entry);
       for (String disk : vm.lost()) {
-        if (disk.startsWith(site.row().name() + "/")) {
+        if (disk.startsWith(poolDir.row().name() + "/")) {
           found.report(
               Kind.VM_DEFINITION,
               null,
@@ -120,7 +125,7 @@ final class VmDoctor {
   private boolean writesLayer(List<DiskReference> references) throws IOException {
     for (DiskReference reference : references) {
       LayerRow layer = reference.disk().writable() ? files.layer(reference.disk().file()) : null;
-      if (layer != null && layer.pool().equals(site.row().id())) {
+      if (layer != null && layer.pool().equals(poolDir.row().id())) {
         return true;
       }
     }
@@ -128,19 +133,20 @@ final class VmDoctor {
   }
 
   private boolean isInPool(ServedDisk disk) {
-    return disk.name().startsWith(site.row().name() + "/");
+    return disk.name().startsWith(poolDir.row().name() + "/");
   }
 
   /// External storage has no frozen layers.
   private void checkHook(RunningVm vm) throws VmException {
-    StartHazard hazard = site.virtual() && !found.has(Kind.LIBVIRT_HOOK) ? vm.missingHook() : null;
+    StartHazard hazard =
+        poolDir.virtual() && !found.has(Kind.LIBVIRT_HOOK) ? vm.missingHook() : null;
     if (hazard != null) {
       found.report(Kind.LIBVIRT_HOOK, null, hazard.problem(), hazard.cure());
     }
   }
 
   private void checkAutostart(RegisteredVm entry, RunningVm vm) throws VmException {
-    StartHazard hazard = ClusterRow.isShared(context, site) ? vm.autostart() : null;
+    StartHazard hazard = ClusterRow.isShared(context, poolDir) ? vm.autostart() : null;
     if (hazard != null) {
       found.report(
           Kind.AUTOSTART,
@@ -179,7 +185,7 @@ final class VmDoctor {
   }
 
   private boolean hadDiskHere(RegisteredVm entry) {
-    return context.read(tx -> tx.disksOfPool(site.row().id())).stream()
+    return context.read(tx -> tx.disksOfPool(poolDir.row().id())).stream()
         .anyMatch(disk -> connector.catalog().had(entry, disk.id()));
   }
 
@@ -197,7 +203,7 @@ final class VmDoctor {
     LayerRow layer = files.layer(file);
     DiskRow disk = layer == null ? null : context.read(tx -> tx.disk(layer.disk())).orElse(null);
     if (layer == null || disk == null) {
-      boolean inPool = site.virtual() && site.folder().equals(file.getParent());
+      boolean inPool = poolDir.virtual() && poolDir.folder().equals(file.getParent());
       if (inPool && found.has(Kind.MIXED_FILES)) {
         // The administrator's choice may list this layer.
         return;
@@ -209,8 +215,8 @@ final class VmDoctor {
             Kind.VM_DEFINITION,
             file,
             subject + " names a layer that a rescan has dropped",
-            "point it at " + site.file(successor),
-            () -> vm.moved(List.of(new NewLayer(device, site.file(successor), successor.id()))));
+            "point it at " + poolDir.file(successor),
+            () -> vm.moved(List.of(new NewLayer(device, poolDir.file(successor), successor.id()))));
       } else if (inPool && (!exists || device.writable())) {
         report(
             saved,
@@ -225,19 +231,19 @@ final class VmDoctor {
       }
       return;
     }
-    if (Files.isSymbolicLink(site.root())
+    if (Files.isSymbolicLink(poolDir.root())
         && !Files.isSymbolicLink(file)
-        && DevicePools.isSame(site.root(), file)) {
+        && DevicePools.isSame(poolDir.root(), file)) {
       report(
           null,
           reference,
           subject + " uses a kernel name, which may be another volume after a reboot",
-          new Resolver.Found(site, disk).address());
+          new ResolvedDisk(poolDir, disk).address());
     }
-    if (!site.virtual() || !layer.pool().equals(site.row().id())) {
+    if (!poolDir.virtual() || !layer.pool().equals(poolDir.row().id())) {
       return;
     }
-    String address = new Resolver.Found(site, disk).address();
+    String address = new ResolvedDisk(poolDir, disk).address();
     LayerRow wanted = device.writable() ? Layers.active(context, disk) : layer;
     String problem;
     if (!wanted.id().equals(layer.id())) {
@@ -254,7 +260,7 @@ final class VmDoctor {
         wanted.id().equals(layer.id())
             || entry.recordedDisks().isEmpty()
             || connector.catalog().had(entry, disk.id());
-    Path target = site.file(wanted);
+    Path target = poolDir.file(wanted);
     if (sameDisk && isUsable(wanted) && (saved == null || isUnchanged(wanted, layer))) {
       found.mend(
           Kind.VM_DEFINITION,
@@ -269,10 +275,10 @@ final class VmDoctor {
 
   /// The active layer of the disk that a dropped layer belonged to.
   private @Nullable LayerRow successor(Path file) throws IOException {
-    UUID id = PoolSite.layerOf(file).orElse(null);
+    UUID id = PoolDirectory.layerOf(file).orElse(null);
     return id == null
         ? null
-        : RefusedLayers.dropped(site, id)
+        : RefusedLayers.dropped(poolDir, id)
             .flatMap(it -> context.read(tx -> tx.disk(it.disk())))
             .flatMap(disk -> context.read(tx -> tx.layer(disk.activeLayer())))
             .filter(this::isUsable)
@@ -281,7 +287,7 @@ final class VmDoctor {
 
   /// While files of different ages are unresolved, the listed layer may be the wrong one.
   private boolean isUsable(LayerRow layer) {
-    return Files.exists(site.file(layer)) && !found.has(Kind.MIXED_FILES);
+    return Files.exists(poolDir.file(layer)) && !found.has(Kind.MIXED_FILES);
   }
 
   /// True if the layers from `top` down to `base` are empty, so that both have the same contents.
@@ -292,7 +298,7 @@ final class VmDoctor {
     }
     Set<Long> sizes = new HashSet<>();
     for (LayerRow layer : chain) {
-      try (Qcow2Layer open = LayerFiles.openToLook(site.file(layer))) {
+      try (Qcow2Layer open = LayerFiles.openToInspect(poolDir.file(layer))) {
         sizes.add(open.size());
         if (layer.id().equals(base.id())) {
           break;

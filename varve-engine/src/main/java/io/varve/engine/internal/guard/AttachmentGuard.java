@@ -10,7 +10,7 @@ import io.varve.engine.internal.machine.DiskWriters;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.EngineCall;
 import io.varve.engine.internal.tree.Layers;
-import io.varve.engine.internal.tree.Resolver;
+import io.varve.engine.internal.tree.ResolvedDisk;
 import io.varve.engine.serve.Attachment;
 import io.varve.image.storage.FileAccess;
 import io.varve.image.storage.FileStorage;
@@ -36,7 +36,7 @@ public final class AttachmentGuard {
   /// Checks that this host may change a disk. Every operation that changes one calls it.
   ///
   /// @throws BusyException if another host owns it, or its file is migrating
-  public void requireThisHost(Resolver.Found disk) {
+  public void requireThisHost(ResolvedDisk disk) {
     Attachment row = rows.live(disk);
     if (row != null && !rows.isLocal(row)) {
       throw AttachmentErrors.otherHost(row);
@@ -50,10 +50,10 @@ public final class AttachmentGuard {
   /// @throws ImageInUseException if its server has it open
   /// @throws BusyException if a guest is waiting to reconnect to it, or it is attached on another
   ///   host
-  public void requireUnattached(Resolver.Found disk) throws IOException {
+  public void requireUnattached(ResolvedDisk disk) throws IOException {
     Attachment row = settled(disk);
     if (row != null) {
-      Path active = disk.site().file(Layers.active(context, disk.disk()));
+      Path active = disk.poolDir().file(Layers.active(context, disk.disk()));
       FileStorage.open(active, FileAccess.READ_ONLY, LockMode.SHARED_READER).close();
       // The last client may have disconnected meanwhile, and the server closed the disk.
       if (settled(disk) != null) {
@@ -66,7 +66,7 @@ public final class AttachmentGuard {
   /// they connect.
   ///
   /// @throws BusyException if it is attached
-  public void requireNameUnused(Resolver.Found disk) throws IOException {
+  public void requireNameUnused(ResolvedDisk disk) throws IOException {
     if (settled(disk) != null) {
       throw new BusyException(
           ProblemCode.BUSY,
@@ -76,12 +76,12 @@ public final class AttachmentGuard {
   }
 
   /// The disk's attachment, after its server has finished closing disks.
-  private @Nullable Attachment settled(Resolver.Found disk) throws IOException {
+  private @Nullable Attachment settled(ResolvedDisk disk) throws IOException {
     requireThisHost(disk);
     if (rows.live(disk) == null) {
       return null;
     }
-    writers.statuses(disk.site().row().id());
+    writers.statuses(disk.poolDir().row().id());
     EngineCall.expireReads();
     return rows.live(disk);
   }

@@ -9,13 +9,13 @@ import io.varve.engine.catalog.DiskRow;
 import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.internal.machine.Machine;
 import io.varve.engine.internal.machine.RegisteredVm;
-import io.varve.engine.internal.machine.Runner;
 import io.varve.engine.internal.machine.VmConnector;
+import io.varve.engine.internal.machine.VmSession;
 import io.varve.engine.internal.pool.Context;
-import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.tree.Layers;
 import io.varve.engine.internal.tree.OwnFiles;
-import io.varve.engine.internal.tree.Resolver;
+import io.varve.engine.internal.tree.ResolvedDisk;
 import io.varve.engine.vm.DiskReference;
 import io.varve.engine.vm.ManagedSave;
 import io.varve.engine.vm.NewLayer;
@@ -54,25 +54,25 @@ public final class Definitions {
   }
 
   /// See [MigrationGuard#requireNotMigrating].
-  public void requireNotMigrating(List<Resolver.Found> disks) throws IOException {
+  public void requireNotMigrating(List<ResolvedDisk> disks) throws IOException {
     new MigrationGuard(context, connector).requireNotMigrating(disks);
   }
 
   private interface Visitor {
-    void visit(Runner vm) throws IOException;
+    void visit(VmSession vm) throws IOException;
   }
 
   /// Call before these disks get a new active layer.
   ///
   /// @throws BusyException if the definition of their VM could not be updated afterwards
-  public void requireReachable(List<Resolver.Found> disks) throws IOException {
+  public void requireReachable(List<ResolvedDisk> disks) throws IOException {
     for (RegisteredVm entry :
         defined(
             connector.catalog().having(disks.stream().map(disk -> disk.disk().id()).toList()))) {
-      List<Resolver.Found> idle =
+      List<ResolvedDisk> idle =
           idle(
               disks.stream()
-                  .filter(disk -> disk.site().virtual() && had(entry, List.of(disk)))
+                  .filter(disk -> disk.poolDir().virtual() && had(entry, List.of(disk)))
                   .toList());
       if (!idle.isEmpty()) {
         visit(entry, idle, vm -> vm.vm().references());
@@ -84,8 +84,8 @@ public final class Definitions {
   ///
   /// @throws RefusedException if a guest with a managed save has one of them, or one that `virsh
   ///   restore` would resume on it
-  public void requireNotSaved(List<Resolver.Found> disks) throws IOException {
-    List<Resolver.Found> idle = anyDefined() ? idle(disks) : List.of();
+  public void requireNotSaved(List<ResolvedDisk> disks) throws IOException {
+    List<ResolvedDisk> idle = anyDefined() ? idle(disks) : List.of();
     for (RegisteredVm entry : defined(connector.view().defining(idle))) {
       visit(
           entry,
@@ -93,7 +93,7 @@ public final class Definitions {
           vm -> {
             ManagedSave saved = vm.vm().managedSave();
             boolean inFile = saved == null && NextStartGuard.isSavedToFile(vm.vm());
-            for (Resolver.Found disk : idle) {
+            for (ResolvedDisk disk : idle) {
               if (saved != null && has(vm.vm(), disk)) {
                 throw Machine.savedRefusal(vm.name(), saved, "disk '" + disk.address() + "'");
               }
@@ -105,7 +105,7 @@ public final class Definitions {
     }
   }
 
-  private boolean has(RunningVm vm, Resolver.Found disk) throws IOException {
+  private boolean has(RunningVm vm, ResolvedDisk disk) throws IOException {
     for (VmDisk each : vm.disks()) {
       LayerRow layer = files.layer(each.file());
       // A read-only device may have a snapshot, which does not change with the disk.
@@ -129,11 +129,13 @@ public final class Definitions {
   ///
   /// @param disks as they were before the operation
   /// @throws StoreException if a VM could not be updated; the others were
-  public void follow(List<Resolver.Found> disks) throws IOException {
-    List<Resolver.Found> moved = new ArrayList<>();
-    for (Resolver.Found disk : disks) {
+  public void follow(List<ResolvedDisk> disks) throws IOException {
+    List<ResolvedDisk> moved = new ArrayList<>();
+    for (ResolvedDisk disk : disks) {
       DiskRow now =
-          disk.site().virtual() ? context.read(tx -> tx.disk(disk.disk().id())).orElse(null) : null;
+          disk.poolDir().virtual()
+              ? context.read(tx -> tx.disk(disk.disk().id())).orElse(null)
+              : null;
       if (now != null && !now.activeLayer().equals(disk.disk().activeLayer())) {
         moved.add(disk);
       }
@@ -144,7 +146,7 @@ public final class Definitions {
   /// Points the VMs at a disk's active layer, which another host may have replaced.
   ///
   /// @param before the last known state of the disk; null if there is none
-  public void catchUp(Resolver.Found disk, Resolver.@Nullable Found before) throws IOException {
+  public void catchUp(ResolvedDisk disk, @Nullable ResolvedDisk before) throws IOException {
     followAll(List.of(before == null ? disk : before));
   }
 
@@ -152,9 +154,9 @@ public final class Definitions {
   /// records that. After a crash, nothing but the operation's intent could tell which disk a
   /// deleted layer belonged to. A failure is only a warning, because [#follow] repeats the update
   /// and reports it.
-  public void replace(PoolSite site, UUID disk, UUID from, UUID to) throws IOException {
-    Path old = site.file(PoolSite.fileName(from));
-    Path next = site.file(PoolSite.fileName(to));
+  public void replace(PoolDirectory poolDir, UUID disk, UUID from, UUID to) throws IOException {
+    Path old = poolDir.file(PoolDirectory.fileName(from));
+    Path next = poolDir.file(PoolDirectory.fileName(to));
     for (RegisteredVm entry :
         Files.exists(next) ? connector.catalog().having(List.of(disk)) : List.<RegisteredVm>of()) {
       try {
@@ -181,9 +183,9 @@ public final class Definitions {
     }
   }
 
-  private void followAll(List<Resolver.Found> moved) throws IOException {
+  private void followAll(List<ResolvedDisk> moved) throws IOException {
     List<RegisteredVm> entries = connector.view().naming(moved);
-    List<Resolver.Found> idle = entries.isEmpty() ? List.of() : idle(moved);
+    List<ResolvedDisk> idle = entries.isEmpty() ? List.of() : idle(moved);
     List<String> failures = new ArrayList<>();
     for (RegisteredVm entry : entries) {
       try {
@@ -200,21 +202,21 @@ public final class Definitions {
           "the operation is complete, but a VM still names the previous layer: "
               + String.join("; ", failures),
           "Before you start the VM, run: varve doctor %s --fix"
-              .formatted(moved.getFirst().site().row().name()));
+              .formatted(moved.getFirst().poolDir().row().name()));
     }
   }
 
-  private void follow(RunningVm vm, List<Resolver.Found> moved) throws IOException {
+  private void follow(RunningVm vm, List<ResolvedDisk> moved) throws IOException {
     Set<NewLayer> layers = new LinkedHashSet<>();
     for (DiskReference reference : vm.references()) {
       VmDisk device = reference.disk();
       LayerRow named = files.layer(device.file());
-      for (Resolver.Found disk : moved) {
+      for (ResolvedDisk disk : moved) {
         // The previous layer may have been deleted with its row.
         UUID previous = disk.disk().activeLayer();
         boolean wasActive =
             named == null
-                ? device.file().equals(disk.site().file(PoolSite.fileName(previous)))
+                ? device.file().equals(disk.poolDir().file(PoolDirectory.fileName(previous)))
                 : named.id().equals(previous);
         LayerRow active = active(disk);
         // An earlier update was missed, so the VM still names an older layer. A managed save is not
@@ -226,7 +228,7 @@ public final class Definitions {
                 && device.writable()
                 && vm.managedSave() == null;
         if ((wasActive && !previous.equals(active.id())) || missed) {
-          layers.add(new NewLayer(device, disk.site().file(active), active.id()));
+          layers.add(new NewLayer(device, disk.poolDir().file(active), active.id()));
         }
       }
     }
@@ -236,15 +238,15 @@ public final class Definitions {
   }
 
   /// Removes the backing files of a family's disks from definitions, since merges delete them.
-  public void dropBackingFiles(PoolSite site, UUID family) throws IOException {
-    if (!site.virtual() || !anyDefined()) {
+  public void dropBackingFiles(PoolDirectory poolDir, UUID family) throws IOException {
+    if (!poolDir.virtual() || !anyDefined()) {
       return;
     }
-    List<Resolver.Found> disks =
+    List<ResolvedDisk> disks =
         context.read(tx -> tx.disksOfFamily(family)).stream()
-            .map(disk -> new Resolver.Found(site, disk))
+            .map(disk -> new ResolvedDisk(poolDir, disk))
             .toList();
-    List<Resolver.Found> idle = idle(disks);
+    List<ResolvedDisk> idle = idle(disks);
     for (RegisteredVm entry : defined(connector.view().naming(disks))) {
       if (mayNameFiles(entry, idle)) {
         visit(entry, idle, vm -> dropBackingFiles(vm.vm(), family::equals));
@@ -284,8 +286,8 @@ public final class Definitions {
     Set<NewLayer> layers = new LinkedHashSet<>();
     for (DiskReference reference : vm.references()) {
       Path file = reference.disk().file();
-      Resolver.Found disk = reference.backingFiles().isEmpty() ? null : files.disk(file);
-      if (disk != null && disk.site().virtual() && families.test(disk.disk().family())) {
+      ResolvedDisk disk = reference.backingFiles().isEmpty() ? null : files.disk(file);
+      if (disk != null && disk.poolDir().virtual() && families.test(disk.disk().family())) {
         layers.add(new NewLayer(reference.disk(), file, disk.disk().activeLayer()));
       }
     }
@@ -295,7 +297,7 @@ public final class Definitions {
   }
 
   /// A VM with served disks names layer files only if it also has disks that are not served.
-  private static boolean mayNameFiles(RegisteredVm entry, List<Resolver.Found> idle) {
+  private static boolean mayNameFiles(RegisteredVm entry, List<ResolvedDisk> idle) {
     return !entry.isServed() || (entry.hasDefinition() && !idle.isEmpty());
   }
 
@@ -316,19 +318,19 @@ public final class Definitions {
     }
   }
 
-  private boolean had(RegisteredVm entry, List<Resolver.Found> disks) {
+  private boolean had(RegisteredVm entry, List<ResolvedDisk> disks) {
     return disks.stream().anyMatch(disk -> connector.catalog().had(entry, disk.disk().id()));
   }
 
   /// @param idle an unreachable VM is an error if it had one of these disks
-  private void visit(RegisteredVm entry, List<Resolver.Found> idle, Visitor visitor)
+  private void visit(RegisteredVm entry, List<ResolvedDisk> idle, Visitor visitor)
       throws IOException {
     if (connector.catalog().find(entry.name()).isEmpty()) {
       // It was removed during this command.
       return;
     }
     boolean reached = false;
-    try (Runner vm = connector.hypervisor(entry.name())) {
+    try (VmSession vm = connector.hypervisor(entry.name())) {
       reached = true;
       visitor.visit(vm);
     } catch (VmGoneException _) {
@@ -346,13 +348,13 @@ public final class Definitions {
   }
 
   /// Returns the disks that no process has open for writing.
-  private List<Resolver.Found> idle(List<Resolver.Found> disks) throws IOException {
-    List<Resolver.Found> idle = new ArrayList<>();
-    for (Resolver.Found disk : disks) {
+  private List<ResolvedDisk> idle(List<ResolvedDisk> disks) throws IOException {
+    List<ResolvedDisk> idle = new ArrayList<>();
+    for (ResolvedDisk disk : disks) {
       Path file =
           context
               .read(tx -> tx.disk(disk.disk().id()).flatMap(now -> tx.layer(now.activeLayer())))
-              .map(disk.site()::file)
+              .map(disk.poolDir()::file)
               .orElse(null);
       if (file == null || !Files.exists(file) || !ImageUse.of(file).written()) {
         idle.add(disk);
@@ -361,7 +363,7 @@ public final class Definitions {
     return idle;
   }
 
-  private LayerRow active(Resolver.Found disk) {
+  private LayerRow active(ResolvedDisk disk) {
     return Layers.active(
         context, context.read(tx -> tx.disk(disk.disk().id())).orElse(disk.disk()));
   }

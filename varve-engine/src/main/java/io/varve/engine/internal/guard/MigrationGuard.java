@@ -5,10 +5,11 @@ import io.varve.engine.BusyException;
 import io.varve.engine.DiskAddress;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.internal.attach.OwnerRows;
-import io.varve.engine.internal.machine.Runner;
 import io.varve.engine.internal.machine.VmConnector;
+import io.varve.engine.internal.machine.VmSession;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.tree.Layers;
+import io.varve.engine.internal.tree.ResolvedDisk;
 import io.varve.engine.internal.tree.Resolver;
 import io.varve.engine.shared.DiskOwner;
 import io.varve.engine.vm.GuestPhase;
@@ -37,9 +38,9 @@ public final class MigrationGuard {
   ///
   /// @throws BusyException if the guest of one of these disks is migrating, has just migrated away,
   ///   has arrived paused, or was running and is unreachable
-  public void requireNotMigrating(List<Resolver.Found> disks) throws IOException {
-    for (Resolver.Found disk : disks) {
-      DiskOwner owner = owners.isShared(disk.site()) ? owners.of(disk).orElse(null) : null;
+  public void requireNotMigrating(List<ResolvedDisk> disks) throws IOException {
+    for (ResolvedDisk disk : disks) {
+      DiskOwner owner = owners.isShared(disk.poolDir()) ? owners.of(disk).orElse(null) : null;
       String vm = owner == null ? null : owner.vm();
       if (owner == null
           || vm == null
@@ -48,7 +49,7 @@ public final class MigrationGuard {
           || connector.catalog().find(vm).isEmpty()) {
         continue;
       }
-      try (Runner guest = connector.hypervisor(vm)) {
+      try (VmSession guest = connector.hypervisor(vm)) {
         check(guest, disk, owner);
       } catch (VmGoneException _) {
         // It is off, so it cannot be migrating.
@@ -65,7 +66,7 @@ public final class MigrationGuard {
     }
   }
 
-  private void check(Runner guest, Resolver.Found disk, DiskOwner owner) throws IOException {
+  private void check(VmSession guest, ResolvedDisk disk, DiskOwner owner) throws IOException {
     String vm = guest.name();
     GuestPhase phase = guest.vm().migration().phase();
     if (phase == GuestPhase.MIGRATING || (phase == GuestPhase.DEPARTED && owner.isExclusive())) {
@@ -85,9 +86,9 @@ public final class MigrationGuard {
     }
   }
 
-  private boolean isUnlocked(Runner guest, Resolver.Found disk) throws IOException {
-    Resolver.Found now = new Resolver(context).disk(DiskAddress.parse(disk.address()));
-    Path file = now.site().file(Layers.active(context, now.disk()));
+  private boolean isUnlocked(VmSession guest, ResolvedDisk disk) throws IOException {
+    ResolvedDisk now = new Resolver(context).disk(DiskAddress.parse(disk.address()));
+    Path file = now.poolDir().file(Layers.active(context, now.disk()));
     return !ImageUse.of(file).written()
         && VmConnector.disk(guest, file).filter(VmDisk::writable).isPresent();
   }

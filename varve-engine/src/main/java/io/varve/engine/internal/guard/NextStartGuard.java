@@ -6,12 +6,12 @@ import io.varve.engine.RefusedException;
 import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.internal.machine.LayerLimits;
 import io.varve.engine.internal.machine.RegisteredVm;
-import io.varve.engine.internal.machine.Runner;
 import io.varve.engine.internal.machine.VmConnector;
+import io.varve.engine.internal.machine.VmSession;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.tree.Layers;
 import io.varve.engine.internal.tree.OwnFiles;
-import io.varve.engine.internal.tree.Resolver;
+import io.varve.engine.internal.tree.ResolvedDisk;
 import io.varve.engine.vm.DiskReference;
 import io.varve.engine.vm.RunningVm;
 import io.varve.engine.vm.StoredVm;
@@ -34,13 +34,12 @@ public record NextStartGuard(Context context, VmConnector connector) {
   /// @param unattended true if no user is present to read a warning
   /// @throws RefusedException if a chain would become too deep for its VM, or if an unattended
   ///   snapshot would invalidate the file of `virsh save`
-  public void requireForSnapshot(List<Resolver.Found> disks, boolean unattended)
-      throws IOException {
+  public void requireForSnapshot(List<ResolvedDisk> disks, boolean unattended) throws IOException {
     for (RegisteredVm entry :
         connector.catalog().having(disks.stream().map(disk -> disk.disk().id()).toList())) {
-      List<Resolver.Found> affected = new ArrayList<>();
-      for (Resolver.Found disk : entry.hasDefinition() ? disks : List.<Resolver.Found>of()) {
-        if (disk.site().virtual()
+      List<ResolvedDisk> affected = new ArrayList<>();
+      for (ResolvedDisk disk : entry.hasDefinition() ? disks : List.<ResolvedDisk>of()) {
+        if (disk.poolDir().virtual()
             && connector.catalog().had(entry, disk.disk().id())
             && (isIdle(disk) || depth(disk) >= LayerLimits.LOWEST)) {
           affected.add(disk);
@@ -55,22 +54,22 @@ public record NextStartGuard(Context context, VmConnector connector) {
   /// True if a registered VM was stopped by `virsh save`, and the hook would not follow one of
   /// these disks to its next layer. Only the saved file shows whether the guest had them as files
   /// or from the server.
-  public boolean isSavedToFile(String vm, List<Resolver.Found> disks) throws IOException {
+  public boolean isSavedToFile(String vm, List<ResolvedDisk> disks) throws IOException {
     if (connector.catalog().find(vm).filter(RegisteredVm::hasDefinition).isEmpty()) {
       return false;
     }
-    try (Runner runner = connector.hypervisor(connector.catalog().require(vm))) {
-      return isSavedToFile(runner.vm(), disks);
+    try (VmSession session = connector.hypervisor(connector.catalog().require(vm))) {
+      return isSavedToFile(session.vm(), disks);
     } catch (VmGoneException _) {
       return false;
     }
   }
 
-  private boolean isSavedToFile(RunningVm vm, List<Resolver.Found> disks) throws IOException {
+  private boolean isSavedToFile(RunningVm vm, List<ResolvedDisk> disks) throws IOException {
     VmIdentity identity = vm.identity();
-    for (Resolver.Found disk : disks) {
-      if (disk.site().virtual()
-          && (identity == null || !new SaveRecords(context).exist(disk.site(), identity.id()))) {
+    for (ResolvedDisk disk : disks) {
+      if (disk.poolDir().virtual()
+          && (identity == null || !new SaveRecords(context).exist(disk.poolDir(), identity.id()))) {
         return isSavedToFile(vm);
       }
     }
@@ -80,17 +79,17 @@ public record NextStartGuard(Context context, VmConnector connector) {
   /// Call before the contents of a disk of this VM change, if it [#isSavedToFile(RunningVm)].
   ///
   /// @throws RefusedException if the file would be restored on the changed disk, even with the hook
-  void requireForChange(Runner runner, Resolver.Found disk) throws IOException {
-    if (!disk.site().virtual() || !runner.vm().served().isEmpty()) {
-      throw savedToFile(runner.name());
+  void requireForChange(VmSession session, ResolvedDisk disk) throws IOException {
+    if (!disk.poolDir().virtual() || !session.vm().served().isEmpty()) {
+      throw savedToFile(session.name());
     }
-    if (isSavedToFile(runner.vm(), List.of(disk))) {
+    if (isSavedToFile(session.vm(), List.of(disk))) {
       context
           .config()
           .progress()
           .warning(
               "if VM '%s' has a file from virsh save, do not restore it after this change to %s"
-                  .formatted(runner.name(), disk.address()));
+                  .formatted(session.name(), disk.address()));
     }
   }
 
@@ -102,9 +101,9 @@ public record NextStartGuard(Context context, VmConnector connector) {
 
   /// Call before a VM gets other files for its disks. A restored guest would still use the old
   /// ones.
-  public static void requireNotSavedToFile(Runner runner) throws VmException {
-    if (isSavedToFile(runner.vm())) {
-      throw savedToFile(runner.name());
+  public static void requireNotSavedToFile(VmSession session) throws VmException {
+    if (isSavedToFile(session.vm())) {
+      throw savedToFile(session.name());
     }
   }
 
@@ -125,14 +124,14 @@ public record NextStartGuard(Context context, VmConnector connector) {
             + " for later saves, unless the disks are served; varve doctor checks it.");
   }
 
-  private void check(String vm, List<Resolver.Found> disks, boolean unattended) throws IOException {
-    try (Runner runner = connector.hypervisor(connector.catalog().require(vm))) {
-      List<Resolver.Found> deep =
+  private void check(String vm, List<ResolvedDisk> disks, boolean unattended) throws IOException {
+    try (VmSession session = connector.hypervisor(connector.catalog().require(vm))) {
+      List<ResolvedDisk> deep =
           disks.stream().filter(disk -> depth(disk) >= LayerLimits.LOWEST).toList();
-      for (Resolver.Found disk : deep.isEmpty() ? deep : openedAsFiles(runner.vm(), deep)) {
-        requireBelowLimit(runner, disk);
+      for (ResolvedDisk disk : deep.isEmpty() ? deep : openedAsFiles(session.vm(), deep)) {
+        requireBelowLimit(session, disk);
       }
-      if (isSavedToFile(runner.vm(), disks)) {
+      if (isSavedToFile(session.vm(), disks)) {
         reportSaved(vm, unattended);
       }
     } catch (VmGoneException _) {
@@ -143,16 +142,16 @@ public record NextStartGuard(Context context, VmConnector connector) {
     }
   }
 
-  private void requireBelowLimit(Runner runner, Resolver.Found disk) throws IOException {
-    int limit = new LayerLimits(context.config()).of(runner.vm());
+  private void requireBelowLimit(VmSession session, ResolvedDisk disk) throws IOException {
+    int limit = new LayerLimits(context.config()).of(session.vm());
     int depth = depth(disk);
     if (depth >= limit) {
-      String vm = ShellWord.of(runner.name());
+      String vm = ShellWord.of(session.name());
       throw new RefusedException(
           ProblemCode.VM_REFUSED,
           "disk '%s' has %d layers, and libvirt cannot start VM '%s' with more than %d"
-              .formatted(disk.address(), depth, runner.name(), limit),
-          (limit < runner.vm().mostLayers() ? "This bug is fixed in libvirt 12.0. " : "")
+              .formatted(disk.address(), depth, session.name(), limit),
+          (limit < session.vm().mostLayers() ? "This bug is fixed in libvirt 12.0. " : "")
               + "Delete snapshots that are not needed, or let varve serve provide the disks:"
               + " varve vm serve %s. To take the snapshot anyway: varve vm snapshot %1$s@NAME --force"
                   .formatted(vm));
@@ -175,31 +174,32 @@ public record NextStartGuard(Context context, VmConnector connector) {
   }
 
   /// Returns the disks whose files the VM's definition or managed save names.
-  private List<Resolver.Found> openedAsFiles(RunningVm vm, List<Resolver.Found> disks)
+  private List<ResolvedDisk> openedAsFiles(RunningVm vm, List<ResolvedDisk> disks)
       throws IOException {
     OwnFiles files = new OwnFiles(context);
-    List<Resolver.Found> opened = new ArrayList<>();
+    List<ResolvedDisk> opened = new ArrayList<>();
     for (DiskReference reference : vm.references()) {
       LayerRow layer = files.layer(reference.disk().file());
       disks.stream()
-          .filter(disk -> disk.site().virtual() && layer != null && names(reference, layer, disk))
+          .filter(
+              disk -> disk.poolDir().virtual() && layer != null && names(reference, layer, disk))
           .forEach(opened::add);
     }
     return opened;
   }
 
   /// A read-only device may have a snapshot, which gets no more layers.
-  private static boolean names(DiskReference reference, LayerRow layer, Resolver.Found disk) {
+  private static boolean names(DiskReference reference, LayerRow layer, ResolvedDisk disk) {
     return layer.disk().equals(disk.disk().id())
         && (reference.disk().writable() || layer.id().equals(disk.disk().activeLayer()));
   }
 
-  private boolean isIdle(Resolver.Found disk) throws IOException {
-    Path file = disk.site().file(Layers.active(context, disk.disk()));
+  private boolean isIdle(ResolvedDisk disk) throws IOException {
+    Path file = disk.poolDir().file(Layers.active(context, disk.disk()));
     return Files.exists(file) && !ImageUse.of(file).written();
   }
 
-  private int depth(Resolver.Found disk) {
+  private int depth(ResolvedDisk disk) {
     LayerRow active = Layers.active(context, disk.disk());
     return context.read(tx -> Layers.chain(tx, active)).size();
   }

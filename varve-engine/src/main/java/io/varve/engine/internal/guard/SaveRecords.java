@@ -8,8 +8,8 @@ import io.varve.engine.catalog.DiskRow;
 import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.file.AtomicFile;
 import io.varve.engine.internal.pool.Context;
-import io.varve.engine.internal.pool.PoolSite;
-import io.varve.engine.internal.tree.Resolver;
+import io.varve.engine.internal.pool.PoolDirectory;
+import io.varve.engine.internal.tree.ResolvedDisk;
 import io.varve.image.storage.ImageUse;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -46,7 +46,7 @@ public record SaveRecords(Context context) {
   }
 
   /// A record that matches the active layer of a disk.
-  private record Valid(PoolSite site, UUID disk, Entry record) {}
+  private record Valid(PoolDirectory poolDir, UUID disk, Entry record) {}
 
   /// Updates the records that were valid when it was opened.
   public interface Update extends AutoCloseable {
@@ -55,16 +55,16 @@ public record SaveRecords(Context context) {
   }
 
   /// True if the hook records the saves of this domain, and so decides whether they are restored.
-  boolean exist(PoolSite site, String domainId) throws IOException {
-    return files(site).stream()
+  boolean exist(PoolDirectory poolDir, String domainId) throws IOException {
+    return files(poolDir).stream()
         .anyMatch(file -> String.valueOf(file.getFileName()).startsWith(domainId));
   }
 
   /// Open this around an operation on these families. One that changes the contents of a disk must
   /// call [#beforeChange].
-  public Update around(Map<UUID, PoolSite> families) throws IOException {
+  public Update around(Map<UUID, PoolDirectory> families) throws IOException {
     List<Valid> valid = new ArrayList<>();
-    for (Map.Entry<UUID, PoolSite> family : families.entrySet()) {
+    for (Map.Entry<UUID, PoolDirectory> family : families.entrySet()) {
       valid.addAll(valid(family.getValue(), family.getKey()));
     }
     return () -> {
@@ -80,35 +80,35 @@ public record SaveRecords(Context context) {
 
   /// Keeps running operations, in any process, from updating the disk's records. They stay valid if
   /// the disk is not changed after all.
-  public void beforeChange(Resolver.Found disk) throws IOException {
+  public void beforeChange(ResolvedDisk disk) throws IOException {
     for (Entry old : valid(disk)) {
       new Entry(old.file, old.layer, old.stamp, context.newId().toString(), old.saves).write();
     }
   }
 
   /// Makes the hook refuse the disk's saves. For a change that leaves its active layer as it is.
-  public void expire(Resolver.Found disk) throws IOException {
+  public void expire(ResolvedDisk disk) throws IOException {
     for (Entry old : valid(disk)) {
       new Entry(old.file, old.layer, "changed", context.newId().toString(), old.saves).write();
     }
   }
 
-  private List<Entry> valid(Resolver.Found disk) throws IOException {
-    return valid(disk.site(), disk.disk().family()).stream()
+  private List<Entry> valid(ResolvedDisk disk) throws IOException {
+    return valid(disk.poolDir(), disk.disk().family()).stream()
         .filter(each -> each.disk.equals(disk.disk().id()))
         .map(Valid::record)
         .toList();
   }
 
-  private List<Valid> valid(PoolSite site, UUID family) throws IOException {
+  private List<Valid> valid(PoolDirectory poolDir, UUID family) throws IOException {
     List<Valid> valid = new ArrayList<>();
-    for (Path file : files(site)) {
+    for (Path file : files(poolDir)) {
       Entry record = read(file).orElse(null);
       for (DiskRow disk : context.read(tx -> tx.disksOfFamily(family))) {
         if (record != null
-            && record.layer.equals(PoolSite.fileName(disk.activeLayer()))
-            && record.stamp.equals(stamp(site.file(record.layer)))) {
-          valid.add(new Valid(site, disk.id(), record));
+            && record.layer.equals(PoolDirectory.fileName(disk.activeLayer()))
+            && record.stamp.equals(stamp(poolDir.file(record.layer)))) {
+          valid.add(new Valid(poolDir, disk.id(), record));
         }
       }
     }
@@ -124,11 +124,11 @@ public record SaveRecords(Context context) {
     if (old == null || active == null || !old.token.equals(before.record.token)) {
       return;
     }
-    Path file = before.site.file(active);
+    Path file = before.poolDir.file(active);
     UUID parent = active.parent();
     boolean continues =
         old.layer.equals(active.file())
-            || (parent != null && old.layer.equals(PoolSite.fileName(parent)));
+            || (parent != null && old.layer.equals(PoolDirectory.fileName(parent)));
     if (continues && Files.exists(file) && !ImageUse.of(file).written()) {
       Entry now = new Entry(old.file, active.file(), stamp(file), old.token, old.saves);
       if (!now.equals(old)) {
@@ -137,9 +137,9 @@ public record SaveRecords(Context context) {
     }
   }
 
-  private static List<Path> files(PoolSite site) throws IOException {
-    Path folder = site.root().resolve(PoolSite.SAVES);
-    if (!site.virtual() || !Files.isDirectory(folder, LinkOption.NOFOLLOW_LINKS)) {
+  private static List<Path> files(PoolDirectory poolDir) throws IOException {
+    Path folder = poolDir.root().resolve(PoolDirectory.SAVES);
+    if (!poolDir.virtual() || !Files.isDirectory(folder, LinkOption.NOFOLLOW_LINKS)) {
       return List.of();
     }
     try (Stream<Path> files = Files.list(folder)) {

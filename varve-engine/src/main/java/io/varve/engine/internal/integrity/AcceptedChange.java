@@ -3,7 +3,7 @@ package io.varve.engine.internal.integrity;
 
 import io.varve.engine.catalog.CatalogTx;
 import io.varve.engine.internal.pool.Context;
-import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.row.RowTable;
 import io.varve.engine.internal.row.RowType;
 import io.varve.engine.internal.space.RangeSet;
@@ -25,8 +25,8 @@ public record AcceptedChange(UUID snapshot, RangeSet ranges, boolean resized) {
               in -> new AcceptedChange(in.id(), StoredRanges.of(in.texts()), in.flag()))
           .ownedBy(AcceptedChange::snapshot);
 
-  public static Optional<AcceptedChange> of(Context context, PoolSite site, UUID snapshot) {
-    return context.read(tx -> ROWS.in(tx, site.row().id()).get(snapshot));
+  public static Optional<AcceptedChange> of(Context context, PoolDirectory poolDir, UUID snapshot) {
+    return context.read(tx -> ROWS.in(tx, poolDir.row().id()).get(snapshot));
   }
 
   /// Adds it to the snapshot's earlier changes.

@@ -6,7 +6,7 @@ import io.varve.engine.DamagedException;
 import io.varve.engine.VarveException;
 import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.internal.pool.Context;
-import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.pool.Waits;
 import io.varve.engine.internal.space.RangeSet;
 import io.varve.engine.internal.tree.Layers;
@@ -17,7 +17,7 @@ import org.jspecify.annotations.Nullable;
 
 /// Stores the checksums and the damage that a transfer finds in a chain. Call it without a lock on
 /// the chain's family.
-public record ChainChecksums(Context context, PoolSite site) {
+public record ChainChecksums(Context context, PoolDirectory poolDir) {
 
   /// Gives a snapshot's layer and its backing layers the checksums that they lack. A failure is a
   /// warning, because a full or damaged pool needs its backup most.
@@ -30,7 +30,7 @@ public record ChainChecksums(Context context, PoolSite site) {
     try {
       for (LayerRow layer : layers(top, false)) {
         String reason =
-            new ChecksumBuilder(context, site)
+            new ChecksumBuilder(context, poolDir)
                 .add(
                     layer.id(),
                     null,
@@ -40,7 +40,7 @@ public record ChainChecksums(Context context, PoolSite site) {
           context
               .config()
               .progress()
-              .warning("%s has no checksums yet: %s".formatted(site.file(layer), reason));
+              .warning("%s has no checksums yet: %s".formatted(poolDir.file(layer), reason));
           return;
         }
       }
@@ -58,7 +58,7 @@ public record ChainChecksums(Context context, PoolSite site) {
     try {
       for (LayerRow layer : layers(top, true)) {
         new LayerVerifier(context)
-            .verify(site, layer.id(), RangeSet.of(block, block + Blocks.SIZE), _ -> {});
+            .verify(poolDir, layer.id(), RangeSet.of(block, block + Blocks.SIZE), _ -> {});
       }
     } catch (IOException | VarveException e) {
       failure.addSuppressed(e);

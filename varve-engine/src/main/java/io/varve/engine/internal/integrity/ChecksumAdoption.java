@@ -5,8 +5,8 @@ import io.varve.engine.BusyException;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.internal.pool.Context;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.pool.PoolLocks;
-import io.varve.engine.internal.pool.PoolSite;
 import io.varve.engine.internal.pool.Waits;
 import io.varve.engine.internal.space.RangeSet;
 import io.varve.engine.replica.SnapshotContent;
@@ -18,26 +18,26 @@ import java.util.UUID;
 
 /// Replaces the checksums of a received snapshot with those of the original's data. Any block that
 /// differs then counts as damage, which [LayerRepair] repairs.
-record ChecksumAdoption(Context context, PoolSite site) {
+record ChecksumAdoption(Context context, PoolDirectory poolDir) {
 
   void run(UUID layer, SnapshotContent original) throws IOException {
     LayerVerifier verifier = new LayerVerifier(context);
-    try (PoolLocks.Held held = context.locks().tryJob(site, ChecksumCleanup.LOCK)) {
+    try (PoolLocks.Held held = context.locks().tryJob(poolDir, ChecksumCleanup.LOCK)) {
       if (held == null) {
         throw new BusyException(
             ProblemCode.BUSY, "another process is changing the pool's checksums", "Try again.");
       }
-      new ChecksumCleanup(context, site).run(held.fence());
+      new ChecksumCleanup(context, poolDir).run(held.fence());
       verifier.locked(
-          site,
+          poolDir,
           layer,
           (_, row, _) -> {
-            ChecksumFiles files = new ChecksumFiles(site);
+            ChecksumFiles files = new ChecksumFiles(poolDir);
             files.write(held.fence(), checksums(files, row, original));
             return true;
           });
     }
-    verifier.verify(site, layer, RangeSet.ALL, _ -> Waits.requireWanted());
+    verifier.verify(poolDir, layer, RangeSet.ALL, _ -> Waits.requireWanted());
   }
 
   /// The recorded blocks, and those that differ. Backing layers keep theirs: the source may not

@@ -7,8 +7,8 @@ import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.internal.journal.FileStamps;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.LayerFiles;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.pool.PoolLocks;
-import io.varve.engine.internal.pool.PoolSite;
 import io.varve.engine.internal.space.RangeSet;
 import io.varve.engine.internal.tree.Family;
 import io.varve.engine.internal.tree.Layers;
@@ -35,7 +35,7 @@ import org.jspecify.annotations.Nullable;
 ///
 /// If the layer holds only a part of a block, the rest is compared with the parent's checksum
 /// first. Otherwise damage in the parent would get a valid checksum in the child.
-record ChecksumBuilder(Context context, PoolSite site) {
+record ChecksumBuilder(Context context, PoolDirectory poolDir) {
   private static final String CHANGING = "a job or an incomplete operation was changing its disk";
 
   /// @param doubtful blocks that the layer holds a part of, and that differ in the parent
@@ -43,10 +43,11 @@ record ChecksumBuilder(Context context, PoolSite site) {
 
   /// The layers that get checksums, parents first. The top layer of a deleted disk gets none,
   /// because it takes writes again after an undelete.
-  static List<LayerRow> frozen(CatalogTx tx, PoolSite site) {
-    List<LayerRow> all = tx.layersOfPool(site.row().id());
+  static List<LayerRow> frozen(CatalogTx tx, PoolDirectory poolDir) {
+    List<LayerRow> all = tx.layersOfPool(poolDir.row().id());
     Map<UUID, UUID> deleted = new HashMap<>();
-    tx.deletedSnapshots(site.row().id()).forEach(row -> deleted.put(row.layer(), row.snapshot()));
+    tx.deletedSnapshots(poolDir.row().id())
+        .forEach(row -> deleted.put(row.layer(), row.snapshot()));
     Family tree = Family.of(all);
     List<LayerRow> ordered = new ArrayList<>();
     tree.layers().stream().filter(row -> tree.layer(row.parent()) == null).forEach(ordered::add);
@@ -81,20 +82,20 @@ record ChecksumBuilder(Context context, PoolSite site) {
     if (parent != null && context.read(tx -> ChecksumRow.of(tx, parent)).isEmpty()) {
       return "its backing layer has no checksums yet";
     }
-    ChecksumFiles files = new ChecksumFiles(site);
+    ChecksumFiles files = new ChecksumFiles(poolDir);
     if (Files.exists(files.file(id))) {
       // The row was lost, or a crash prevented its creation.
       return publish(layer, null, null, _ -> true);
     }
     List<JobRow> before = context.read(tx -> otherJobs(tx, layer, job));
-    FileStamps.Stamp stamp = new FileStamps(context, site).actual(id);
+    FileStamps.Stamp stamp = new FileStamps(context, poolDir).actual(id);
     Computed computed;
-    try (LayerReader reader = new LayerReader(site, family, LockMode.NONE)) {
+    try (LayerReader reader = new LayerReader(poolDir, family, LockMode.NONE)) {
       LayerFiles.requireLayer(reader.layer(layer), id);
       computed = compute(reader, files, family, layer, RangeSet.NONE, true, known, pace);
     } catch (NoSuchFileException | ChecksumFiles.Invalid e) {
       // Wait for a merge that has removed the file but not yet its row.
-      try (PoolLocks.Held _ = context.locks().shared(site, layer.family())) {
+      try (PoolLocks.Held _ = context.locks().shared(poolDir, layer.family())) {
         Family now = verifier.familyOf(id);
         if (now.layer(id) == null) {
           return null;
@@ -108,7 +109,7 @@ record ChecksumBuilder(Context context, PoolSite site) {
     if (parent != null && isInherited(family, layer, parent, computed.doubtful)) {
       if (job == null) {
         for (LayerRow each : family.chain(parent.id())) {
-          verifier.verify(site, each.id(), computed.doubtful, pace);
+          verifier.verify(poolDir, each.id(), computed.doubtful, pace);
         }
       }
       return "it shares a block with a damaged backing layer";
@@ -116,7 +117,7 @@ record ChecksumBuilder(Context context, PoolSite site) {
     // A job renews the stamp only after its own writes.
     if (job == null
         && before.stream().allMatch(each -> each.state().ended())
-        && new OutsideChanges(context, site).isUnverifiable(stamp)) {
+        && new OutsideChanges(context, poolDir).isUnverifiable(stamp)) {
       context.write(tx ->
           tx.snapshotOfLayer(id)
               .ifPresent(
@@ -141,7 +142,7 @@ record ChecksumBuilder(Context context, PoolSite site) {
     boolean altered =
         context.read(tx -> ChecksumRow.of(tx, parent)).map(ChecksumRow::altered).orElse(false);
     Set<UUID> branch = family.branch(layer.id());
-    return DamageReach.of(site, family, parent, doubtful, altered).keySet().stream()
+    return DamageReach.of(poolDir, family, parent, doubtful, altered).keySet().stream()
         .anyMatch(row -> branch.contains(row.id()));
   }
 
@@ -178,7 +179,7 @@ record ChecksumBuilder(Context context, PoolSite site) {
       FileStamps.@Nullable Stamp stamp,
       Predicate<CatalogTx> valid)
       throws IOException {
-    try (PoolLocks.Held held = context.locks().exclusive(site, layer.family())) {
+    try (PoolLocks.Held held = context.locks().exclusive(poolDir, layer.family())) {
       LayerRow now = context.read(tx -> tx.layer(layer.id())).orElse(null);
       if (now == null || context.read(tx -> ChecksumRow.of(tx, layer)).isPresent()) {
         return null;
@@ -190,7 +191,7 @@ record ChecksumBuilder(Context context, PoolSite site) {
         return CHANGING;
       }
       if (checksums != null) {
-        new ChecksumFiles(site).write(held.fence(), checksums);
+        new ChecksumFiles(poolDir).write(held.fence(), checksums);
       }
       ChecksumRow row =
           checksums == null
@@ -199,7 +200,7 @@ record ChecksumBuilder(Context context, PoolSite site) {
       context.write(tx -> {
         ChecksumRow.ROWS.in(tx, now.pool()).put(row);
         if (stamp != null) {
-          new FileStamps(context, site).put(tx, stamp);
+          new FileStamps(context, poolDir).put(tx, stamp);
         }
       });
       return null;

@@ -6,8 +6,8 @@ import io.varve.engine.internal.journal.FileStamps;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.Fence;
 import io.varve.engine.internal.pool.LayerFiles;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.pool.PoolLocks;
-import io.varve.engine.internal.pool.PoolSite;
 import io.varve.engine.model.NodeRole;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -21,14 +21,14 @@ import java.util.UUID;
 
 /// Combines the checksum files of merged layers, and deletes those that nothing refers to. Neither
 /// changes any checksum, so it may be interrupted or left out.
-record ChecksumCleanup(Context context, PoolSite site) {
+record ChecksumCleanup(Context context, PoolDirectory poolDir) {
   /// Used in place of a job id. Its holder may replace and delete checksum files.
   static final UUID LOCK = new UUID(0x6368_6563_6b73_756dL, 0);
 
   /// Does nothing if another process is at it.
   void run() throws IOException {
     if (!orphans(stored()).isEmpty() || !cutLoose().isEmpty()) {
-      try (PoolLocks.Held held = context.locks().tryJob(site, LOCK)) {
+      try (PoolLocks.Held held = context.locks().tryJob(poolDir, LOCK)) {
         if (held != null) {
           run(held.fence());
         }
@@ -39,25 +39,25 @@ record ChecksumCleanup(Context context, PoolSite site) {
   void run(Fence fence) throws IOException {
     Set<UUID> stored = stored();
     Set<UUID> orphans = orphans(stored);
-    for (LayerRow layer : context.read(tx -> tx.layersOfPool(site.row().id()))) {
+    for (LayerRow layer : context.read(tx -> tx.layersOfPool(poolDir.row().id()))) {
       if (stored.contains(layer.id())) {
         combine(fence, layer, orphans);
       }
     }
     context.write(tx -> {
       for (UUID id : orphans) {
-        ChecksumRow.ROWS.in(tx, site.row().id()).delete(id);
-        new FileStamps(context, site).delete(tx, id);
+        ChecksumRow.ROWS.in(tx, poolDir.row().id()).delete(id);
+        new FileStamps(context, poolDir).delete(tx, id);
       }
     });
     for (UUID id : orphans) {
-      fence.delete(new ChecksumFiles(site).file(id));
+      fence.delete(new ChecksumFiles(poolDir).file(id));
     }
   }
 
   /// @param orphans loses those that the layer still needs
   private void combine(Fence fence, LayerRow layer, Set<UUID> orphans) throws IOException {
-    ChecksumFiles files = new ChecksumFiles(site);
+    ChecksumFiles files = new ChecksumFiles(poolDir);
     try {
       UUID base = files.header(layer.id()).base();
       if (base == null || base.equals(layer.parent())) {
@@ -66,7 +66,7 @@ record ChecksumCleanup(Context context, PoolSite site) {
       List<UUID> merged = files.own(layer).stream().map(each -> each.header().layer()).toList();
       context.write(tx -> {
         // The result counts as verified when its oldest part was.
-        Map<UUID, ChecksumRow> rows = ChecksumRow.all(tx, site);
+        Map<UUID, ChecksumRow> rows = ChecksumRow.all(tx, poolDir);
         long oldest =
             merged.stream()
                 .mapToLong(id -> rows.containsKey(id) ? rows.get(id).verifiedMillis() : 0)
@@ -83,10 +83,10 @@ record ChecksumCleanup(Context context, PoolSite site) {
 
   /// The layers that have a file or a row.
   private Set<UUID> stored() throws IOException {
-    Set<UUID> ids = new HashSet<>(context.read(tx -> ChecksumRow.all(tx, site)).keySet());
-    if (Files.isDirectory(ChecksumFiles.folder(site))) {
-      for (Path file : LayerFiles.list(ChecksumFiles.folder(site))) {
-        PoolSite.layerOf(Path.of(file + PoolSite.SUFFIX)).ifPresent(ids::add);
+    Set<UUID> ids = new HashSet<>(context.read(tx -> ChecksumRow.all(tx, poolDir)).keySet());
+    if (Files.isDirectory(ChecksumFiles.folder(poolDir))) {
+      for (Path file : LayerFiles.list(ChecksumFiles.folder(poolDir))) {
+        PoolDirectory.layerOf(Path.of(file + PoolDirectory.SUFFIX)).ifPresent(ids::add);
       }
     }
     return ids;
@@ -95,16 +95,18 @@ record ChecksumCleanup(Context context, PoolSite site) {
   /// The metadata may be older than the files, so both must lack the layer.
   private Set<UUID> orphans(Set<UUID> stored) {
     Set<UUID> orphans = new HashSet<>(stored);
-    context.read(tx -> tx.layersOfPool(site.row().id())).forEach(row -> orphans.remove(row.id()));
-    orphans.removeIf(id -> Files.exists(site.file(PoolSite.fileName(id))));
+    context
+        .read(tx -> tx.layersOfPool(poolDir.row().id()))
+        .forEach(row -> orphans.remove(row.id()));
+    orphans.removeIf(id -> Files.exists(poolDir.file(PoolDirectory.fileName(id))));
     return orphans;
   }
 
   /// Flattened layers that still refer to the checksums of their former parents.
   private List<UUID> cutLoose() throws IOException {
     List<UUID> layers = new ArrayList<>();
-    ChecksumFiles files = new ChecksumFiles(site);
-    for (LayerRow row : context.read(tx -> tx.layersOfPool(site.row().id()))) {
+    ChecksumFiles files = new ChecksumFiles(poolDir);
+    for (LayerRow row : context.read(tx -> tx.layersOfPool(poolDir.row().id()))) {
       try {
         if (row.parent() == null
             && row.role() != NodeRole.ACTIVE

@@ -4,7 +4,7 @@ package io.varve.engine.internal.integrity;
 import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.Fence;
-import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.pool.Waits;
 import io.varve.engine.internal.space.RangeSet;
 import io.varve.engine.internal.tree.Family;
@@ -28,7 +28,7 @@ import java.util.stream.Collectors;
 /// What checksums show a rescan: who reads blocks of a retired layer that a compaction or a merge
 /// has changed. Those jobs change only what no disk or snapshot reads, so such a reader's file is
 /// of another age.
-public record ChecksumEvidence(Context context, PoolSite site) {
+public record ChecksumEvidence(Context context, PoolDirectory poolDir) {
 
   /// The changed blocks that each disk or snapshot reads, by its layer. Damage that is recorded
   /// already is left out. Empty if there is no evidence, because checksums or files are unusable.
@@ -44,8 +44,8 @@ public record ChecksumEvidence(Context context, PoolSite site) {
     Optional<ChecksumRow> row = context.read(tx -> ChecksumRow.of(tx, retired));
     boolean mayMerge = tree.children(retired.id()).size() == 1;
     boolean merging = mayMerge && row.map(ChecksumRow::altered).orElse(true);
-    ChecksumFiles files = new ChecksumFiles(site);
-    try (LayerReader reader = new LayerReader(site, tree, LockMode.NONE)) {
+    ChecksumFiles files = new ChecksumFiles(poolDir);
+    try (LayerReader reader = new LayerReader(poolDir, tree, LockMode.NONE)) {
       BlockScan scan = new BlockScan(reader, files, retired, _ -> Waits.requireWanted());
       RangeSet recorded = files.recorded(retired);
       RangeSet zeros = zeros(reader.layer(retired));
@@ -61,8 +61,8 @@ public record ChecksumEvidence(Context context, PoolSite site) {
       // A job may have changed the hidden part of these, so only a reader of a whole block counts.
       RangeSet coarse = merging ? scan.scope() : touched;
       Map<LayerRow, RangeSet> reached =
-          DamageReach.of(site, tree, retired, exact.without(known), false);
-      DamageReach.of(site, tree, retired, coarse.without(known), true)
+          DamageReach.of(poolDir, tree, retired, exact.without(known), false);
+      DamageReach.of(poolDir, tree, retired, coarse.without(known), true)
           .forEach((layer, blocks) -> reached.merge(layer, blocks, RangeSet::plus));
       RangeSet changed = scan.mismatches(DamageReach.blocks(reached.values()));
       Map<UUID, RangeSet> readers = new HashMap<>();
@@ -88,7 +88,7 @@ public record ChecksumEvidence(Context context, PoolSite site) {
 
   /// True if a layer has had checksums, and they or those that they build on are unreadable.
   public boolean areDamaged(LayerRow layer) throws IOException {
-    ChecksumFiles files = new ChecksumFiles(site);
+    ChecksumFiles files = new ChecksumFiles(poolDir);
     if (!Files.exists(files.file(layer.id()))
         && context.read(tx -> ChecksumRow.of(tx, layer)).isEmpty()) {
       return false;
@@ -109,8 +109,8 @@ public record ChecksumEvidence(Context context, PoolSite site) {
   /// The disks and snapshots that read zero entries of a retired layer. Without checksums, those
   /// may be what a compaction has left.
   public Set<UUID> readersOfZeros(Family tree, LayerRow retired) throws IOException {
-    try (LayerReader reader = new LayerReader(site, tree, LockMode.NONE)) {
-      return DamageReach.of(site, tree, retired, zeros(reader.layer(retired)), false)
+    try (LayerReader reader = new LayerReader(poolDir, tree, LockMode.NONE)) {
+      return DamageReach.of(poolDir, tree, retired, zeros(reader.layer(retired)), false)
           .keySet()
           .stream()
           .map(LayerRow::id)
@@ -136,7 +136,7 @@ public record ChecksumEvidence(Context context, PoolSite site) {
   /// Records blocks of a layer as damaged, so that a scrub reports and repairs them.
   public void recordDamage(UUID layer, RangeSet blocks) {
     context.write(tx -> {
-      var rows = ChecksumRow.ROWS.in(tx, site.row().id());
+      var rows = ChecksumRow.ROWS.in(tx, poolDir.row().id());
       ChecksumRow row = rows.get(layer).orElseGet(() -> new ChecksumRow(layer, false, 0));
       rows.put(row.withDamage(row.damaged().plus(blocks), row.problem()));
     });
@@ -145,14 +145,14 @@ public record ChecksumEvidence(Context context, PoolSite site) {
   /// Deletes the checksums of layers that were restored from before they were frozen. They would
   /// not match after the next snapshot.
   public void forget(Fence fence, Collection<UUID> layers) throws IOException {
-    ChecksumFiles files = new ChecksumFiles(site);
-    Map<UUID, ChecksumRow> rows = context.read(tx -> ChecksumRow.all(tx, site));
+    ChecksumFiles files = new ChecksumFiles(poolDir);
+    Map<UUID, ChecksumRow> rows = context.read(tx -> ChecksumRow.all(tx, poolDir));
     List<UUID> stale =
         layers.stream().filter(id -> rows.containsKey(id) || Files.exists(files.file(id))).toList();
     if (stale.isEmpty()) {
       return;
     }
-    context.write(tx -> stale.forEach(ChecksumRow.ROWS.in(tx, site.row().id())::delete));
+    context.write(tx -> stale.forEach(ChecksumRow.ROWS.in(tx, poolDir.row().id())::delete));
     for (UUID layer : stale) {
       fence.delete(files.file(layer));
     }

@@ -5,7 +5,7 @@ import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.internal.pool.Fence;
 import io.varve.engine.internal.pool.Ownership;
 import io.varve.engine.internal.pool.PoolAccess;
-import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.space.RangeSet;
 import io.varve.engine.internal.tree.Layers;
 import io.varve.image.storage.Directories;
@@ -39,19 +39,19 @@ final class ChecksumFiles {
     }
   }
 
-  private final PoolSite site;
+  private final PoolDirectory poolDir;
   private final Map<UUID, BlockChecksums> loaded = new HashMap<>();
 
-  ChecksumFiles(PoolSite site) {
-    this.site = site;
+  ChecksumFiles(PoolDirectory poolDir) {
+    this.poolDir = poolDir;
   }
 
-  static Path folder(PoolSite site) {
-    return site.root().resolve(PoolSite.CHECKSUMS);
+  static Path folder(PoolDirectory poolDir) {
+    return poolDir.root().resolve(PoolDirectory.CHECKSUMS);
   }
 
   Path file(UUID layer) {
-    return folder(site).resolve(layer.toString());
+    return folder(poolDir).resolve(layer.toString());
   }
 
   BlockChecksums load(UUID layer) throws IOException {
@@ -147,15 +147,16 @@ final class ChecksumFiles {
 
   /// Creates or replaces a file atomically and durably.
   void write(Fence fence, BlockChecksums checksums) throws IOException {
-    if (!Files.isDirectory(folder(site))) {
+    if (!Files.isDirectory(folder(poolDir))) {
       try {
-        Ownership.createFolder(folder(site), site.folder());
+        Ownership.createFolder(folder(poolDir), poolDir.folder());
       } catch (FileAlreadyExistsException _) {
         // Another process has just created it.
       }
-      Directories.flush(site.root());
+      Directories.flush(poolDir.root());
     }
-    fence.write(file(checksums.header().layer()), checksums.encode(), PoolAccess.of(site)::grant);
+    fence.write(
+        file(checksums.header().layer()), checksums.encode(), PoolAccess.of(poolDir)::grant);
     loaded.put(checksums.header().layer(), checksums);
   }
 }

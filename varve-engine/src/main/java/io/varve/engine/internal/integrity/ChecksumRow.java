@@ -3,7 +3,7 @@ package io.varve.engine.internal.integrity;
 
 import io.varve.engine.catalog.CatalogTx;
 import io.varve.engine.catalog.LayerRow;
-import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.row.RowType;
 import io.varve.engine.internal.space.RangeSet;
 import java.util.HashMap;
@@ -53,9 +53,9 @@ record ChecksumRow(
   }
 
   /// The rows of a pool, by layer.
-  static Map<UUID, ChecksumRow> all(CatalogTx tx, PoolSite site) {
+  static Map<UUID, ChecksumRow> all(CatalogTx tx, PoolDirectory poolDir) {
     Map<UUID, ChecksumRow> rows = new HashMap<>();
-    ROWS.in(tx, site.row().id()).list().forEach(row -> rows.put(row.layer, row));
+    ROWS.in(tx, poolDir.row().id()).list().forEach(row -> rows.put(row.layer, row));
     return rows;
   }
 

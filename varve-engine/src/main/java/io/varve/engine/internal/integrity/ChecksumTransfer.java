@@ -5,7 +5,7 @@ import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.internal.journal.FileStamps;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.Fence;
-import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.PoolDirectory;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
@@ -18,9 +18,9 @@ public final class ChecksumTransfer {
   private ChecksumTransfer() {}
 
   /// Idempotent. The target already has the layers and their VM states.
-  public static void run(Context context, PoolSite from, Fence target, List<LayerRow> layers)
+  public static void run(Context context, PoolDirectory from, Fence target, List<LayerRow> layers)
       throws IOException {
-    PoolSite to = target.site();
+    PoolDirectory to = target.poolDir();
     Map<UUID, ChecksumRow> rows = context.read(tx -> ChecksumRow.all(tx, from));
     List<ChecksumRow> moved = new ArrayList<>();
     FileStamps before = new FileStamps(context, from);

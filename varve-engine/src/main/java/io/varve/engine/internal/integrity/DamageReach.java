@@ -2,7 +2,7 @@
 package io.varve.engine.internal.integrity;
 
 import io.varve.engine.catalog.LayerRow;
-import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.space.RangeSet;
 import io.varve.engine.internal.tree.Family;
 import io.varve.engine.model.NodeRole;
@@ -28,12 +28,12 @@ final class DamageReach {
   ///
   /// @param altered a block counts only if the layers above hold no part of it; see [ChecksumRow]
   static Map<LayerRow, RangeSet> of(
-      PoolSite site, Family family, LayerRow damaged, RangeSet ranges, boolean altered)
+      PoolDirectory poolDir, Family family, LayerRow damaged, RangeSet ranges, boolean altered)
       throws IOException {
     Map<LayerRow, RangeSet> reached = new LinkedHashMap<>();
     Deque<Step> work = new ArrayDeque<>(List.of(new Step(damaged, ranges, altered)));
-    try (LayerReader reader = new LayerReader(site, family, LockMode.NONE)) {
-      long end = altered && !ranges.isEmpty() ? unchangedSize(site, reader, damaged) : UNKNOWN;
+    try (LayerReader reader = new LayerReader(poolDir, family, LockMode.NONE)) {
+      long end = altered && !ranges.isEmpty() ? unchangedSize(poolDir, reader, damaged) : UNKNOWN;
       while (!work.isEmpty()) {
         Step step = work.remove();
         if (step.ranges.isEmpty()) {
@@ -53,10 +53,10 @@ final class DamageReach {
   }
 
   /// The layer's size if it is the one that its checksums describe.
-  private static long unchangedSize(PoolSite site, LayerReader reader, LayerRow layer)
+  private static long unchangedSize(PoolDirectory poolDir, LayerReader reader, LayerRow layer)
       throws IOException {
     try {
-      long recorded = new ChecksumFiles(site).load(layer.id()).header().size();
+      long recorded = new ChecksumFiles(poolDir).load(layer.id()).header().size();
       return reader.layer(layer).size() == recorded ? recorded : UNKNOWN;
     } catch (ChecksumFiles.Invalid _) {
       // The verification reports that.

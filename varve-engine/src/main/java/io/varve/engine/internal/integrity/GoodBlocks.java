@@ -5,7 +5,7 @@ import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.catalog.SnapshotRow;
 import io.varve.engine.integrity.RepairSource;
 import io.varve.engine.internal.pool.Context;
-import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.tree.Family;
 import io.varve.image.qcow2.format.VarveIdentity;
 import io.varve.image.storage.Zeros;
@@ -36,14 +36,14 @@ final class GoodBlocks {
 
   GoodBlocks(
       Context context,
-      PoolSite site,
+      PoolDirectory poolDir,
       Family family,
       LayerRow layer,
       LayerReader reader,
       RepairSource source)
       throws IOException {
     this.reader = reader;
-    this.files = new ChecksumFiles(site);
+    this.files = new ChecksumFiles(poolDir);
     this.layer = layer;
     this.parent = family.layer(layer.parent());
     this.source = source;

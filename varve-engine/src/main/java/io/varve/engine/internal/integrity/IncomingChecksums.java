@@ -4,7 +4,7 @@ package io.varve.engine.internal.integrity;
 import io.varve.engine.DamagedException;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.internal.pool.Context;
-import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.image.chain.Chain;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -14,7 +14,7 @@ import org.jspecify.annotations.Nullable;
 /// Compares a received layer with the checksums of its source, and stores them. For one thread.
 public final class IncomingChecksums {
   private final Context context;
-  private final PoolSite site;
+  private final PoolDirectory poolDir;
   private final @Nullable UUID parent;
   private final String name;
   private final BlockChecksums.Builder written = new BlockChecksums.Builder();
@@ -22,9 +22,10 @@ public final class IncomingChecksums {
 
   /// @param parent the layer that it is backed by, or null
   /// @param name the snapshot's address
-  public IncomingChecksums(Context context, PoolSite site, @Nullable UUID parent, String name) {
+  public IncomingChecksums(
+      Context context, PoolDirectory poolDir, @Nullable UUID parent, String name) {
     this.context = context;
-    this.site = site;
+    this.poolDir = poolDir;
     this.parent = parent;
     this.name = name;
   }
@@ -53,7 +54,7 @@ public final class IncomingChecksums {
   /// @param resumed the offset at which this attempt began
   /// @throws DamagedException if a block differs
   public void verify(Chain chain, byte @Nullable [] encoded, long resumed) throws IOException {
-    VerifiedChain stored = new VerifiedChain(context, site, null, chain, name);
+    VerifiedChain stored = new VerifiedChain(context, poolDir, null, chain, name);
     BlockChecksums seen = written.build(chain.size());
     BlockChecksums wanted = encoded == null ? seen : decode(encoded, chain.size());
     for (long at = 0; at < chain.size(); ) {
@@ -102,7 +103,7 @@ public final class IncomingChecksums {
           reason,
           "Try again; the snapshot is transferred from its start.");
     }
-    return new ChainChecksums(context, site)
+    return new ChainChecksums(context, poolDir)
         .recordDamage(
             parent,
             block,
@@ -115,8 +116,8 @@ public final class IncomingChecksums {
 
   /// Call it once the snapshot exists.
   public void store(UUID layer, UUID snapshot, UUID origin) {
-    new ChainChecksums(context, site).complete(layer, accepted);
+    new ChainChecksums(context, poolDir).complete(layer, accepted);
     context.write(
-        tx -> OriginRow.ROWS.in(tx, site.row().id()).put(new OriginRow(snapshot, origin)));
+        tx -> OriginRow.ROWS.in(tx, poolDir.row().id()).put(new OriginRow(snapshot, origin)));
   }
 }

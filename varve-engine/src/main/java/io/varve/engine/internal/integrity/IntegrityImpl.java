@@ -16,8 +16,9 @@ import io.varve.engine.internal.job.OperationRunner;
 import io.varve.engine.internal.journal.Journal;
 import io.varve.engine.internal.machine.VmConnector;
 import io.varve.engine.internal.pool.Context;
-import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.pool.Problems;
+import io.varve.engine.internal.tree.ResolvedDisk;
 import io.varve.engine.internal.tree.Resolver;
 import io.varve.engine.replica.SnapshotContent;
 import java.io.IOException;
@@ -41,7 +42,7 @@ public record IntegrityImpl(
   @Override
   public ScrubResult scrub(ScrubSpec spec) {
     return Problems.guard(() -> {
-      journal.recoverAll(site(spec.pool()));
+      journal.recoverAll(poolDir(spec.pool()));
       return pass(spec).scrub();
     });
   }
@@ -62,12 +63,13 @@ public record IntegrityImpl(
   @Override
   public void adopt(DiskAddress snapshot, SnapshotContent original) {
     Problems.guard(() -> {
-      Resolver.Found disk = resolver.disk(snapshot);
+      ResolvedDisk disk = resolver.disk(snapshot);
       SnapshotRow row =
           context
               .read(tx -> tx.snapshot(disk.disk().id(), Resolver.snapshotName(snapshot)))
               .orElseThrow(() -> Resolver.noSnapshot(snapshot));
-      new ChecksumAdoption(context, writable(disk.site().row().name())).run(row.layer(), original);
+      new ChecksumAdoption(context, writable(disk.poolDir().row().name()))
+          .run(row.layer(), original);
       return true;
     });
   }
@@ -85,7 +87,7 @@ public record IntegrityImpl(
 
   @Override
   public IntegrityStatus status(String pool) {
-    return Problems.guard(() -> ScrubPass.status(context, site(pool)));
+    return Problems.guard(() -> ScrubPass.status(context, poolDir(pool)));
   }
 
   @Override
@@ -97,15 +99,15 @@ public record IntegrityImpl(
     return new ScrubPass(context, connector.writers(), writable(spec.pool()), spec);
   }
 
-  private PoolSite writable(String pool) throws IOException {
-    PoolSite site = site(pool);
-    context.requireCurrent(site);
-    return site;
+  private PoolDirectory writable(String pool) throws IOException {
+    PoolDirectory poolDir = poolDir(pool);
+    context.requireCurrent(poolDir);
+    return poolDir;
   }
 
-  private PoolSite site(String pool) {
-    PoolSite site = resolver.pool(pool);
-    if (!site.virtual()) {
+  private PoolDirectory poolDir(String pool) {
+    PoolDirectory poolDir = resolver.pool(pool);
+    if (!poolDir.virtual()) {
       throw new RefusedException(
           ProblemCode.NOT_ALLOWED_HERE,
           "pool '%s' is on external storage, which has no frozen layers to checksum"
@@ -113,6 +115,6 @@ public record IntegrityImpl(
           "Use the checksums of the storage itself. To check the qcow2 metadata: varve doctor %s --deep."
               .formatted(pool));
     }
-    return site;
+    return poolDir;
   }
 }

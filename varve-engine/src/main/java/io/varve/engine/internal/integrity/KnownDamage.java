@@ -10,10 +10,10 @@ import io.varve.engine.catalog.SnapshotRow;
 import io.varve.engine.integrity.Damage;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.LayerFiles;
-import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.space.RangeSet;
 import io.varve.engine.internal.tree.Family;
-import io.varve.engine.internal.tree.Resolver;
+import io.varve.engine.internal.tree.ResolvedDisk;
 import io.varve.engine.model.Count;
 import io.varve.engine.model.NodeRole;
 import io.varve.image.qcow2.Qcow2Layer;
@@ -34,10 +34,10 @@ import org.jspecify.annotations.Nullable;
 public record KnownDamage(Context context) {
 
   /// The damaged layers of a pool.
-  Map<LayerRow, ChecksumRow> layers(PoolSite site) {
+  Map<LayerRow, ChecksumRow> layers(PoolDirectory poolDir) {
     return context.read(tx -> {
       Map<LayerRow, ChecksumRow> damaged = new LinkedHashMap<>();
-      for (ChecksumRow row : ChecksumRow.ROWS.in(tx, site.row().id()).list()) {
+      for (ChecksumRow row : ChecksumRow.ROWS.in(tx, poolDir.row().id()).list()) {
         if (row.isDamaged()) {
           tx.layer(row.layer()).ifPresent(layer -> damaged.put(layer, row));
         }
@@ -47,17 +47,17 @@ public record KnownDamage(Context context) {
   }
 
   /// All damage of a pool.
-  public List<Damage> all(PoolSite site) throws IOException {
-    List<Damage> all = of(site, _ -> true);
-    all.addAll(new StateFileChecksums(context, site).damage());
+  public List<Damage> all(PoolDirectory poolDir) throws IOException {
+    List<Damage> all = of(poolDir, _ -> true);
+    all.addAll(new StateFileChecksums(context, poolDir).damage());
     return all;
   }
 
-  List<Damage> of(PoolSite site, Predicate<LayerRow> which) throws IOException {
+  List<Damage> of(PoolDirectory poolDir, Predicate<LayerRow> which) throws IOException {
     List<Damage> all = new ArrayList<>();
-    for (Map.Entry<LayerRow, ChecksumRow> each : layers(site).entrySet()) {
+    for (Map.Entry<LayerRow, ChecksumRow> each : layers(poolDir).entrySet()) {
       if (which.test(each.getKey())) {
-        Damage damage = describe(site, each.getKey(), each.getValue());
+        Damage damage = describe(poolDir, each.getKey(), each.getValue());
         if (!damage.affected().isEmpty()) {
           all.add(damage);
         }
@@ -68,18 +68,18 @@ public record KnownDamage(Context context) {
 
   /// The guest ranges that are known to be damaged as a layer shows them. Opens no file if the pool
   /// has no damage.
-  public RangeSet in(PoolSite site, UUID top) throws IOException {
+  public RangeSet in(PoolDirectory poolDir, UUID top) throws IOException {
     RangeSet ranges = RangeSet.NONE;
-    for (Map.Entry<LayerRow, ChecksumRow> each : layers(site).entrySet()) {
-      ranges = ranges.plus(shown(site, each.getKey(), each.getValue(), top));
+    for (Map.Entry<LayerRow, ChecksumRow> each : layers(poolDir).entrySet()) {
+      ranges = ranges.plus(shown(poolDir, each.getKey(), each.getValue(), top));
     }
     return ranges;
   }
 
   /// True if a snapshot's data or a file of its VM state is known to be damaged.
-  public boolean affects(PoolSite site, SnapshotRow snapshot) throws IOException {
-    return !in(site, snapshot.layer()).isEmpty()
-        || new StateFileChecksums(context, site)
+  public boolean affects(PoolDirectory poolDir, SnapshotRow snapshot) throws IOException {
+    return !in(poolDir, snapshot.layer()).isEmpty()
+        || new StateFileChecksums(context, poolDir)
             .damagedFiles().stream()
                 .flatMap(file -> file.disks().stream())
                 .anyMatch(member -> member.snapshot().equals(snapshot.id()));
@@ -88,36 +88,36 @@ public record KnownDamage(Context context) {
   /// Refuses to restore files of a VM snapshot of these disks that are known to be damaged.
   ///
   /// @throws DamagedException if one is
-  public void requireIntact(List<Resolver.Found> disks, List<Path> files) throws IOException {
-    for (PoolSite site : disks.stream().map(Resolver.Found::site).distinct().toList()) {
-      for (Damage damage : new StateFileChecksums(context, site).damage()) {
+  public void requireIntact(List<ResolvedDisk> disks, List<Path> files) throws IOException {
+    for (PoolDirectory poolDir : disks.stream().map(ResolvedDisk::poolDir).distinct().toList()) {
+      for (Damage damage : new StateFileChecksums(context, poolDir).damage()) {
         if (files.contains(damage.file())) {
           throw new DamagedException(
               ProblemCode.CORRUPT_IMAGE,
               damage.describe(damage.file().toString()),
-              damage.fix(site.row().name()));
+              damage.fix(poolDir.row().name()));
         }
       }
     }
   }
 
-  private RangeSet shown(PoolSite site, LayerRow damaged, ChecksumRow row, UUID top)
+  private RangeSet shown(PoolDirectory poolDir, LayerRow damaged, ChecksumRow row, UUID top)
       throws IOException {
     Family family = context.read(tx -> Family.read(tx, damaged.family()));
     LayerRow reader = family.layer(top);
     return reader == null || !family.branch(damaged.id()).contains(top)
         ? RangeSet.NONE
-        : DamageReach.of(site, family, damaged, row.damaged(), row.altered())
+        : DamageReach.of(poolDir, family, damaged, row.damaged(), row.altered())
             .getOrDefault(reader, RangeSet.NONE);
   }
 
   /// Refuses to read a range of a layer that is known to be damaged.
   ///
   /// @throws DamagedException if it is
-  public void requireNone(PoolSite site, UUID top, RangeSet ranges) throws IOException {
-    for (Map.Entry<LayerRow, ChecksumRow> each : layers(site).entrySet()) {
-      if (!shown(site, each.getKey(), each.getValue(), top).within(ranges).isEmpty()) {
-        throw refusal(site, each.getKey());
+  public void requireNone(PoolDirectory poolDir, UUID top, RangeSet ranges) throws IOException {
+    for (Map.Entry<LayerRow, ChecksumRow> each : layers(poolDir).entrySet()) {
+      if (!shown(poolDir, each.getKey(), each.getValue(), top).within(ranges).isEmpty()) {
+        throw refusal(poolDir, each.getKey());
       }
     }
   }
@@ -126,7 +126,7 @@ public record KnownDamage(Context context) {
   /// would turn into good data.
   ///
   /// @throws DamagedException if it does
-  public void requireNone(Resolver.Found disk, DiskAddress source, RangeSet ranges)
+  public void requireNone(ResolvedDisk disk, DiskAddress source, RangeSet ranges)
       throws IOException {
     String name = source.snapshot();
     UUID top =
@@ -136,29 +136,29 @@ public record KnownDamage(Context context) {
                 .read(tx -> tx.snapshot(disk.disk().id(), name))
                 .map(SnapshotRow::layer)
                 .orElse(disk.disk().activeLayer());
-    requireRecordedSize(disk.site(), top);
-    requireNone(disk.site(), top, ranges);
+    requireRecordedSize(disk.poolDir(), top);
+    requireNone(disk.poolDir(), top, ranges);
   }
 
   /// Refuses to send the difference between two layers if it includes damaged data.
   ///
   /// @param base null if all of `top` is sent
   /// @throws DamagedException if it does
-  public void requireNone(PoolSite site, UUID top, @Nullable UUID base) throws IOException {
-    requireRecordedSize(site, top);
-    requireUnmodified(site, top);
+  public void requireNone(PoolDirectory poolDir, UUID top, @Nullable UUID base) throws IOException {
+    requireRecordedSize(poolDir, top);
+    requireUnmodified(poolDir, top);
     if (base != null) {
-      requireUnmodified(site, base);
+      requireUnmodified(poolDir, base);
     }
-    if (in(site, top).isEmpty()) {
+    if (in(poolDir, top).isEmpty()) {
       return;
     }
     Family family = new LayerVerifier(context).familyOf(top);
     List<LayerRow> newer = family.chain(top);
     List<LayerRow> older = base == null ? List.of() : family.chain(base);
     RangeSet sent = older.isEmpty() ? RangeSet.ALL : RangeSet.NONE;
-    try (LayerReader reader = new LayerReader(site, family, LockMode.NONE)) {
-      RangeSet damaged = in(site, top);
+    try (LayerReader reader = new LayerReader(poolDir, family, LockMode.NONE)) {
+      RangeSet damaged = in(poolDir, top);
       for (LayerRow row : older.isEmpty() ? older : family.layers()) {
         if (newer.contains(row) != older.contains(row)) {
           // A damaged index may have lost what its layer held.
@@ -175,29 +175,29 @@ public record KnownDamage(Context context) {
         }
       }
     }
-    requireNone(site, top, sent);
+    requireNone(poolDir, top, sent);
   }
 
   /// Refuses a chain with a layer that another program has changed. A difference would lack that
   /// change, although the disk has it.
-  void requireUnmodified(PoolSite site, UUID top) throws IOException {
-    for (Map.Entry<LayerRow, ChecksumRow> each : layers(site).entrySet()) {
+  void requireUnmodified(PoolDirectory poolDir, UUID top) throws IOException {
+    for (Map.Entry<LayerRow, ChecksumRow> each : layers(poolDir).entrySet()) {
       LayerRow layer = each.getKey();
       if (each.getValue().modified()
           && new LayerVerifier(context).familyOf(layer.id()).branch(layer.id()).contains(top)
-          && !describe(site, layer, each.getValue()).affected().isEmpty()) {
-        throw refusal(site, layer);
+          && !describe(poolDir, layer, each.getValue()).affected().isEmpty()) {
+        throw refusal(poolDir, layer);
       }
     }
   }
 
   /// A header with too large a size damages no block, but the replica would keep that size.
-  private void requireRecordedSize(PoolSite site, UUID top) throws IOException {
-    for (LayerRow layer : layers(site).keySet()) {
+  private void requireRecordedSize(PoolDirectory poolDir, UUID top) throws IOException {
+    for (LayerRow layer : layers(poolDir).keySet()) {
       if (layer.id().equals(top)) {
-        try (Qcow2Layer open = LayerFiles.openToLook(site.file(layer))) {
-          if (open.size() != new ChecksumFiles(site).header(top).size()) {
-            throw refusal(site, layer);
+        try (Qcow2Layer open = LayerFiles.openToInspect(poolDir.file(layer))) {
+          if (open.size() != new ChecksumFiles(poolDir).header(top).size()) {
+            throw refusal(poolDir, layer);
           }
         } catch (ChecksumFiles.Invalid _) {
           // Damaged checksums are no reason to stop the backups.
@@ -206,21 +206,22 @@ public record KnownDamage(Context context) {
     }
   }
 
-  DamagedException refusal(PoolSite site, LayerRow layer) throws IOException {
+  DamagedException refusal(PoolDirectory poolDir, LayerRow layer) throws IOException {
     ChecksumRow row = context.read(tx -> ChecksumRow.of(tx, layer)).orElse(null);
-    Damage damage = row == null ? null : describe(site, layer, row);
+    Damage damage = row == null ? null : describe(poolDir, layer, row);
     return new DamagedException(
         ProblemCode.CORRUPT_IMAGE,
         damage == null
             ? "layer %s is damaged".formatted(layer.id())
             : damage.describe("layer " + layer.id()),
-        damage == null ? Damage.cure(site.row().name()) : damage.fix(site.row().name()));
+        damage == null ? Damage.cure(poolDir.row().name()) : damage.fix(poolDir.row().name()));
   }
 
-  private Damage describe(PoolSite site, LayerRow layer, ChecksumRow row) throws IOException {
+  private Damage describe(PoolDirectory poolDir, LayerRow layer, ChecksumRow row)
+      throws IOException {
     Family family = context.read(tx -> Family.read(tx, layer.family()));
     Map<LayerRow, RangeSet> reached =
-        DamageReach.of(site, family, layer, row.damaged(), row.altered());
+        DamageReach.of(poolDir, family, layer, row.damaged(), row.altered());
     if (row.problem() != null) {
       Set<UUID> branch = family.branch(layer.id());
       family.layers().stream()
@@ -229,7 +230,7 @@ public record KnownDamage(Context context) {
     }
     List<Damage.Affected> affected = new ArrayList<>();
     reached.forEach((each, ranges) ->
-        affected.add(new Damage.Affected(name(site, family, each), list(ranges))));
+        affected.add(new Damage.Affected(name(poolDir, family, each), list(ranges))));
     long blocks = row.damaged().bytes() / Blocks.SIZE;
     String mismatch =
         Count.of(blocks, "block")
@@ -237,20 +238,20 @@ public record KnownDamage(Context context) {
     String problem = row.problem();
     DiskRow disk = family.disk(layer.disk());
     return new Damage(
-        site.file(layer),
+        poolDir.file(layer),
         problem == null ? mismatch : blocks == 0 ? problem : problem + ", and " + mismatch,
         affected,
         row.modified(),
         disk == null ? null : disk.name());
   }
 
-  private String name(PoolSite site, Family family, LayerRow layer) {
+  private String name(PoolDirectory poolDir, Family family, LayerRow layer) {
     SnapshotRow snapshot = family.name(layer.id());
     DiskRow disk = family.disk(snapshot == null ? layer.disk() : snapshot.disk());
     if (disk == null) {
-      return "a deleted disk of pool " + site.row().name();
+      return "a deleted disk of pool " + poolDir.row().name();
     }
-    String address = site.row().name() + "/" + disk.name();
+    String address = poolDir.row().name() + "/" + disk.name();
     if (layer.role() == NodeRole.DELETED) {
       return "a deleted snapshot of " + address;
     }

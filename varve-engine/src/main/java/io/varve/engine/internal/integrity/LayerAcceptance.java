@@ -7,7 +7,7 @@ import io.varve.engine.catalog.SnapshotRow;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.Fence;
 import io.varve.engine.internal.pool.LayerFiles;
-import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.space.RangeSet;
 import io.varve.engine.internal.tree.Family;
 import io.varve.engine.model.SnapshotKind;
@@ -25,13 +25,13 @@ final class LayerAcceptance {
   private static final RangeSet EVERYTHING = RangeSet.of(0, 1L << 61);
 
   private final Context context;
-  private final PoolSite site;
+  private final PoolDirectory poolDir;
   private final Pace pace;
   private final LayerVerifier verifier;
 
-  LayerAcceptance(Context context, PoolSite site, Pace pace) {
+  LayerAcceptance(Context context, PoolDirectory poolDir, Pace pace) {
     this.context = context;
-    this.site = site;
+    this.poolDir = poolDir;
     this.pace = pace;
     this.verifier = new LayerVerifier(context);
   }
@@ -42,20 +42,21 @@ final class LayerAcceptance {
   void run(Fence fence, LayerRow layer) throws IOException {
     RangeSet changed =
         verifier
-            .locked(site, layer.id(), (family, row, reader) -> replace(fence, family, row, reader))
+            .locked(
+                poolDir, layer.id(), (family, row, reader) -> replace(fence, family, row, reader))
             .orElse(null);
     if (changed == null) {
       return;
     }
-    LayerFiles.reseal(site.file(layer));
-    verifier.verify(site, layer.id(), RangeSet.ALL, pace);
+    LayerFiles.reseal(poolDir.file(layer));
+    verifier.verify(poolDir, layer.id(), RangeSet.ALL, pace);
     verifyAbove(layer, changed);
   }
 
   /// Verifies the changed blocks of a layer in the layers that it backs.
   void verifyAbove(LayerRow layer, RangeSet changed) throws IOException {
     for (LayerRow above : changed.isEmpty() ? List.<LayerRow>of() : above(layer)) {
-      verifier.verify(site, above.id(), changed, pace);
+      verifier.verify(poolDir, above.id(), changed, pace);
     }
   }
 
@@ -63,7 +64,7 @@ final class LayerAcceptance {
   List<LayerRow> above(LayerRow layer) {
     Set<UUID> branch = verifier.familyOf(layer.id()).branch(layer.id());
     return context.read(tx ->
-        ChecksumBuilder.frozen(tx, site).stream()
+        ChecksumBuilder.frozen(tx, poolDir).stream()
             .filter(each -> branch.contains(each.id()) && !each.id().equals(layer.id()))
             .filter(each -> ChecksumRow.of(tx, each).isPresent())
             .toList());
@@ -72,7 +73,7 @@ final class LayerAcceptance {
   /// Returns the blocks that got other checksums, or all if the earlier ones are unreadable.
   private RangeSet replace(Fence fence, Family family, LayerRow layer, LayerReader reader)
       throws IOException {
-    ChecksumFiles files = new ChecksumFiles(site);
+    ChecksumFiles files = new ChecksumFiles(poolDir);
     RangeSet recorded;
     try {
       recorded = files.recorded(layer);
@@ -122,7 +123,7 @@ final class LayerAcceptance {
   private void record(Family family, LayerRow layer, RangeSet changed, boolean resized)
       throws IOException {
     boolean altered = context.read(tx -> ChecksumRow.of(tx, layer)).orElseThrow().altered();
-    Map<LayerRow, RangeSet> reached = DamageReach.of(site, family, layer, changed, altered);
+    Map<LayerRow, RangeSet> reached = DamageReach.of(poolDir, family, layer, changed, altered);
     record(layer, reached, resized);
   }
 

@@ -2,7 +2,7 @@
 package io.varve.engine.internal.integrity;
 
 import io.varve.engine.catalog.LayerRow;
-import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.space.RangeSet;
 import io.varve.engine.internal.tree.Family;
 import io.varve.engine.model.NodeRole;
@@ -40,14 +40,14 @@ final class LayerReader implements Closeable {
   private static final long CACHE_BYTES = 512 << 10;
   private static final int MAX_OPEN = 512;
 
-  private final PoolSite site;
+  private final PoolDirectory poolDir;
   private final Family family;
   private final LockMode lock;
   private final HoleMap holes = HoleMap.forReading();
   private final SequencedMap<UUID, Qcow2Layer> open = new LinkedHashMap<>(16, 0.75f, true);
 
-  LayerReader(PoolSite site, Family family, LockMode lock) {
-    this.site = site;
+  LayerReader(PoolDirectory poolDir, Family family, LockMode lock) {
+    this.poolDir = poolDir;
     this.family = family;
     this.lock = lock;
   }
@@ -75,7 +75,7 @@ final class LayerReader implements Closeable {
       }
       layer =
           Qcow2Layer.open(
-              FileStorage.open(site.file(row), FileAccess.READ_ONLY, lock),
+              FileStorage.open(poolDir.file(row), FileAccess.READ_ONLY, lock),
               Qcow2Options.readOnly()
                   .withRequireWhole(row.role() != NodeRole.ACTIVE)
                   .withCacheBytes(CACHE_BYTES));

@@ -17,9 +17,9 @@ import io.varve.engine.internal.pool.FreeSpaceGuard;
 import io.varve.engine.internal.pool.LayerFiles;
 import io.varve.engine.internal.pool.Overlays;
 import io.varve.engine.internal.pool.Ownership;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.pool.PoolFile;
 import io.varve.engine.internal.pool.PoolLocks;
-import io.varve.engine.internal.pool.PoolSite;
 import io.varve.engine.internal.pool.SetAside;
 import io.varve.engine.internal.space.RangeSet;
 import io.varve.engine.internal.tree.Family;
@@ -54,7 +54,7 @@ import java.util.stream.Stream;
 /// No other program may have the layer open: it would keep reading the old file, unseen by merges.
 final class LayerRebuild {
   private final Context context;
-  private final PoolSite site;
+  private final PoolDirectory poolDir;
   private final Family family;
   private final LayerRow layer;
   private final LayerReader reader;
@@ -63,35 +63,35 @@ final class LayerRebuild {
 
   LayerRebuild(
       Context context,
-      PoolSite site,
+      PoolDirectory poolDir,
       Family family,
       LayerRow layer,
       LayerReader reader,
       GoodBlocks good) {
     this.context = context;
-    this.site = site;
+    this.poolDir = poolDir;
     this.family = family;
     this.layer = layer;
     this.reader = reader;
     this.good = good;
-    this.file = site.file(layer);
+    this.file = poolDir.file(layer);
   }
 
   /// The caller has locked the layer.
   void run(RangeSet damaged, Pace pace) throws IOException {
     requireUnread();
     RangeSet scope = new BlockScan(reader, good.files(), layer, pace).scope();
-    FreeSpaceGuard.in(context, site.folder()).require("the repair", file.toFile().length());
-    Qcow2CreateOptions options = Overlays.shape(site, good.size()).withIdentity(identity());
+    FreeSpaceGuard.in(context, poolDir.folder()).require("the repair", file.toFile().length());
+    Qcow2CreateOptions options = Overlays.shape(poolDir, good.size()).withIdentity(identity());
     UUID parent = layer.parent();
     Qcow2CreateOptions backed =
         parent == null
             ? options
-            : options.withBacking(Overlays.reference(PoolSite.fileName(parent)));
+            : options.withBacking(Overlays.reference(PoolDirectory.fileName(parent)));
     context
         .locks()
         .withAnyFence(
-            site,
+            poolDir,
             fence -> {
               RangeSet lost;
               try (FileStorage storage = fence.createStaged(file, LockMode.NONE)) {
@@ -113,10 +113,10 @@ final class LayerRebuild {
   /// A file that the same VMs can read.
   private Path model() {
     return Stream.concat(Stream.of(layer), family.layers().stream())
-        .map(site::file)
+        .map(poolDir::file)
         .filter(Files::exists)
         .findFirst()
-        .orElse(site.root().resolve(PoolFile.FILE_NAME));
+        .orElse(poolDir.root().resolve(PoolFile.FILE_NAME));
   }
 
   /// Returns the blocks that no source has.
@@ -150,7 +150,7 @@ final class LayerRebuild {
 
   /// A guest's reads are not verified, so it would get wrong data instead of an error.
   private void requireNoDiskReads(RangeSet lost) throws IOException {
-    if (DamageReach.of(site, family, layer, lost, false).keySet().stream()
+    if (DamageReach.of(poolDir, family, layer, lost, false).keySet().stream()
         .anyMatch(each -> each.role() == NodeRole.ACTIVE)) {
       throw LayerRepair.noSource(lost.bytes() / Blocks.SIZE);
     }
@@ -213,8 +213,8 @@ final class LayerRebuild {
 
   private void publish(Fence fence, boolean incomplete) throws IOException {
     reader.close();
-    try (PoolLocks.Held _ = context.locks().exclusive(site, layer.family());
-        PoolLocks.Held sessions = context.locks().trySessions(site, layer.family(), true)) {
+    try (PoolLocks.Held _ = context.locks().exclusive(poolDir, layer.family());
+        PoolLocks.Held sessions = context.locks().trySessions(poolDir, layer.family(), true)) {
       if (sessions == null) {
         throw inUse();
       }
@@ -233,11 +233,11 @@ final class LayerRebuild {
                     .formatted(
                         file,
                         incomplete ? " without the blocks that no replica has" : "",
-                        new SetAside(site).keep(fence, file)));
+                        new SetAside(poolDir).keep(fence, file)));
       }
       fence.publish(file);
-      Directories.flush(site.folder());
-      new ChainIndexes(context).lost(site, layer.family(), List.of(layer.id()));
+      Directories.flush(poolDir.folder());
+      new ChainIndexes(context).lost(poolDir, layer.family(), List.of(layer.id()));
     }
   }
 

@@ -18,11 +18,11 @@ import io.varve.engine.internal.journal.FileStamps;
 import io.varve.engine.internal.machine.DiskWriters;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.LayerFiles;
-import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.pool.Problems;
 import io.varve.engine.internal.space.RangeSet;
 import io.varve.engine.internal.tree.Family;
-import io.varve.engine.internal.tree.Resolver;
+import io.varve.engine.internal.tree.ResolvedDisk;
 import io.varve.engine.model.Count;
 import io.varve.image.ExtentKind;
 import io.varve.image.GuestOffset;
@@ -50,7 +50,7 @@ import java.util.UUID;
 public final class LayerRepair {
   private final Context context;
   private final OperationRunner operations;
-  private final PoolSite site;
+  private final PoolDirectory poolDir;
   private final ScrubPass pass;
   private final RepairSource source;
   private final boolean discardChanges;
@@ -60,13 +60,13 @@ public final class LayerRepair {
       Context context,
       OperationRunner operations,
       DiskWriters writers,
-      PoolSite site,
+      PoolDirectory poolDir,
       ScrubSpec spec,
       RepairSource source) {
     this.context = context;
     this.operations = operations;
-    this.site = site;
-    this.pass = new ScrubPass(context, writers, site, spec);
+    this.poolDir = poolDir;
+    this.pass = new ScrubPass(context, writers, poolDir, spec);
     this.source = source;
     this.discardChanges = spec.discardChanges();
     this.verifier = new LayerVerifier(context);
@@ -91,7 +91,7 @@ public final class LayerRepair {
     for (StateFileChecksums.StateFile file : pass.stateFiles()) {
       if (file.row() != null
           && file.row().damaged()
-          && !new StateFileChecksums(context, site).repair(file, file.row(), source)) {
+          && !new StateFileChecksums(context, poolDir).repair(file, file.row(), source)) {
         obstacles.add(file.path() + " was not repaired: no replica has a matching copy.");
       }
     }
@@ -116,7 +116,7 @@ public final class LayerRepair {
         failed.add(layer);
         obstacles.add(
             "%s was not repaired: %s. %s"
-                .formatted(site.file(layer), why.reason(), why.cure())
+                .formatted(poolDir.file(layer), why.reason(), why.cure())
                 .strip());
       }
     }
@@ -125,31 +125,31 @@ public final class LayerRepair {
 
   private void repair(LayerRow layer) throws IOException {
     try {
-      new ChecksumFiles(site).own(layer);
+      new ChecksumFiles(poolDir).own(layer);
     } catch (ChecksumFiles.Invalid e) {
       throw new DamagedException(
           ProblemCode.CORRUPT_IMAGE,
           "without its checksums, good data cannot be told from bad",
           "Compare the snapshots with a replica (varve replica verify), then compute new ones:"
               + " varve"
-              + " scrub %s --accept.".formatted(site.row().name()),
+              + " scrub %s --accept.".formatted(poolDir.row().name()),
           e);
     }
     ChecksumRow modified =
         context.read(tx -> ChecksumRow.of(tx, layer)).filter(ChecksumRow::modified).orElse(null);
-    LayerAcceptance readers = new LayerAcceptance(context, site, pass::read);
+    LayerAcceptance readers = new LayerAcceptance(context, poolDir, pass::read);
     if (modified != null) {
       requireDiscardable(layer);
       beforeDiscard(layer, modified, readers);
     }
-    FileStamps.Change stamp = new FileStamps(context, site).before(List.of(layer.id()));
-    boolean replaced = verifier.locked(site, layer.id(), this::repairLocked).orElse(false);
+    FileStamps.Change stamp = new FileStamps(context, poolDir).before(List.of(layer.id()));
+    boolean replaced = verifier.locked(poolDir, layer.id(), this::repairLocked).orElse(false);
     if (modified != null) {
-      LayerFiles.reseal(site.file(layer));
+      LayerFiles.reseal(poolDir.file(layer));
     }
     stamp.renew();
     if (replaced) {
-      verifier.verify(site, layer.id(), RangeSet.ALL, pass::read);
+      verifier.verify(poolDir, layer.id(), RangeSet.ALL, pass::read);
     }
     if (modified != null) {
       // A snapshot that was committed has had its own blocks in this layer.
@@ -162,22 +162,22 @@ public final class LayerRepair {
   private void beforeDiscard(LayerRow layer, ChecksumRow row, LayerAcceptance readers)
       throws IOException {
     Map<LayerRow, RangeSet> reached =
-        DamageReach.of(site, verifier.familyOf(layer.id()), layer, row.damaged(), row.altered());
+        DamageReach.of(poolDir, verifier.familyOf(layer.id()), layer, row.damaged(), row.altered());
     reached.keySet().removeIf(each -> each.id().equals(layer.id()));
-    List<Resolver.Found> disks =
+    List<ResolvedDisk> disks =
         context.read(tx -> tx.disksOfFamily(layer.family())).stream()
             .filter(disk ->
                 reached.keySet().stream().anyMatch(each -> each.id().equals(disk.activeLayer())))
-            .map(disk -> new Resolver.Found(site, disk))
+            .map(disk -> new ResolvedDisk(poolDir, disk))
             .toList();
     operations.requireNoGuest(disks);
-    for (Resolver.Found disk : disks) {
+    for (ResolvedDisk disk : disks) {
       new SaveRecords(context).expire(disk);
     }
     readers.record(layer, reached, false);
     // After an interruption, the next upkeep verifies them.
     List<LayerRow> above = readers.above(layer);
-    FileStamps stamps = new FileStamps(context, site);
+    FileStamps stamps = new FileStamps(context, poolDir);
     context.write(tx -> above.forEach(each -> stamps.outdate(tx, each.id())));
   }
 
@@ -186,7 +186,7 @@ public final class LayerRepair {
       throw new RefusedException(
           ProblemCode.CONFLICT, "that would undo what another program has written to it", "");
     }
-    if (OtherReaders.any(site.file(layer))) {
+    if (OtherReaders.any(poolDir.file(layer))) {
       throw new BusyException(
           ProblemCode.BUSY,
           "a program has it open, and may depend on the change",
@@ -198,13 +198,14 @@ public final class LayerRepair {
   private boolean repairLocked(Family family, LayerRow layer, LayerReader reader)
       throws IOException {
     ChecksumRow row = context.read(tx -> ChecksumRow.of(tx, layer)).orElseThrow();
-    GoodBlocks good = new GoodBlocks(context, site, family, layer, reader, source);
+    GoodBlocks good = new GoodBlocks(context, poolDir, family, layer, reader, source);
     // The recorded ranges may be wider than the damage, and may include what a merge has moved.
     RangeSet damaged =
-        verifier.inspect(site, family, layer, reader, row.damaged(), pass::read).damaged();
+        verifier.inspect(poolDir, family, layer, reader, row.damaged(), pass::read).damaged();
     if (LayerVerifier.metadata(reader, layer, good.size()) == null) {
       long lacking = overwrite(layer, reader, good, damaged);
-      RangeSet left = verifier.inspect(site, family, layer, reader, damaged, pass::read).damaged();
+      RangeSet left =
+          verifier.inspect(poolDir, family, layer, reader, damaged, pass::read).damaged();
       context.write(tx -> ChecksumRow.change(tx, layer, now -> now.withDamage(left, null)));
       if (left.isEmpty()) {
         return false;
@@ -214,7 +215,7 @@ public final class LayerRepair {
       }
       damaged = left;
     }
-    new LayerRebuild(context, site, family, layer, reader, good).run(damaged, pass::read);
+    new LayerRebuild(context, poolDir, family, layer, reader, good).run(damaged, pass::read);
     return true;
   }
 
@@ -244,8 +245,8 @@ public final class LayerRepair {
     if (available.isEmpty()) {
       return lacking;
     }
-    OverwrittenBlocks.save(context, site, layer, good, available);
-    try (FileStorage file = LayerFiles.unfrozen(site.file(layer), LockMode.NONE)) {
+    OverwrittenBlocks.save(context, poolDir, layer, good, available);
+    try (FileStorage file = LayerFiles.unfrozen(poolDir.file(layer), LockMode.NONE)) {
       for (int i = 0; i < available.count(); i++) {
         for (long at = available.start(i); at < available.end(i); at += Blocks.SIZE) {
           if (good.read(at, block)) {

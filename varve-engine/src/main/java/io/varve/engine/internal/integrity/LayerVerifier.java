@@ -7,8 +7,8 @@ import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.internal.journal.FileStamps;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.Overlays;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.pool.PoolLocks;
-import io.varve.engine.internal.pool.PoolSite;
 import io.varve.engine.internal.pool.Waits;
 import io.varve.engine.internal.space.RangeSet;
 import io.varve.engine.internal.tree.Family;
@@ -55,13 +55,13 @@ public record LayerVerifier(Context context) {
   /// layers replaces them.
   ///
   /// @throws DamagedException if one is damaged
-  public void requireIntact(PoolSite site, Collection<LayerRow> layers) throws IOException {
+  public void requireIntact(PoolDirectory poolDir, Collection<LayerRow> layers) throws IOException {
     for (LayerRow layer : layers) {
       if (context.read(tx -> ChecksumRow.of(tx, layer)).isPresent()
-          && verify(site, layer.id(), RangeSet.ALL, _ -> Waits.requireWanted())
+          && verify(poolDir, layer.id(), RangeSet.ALL, _ -> Waits.requireWanted())
               .filter(found -> !found.isClean())
               .isPresent()) {
-        throw new KnownDamage(context).refusal(site, layer);
+        throw new KnownDamage(context).refusal(poolDir, layer);
       }
     }
   }
@@ -70,40 +70,41 @@ public record LayerVerifier(Context context) {
   ///
   /// @param within [RangeSet#ALL], or blocks whose damage is added to what is recorded
   /// @throws ImageInUseException if a suspicion cannot be confirmed during a merge
-  Optional<Finding> verify(PoolSite site, UUID id, RangeSet within, Pace pace) throws IOException {
+  Optional<Finding> verify(PoolDirectory poolDir, UUID id, RangeSet within, Pace pace)
+      throws IOException {
     long began = context.now();
     Family family = familyOf(id);
     LayerRow layer = family.layer(id);
     if (layer == null) {
       return Optional.empty();
     }
-    FileStamps.Stamp stamp = new FileStamps(context, site).actual(id);
+    FileStamps.Stamp stamp = new FileStamps(context, poolDir).actual(id);
     Pass whole = within.equals(RangeSet.ALL) ? new Pass(began, stamp) : null;
     Finding found;
-    try (LayerReader reader = new LayerReader(site, family, LockMode.NONE)) {
+    try (LayerReader reader = new LayerReader(poolDir, family, LockMode.NONE)) {
       if (within.equals(RangeSet.ALL)) {
-        dropCache(site.file(layer));
+        dropCache(poolDir.file(layer));
       }
-      found = inspect(site, family, layer, reader, within, pace);
+      found = inspect(poolDir, family, layer, reader, within, pace);
     } catch (ChecksumFiles.Invalid _) {
       // They may just have been combined.
       found = new Finding(within, null);
     }
     if (found.isClean()) {
-      record(site, layer, found, false, whole);
+      record(poolDir, layer, found, false, whole);
       return Optional.of(found);
     }
     RangeSet suspects = found.problem == null ? found.damaged : within;
     return locked(
-        site,
+        poolDir,
         id,
         (now, row, reader) -> {
-          Finding confirmed = inspect(site, now, row, reader, suspects, pace);
+          Finding confirmed = inspect(poolDir, now, row, reader, suspects, pace);
           record(
-              site,
+              poolDir,
               row,
               confirmed,
-              new OutsideChanges(context, site).explains(row, reader, confirmed),
+              new OutsideChanges(context, poolDir).explains(row, reader, confirmed),
               whole);
           return confirmed;
         });
@@ -129,12 +130,12 @@ public record LayerVerifier(Context context) {
 
   /// Runs work while no merge, compaction or writer can change a layer. Readers are not hindered.
   /// Empty if the layer no longer exists.
-  <T> Optional<T> locked(PoolSite site, UUID id, Locked<T> work) throws IOException {
+  <T> Optional<T> locked(PoolDirectory poolDir, UUID id, Locked<T> work) throws IOException {
     LayerRow before = context.read(tx -> tx.layer(id)).orElse(null);
     if (before == null) {
       return Optional.empty();
     }
-    try (Claim claim = claim(site, before)) {
+    try (Claim claim = claim(poolDir, before)) {
       return claim == null
           ? Optional.empty()
           : Optional.of(work.run(claim.family, Layers.require(claim.family, id), claim.reader));
@@ -152,8 +153,8 @@ public record LayerVerifier(Context context) {
     }
   }
 
-  private @Nullable Claim claim(PoolSite site, LayerRow layer) throws IOException {
-    try (PoolLocks.Held _ = context.locks().shared(site, layer.family())) {
+  private @Nullable Claim claim(PoolDirectory poolDir, LayerRow layer) throws IOException {
+    try (PoolLocks.Held _ = context.locks().shared(poolDir, layer.family())) {
       Family family = familyOf(layer.id());
       LayerRow now = family.layer(layer.id());
       if (now == null) {
@@ -164,16 +165,16 @@ public record LayerVerifier(Context context) {
         throw new BusyException(
             ProblemCode.BUSY,
             "an operation on its disk is incomplete",
-            "Complete it: varve doctor %s --fix.".formatted(site.row().name()));
+            "Complete it: varve doctor %s --fix.".formatted(poolDir.row().name()));
       }
-      Path file = site.file(now);
+      Path file = poolDir.file(now);
       Claim claim =
           new Claim(
               family,
               Files.exists(file)
                   ? FileStorage.open(file, FileAccess.READ_ONLY, LockMode.FILLER)
                   : null,
-              new LayerReader(site, family, LockMode.SHARED_READER));
+              new LayerReader(poolDir, family, LockMode.SHARED_READER));
       for (LayerRow each : family.chain(now.id())) {
         try {
           claim.reader.layer(each);
@@ -192,9 +193,14 @@ public record LayerVerifier(Context context) {
   ///
   /// @throws ChecksumFiles.Invalid if it needs the damaged checksums of a backing layer
   Finding inspect(
-      PoolSite site, Family family, LayerRow layer, LayerReader reader, RangeSet within, Pace pace)
+      PoolDirectory poolDir,
+      Family family,
+      LayerRow layer,
+      LayerReader reader,
+      RangeSet within,
+      Pace pace)
       throws IOException {
-    ChecksumFiles files = new ChecksumFiles(site);
+    ChecksumFiles files = new ChecksumFiles(poolDir);
     try {
       files.own(layer);
     } catch (ChecksumFiles.Invalid e) {
@@ -204,18 +210,18 @@ public record LayerVerifier(Context context) {
     String problem = within.equals(RangeSet.ALL) ? metadata(reader, layer, size) : null;
     BlockScan scan = new BlockScan(reader, files, layer, pace);
     RangeSet mismatches = scan.mismatches(scan.scope().within(within));
-    return new Finding(reached(site, family, layer, mismatches), problem);
+    return new Finding(reached(poolDir, family, layer, mismatches), problem);
   }
 
   /// The blocks that something reads, among these mismatches.
-  RangeSet reached(PoolSite site, Family family, LayerRow layer, RangeSet mismatches)
+  RangeSet reached(PoolDirectory poolDir, Family family, LayerRow layer, RangeSet mismatches)
       throws IOException {
     if (mismatches.isEmpty() || layer.role() != NodeRole.RETIRED) {
       return mismatches;
     }
     boolean altered =
         context.read(tx -> ChecksumRow.of(tx, layer)).map(ChecksumRow::altered).orElse(true);
-    return DamageReach.blocks(DamageReach.of(site, family, layer, mismatches, altered).values());
+    return DamageReach.blocks(DamageReach.of(poolDir, family, layer, mismatches, altered).values());
   }
 
   /// Leaked clusters are no damage.
@@ -228,7 +234,7 @@ public record LayerVerifier(Context context) {
       }
       UUID parent = row.parent();
       Optional<BackingReference> backing =
-          Optional.ofNullable(parent).map(id -> Overlays.reference(PoolSite.fileName(id)));
+          Optional.ofNullable(parent).map(id -> Overlays.reference(PoolDirectory.fileName(id)));
       if (!layer.backing().equals(backing)) {
         return "its header names another backing file";
       }
@@ -249,9 +255,14 @@ public record LayerVerifier(Context context) {
   }
 
   /// Adds what was found in a part of a layer to its recorded damage.
-  void add(PoolSite site, LayerRow layer, LayerReader reader, Finding found) throws IOException {
+  void add(PoolDirectory poolDir, LayerRow layer, LayerReader reader, Finding found)
+      throws IOException {
     record(
-        site, layer, found, new OutsideChanges(context, site).explains(layer, reader, found), null);
+        poolDir,
+        layer,
+        found,
+        new OutsideChanges(context, poolDir).explains(layer, reader, found),
+        null);
   }
 
   /// The start of a verification of a whole layer.
@@ -259,7 +270,11 @@ public record LayerVerifier(Context context) {
 
   /// @param whole null if only a part was verified
   private void record(
-      PoolSite site, LayerRow layer, Finding found, boolean modified, @Nullable Pass whole) {
+      PoolDirectory poolDir,
+      LayerRow layer,
+      Finding found,
+      boolean modified,
+      @Nullable Pass whole) {
     context.write(tx -> {
       ChecksumRow row = ChecksumRow.of(tx, layer).orElse(null);
       if (row == null) {
@@ -272,7 +287,7 @@ public record LayerVerifier(Context context) {
                 found.problem == null ? row.problem() : found.problem);
       } else {
         row = row.withDamage(found.damaged, found.problem).withVerified(whole.millis);
-        new FileStamps(context, site).put(tx, whole.stamp);
+        new FileStamps(context, poolDir).put(tx, whole.stamp);
       }
       ChecksumRow.ROWS.in(tx, layer.pool()).put(modified ? row.asModified() : row);
     });

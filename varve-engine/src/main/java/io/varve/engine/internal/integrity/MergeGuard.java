@@ -7,7 +7,7 @@ import io.varve.engine.internal.job.JobRun;
 import io.varve.engine.internal.journal.FileStamps;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.JobWaitException;
-import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.space.DeadData;
 import io.varve.engine.internal.space.RangeSet;
 import io.varve.engine.internal.tree.Family;
@@ -37,20 +37,20 @@ public final class MergeGuard {
 
   private final Context context;
   private final JobRun job;
-  private final PoolSite site;
+  private final PoolDirectory poolDir;
   private final Pace pace;
 
   public MergeGuard(Context context, JobRun job) {
     this.context = context;
     this.job = job;
-    this.site = job.site();
+    this.poolDir = job.poolDir();
     this.pace = job::read;
   }
 
   /// Call it before the job opens a layer for writing, so that its writes are not taken for those
   /// of another program.
   public FileStamps.Change beforeOpen(List<LayerRow> rows) throws IOException {
-    return new FileStamps(context, site)
+    return new FileStamps(context, poolDir)
         .beforeMerge(
             rows.stream().map(LayerRow::id).toList(),
             rows.stream().filter(this::hasChecksums).map(LayerRow::id).toList());
@@ -87,7 +87,7 @@ public final class MergeGuard {
     Set<UUID> branch = family.branch(dead.layer().id());
     boolean wholeBlocks = dead.ranges().stream().allMatch(edge -> edge % Blocks.SIZE == 0);
     List<LayerRow> above =
-        context.read(tx -> ChecksumBuilder.frozen(tx, site)).stream()
+        context.read(tx -> ChecksumBuilder.frozen(tx, poolDir)).stream()
             .filter(row -> branch.contains(row.id()))
             .toList();
     List<LayerRow> altered =
@@ -103,7 +103,7 @@ public final class MergeGuard {
 
   private boolean hasChecksums(LayerRow layer) {
     return context.read(tx -> ChecksumRow.of(tx, layer)).isPresent()
-        || Files.exists(new ChecksumFiles(site).file(layer.id()));
+        || Files.exists(new ChecksumFiles(poolDir).file(layer.id()));
   }
 
   /// True if these lower layers of a merge show that it has not begun to copy.
@@ -123,8 +123,8 @@ public final class MergeGuard {
     if (described.isEmpty()) {
       return RangeSet.NONE;
     }
-    try (LayerReader reader = new LayerReader(site, family, LockMode.NONE)) {
-      return new BlockScan(reader, new ChecksumFiles(site), described.get(), _ -> {})
+    try (LayerReader reader = new LayerReader(poolDir, family, LockMode.NONE)) {
+      return new BlockScan(reader, new ChecksumFiles(poolDir), described.get(), _ -> {})
           .mismatches(ranges.roundedOut(Blocks.SIZE));
     }
   }
@@ -137,13 +137,13 @@ public final class MergeGuard {
 
   private void addChecksums(List<LayerRow> parentsFirst) throws IOException {
     Set<UUID> frozen =
-        context.read(tx -> ChecksumBuilder.frozen(tx, site)).stream()
+        context.read(tx -> ChecksumBuilder.frozen(tx, poolDir)).stream()
             .map(LayerRow::id)
             .collect(Collectors.toSet());
     try {
       for (LayerRow layer : parentsFirst) {
         if (frozen.contains(layer.id())) {
-          new ChecksumBuilder(context, site).add(layer.id(), job.row().id(), pace);
+          new ChecksumBuilder(context, poolDir).add(layer.id(), job.row().id(), pace);
         }
       }
     } catch (NoSpaceException | ChecksumFiles.Invalid e) {
@@ -157,15 +157,16 @@ public final class MergeGuard {
     Family family = verifier.familyOf(rows.getFirst().id());
     String run = rows.stream().map(row -> row.id().toString()).collect(Collectors.joining(" "));
     long from = run.equals(job.args().textOrNull(RUN)) ? job.args().number(CURSOR) : 0;
-    try (LayerReader reader = new LayerReader(site, family, LockMode.NONE)) {
+    try (LayerReader reader = new LayerReader(poolDir, family, LockMode.NONE)) {
       long size = reader.layer(rows.getFirst()).size();
       long slice = Math.max(SLICE, Blocks.roundUp(size / 256));
       for (; from < size; from += slice) {
         RangeSet range = RangeSet.of(from, from + slice);
         for (LayerRow layer : rows.stream().filter(this::hasChecksums).toList()) {
-          LayerVerifier.Finding found = verifier.inspect(site, family, layer, reader, range, pace);
+          LayerVerifier.Finding found =
+              verifier.inspect(poolDir, family, layer, reader, range, pace);
           if (!found.isClean()) {
-            verifier.add(site, layer, reader, found);
+            verifier.add(poolDir, layer, reader, found);
           }
         }
         requireUndamaged(rows);
@@ -178,11 +179,11 @@ public final class MergeGuard {
   private void requireUndamaged(List<LayerRow> rows) throws IOException {
     KnownDamage known = new KnownDamage(context);
     Set<UUID> ids = rows.stream().map(LayerRow::id).collect(Collectors.toSet());
-    for (Map.Entry<LayerRow, ChecksumRow> each : known.layers(site).entrySet()) {
+    for (Map.Entry<LayerRow, ChecksumRow> each : known.layers(poolDir).entrySet()) {
       LayerRow layer = each.getKey();
       ChecksumRow row = each.getValue();
       if (ids.contains(layer.id()) && (row.problem() != null || reachesTop(layer, row, rows))) {
-        DamagedException damage = known.refusal(site, layer);
+        DamagedException damage = known.refusal(poolDir, layer);
         throw JobWaitException.blocked(damage.reason() + ". " + damage.cure());
       }
     }
@@ -192,7 +193,7 @@ public final class MergeGuard {
       throws IOException {
     Family family = new LayerVerifier(context).familyOf(layer.id());
     Set<UUID> readers = family.branch(rows.getFirst().id());
-    return DamageReach.of(site, family, layer, row.damaged(), row.altered()).keySet().stream()
+    return DamageReach.of(poolDir, family, layer, row.damaged(), row.altered()).keySet().stream()
         .anyMatch(reader -> readers.contains(reader.id()));
   }
 }

@@ -4,7 +4,7 @@ package io.varve.engine.internal.integrity;
 import io.varve.engine.DamagedException;
 import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.internal.pool.Context;
-import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.space.RangeSet;
 import io.varve.image.chain.Chain;
 import java.io.IOException;
@@ -32,7 +32,7 @@ public final class OutgoingChecksums {
   /// @param base the layers of the snapshot that the transfer starts from
   /// @param writable checksums and damage may be recorded in the pool
   public record Source(
-      PoolSite site,
+      PoolDirectory poolDir,
       String name,
       Chain chain,
       List<UUID> layers,
@@ -46,10 +46,10 @@ public final class OutgoingChecksums {
     /// the transfer itself yields.
     public void prepare(Context context) throws IOException {
       if (writable && !layers.isEmpty()) {
-        new OutsideChanges(context, site).requireNone(layers.getFirst());
+        new OutsideChanges(context, poolDir).requireNone(layers.getFirst());
         List<UUID> below = layers.subList(1, layers.size());
         (below.equals(base) ? below : layers)
-            .stream().findFirst().ifPresent(new ChainChecksums(context, site)::complete);
+            .stream().findFirst().ifPresent(new ChainChecksums(context, poolDir)::complete);
       }
     }
   }
@@ -60,9 +60,9 @@ public final class OutgoingChecksums {
       throws IOException {
     this.context = context;
     this.source = source;
-    this.stored = new ChainChecksums(context, source.site);
+    this.stored = new ChainChecksums(context, source.poolDir);
     this.verified =
-        new VerifiedChain(context, source.site, source.top(), source.chain, source.name);
+        new VerifiedChain(context, source.poolDir, source.top(), source.chain, source.name);
     this.resumed = from - from % Blocks.SIZE;
     if (!verified.hasRecordedSize()) {
       throw verified.damaged("its size is not the recorded one");
@@ -78,7 +78,7 @@ public final class OutgoingChecksums {
   private RangeSet recorded() throws IOException {
     RangeSet blocks = RangeSet.NONE;
     if (verified.hasChecksums()) {
-      ChecksumFiles files = new ChecksumFiles(source.site);
+      ChecksumFiles files = new ChecksumFiles(source.poolDir);
       for (List<UUID> chain : List.of(source.layers, source.base)) {
         for (LayerRow layer : stored.layers(chain.getFirst(), true)) {
           try {
@@ -147,6 +147,6 @@ public final class OutgoingChecksums {
       stored.complete(top, checksums);
     }
     // Intact changes may share a block with a damaged backing layer, which the replica has intact.
-    return checksums.without(new KnownDamage(context).in(source.site, top)).encode();
+    return checksums.without(new KnownDamage(context).in(source.poolDir, top)).encode();
   }
 }

@@ -7,7 +7,7 @@ import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.catalog.SnapshotRow;
 import io.varve.engine.internal.journal.FileStamps;
 import io.varve.engine.internal.pool.Context;
-import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.pool.Waits;
 import io.varve.engine.internal.space.RangeSet;
 import io.varve.engine.model.JobState;
@@ -29,13 +29,13 @@ import org.jspecify.annotations.Nullable;
 /// verified. Only a checksum mismatch is a finding.
 public final class OutsideChanges {
   private final Context context;
-  private final PoolSite site;
+  private final PoolDirectory poolDir;
   private final FileStamps stamps;
 
-  public OutsideChanges(Context context, PoolSite site) {
+  public OutsideChanges(Context context, PoolDirectory poolDir) {
     this.context = context;
-    this.site = site;
-    this.stamps = new FileStamps(context, site);
+    this.poolDir = poolDir;
+    this.stamps = new FileStamps(context, poolDir);
   }
 
   /// Verifies the suspect layers of a chain, and refuses it if another program has changed one.
@@ -43,16 +43,16 @@ public final class OutsideChanges {
   ///
   /// @throws io.varve.engine.DamagedException until that change is accepted or discarded
   public void requireNone(UUID top) throws IOException {
-    for (LayerRow layer : suspects(new ChainChecksums(context, site).layers(top, true))) {
+    for (LayerRow layer : suspects(new ChainChecksums(context, poolDir).layers(top, true))) {
       try {
         new LayerVerifier(context)
-            .verify(site, layer.id(), RangeSet.ALL, _ -> Waits.requireWanted());
+            .verify(poolDir, layer.id(), RangeSet.ALL, _ -> Waits.requireWanted());
       } catch (ChecksumFiles.Invalid e) {
         // Damaged checksums are no reason to stop the backups.
-        context.warn(site.file(layer) + " is not verified", e);
+        context.warn(poolDir.file(layer) + " is not verified", e);
       }
     }
-    new KnownDamage(context).requireUnmodified(site, top);
+    new KnownDamage(context).requireUnmodified(poolDir, top);
   }
 
   /// Like [#requireNone] for a snapshot's layer, and also refuses a change that was accepted. The
@@ -61,7 +61,7 @@ public final class OutsideChanges {
     requireNone(layer);
     SnapshotRow snapshot = context.read(tx -> tx.snapshotOfLayer(layer)).orElse(null);
     if (snapshot != null
-        && (AcceptedChange.of(context, site, snapshot.id()).isPresent()
+        && (AcceptedChange.of(context, poolDir, snapshot.id()).isPresent()
             || isUnverifiable(stamps.actual(layer)))) {
       throw new RefusedException(
           ProblemCode.VM_REFUSED,
@@ -82,7 +82,7 @@ public final class OutsideChanges {
   boolean isUnverifiable(FileStamps.Stamp actual) {
     return stamps.recorded(actual.layer()).filter(old -> !old.equals(actual)).isPresent()
         && context
-            .read(tx -> ChecksumRow.ROWS.in(tx, site.row().id()).get(actual.layer()))
+            .read(tx -> ChecksumRow.ROWS.in(tx, poolDir.row().id()).get(actual.layer()))
             .isEmpty();
   }
 
@@ -131,7 +131,7 @@ public final class OutsideChanges {
       return false;
     }
     try {
-      ChecksumFiles files = new ChecksumFiles(site);
+      ChecksumFiles files = new ChecksumFiles(poolDir);
       files.own(layer);
       Qcow2Layer image = reader.layer(layer);
       return (image.isWorkedWith() || isWritten(layer, row, reader, files, found))

@@ -6,7 +6,7 @@ import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.FreeSpaceGuard;
 import io.varve.engine.internal.pool.LayerFiles;
 import io.varve.engine.internal.pool.Ownership;
-import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.pool.SetAside;
 import io.varve.engine.internal.space.RangeSet;
 import io.varve.image.Below;
@@ -29,17 +29,17 @@ final class OverwrittenBlocks {
 
   /// The image is durable on return. It lacks the blocks that cannot be read.
   static void save(
-      Context context, PoolSite site, LayerRow layer, GoodBlocks present, RangeSet blocks)
+      Context context, PoolDirectory poolDir, LayerRow layer, GoodBlocks present, RangeSet blocks)
       throws IOException {
-    FreeSpaceGuard.in(context, site.root()).require("the repair", blocks.bytes());
-    Path image = new SetAside(site).unused(site.file(layer).getFileName() + ".overwritten");
+    FreeSpaceGuard.in(context, poolDir.root()).require("the repair", blocks.bytes());
+    Path image = new SetAside(poolDir).unused(poolDir.file(layer).getFileName() + ".overwritten");
     context
         .locks()
         .withAnyFence(
-            site,
+            poolDir,
             fence -> {
               try (FileStorage storage = fence.createStaged(image, LockMode.NONE)) {
-                Ownership.of(site.file(layer)).giveTo(storage.path());
+                Ownership.of(poolDir.file(layer)).giveTo(storage.path());
                 Qcow2Create.create(storage, Qcow2CreateOptions.ofSize(present.size()));
                 try (Qcow2Layer target =
                     Qcow2Layer.open(ForwardingStorage.handleOn(storage), LayerFiles.readWrite())) {

@@ -19,8 +19,8 @@ import io.varve.engine.internal.job.JobRate;
 import io.varve.engine.internal.machine.DiskWriters;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.Fence;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.pool.PoolLocks;
-import io.varve.engine.internal.pool.PoolSite;
 import io.varve.engine.internal.pool.Problems;
 import io.varve.engine.internal.pool.Waits;
 import io.varve.engine.internal.row.RowTable;
@@ -48,7 +48,7 @@ import org.jspecify.annotations.Nullable;
 /// One pass over a pool or a disk, at a limited rate. A failure skips one file only.
 public final class ScrubPass {
   private final Context context;
-  private final PoolSite site;
+  private final PoolDirectory poolDir;
   private final ScrubSpec spec;
   private final JobRate rate;
   private final GuestYield guests;
@@ -62,21 +62,21 @@ public final class ScrubPass {
   private long totalBytes;
   private long pausedMillis;
 
-  public ScrubPass(Context context, DiskWriters writers, PoolSite site, ScrubSpec spec) {
-    this.guests = new GuestYield(context, writers, site);
+  public ScrubPass(Context context, DiskWriters writers, PoolDirectory poolDir, ScrubSpec spec) {
+    this.guests = new GuestYield(context, writers, poolDir);
     this.context = context;
-    this.site = site;
+    this.poolDir = poolDir;
     this.spec = spec;
-    this.states = new StateFileChecksums(context, site);
+    this.states = new StateFileChecksums(context, poolDir);
     this.began = context.now();
     this.rate = new JobRate(this::rateClock, this::pause);
     rate.set(spec.bytesPerSecond());
   }
 
   /// See [Integrity#status].
-  public static IntegrityStatus status(Context context, PoolSite site) throws IOException {
-    List<LayerRow> frozen = context.read(tx -> ChecksumBuilder.frozen(tx, site));
-    Map<UUID, ChecksumRow> rows = context.read(tx -> ChecksumRow.all(tx, site));
+  public static IntegrityStatus status(Context context, PoolDirectory poolDir) throws IOException {
+    List<LayerRow> frozen = context.read(tx -> ChecksumBuilder.frozen(tx, poolDir));
+    Map<UUID, ChecksumRow> rows = context.read(tx -> ChecksumRow.all(tx, poolDir));
     List<ChecksumRow> covered =
         frozen.stream().flatMap(layer -> Stream.ofNullable(rows.get(layer.id()))).toList();
     return new IntegrityStatus(
@@ -87,15 +87,16 @@ public final class ScrubPass {
             .min(Comparator.naturalOrder())
             .orElse(null),
         context
-            .read(tx -> ScrubScheduleRow.ROWS.in(tx, site.row().id()).get(ScrubScheduleRow.KEY))
+            .read(tx -> ScrubScheduleRow.ROWS.in(tx, poolDir.row().id()).get(ScrubScheduleRow.KEY))
             .orElse(null),
-        new KnownDamage(context).all(site));
+        new KnownDamage(context).all(poolDir));
   }
 
   /// See [Integrity#schedule].
-  public static void schedule(Context context, PoolSite site, @Nullable ScrubSchedule schedule) {
+  public static void schedule(
+      Context context, PoolDirectory poolDir, @Nullable ScrubSchedule schedule) {
     context.write(tx -> {
-      RowTable<ScrubSchedule> rows = ScrubScheduleRow.ROWS.in(tx, site.row().id());
+      RowTable<ScrubSchedule> rows = ScrubScheduleRow.ROWS.in(tx, poolDir.row().id());
       if (schedule == null) {
         rows.delete(ScrubScheduleRow.KEY);
       } else {
@@ -106,12 +107,12 @@ public final class ScrubPass {
 
   /// The selected frozen layers, parents first.
   List<LayerRow> layers() {
-    List<LayerRow> frozen = context.read(tx -> ChecksumBuilder.frozen(tx, site));
+    List<LayerRow> frozen = context.read(tx -> ChecksumBuilder.frozen(tx, poolDir));
     String name = spec.disk();
     if (name == null) {
       return frozen;
     }
-    DiskRow disk = new Resolver(context).disk(DiskAddress.disk(site.row().name(), name)).disk();
+    DiskRow disk = new Resolver(context).disk(DiskAddress.disk(poolDir.row().name(), name)).disk();
     Family family = context.read(tx -> Family.read(tx, disk.family()));
     Set<UUID> own = new HashSet<>();
     for (LayerRow top : family.layersOf(disk.id())) {
@@ -129,7 +130,7 @@ public final class ScrubPass {
 
   /// See [Integrity#scrub].
   public ScrubResult scrub() throws IOException {
-    attempt(ChecksumFiles.folder(site), () -> new ChecksumCleanup(context, site).run());
+    attempt(ChecksumFiles.folder(poolDir), () -> new ChecksumCleanup(context, poolDir).run());
     verify();
     return spec.damagedOnly() ? result() : addMissing();
   }
@@ -138,7 +139,7 @@ public final class ScrubPass {
   public List<String> verify() throws IOException {
     restoreRows();
     Set<UUID> suspects = verifySuspects();
-    Map<UUID, ChecksumRow> rows = context.read(tx -> ChecksumRow.all(tx, site));
+    Map<UUID, ChecksumRow> rows = context.read(tx -> ChecksumRow.all(tx, poolDir));
     List<ChecksumRow> due =
         layers().stream()
             .filter(layer -> !suspects.contains(layer.id()))
@@ -166,22 +167,22 @@ public final class ScrubPass {
 
   private void verify(UUID layer) throws IOException {
     new LayerVerifier(context)
-        .verify(site, layer, RangeSet.ALL, this::read)
+        .verify(poolDir, layer, RangeSet.ALL, this::read)
         .ifPresent(_ -> verified++);
   }
 
   /// Verifies the layers whose files have changed, whatever the budget, and returns them.
   private Set<UUID> verifySuspects() throws IOException {
     Set<UUID> suspects = new HashSet<>();
-    for (LayerRow layer : new OutsideChanges(context, site).suspects(layers())) {
+    for (LayerRow layer : new OutsideChanges(context, poolDir).suspects(layers())) {
       suspects.add(layer.id());
-      run(site.file(layer), () -> verifySuspect(layer));
+      run(poolDir.file(layer), () -> verifySuspect(layer));
     }
     return suspects;
   }
 
   private void verifySuspect(LayerRow layer) throws IOException {
-    Path file = site.file(layer);
+    Path file = poolDir.file(layer);
     totalBytes += file.toFile().length();
     try {
       verify(layer.id());
@@ -191,18 +192,19 @@ public final class ScrubPass {
       }
       failed.add(
           "%s is frozen, and another program is writing to it; see: varve doctor %s"
-              .formatted(file, site.row().name()));
+              .formatted(file, poolDir.row().name()));
     }
   }
 
   /// Checksum files outlive their rows if the metadata is rebuilt.
   private void restoreRows() {
-    Set<UUID> covered = context.read(tx -> ChecksumRow.all(tx, site)).keySet();
+    Set<UUID> covered = context.read(tx -> ChecksumRow.all(tx, poolDir)).keySet();
     for (LayerRow layer : layers()) {
-      if (!covered.contains(layer.id()) && Files.exists(new ChecksumFiles(site).file(layer.id()))) {
+      if (!covered.contains(layer.id())
+          && Files.exists(new ChecksumFiles(poolDir).file(layer.id()))) {
         attempt(
-            site.file(layer),
-            () -> new ChecksumBuilder(context, site).add(layer.id(), null, this::read));
+            poolDir.file(layer),
+            () -> new ChecksumBuilder(context, poolDir).add(layer.id(), null, this::read));
       }
     }
   }
@@ -221,20 +223,20 @@ public final class ScrubPass {
   }
 
   private ScrubResult addMissing() throws IOException {
-    Set<UUID> covered = context.read(tx -> ChecksumRow.all(tx, site)).keySet();
+    Set<UUID> covered = context.read(tx -> ChecksumRow.all(tx, poolDir)).keySet();
     List<LayerRow> pending = layers().stream().filter(row -> !covered.contains(row.id())).toList();
 
-    pending.forEach(layer -> totalBytes += site.file(layer).toFile().length());
-    ChecksumBuilder builder = new ChecksumBuilder(context, site);
+    pending.forEach(layer -> totalBytes += poolDir.file(layer).toFile().length());
+    ChecksumBuilder builder = new ChecksumBuilder(context, poolDir);
     for (LayerRow layer : pending) {
       attempt(
-          site.file(layer),
+          poolDir.file(layer),
           () -> {
             String reason = builder.add(layer.id(), null, this::read);
             if (reason == null) {
               added++;
             } else {
-              postponed.add("%s has no checksums yet: %s".formatted(site.file(layer), reason));
+              postponed.add("%s has no checksums yet: %s".formatted(poolDir.file(layer), reason));
             }
           });
     }
@@ -248,7 +250,7 @@ public final class ScrubPass {
             });
       }
     }
-    attempt(ChecksumFiles.folder(site), () -> new ChecksumCleanup(context, site).run());
+    attempt(ChecksumFiles.folder(poolDir), () -> new ChecksumCleanup(context, poolDir).run());
     states.cleanUp();
     return result();
   }
@@ -256,13 +258,13 @@ public final class ScrubPass {
   /// See [Integrity#accept].
   public RepairResult accept() throws IOException {
     List<Damage> before = damage();
-    try (PoolLocks.Held held = context.locks().tryJob(site, ChecksumCleanup.LOCK)) {
+    try (PoolLocks.Held held = context.locks().tryJob(poolDir, ChecksumCleanup.LOCK)) {
       if (held == null) {
         throw new BusyException(
             ProblemCode.BUSY, "another process is changing the pool's checksums", "Try again.");
       }
       // Flattened clones must stop referring to the checksums that are about to change.
-      new ChecksumCleanup(context, site).run(held.fence());
+      new ChecksumCleanup(context, poolDir).run(held.fence());
       for (LayerRow layer : layers()) {
         try {
           // Accepting a layer may record damage in those above it.
@@ -270,10 +272,11 @@ public final class ScrubPass {
               .read(tx -> ChecksumRow.of(tx, layer))
               .filter(ChecksumRow::isDamaged)
               .isPresent()) {
-            new LayerAcceptance(context, site, this::read).run(held.fence(), layer);
+            new LayerAcceptance(context, poolDir, this::read).run(held.fence(), layer);
           }
         } catch (IOException e) {
-          failed.add("%s got no new checksums: %s".formatted(site.file(layer), Problems.reason(e)));
+          failed.add(
+              "%s got no new checksums: %s".formatted(poolDir.file(layer), Problems.reason(e)));
         }
       }
     }
@@ -293,7 +296,7 @@ public final class ScrubPass {
 
   /// The selected layers with recorded damage, parents first.
   List<LayerRow> damagedLayers() {
-    Map<UUID, ChecksumRow> rows = context.read(tx -> ChecksumRow.all(tx, site));
+    Map<UUID, ChecksumRow> rows = context.read(tx -> ChecksumRow.all(tx, poolDir));
     return layers().stream()
         .filter(layer -> rows.containsKey(layer.id()) && rows.get(layer.id()).isDamaged())
         .toList();
@@ -302,10 +305,10 @@ public final class ScrubPass {
   /// The recorded damage of the selection.
   List<Damage> damage() throws IOException {
     if (spec.disk() == null) {
-      return new KnownDamage(context).all(site);
+      return new KnownDamage(context).all(poolDir);
     }
     Set<UUID> ids = layers().stream().map(LayerRow::id).collect(Collectors.toSet());
-    return new KnownDamage(context).of(site, layer -> ids.contains(layer.id()));
+    return new KnownDamage(context).of(poolDir, layer -> ids.contains(layer.id()));
   }
 
   private ScrubResult result() throws IOException {
@@ -314,7 +317,7 @@ public final class ScrubPass {
   }
 
   private Path file(UUID layer) {
-    return site.file(PoolSite.fileName(layer));
+    return poolDir.file(PoolDirectory.fileName(layer));
   }
 
   /// Pauses count even if the clock was set back.

@@ -11,7 +11,7 @@ import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.FreeSpaceGuard;
 import io.varve.engine.internal.pool.LayerFiles;
 import io.varve.engine.internal.pool.Ownership;
-import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.pool.Problems;
 import io.varve.engine.internal.pool.SetAside;
 import io.varve.engine.internal.row.RowType;
@@ -42,7 +42,7 @@ import java.util.zip.CheckedOutputStream;
 import org.jspecify.annotations.Nullable;
 
 /// One checksum for each memory image, definition and firmware file of a pool's VM states.
-public record StateFileChecksums(Context context, PoolSite site) {
+public record StateFileChecksums(Context context, PoolDirectory poolDir) {
   /// @param name `STATE/FILE`, relative to the folder of states
   record Row(String name, long checksum, long verifiedMillis, boolean damaged) {}
 
@@ -61,7 +61,7 @@ public record StateFileChecksums(Context context, PoolSite site) {
   /// Leaves out states that this user may not read.
   List<StateFile> files() throws IOException {
     List<StateFile> files = new ArrayList<>();
-    List<SavedVmState> states = StateFolder.of(context, site).all();
+    List<SavedVmState> states = StateFolder.of(context, poolDir).all();
     Map<String, Row> rows = new HashMap<>();
     rows().forEach(row -> rows.put(row.name, row));
     for (SavedVmState state : states) {
@@ -103,7 +103,7 @@ public record StateFileChecksums(Context context, PoolSite site) {
     }
     long checksum = known == null ? crc.getValue() : known.checksum;
     Row row = new Row(file.name, checksum, began, !readable || checksum != crc.getValue());
-    context.write(tx -> ROWS.in(tx, site.row().id()).put(row));
+    context.write(tx -> ROWS.in(tx, poolDir.row().id()).put(row));
   }
 
   /// Copies a file of a state in any pool.
@@ -121,9 +121,9 @@ public record StateFileChecksums(Context context, PoolSite site) {
       }
     }
     for (PoolRow pool : context.respondingPools()) {
-      PoolSite site = new PoolSite(pool);
-      if (site.virtual() && file.startsWith(StateFolder.of(context, site).root())) {
-        new StateFileChecksums(context, site)
+      PoolDirectory poolDir = new PoolDirectory(pool);
+      if (poolDir.virtual() && file.startsWith(StateFolder.of(context, poolDir).root())) {
+        new StateFileChecksums(context, poolDir)
             .compare(state.record(), file, checked.getChecksum().getValue(), writable);
       }
     }
@@ -131,7 +131,7 @@ public record StateFileChecksums(Context context, PoolSite site) {
 
   private void compare(StateRecord state, Path file, long checksum, boolean writable) {
     String name = state.id() + "/" + file.getFileName();
-    Row known = context.read(tx -> ROWS.in(tx, site.row().id()).get(name)).orElse(null);
+    Row known = context.read(tx -> ROWS.in(tx, poolDir.row().id()).get(name)).orElse(null);
     boolean damaged = known != null && known.checksum != checksum;
     if (writable && (known == null || damaged)) {
       put(name, known == null ? checksum : known.checksum, damaged);
@@ -142,7 +142,7 @@ public record StateFileChecksums(Context context, PoolSite site) {
           "%s of %s@%s is damaged: it does not match its checksum"
               .formatted(file.getFileName(), state.vm(), state.name()),
           "Repair it on its host: varve scrub %s --repair. For a replica, name its source with --from."
-              .formatted(site.row().name()));
+              .formatted(poolDir.row().name()));
     }
   }
 
@@ -150,21 +150,21 @@ public record StateFileChecksums(Context context, PoolSite site) {
   public void record(UUID state, Map<String, Long> checksums) {
     context.write(tx ->
         checksums.forEach((file, checksum) ->
-            ROWS.in(tx, site.row().id())
+            ROWS.in(tx, poolDir.row().id())
                 .put(new Row(state + "/" + file, checksum, context.now(), false))));
   }
 
   /// Marks a file as damaged unless it is recorded with this checksum.
   void expect(UUID state, String file, long checksum) {
     context
-        .read(tx -> ROWS.in(tx, site.row().id()).get(state + "/" + file))
+        .read(tx -> ROWS.in(tx, poolDir.row().id()).get(state + "/" + file))
         .filter(row -> row.checksum != checksum)
         .ifPresent(row -> put(row.name, checksum, true));
   }
 
   private void put(String name, long checksum, boolean damaged) {
     context.write(
-        tx -> ROWS.in(tx, site.row().id()).put(new Row(name, checksum, context.now(), damaged)));
+        tx -> ROWS.in(tx, poolDir.row().id()).put(new Row(name, checksum, context.now(), damaged)));
   }
 
   /// Replaces a file by a copy that matches its checksum. Returns false if there is none.
@@ -187,7 +187,7 @@ public record StateFileChecksums(Context context, PoolSite site) {
     for (StateRecord.Member member : file.disks) {
       ids.add(member.snapshot());
       for (SnapshotRow row : context.read(tx -> tx.snapshots(member.disk()))) {
-        Path layer = site.file(PoolSite.fileName(row.layer()));
+        Path layer = poolDir.file(PoolDirectory.fileName(row.layer()));
         if (row.id().equals(member.snapshot()) && Files.exists(layer)) {
           LayerFiles.identity(layer).map(VarveIdentity::origin).ifPresent(ids::add);
         }
@@ -198,12 +198,12 @@ public record StateFileChecksums(Context context, PoolSite site) {
 
   private boolean replace(Path file, long checksum, Predicate<OutputStream> copy)
       throws IOException {
-    FreeSpaceGuard.in(context, site.root()).require("the repair", Math.max(1, Files.size(file)));
+    FreeSpaceGuard.in(context, poolDir.root()).require("the repair", Math.max(1, Files.size(file)));
     boolean[] matches = {false};
     context
         .locks()
         .withAnyFence(
-            site,
+            poolDir,
             fence -> {
               try (FileStorage staged = fence.createStaged(file, LockMode.NONE)) {
                 Ownership.of(file).giveTo(staged.path());
@@ -214,7 +214,7 @@ public record StateFileChecksums(Context context, PoolSite site) {
                 staged.flush();
               }
               if (matches[0]) {
-                Path kept = new SetAside(site).keep(fence, file);
+                Path kept = new SetAside(poolDir).keep(fence, file);
                 context
                     .config()
                     .progress()
@@ -259,11 +259,11 @@ public record StateFileChecksums(Context context, PoolSite site) {
   }
 
   private List<Row> rows() {
-    return context.read(tx -> ROWS.in(tx, site.row().id()).list());
+    return context.read(tx -> ROWS.in(tx, poolDir.row().id()).list());
   }
 
   /// Copies the rows of the files that another pool has too.
-  void copyTo(PoolSite other) {
+  void copyTo(PoolDirectory other) {
     Path root = StateFolder.of(context, other).root();
     List<Row> moved = rows().stream().filter(row -> Files.exists(root.resolve(row.name))).toList();
     if (!moved.isEmpty()) {
@@ -273,11 +273,11 @@ public record StateFileChecksums(Context context, PoolSite site) {
 
   /// Deletes the rows of files that no longer exist.
   void cleanUp() {
-    Path root = StateFolder.of(context, site).root();
+    Path root = StateFolder.of(context, poolDir).root();
     List<Row> gone =
         rows().stream().filter(row -> Files.notExists(root.resolve(row.name))).toList();
     if (!gone.isEmpty()) {
-      context.write(tx -> gone.forEach(row -> ROWS.in(tx, site.row().id()).delete(row.name)));
+      context.write(tx -> gone.forEach(row -> ROWS.in(tx, poolDir.row().id()).delete(row.name)));
     }
   }
 }

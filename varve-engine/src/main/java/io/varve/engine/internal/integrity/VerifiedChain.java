@@ -4,7 +4,7 @@ package io.varve.engine.internal.integrity;
 import io.varve.engine.DamagedException;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.internal.pool.Context;
-import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.pool.Waits;
 import io.varve.image.GuestOffset;
 import io.varve.image.chain.Chain;
@@ -21,7 +21,7 @@ import org.jspecify.annotations.Nullable;
 /// Compares what an open snapshot shows with its stored checksums. Thread-safe.
 public final class VerifiedChain {
   private final Context context;
-  private final PoolSite site;
+  private final PoolDirectory poolDir;
   private final Chain chain;
   private final SparseChain sparse;
   private final String name;
@@ -34,14 +34,15 @@ public final class VerifiedChain {
   /// @param layer the snapshot's; null if it has no frozen layer
   /// @param name its address
   public VerifiedChain(
-      Context context, PoolSite site, @Nullable UUID layer, Chain chain, String name) {
+      Context context, PoolDirectory poolDir, @Nullable UUID layer, Chain chain, String name) {
     this.context = context;
-    this.site = site;
+    this.poolDir = poolDir;
     this.chain = chain;
     this.sparse = new SparseChain(chain);
     this.name = name;
-    this.files = new ChecksumFiles(site);
-    this.layer = layer != null && site.virtual() && Files.exists(files.file(layer)) ? layer : null;
+    this.files = new ChecksumFiles(poolDir);
+    this.layer =
+        layer != null && poolDir.virtual() && Files.exists(files.file(layer)) ? layer : null;
   }
 
   public synchronized boolean hasChecksums() {
@@ -55,7 +56,7 @@ public final class VerifiedChain {
         return files.expected(layer, offset);
       } catch (ChecksumFiles.Invalid e) {
         // The files may just have been combined.
-        files = new ChecksumFiles(site);
+        files = new ChecksumFiles(poolDir);
         if (attempt > 0) {
           context.warn(name + " is read without verification", e);
           layer = null;
@@ -155,6 +156,6 @@ public final class VerifiedChain {
         ProblemCode.CORRUPT_IMAGE,
         name + " is damaged: " + how,
         "Repair it on its host: varve scrub %s --repair. For a replica, name its source with --from."
-            .formatted(site.row().name()));
+            .formatted(poolDir.row().name()));
   }
 }

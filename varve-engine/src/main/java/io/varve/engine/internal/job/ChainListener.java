@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.job;
 
-import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.PoolDirectory;
 import java.io.IOException;
 import java.util.UUID;
 
@@ -11,8 +11,8 @@ public interface ChainListener {
   /// Called before a job deletes layers of this family.
   ///
   /// @throws io.varve.engine.BusyException if a VM might not start afterwards
-  void prepare(PoolSite site, UUID family) throws IOException;
+  void prepare(PoolDirectory poolDir, UUID family) throws IOException;
 
   /// Called after the job has succeeded.
-  void merged(PoolSite site, UUID family) throws IOException;
+  void merged(PoolDirectory poolDir, UUID family) throws IOException;
 }

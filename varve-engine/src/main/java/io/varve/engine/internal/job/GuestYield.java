@@ -4,7 +4,7 @@ package io.varve.engine.internal.job;
 import io.varve.engine.EngineConfig;
 import io.varve.engine.internal.machine.DiskWriters;
 import io.varve.engine.internal.pool.Context;
-import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.PoolDirectory;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.Map;
@@ -37,8 +37,8 @@ public final class GuestYield {
   private long measuredAt;
   private long sliceBegan;
 
-  public GuestYield(Context context, DiskWriters writers, PoolSite site) {
-    this(context.config(), () -> writers.busyNanos(site.row().id()));
+  public GuestYield(Context context, DiskWriters writers, PoolDirectory poolDir) {
+    this(context.config(), () -> writers.busyNanos(poolDir.row().id()));
   }
 
   GuestYield(EngineConfig config, Guests guests) {

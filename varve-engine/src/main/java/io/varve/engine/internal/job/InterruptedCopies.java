@@ -44,7 +44,7 @@ final class InterruptedCopies {
         context
             .read(tx -> tx.layer(kept).or(() -> tx.layer(run.getFirst())))
             .filter(layer -> layer.family().equals(job.row().family()))
-            .map(job.site()::file);
+            .map(job.poolDir()::file);
     try {
       if (target.isPresent()) {
         LeakedClusters.free(context, target.get());

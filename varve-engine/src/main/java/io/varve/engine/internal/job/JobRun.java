@@ -7,8 +7,8 @@ import io.varve.engine.internal.journal.Journal;
 import io.varve.engine.internal.machine.DiskWriters;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.JobWaitException;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.pool.PoolLocks;
-import io.varve.engine.internal.pool.PoolSite;
 import io.varve.engine.internal.pool.Waits;
 import io.varve.engine.model.JobState;
 import io.varve.engine.model.JobWindow;
@@ -25,7 +25,7 @@ public final class JobRun {
 
   private final Context context;
   private final Journal journal;
-  private final PoolSite site;
+  private final PoolDirectory poolDir;
   private final boolean atAnyTime;
   private final JobRate rate;
   private final GuestYield guests;
@@ -40,13 +40,13 @@ public final class JobRun {
       Context context,
       Journal journal,
       DiskWriters writers,
-      PoolSite site,
+      PoolDirectory poolDir,
       JobRow row,
       boolean atAnyTime) {
-    this.guests = new GuestYield(context, writers, site);
+    this.guests = new GuestYield(context, writers, poolDir);
     this.context = context;
     this.journal = journal;
-    this.site = site;
+    this.poolDir = poolDir;
     this.row = row;
     this.atAnyTime = atAnyTime;
     this.total = row.totalBytes();
@@ -65,8 +65,8 @@ public final class JobRun {
     return Args.decode(row.args());
   }
 
-  public PoolSite site() {
-    return site;
+  public PoolDirectory poolDir() {
+    return poolDir;
   }
 
   /// Marks a step at which tests can interrupt the job.
@@ -81,8 +81,8 @@ public final class JobRun {
 
   /// The same for another family, such as one that the job has split off.
   public <T> T alone(UUID family, OperationRunner.InFamily<T> step) throws IOException {
-    try (PoolLocks.Held _ = context.locks().exclusive(site, family)) {
-      journal.recover(site, family);
+    try (PoolLocks.Held _ = context.locks().exclusive(poolDir, family)) {
+      journal.recover(poolDir, family);
       return step.run();
     }
   }

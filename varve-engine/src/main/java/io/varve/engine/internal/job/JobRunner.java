@@ -14,8 +14,8 @@ import io.varve.engine.internal.journal.Journal;
 import io.varve.engine.internal.machine.DiskWriters;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.JobWaitException;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.pool.PoolLocks;
-import io.varve.engine.internal.pool.PoolSite;
 import io.varve.engine.internal.pool.Problems;
 import io.varve.engine.internal.pool.Waits;
 import io.varve.engine.internal.tree.Resolver;
@@ -97,17 +97,17 @@ public final class JobRunner {
   /// Returns null if another runner has locked the job.
   private @Nullable JobRow tryRun(UUID id, boolean atAnyTime) throws IOException {
     JobRow row = require(id);
-    PoolSite site = siteOf(row);
+    PoolDirectory poolDir = poolDirOf(row);
     JobRow effective = standing(row);
     if (effective != row) {
       return effective;
     }
-    try (PoolLocks.Held held = context.locks().tryJob(site, id)) {
+    try (PoolLocks.Held held = context.locks().tryJob(poolDir, id)) {
       if (held == null) {
         return null;
       }
       JobRow begun = begin(id, atAnyTime);
-      return begun.state() == JobState.RUNNING ? work(site, begun, atAnyTime) : begun;
+      return begun.state() == JobState.RUNNING ? work(poolDir, begun, atAnyTime) : begun;
     } catch (AccessDeniedException e) {
       // Leave the job to a user who can write to the pool.
       return row.withState(JobState.WAITING, Problems.reason(e));
@@ -120,7 +120,7 @@ public final class JobRunner {
       return row;
     }
     try {
-      siteOf(row).requirePresent();
+      poolDirOf(row).requirePresent();
       return row;
     } catch (StoreException e) {
       return row.withState(JobState.WAITING, e.reason());
@@ -168,12 +168,12 @@ public final class JobRunner {
                 "List the jobs: varve job list."));
   }
 
-  private PoolSite siteOf(JobRow row) {
+  private PoolDirectory poolDirOf(JobRow row) {
     PoolRow pool =
         context
             .read(tx -> tx.pool(row.pool()))
             .orElseThrow(() -> Resolver.noPool(row.pool().toString()));
-    return new PoolSite(pool);
+    return new PoolDirectory(pool);
   }
 
   private JobRow begin(UUID id, boolean atAnyTime) {
@@ -191,8 +191,8 @@ public final class JobRunner {
         });
   }
 
-  private JobRow work(PoolSite site, JobRow row, boolean atAnyTime) throws IOException {
-    JobRun run = new JobRun(context, journal, writers, site, row, atAnyTime);
+  private JobRow work(PoolDirectory poolDir, JobRow row, boolean atAnyTime) throws IOException {
+    JobRun run = new JobRun(context, journal, writers, poolDir, row, atAnyTime);
     JobKind kind = kinds.get(row.kind());
     if (kind == null) {
       return end(
@@ -201,16 +201,16 @@ public final class JobRunner {
           "this version of Varve does not support jobs of kind " + row.kind());
     }
     try {
-      site.requirePresent();
+      poolDir.requirePresent();
       owners.requireNoFileMoving(row.pool(), row.family());
-      refresh.prepare(site, row.family());
-      try (SaveRecords.Update _ = new SaveRecords(context).around(Map.of(row.family(), site))) {
+      refresh.prepare(poolDir, row.family());
+      try (SaveRecords.Update _ = new SaveRecords(context).around(Map.of(row.family(), poolDir))) {
         InterruptedCopies.freeLeaks(context, run);
         kind.run(run);
       }
-      refresh.merged(site, row.family());
+      refresh.merged(poolDir, row.family());
       if (!run.row().family().equals(row.family())) {
-        refresh.merged(site, run.row().family());
+        refresh.merged(poolDir, run.row().family());
       }
       return end(run, JobState.DONE, null);
     } catch (JobStoppedException _) {
@@ -220,9 +220,9 @@ public final class JobRunner {
       end(run, JobState.QUEUED, null);
       throw e;
     } catch (JobWaitException e) {
-      return end(run, conflicts.explain(site, row, e));
+      return end(run, conflicts.explain(poolDir, row, e));
     } catch (ImageInUseException e) {
-      return end(run, conflicts.explain(site, row, e));
+      return end(run, conflicts.explain(poolDir, row, e));
     } catch (BusyException e) {
       return end(run, JobState.WAITING, Problems.reason(e));
     } catch (IOException | RuntimeException e) {
@@ -271,10 +271,10 @@ public final class JobRunner {
   /// Frees a cancelled job's copies. If the job is still running, its own process does that.
   public void free(UUID id) throws IOException {
     JobRow row = require(id);
-    PoolSite site = siteOf(row);
-    try (PoolLocks.Held held = context.locks().tryJob(site, id)) {
+    PoolDirectory poolDir = poolDirOf(row);
+    try (PoolLocks.Held held = context.locks().tryJob(poolDir, id)) {
       if (held != null && row.state() == JobState.CANCELLED) {
-        free(new JobRun(context, journal, writers, site, row, true));
+        free(new JobRun(context, journal, writers, poolDir, row, true));
       }
     }
   }
@@ -282,7 +282,7 @@ public final class JobRunner {
   private JobRow free(JobRun run) {
     JobKind kind = kinds.get(run.row().kind());
     try (SaveRecords.Update _ =
-        new SaveRecords(context).around(Map.of(run.row().family(), run.site()))) {
+        new SaveRecords(context).around(Map.of(run.row().family(), run.poolDir()))) {
       if (kind != null) {
         InterruptedCopies.freeLeaks(context, run);
         kind.cancelled(run);
@@ -373,7 +373,7 @@ public final class JobRunner {
     if (row.state() != JobState.RUNNING) {
       return false;
     }
-    try (PoolLocks.Held held = context.locks().tryJob(siteOf(row), row.id())) {
+    try (PoolLocks.Held held = context.locks().tryJob(poolDirOf(row), row.id())) {
       return held != null;
     }
   }

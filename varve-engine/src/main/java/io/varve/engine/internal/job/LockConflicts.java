@@ -7,11 +7,11 @@ import io.varve.engine.catalog.JobRow;
 import io.varve.engine.internal.machine.DiskWriters;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.JobWaitException;
-import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.pool.Problems;
 import io.varve.engine.internal.tree.Layers;
 import io.varve.engine.internal.tree.OwnFiles;
-import io.varve.engine.internal.tree.Resolver;
+import io.varve.engine.internal.tree.ResolvedDisk;
 import io.varve.image.ImageInUseException;
 import io.varve.image.storage.ImageUse;
 import java.io.IOException;
@@ -23,7 +23,7 @@ record LockConflicts(Context context, DiskWriters writers) {
       ": image is in use: varve serve is writing to it for a client";
 
   /// Explains why a job could not lock a file, and what will end the wait.
-  JobWaitException explain(PoolSite site, JobRow job, ImageInUseException conflict) {
+  JobWaitException explain(PoolDirectory poolDir, JobRow job, ImageInUseException conflict) {
     try {
       if (isAttached(conflict)) {
         return JobWaitException.forServer(
@@ -36,7 +36,7 @@ record LockConflicts(Context context, DiskWriters writers) {
       String reason = Problems.reason(conflict);
       return file == null || ImageUse.of(file).written()
           ? new JobWaitException(reason)
-          : explain(site, job, JobWaitException.forReaders(reason));
+          : explain(poolDir, job, JobWaitException.forReaders(reason));
     } catch (IOException _) {
       // The file has been deleted since.
       return new JobWaitException(Problems.reason(conflict));
@@ -44,9 +44,9 @@ record LockConflicts(Context context, DiskWriters writers) {
   }
 
   /// A server can run a job that its own readers block for other processes.
-  JobWaitException explain(PoolSite site, JobRow job, JobWaitException wait) {
+  JobWaitException explain(PoolDirectory poolDir, JobRow job, JobWaitException wait) {
     try {
-      return wait.isForReaders() && writers.isOpenElsewhere(site.row().id(), job.family())
+      return wait.isForReaders() && writers.isOpenElsewhere(poolDir.row().id(), job.family())
           ? JobWaitException.forServer("varve serve has its layers open, and runs this job itself")
           : wait;
     } catch (IOException e) {
@@ -69,8 +69,8 @@ record LockConflicts(Context context, DiskWriters writers) {
 
   private boolean isAttached(ImageInUseException conflict) throws IOException {
     Path file = conflict.file();
-    Resolver.Found disk = file == null ? null : new OwnFiles(context).disk(file);
+    ResolvedDisk disk = file == null ? null : new OwnFiles(context).disk(file);
     return disk != null
-        && writers.rows().isWritten(disk.site(), Layers.active(context, disk.disk()));
+        && writers.rows().isWritten(disk.poolDir(), Layers.active(context, disk.disk()));
   }
 }

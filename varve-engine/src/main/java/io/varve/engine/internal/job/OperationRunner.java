@@ -10,11 +10,12 @@ import io.varve.engine.internal.machine.DiskWriters;
 import io.varve.engine.internal.metadata.ClusterRow;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.EngineCall;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.pool.PoolLocks;
-import io.varve.engine.internal.pool.PoolSite;
 import io.varve.engine.internal.pool.Problems;
 import io.varve.engine.internal.pool.Waits;
 import io.varve.engine.internal.tree.Layers;
+import io.varve.engine.internal.tree.ResolvedDisk;
 import io.varve.engine.internal.tree.Resolver;
 import io.varve.engine.vm.ServingWriter;
 import io.varve.image.ImageInUseException;
@@ -66,7 +67,7 @@ public final class OperationRunner {
   /// The body of an operation on one disk, run under the family's lock.
   @FunctionalInterface
   public interface OnDisk<T> {
-    T run(Resolver.Found found) throws IOException;
+    T run(ResolvedDisk found) throws IOException;
   }
 
   /// An action that runs under a family's lock and takes no disk.
@@ -87,24 +88,24 @@ public final class OperationRunner {
   }
 
   private <T> T onDisk(DiskAddress address, boolean frozenOnly, OnDisk<T> action) {
-    return asOneLook(() -> {
+    return withCachedRows(() -> {
       while (true) {
-        Resolver.Found found = resolver.disk(address);
-        PoolSite site = found.site();
-        site.requirePresent();
-        context.rows().requireWritable(site);
+        ResolvedDisk found = resolver.disk(address);
+        PoolDirectory poolDir = found.poolDir();
+        poolDir.requirePresent();
+        context.rows().requireWritable(poolDir);
         UUID family = found.disk().family();
         Optional<T> done =
             retryWhileLocked(
-                site,
+                poolDir,
                 family,
                 () -> {
-                  try (PoolLocks.Held _ = context.locks().exclusive(site, family);
-                      SaveRecords.Update _ = saves.around(Map.of(family, site))) {
-                    if (!frozenOnly || !ClusterRow.isShared(context, site)) {
+                  try (PoolLocks.Held _ = context.locks().exclusive(poolDir, family);
+                      SaveRecords.Update _ = saves.around(Map.of(family, poolDir))) {
+                    if (!frozenOnly || !ClusterRow.isShared(context, poolDir)) {
                       attached.requireThisHost(found);
                     }
-                    journal.recover(site, family, Set.of(found.disk().id()));
+                    journal.recover(poolDir, family, Set.of(found.disk().id()));
                     if (!frozenOnly) {
                       definitions.requireNotMigrating(List.of(found));
                     }
@@ -119,8 +120,8 @@ public final class OperationRunner {
     });
   }
 
-  private static <T> T asOneLook(Problems.Body<T> body) {
-    return Problems.guard(() -> EngineCall.asOneLook(body));
+  private static <T> T withCachedRows(Problems.Body<T> body) {
+    return Problems.guard(() -> EngineCall.withCachedRows(body));
   }
 
   /// Like [#onDisk], for an operation that would invalidate a guest's view of the disk. Also checks
@@ -136,25 +137,25 @@ public final class OperationRunner {
 
   /// @throws io.varve.engine.BusyException if a VM is waiting to reconnect to one of these disks
   /// @throws io.varve.engine.RefusedException if a VM with a managed save uses one of them
-  public void requireNoGuest(List<Resolver.Found> disks) throws IOException {
-    for (Resolver.Found disk : disks) {
+  public void requireNoGuest(List<ResolvedDisk> disks) throws IOException {
+    for (ResolvedDisk disk : disks) {
       attached.requireUnattached(disk);
     }
     definitions.requireNotSaved(disks);
-    for (Resolver.Found disk : disks) {
+    for (ResolvedDisk disk : disks) {
       saves.beforeChange(disk);
     }
   }
 
   /// See [AttachmentGuard#requireNameUnused].
-  public void requireNameUnused(Resolver.Found found) throws IOException {
+  public void requireNameUnused(ResolvedDisk found) throws IOException {
     attached.requireNameUnused(found);
   }
 
   /// The body of an operation on several disks, run under the locks of all their families.
   @FunctionalInterface
   public interface OnDisks<T> {
-    T run(List<Resolver.Found> found) throws IOException;
+    T run(List<ResolvedDisk> found) throws IOException;
   }
 
   /// Runs an operation under the exclusive locks of these disks' families. The locks are taken in
@@ -170,11 +171,11 @@ public final class OperationRunner {
 
   /// Like [#onDisks], but also while another program migrates their VM.
   public <T> T onMigratingDisks(List<DiskAddress> addresses, OnDisks<T> action) {
-    return asOneLook(() -> {
+    return withCachedRows(() -> {
       while (true) {
-        List<Resolver.Found> disks = present(addresses);
-        Map<UUID, PoolSite> families = new TreeMap<>();
-        disks.forEach(found -> families.put(found.disk().family(), found.site()));
+        List<ResolvedDisk> disks = present(addresses);
+        Map<UUID, PoolDirectory> families = new TreeMap<>();
+        disks.forEach(found -> families.put(found.disk().family(), found.poolDir()));
         Optional<T> done =
             retryWhileLocked(
                 families,
@@ -190,22 +191,23 @@ public final class OperationRunner {
     });
   }
 
-  private List<Resolver.Found> present(List<DiskAddress> addresses) throws IOException {
-    List<Resolver.Found> disks = new ArrayList<>();
+  private List<ResolvedDisk> present(List<DiskAddress> addresses) throws IOException {
+    List<ResolvedDisk> disks = new ArrayList<>();
     for (DiskAddress address : addresses) {
       disks.add(resolver.disk(address));
-      disks.getLast().site().requirePresent();
-      context.rows().requireWritable(disks.getLast().site());
+      disks.getLast().poolDir().requirePresent();
+      context.rows().requireWritable(disks.getLast().poolDir());
     }
     return disks;
   }
 
-  private static Set<Object> ids(List<Resolver.Found> disks) {
+  private static Set<Object> ids(List<ResolvedDisk> disks) {
     return disks.stream().map(disk -> disk.disk().id()).collect(Collectors.toSet());
   }
 
-  private <T> T locked(Deque<Map.Entry<UUID, PoolSite>> left, InFamily<T> work) throws IOException {
-    Map.Entry<UUID, PoolSite> next = left.poll();
+  private <T> T locked(Deque<Map.Entry<UUID, PoolDirectory>> left, InFamily<T> work)
+      throws IOException {
+    Map.Entry<UUID, PoolDirectory> next = left.poll();
     if (next == null) {
       return work.run();
     }
@@ -216,14 +218,14 @@ public final class OperationRunner {
 
   /// Returns empty if a disk moved to another family before all locks were acquired.
   private <T> Optional<T> inFamilies(
-      Map<UUID, PoolSite> families, List<Resolver.Found> disks, OnDisks<T> action)
+      Map<UUID, PoolDirectory> families, List<ResolvedDisk> disks, OnDisks<T> action)
       throws IOException {
     disks.forEach(attached::requireThisHost);
-    for (Map.Entry<UUID, PoolSite> family : families.entrySet()) {
+    for (Map.Entry<UUID, PoolDirectory> family : families.entrySet()) {
       journal.recover(family.getValue(), family.getKey(), ids(disks));
     }
-    List<Resolver.Found> now = new ArrayList<>();
-    for (Resolver.Found disk : disks) {
+    List<ResolvedDisk> now = new ArrayList<>();
+    for (ResolvedDisk disk : disks) {
       now.add(resolver.again(disk.disk().id(), DiskAddress.parse(disk.address())));
       if (!now.getLast().disk().family().equals(disk.disk().family())) {
         return Optional.empty();
@@ -235,12 +237,12 @@ public final class OperationRunner {
   }
 
   /// Resolves a disk for a read-only caller, without waiting for locks.
-  public Resolver.Found look(DiskAddress address) {
-    Resolver.Found found = resolver.disk(address);
-    if (!journal.hasIntents(found.site(), found.disk().family())) {
+  public ResolvedDisk look(DiskAddress address) {
+    ResolvedDisk found = resolver.disk(address);
+    if (!journal.hasIntents(found.poolDir(), found.disk().family())) {
       return found;
     }
-    journal.mark(found.site());
+    journal.mark(found.poolDir());
     return resolver.disk(address);
   }
 
@@ -257,21 +259,21 @@ public final class OperationRunner {
   private <T> T opening(DiskAddress address, boolean readOnly, OnDisk<T> opening) {
     return Problems.guard(() -> {
       while (true) {
-        Resolver.Found found = readOnly ? look(address) : resolver.disk(address);
-        PoolSite site = found.site();
-        site.requirePresent();
+        ResolvedDisk found = readOnly ? look(address) : resolver.disk(address);
+        PoolDirectory poolDir = found.poolDir();
+        poolDir.requirePresent();
         UUID family = found.disk().family();
-        if (!readOnly && journal.hasIntents(site, family)) {
-          try (PoolLocks.Held _ = context.locks().exclusive(site, family)) {
-            journal.recover(site, family, Set.of(found.disk().id()));
+        if (!readOnly && journal.hasIntents(poolDir, family)) {
+          try (PoolLocks.Held _ = context.locks().exclusive(poolDir, family)) {
+            journal.recover(poolDir, family, Set.of(found.disk().id()));
           }
         }
         Optional<T> done =
             retryWhileLocked(
-                site,
+                poolDir,
                 family,
                 () -> {
-                  try (PoolLocks.Held _ = context.locks().shared(site, family)) {
+                  try (PoolLocks.Held _ = context.locks().shared(poolDir, family)) {
                     return inFamily(family, resolver.again(found.disk().id(), address), opening);
                   }
                 });
@@ -283,19 +285,19 @@ public final class OperationRunner {
   }
 
   /// Returns empty if the disk moved to another family before the lock was acquired.
-  private static <T> Optional<T> inFamily(UUID family, Resolver.Found found, OnDisk<T> action)
+  private static <T> Optional<T> inFamily(UUID family, ResolvedDisk found, OnDisk<T> action)
       throws IOException {
     return found.disk().family().equals(family) ? Optional.of(action.run(found)) : Optional.empty();
   }
 
   /// Retries an action while a job or a server briefly holds an image lock. A job that merges into
   /// an active layer locks it as a VM would, but yields on request.
-  private <T> T retryWhileLocked(PoolSite site, UUID family, InFamily<T> action)
+  private <T> T retryWhileLocked(PoolDirectory poolDir, UUID family, InFamily<T> action)
       throws IOException {
-    return retryWhileLocked(Map.of(family, site), action);
+    return retryWhileLocked(Map.of(family, poolDir), action);
   }
 
-  private <T> T retryWhileLocked(Map<UUID, PoolSite> families, InFamily<T> action)
+  private <T> T retryWhileLocked(Map<UUID, PoolDirectory> families, InFamily<T> action)
       throws IOException {
     long attempts = Math.max(2, context.config().lockWait().dividedBy(STEP));
     boolean asked = false;
@@ -307,7 +309,7 @@ public final class OperationRunner {
       } catch (ImageInUseException e) {
         boolean beginning = false;
         List<ServingWriter.Status> servers = new ArrayList<>();
-        for (Map.Entry<UUID, PoolSite> each : families.entrySet()) {
+        for (Map.Entry<UUID, PoolDirectory> each : families.entrySet()) {
           beginning |= jobs.isBeginning(each.getValue().row().id(), each.getKey());
           asked |= jobs.standAside(each.getValue().row().id(), each.getKey());
           servers.addAll(writers.statuses(each.getValue().row().id()));
@@ -325,12 +327,12 @@ public final class OperationRunner {
   }
 
   /// Runs the creation of a disk under the lock of its new family.
-  public <T> T inPool(PoolSite site, UUID family, InFamily<T> creation) throws IOException {
-    site.requirePresent();
-    context.rows().requireWritable(site);
-    Layers.requireAny(context, site);
-    journal.recoverUnborn(site);
-    try (PoolLocks.Held _ = context.locks().exclusive(site, family)) {
+  public <T> T inPool(PoolDirectory poolDir, UUID family, InFamily<T> creation) throws IOException {
+    poolDir.requirePresent();
+    context.rows().requireWritable(poolDir);
+    Layers.requireAny(context, poolDir);
+    journal.recoverUnborn(poolDir);
+    try (PoolLocks.Held _ = context.locks().exclusive(poolDir, family)) {
       return creation.run();
     }
   }

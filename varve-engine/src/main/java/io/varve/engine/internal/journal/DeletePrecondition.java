@@ -5,7 +5,7 @@ import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.JobWaitException;
 import io.varve.engine.internal.pool.LayerFiles;
-import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.pool.UnknownReaders;
 import io.varve.image.ImageException;
 import io.varve.image.WrongFormatException;
@@ -23,22 +23,22 @@ import org.jspecify.annotations.Nullable;
 /// check is kept, because another file may read it; `doctor` reports it.
 public final class DeletePrecondition {
   private final Context context;
-  private final PoolSite site;
+  private final PoolDirectory poolDir;
   private final boolean late;
   private @Nullable UnknownReaders readers;
 
   /// @param late true if the operation's own check for unknown readers is out of date
-  DeletePrecondition(Context context, PoolSite site, boolean late) {
+  DeletePrecondition(Context context, PoolDirectory poolDir, boolean late) {
     this.context = context;
-    this.site = site;
+    this.poolDir = poolDir;
     this.late = late;
   }
 
   /// Refuses to punch holes in a family while an unlisted file reads one of its layers. That file
   /// may see data that all known disks hide.
-  public static void requireUnread(Context context, PoolSite site, Collection<LayerRow> family)
-      throws IOException {
-    UnknownReaders readers = UnknownReaders.of(context, site);
+  public static void requireUnread(
+      Context context, PoolDirectory poolDir, Collection<LayerRow> family) throws IOException {
+    UnknownReaders readers = UnknownReaders.of(context, poolDir);
     for (LayerRow row : family) {
       if (readers.read(row.id())) {
         throw JobWaitException.blocked(readers.why(row.id()) + ". " + readers.cure(row.id()));
@@ -48,12 +48,12 @@ public final class DeletePrecondition {
 
   /// Like [#requireUnread], and the file must still be the listed frozen layer.
   public static void requirePunchable(
-      Context context, PoolSite site, Collection<LayerRow> family, LayerRow layer)
+      Context context, PoolDirectory poolDir, Collection<LayerRow> family, LayerRow layer)
       throws IOException {
-    requireUnread(context, site, family);
-    Path file = site.file(layer);
+    requireUnread(context, poolDir, family);
+    Path file = poolDir.file(layer);
     if (!Files.exists(file)
-        || !new DeletePrecondition(context, site, false).mayDelete(file, layer.id(), false)) {
+        || !new DeletePrecondition(context, poolDir, false).mayDelete(file, layer.id(), false)) {
       throw JobWaitException.blocked(
           file + " is not the frozen layer that the metadata lists. Rescan the pool");
     }
@@ -91,7 +91,7 @@ public final class DeletePrecondition {
 
   private boolean isRead(UUID layer) throws IOException {
     if (readers == null) {
-      readers = UnknownReaders.of(context, site);
+      readers = UnknownReaders.of(context, poolDir);
     }
     return readers.read(layer);
   }

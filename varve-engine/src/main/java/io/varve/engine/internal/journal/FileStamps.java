@@ -5,7 +5,7 @@ import io.varve.engine.CancelledException;
 import io.varve.engine.VarveException;
 import io.varve.engine.catalog.CatalogTx;
 import io.varve.engine.internal.pool.Context;
-import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.row.RowTable;
 import io.varve.engine.internal.row.RowType;
 import java.io.IOException;
@@ -26,7 +26,7 @@ import java.util.concurrent.TimeUnit;
 ///
 /// Varve renews the stamps after its own changes, so that a hold or a merge does not make the next
 /// upkeep read a large base. A renewal that is missed, as after a crash, costs one verification.
-public record FileStamps(Context context, PoolSite site) {
+public record FileStamps(Context context, PoolDirectory poolDir) {
   private static final RowType<Stamp> ROWS =
       RowType.of(
           "file-stamp",
@@ -41,7 +41,8 @@ public record FileStamps(Context context, PoolSite site) {
   public Stamp actual(UUID layer) throws IOException {
     try {
       BasicFileAttributes file =
-          Files.readAttributes(site.file(PoolSite.fileName(layer)), BasicFileAttributes.class);
+          Files.readAttributes(
+              poolDir.file(PoolDirectory.fileName(layer)), BasicFileAttributes.class);
       return new Stamp(layer, file.size(), file.lastModifiedTime().to(TimeUnit.NANOSECONDS));
     } catch (NoSuchFileException _) {
       return new Stamp(layer, -1, 0);
@@ -49,14 +50,14 @@ public record FileStamps(Context context, PoolSite site) {
   }
 
   public Optional<Stamp> recorded(UUID layer) {
-    return context.read(tx -> ROWS.in(tx, site.row().id()).get(layer));
+    return context.read(tx -> ROWS.in(tx, poolDir.row().id()).get(layer));
   }
 
   /// The stamps of those layers that have one, read in one transaction.
   public Map<UUID, Stamp> recorded(Collection<UUID> layers) {
     Map<UUID, Stamp> stamps = new HashMap<>();
     context.read(tx -> {
-      RowTable<Stamp> rows = ROWS.in(tx, site.row().id());
+      RowTable<Stamp> rows = ROWS.in(tx, poolDir.row().id());
       layers.forEach(layer -> rows.get(layer).ifPresent(stamp -> stamps.put(layer, stamp)));
       return true;
     });
@@ -64,18 +65,18 @@ public record FileStamps(Context context, PoolSite site) {
   }
 
   public void put(CatalogTx tx, Stamp stamp) {
-    ROWS.in(tx, site.row().id()).put(stamp);
+    ROWS.in(tx, poolDir.row().id()).put(stamp);
   }
 
   /// Has a layer verified again, although its file is unchanged.
   public void outdate(CatalogTx tx, UUID layer) {
-    ROWS.in(tx, site.row().id())
+    ROWS.in(tx, poolDir.row().id())
         .get(layer)
         .ifPresent(old -> put(tx, new Stamp(layer, old.size, 0)));
   }
 
   public void delete(CatalogTx tx, UUID layer) {
-    ROWS.in(tx, site.row().id()).delete(layer);
+    ROWS.in(tx, poolDir.row().id()).delete(layer);
   }
 
   /// Begins a change that keeps the content of layers. Checks their stamps first, because renewing

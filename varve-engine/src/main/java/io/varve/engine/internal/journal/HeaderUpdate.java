@@ -5,7 +5,7 @@ import io.varve.engine.DamagedException;
 import io.varve.engine.internal.pool.ChainIndexes;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.LayerFiles;
-import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.pool.Problems;
 import io.varve.image.ImageException;
 import io.varve.image.ImageInUseException;
@@ -24,7 +24,7 @@ import org.jspecify.annotations.Nullable;
 final class HeaderUpdate {
   private final ChainIndexes indexes;
   private final FileStamps stamps;
-  private final PoolSite site;
+  private final PoolDirectory poolDir;
   private final UUID family;
   private final List<UUID> layers;
   private final boolean mayBeInUse;
@@ -34,10 +34,11 @@ final class HeaderUpdate {
   private FileStamps.@Nullable Change stamped;
 
   /// @param mayBeInUse skip layers that another process has open, and damaged or missing ones
-  HeaderUpdate(Context context, PoolSite site, UUID family, List<UUID> layers, boolean mayBeInUse) {
+  HeaderUpdate(
+      Context context, PoolDirectory poolDir, UUID family, List<UUID> layers, boolean mayBeInUse) {
     this.indexes = new ChainIndexes(context);
-    this.stamps = new FileStamps(context, site);
-    this.site = site;
+    this.stamps = new FileStamps(context, poolDir);
+    this.poolDir = poolDir;
     this.family = family;
     this.layers = layers;
     this.mayBeInUse = mayBeInUse;
@@ -45,7 +46,7 @@ final class HeaderUpdate {
 
   void begin() throws IOException {
     stamped = stamps.before(layers);
-    change = indexes.before(site, family, layers);
+    change = indexes.before(poolDir, family, layers);
   }
 
   void to(UUID layer, UnaryOperator<VarveIdentity> label) throws IOException {
@@ -88,6 +89,6 @@ final class HeaderUpdate {
   }
 
   private Path file(UUID layer) {
-    return site.file(PoolSite.fileName(layer));
+    return poolDir.file(PoolDirectory.fileName(layer));
   }
 }

@@ -5,7 +5,7 @@ import io.varve.engine.catalog.CatalogTx;
 import io.varve.engine.catalog.IntentRow;
 import io.varve.engine.catalog.PoolRow;
 import io.varve.engine.internal.pool.Context;
-import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.PoolDirectory;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
@@ -21,7 +21,7 @@ public final class IntentGroup {
   private static final String FINISH = "finish";
 
   /// The intent of a disk that has not been recovered yet.
-  public record Left(PoolSite site, IntentRow row, Args args) {}
+  public record Left(PoolDirectory poolDir, IntentRow row, Args args) {}
 
   /// Decides by inspecting the files of all disks.
   @FunctionalInterface
@@ -71,7 +71,7 @@ public final class IntentGroup {
     }
     for (Left each : left) {
       // If the file system is not mounted, every file would seem never to have been created.
-      each.site.requirePresent();
+      each.poolDir.requirePresent();
     }
     boolean forward = decider.forward(left);
     decide(forward, annotator);
@@ -106,7 +106,7 @@ public final class IntentGroup {
       for (IntentRow row : tx.intents(pool.id())) {
         Args args = Args.decode(row.args());
         if (row.verb().equals(operation) && key.hasSame("group", args)) {
-          left.add(new Left(new PoolSite(pool), row, args));
+          left.add(new Left(new PoolDirectory(pool), row, args));
         }
       }
     }

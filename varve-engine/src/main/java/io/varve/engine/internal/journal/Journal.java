@@ -11,8 +11,8 @@ import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.EngineCall;
 import io.varve.engine.internal.pool.Fence;
 import io.varve.engine.internal.pool.LocalIntents;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.pool.PoolLocks;
-import io.varve.engine.internal.pool.PoolSite;
 import io.varve.engine.internal.pool.Problems;
 import io.varve.image.ImageException;
 import io.varve.image.ImageInUseException;
@@ -50,9 +50,9 @@ public final class Journal {
 
   private void recordLocally(Part part, JournaledOperation operation, IntentRow row)
       throws IOException {
-    if (part.site().virtual() && operation.reachesOut()) {
+    if (part.poolDir().virtual() && operation.reachesOut()) {
       localIntents.note(row.id(), row.args());
-    } else if (part.site().virtual() && part.args().textOrNull("vm") != null) {
+    } else if (part.poolDir().virtual() && part.args().textOrNull("vm") != null) {
       // No flush is needed: a VM does not survive a crash of its host.
       localIntents.mark(row.id());
     }
@@ -64,9 +64,9 @@ public final class Journal {
 
   /// Reads the arguments that refer to files or VMs outside the pool from the home, because the
   /// pool is not trusted with them; see [LocalIntents].
-  private Intent trusted(PoolSite site, JournaledOperation operation, IntentRow row)
+  private Intent trusted(PoolDirectory poolDir, JournaledOperation operation, IntentRow row)
       throws IOException {
-    if (!site.virtual()) {
+    if (!poolDir.virtual()) {
       return Intent.of(row);
     }
     String recorded = localIntents.args(row.id());
@@ -77,7 +77,7 @@ public final class Journal {
             "'%s' was started from another home, and refers to files outside the pool"
                 .formatted(row.verb()),
             "The user who started it must complete it or roll it back: varve doctor %s --fix."
-                .formatted(site.row().name()));
+                .formatted(poolDir.row().name()));
       }
       return Intent.of(row.withArgs(recorded));
     }
@@ -89,7 +89,7 @@ public final class Journal {
   }
 
   /// The part of an operation that concerns one disk.
-  public record Part(PoolSite site, UUID family, Args args) {}
+  public record Part(PoolDirectory poolDir, UUID family, Args args) {}
 
   /// The body of an operation. It receives the stored intents in the order of the parts.
   @FunctionalInterface
@@ -117,7 +117,7 @@ public final class Journal {
     } catch (IOException | RuntimeException e) {
       requireLocksAfter(e);
       for (int i = 0; i < rows.size(); i++) {
-        recoverAfter(e, operation, parts.get(i).site(), rows.get(i));
+        recoverAfter(e, operation, parts.get(i).poolDir(), rows.get(i));
       }
       throw e;
     }
@@ -137,7 +137,7 @@ public final class Journal {
     IntentRow row =
         new IntentRow(
             context.newId(),
-            part.site().row().id(),
+            part.poolDir().row().id(),
             part.family(),
             operation.name(),
             part.args().encode(),
@@ -147,11 +147,11 @@ public final class Journal {
   }
 
   private void recoverAfter(
-      Exception failure, JournaledOperation operation, PoolSite site, IntentRow row) {
+      Exception failure, JournaledOperation operation, PoolDirectory poolDir, IntentRow row) {
     try {
       IntentRow current = reread(row);
       if (current != null) {
-        operation.recover(site, Intent.of(current), false);
+        operation.recover(poolDir, Intent.of(current), false);
       }
     } catch (IOException | RuntimeException e) {
       failure.addSuppressed(e);
@@ -172,18 +172,18 @@ public final class Journal {
   }
 
   /// Recovers the interrupted operations of a family. The caller holds its exclusive lock.
-  public void recover(PoolSite site, UUID family) throws IOException {
-    recover(site, family, Set.of());
+  public void recover(PoolDirectory poolDir, UUID family) throws IOException {
+    recover(poolDir, family, Set.of());
   }
 
-  /// Like [#recover(PoolSite, UUID)], for a command that names some disks or a VM; see
+  /// Like [#recover(PoolDirectory, UUID)], for a command that names some disks or a VM; see
   /// [EngineCall#naming].
-  public void recover(PoolSite site, UUID family, Set<Object> named) throws IOException {
+  public void recover(PoolDirectory poolDir, UUID family, Set<Object> named) throws IOException {
     EngineCall.naming(
         named,
         () -> {
-          for (IntentRow row : context.read(tx -> tx.intents(site.row().id(), family))) {
-            recover(site, row);
+          for (IntentRow row : context.read(tx -> tx.intents(poolDir.row().id(), family))) {
+            recover(poolDir, row);
           }
           return true;
         });
@@ -202,8 +202,8 @@ public final class Journal {
 
   /// Recovers the operations that were creating a disk, whose family no other operation would lock.
   /// Skips those that are still running.
-  public void recoverUnborn(PoolSite site) throws IOException {
-    recoverIdle(site, row -> is(row, JournaledOperation::makesFamily));
+  public void recoverUnborn(PoolDirectory poolDir) throws IOException {
+    recoverIdle(poolDir, row -> is(row, JournaledOperation::makesFamily));
   }
 
   /// True for an entry that cannot be recovered under the lock of the whole pool.
@@ -213,17 +213,17 @@ public final class Journal {
 
   /// Recovers the interrupted operations of a pool before work on all its layers, whose rows may
   /// name files that are already gone. Skips those that are still running.
-  public void recoverAll(PoolSite site) throws IOException {
-    recoverIdle(site, _ -> true);
+  public void recoverAll(PoolDirectory poolDir) throws IOException {
+    recoverIdle(poolDir, _ -> true);
   }
 
-  private void recoverIdle(PoolSite site, Predicate<IntentRow> wanted) throws IOException {
+  private void recoverIdle(PoolDirectory poolDir, Predicate<IntentRow> wanted) throws IOException {
     List<IntentRow> rows =
-        context.read(tx -> tx.intents(site.row().id()).stream().filter(wanted).toList());
+        context.read(tx -> tx.intents(poolDir.row().id()).stream().filter(wanted).toList());
     for (IntentRow row : rows) {
-      try (PoolLocks.Held held = context.locks().tryExclusive(site, row.family())) {
+      try (PoolLocks.Held held = context.locks().tryExclusive(poolDir, row.family())) {
         if (held != null) {
-          recover(site, row.family());
+          recover(poolDir, row.family());
         }
       } catch (BusyException | DamagedException | ImageInUseException e) {
         // Another home or an administrator must recover it, and it blocks nothing.
@@ -240,13 +240,13 @@ public final class Journal {
 
   /// Marks the interrupted operations of a pool for a read-only command ([EngineCall#unfinished]),
   /// without recovering them.
-  public void mark(PoolSite site) {
-    intentsByFamily(site)
+  public void mark(PoolDirectory poolDir) {
+    intentsByFamily(poolDir)
         .forEach((family, rows) -> {
           try {
-            site.requirePresent();
-            if (!context.locks().isTaken(site, family)) {
-              mark(rows, interrupted(site, rows.getFirst()));
+            poolDir.requirePresent();
+            if (!context.locks().isTaken(poolDir, family)) {
+              mark(rows, interrupted(poolDir, rows.getFirst()));
             }
           } catch (IOException | RuntimeException e) {
             mark(rows, Problems.of(e));
@@ -254,28 +254,28 @@ public final class Journal {
         });
   }
 
-  private static VarveException interrupted(PoolSite site, IntentRow row) {
+  private static VarveException interrupted(PoolDirectory poolDir, IntentRow row) {
     return new BusyException(
         ProblemCode.BUSY,
         row.verb(),
         ("The next operation on it completes it or rolls it back, as does varve doctor"
                 + " %s --fix.")
-            .formatted(site.row().name()));
+            .formatted(poolDir.row().name()));
   }
 
   /// Recovers the interrupted operations on a VM whose locks are free, and marks the others.
   ///
   /// @param layers those that the VM has open, because another home may know it by another name
-  public void settle(PoolSite site, String vm, Set<UUID> layers) {
-    mark(site);
-    intentsByFamily(site)
+  public void settle(PoolDirectory poolDir, String vm, Set<UUID> layers) {
+    mark(poolDir);
+    intentsByFamily(poolDir)
         .forEach((family, rows) -> {
           if (rows.stream().noneMatch(row -> vm.equals(vmOf(row)) || names(row, layers))) {
             return;
           }
-          try (PoolLocks.Held held = context.locks().tryExclusive(site, family)) {
+          try (PoolLocks.Held held = context.locks().tryExclusive(poolDir, family)) {
             if (held != null) {
-              recover(site, family, Set.of(vm));
+              recover(poolDir, family, Set.of(vm));
             }
           } catch (IOException | RuntimeException e) {
             // Its files may be in use, or its file system unavailable.
@@ -288,8 +288,8 @@ public final class Journal {
     return layers.stream().anyMatch(layer -> row.args().contains(layer.toString()));
   }
 
-  private Map<UUID, List<IntentRow>> intentsByFamily(PoolSite site) {
-    return context.read(tx -> tx.intents(site.row().id())).stream()
+  private Map<UUID, List<IntentRow>> intentsByFamily(PoolDirectory poolDir) {
+    return context.read(tx -> tx.intents(poolDir.row().id())).stream()
         .collect(Collectors.groupingBy(IntentRow::family, LinkedHashMap::new, Collectors.toList()));
   }
 
@@ -314,7 +314,7 @@ public final class Journal {
 
   /// Recovers one entry, if it still exists. The caller holds the lock of its family or of the
   /// pool.
-  public void recover(PoolSite site, IntentRow entry) throws IOException {
+  public void recover(PoolDirectory poolDir, IntentRow entry) throws IOException {
     IntentRow row = reread(entry);
     if (row == null) {
       return;
@@ -327,30 +327,31 @@ public final class Journal {
               + row.verb(),
           "Use the newer version that wrote it.");
     }
-    if (operation.locksOtherFamilies() && Fence.isPoolHeld(site)) {
+    if (operation.locksOtherFamilies() && Fence.isPoolHeld(poolDir)) {
       throw new BusyException(
           ProblemCode.BUSY,
           "'%s' cannot be recovered while the whole pool is locked".formatted(row.verb()),
-          "Run in the home that started it: varve doctor %s --fix.".formatted(site.row().name()));
+          "Run in the home that started it: varve doctor %s --fix."
+              .formatted(poolDir.row().name()));
     }
     try {
       if (operation.waitsForItsOwn() && !isNamedByCaller(row)) {
         return;
       }
-      operation.recover(site, trusted(site, operation, row), true);
+      operation.recover(poolDir, trusted(poolDir, operation, row), true);
     } catch (IllegalStateException | IllegalArgumentException e) {
       throw new DamagedException(
           ProblemCode.CATALOG,
           "the journal of pool '%s' has an invalid entry for '%s': %s"
-              .formatted(site.row().name(), row.verb(), e.getMessage()),
-          "Rebuild the metadata: varve pool rescan " + site.row().name() + ".",
+              .formatted(poolDir.row().name(), row.verb(), e.getMessage()),
+          "Rebuild the metadata: varve pool rescan " + poolDir.row().name() + ".",
           e);
     }
     localIntents.forget(row.id());
     Intent intent = Intent.of(row);
     if (operation.recoversAllDisks()
         && intent.args().textOrNull("group") != null
-        && !Fence.isPoolHeld(site)) {
+        && !Fence.isPoolHeld(poolDir)) {
       for (IntentGroup.Left other : new IntentGroup(context, intent).left()) {
         recoverUnlessLocked(other);
       }
@@ -360,10 +361,11 @@ public final class Journal {
   /// Skips a disk whose family is locked, because the holder of that lock recovers it.
   private void recoverUnlessLocked(IntentGroup.Left disk) {
     try {
-      disk.site().requirePresent();
-      try (PoolLocks.Held held = context.locks().tryExclusive(disk.site(), disk.row().family())) {
+      disk.poolDir().requirePresent();
+      try (PoolLocks.Held held =
+          context.locks().tryExclusive(disk.poolDir(), disk.row().family())) {
         if (held != null) {
-          recover(disk.site(), disk.row());
+          recover(disk.poolDir(), disk.row());
         }
       }
     } catch (IOException | VarveException e) {
@@ -371,7 +373,7 @@ public final class Journal {
     }
   }
 
-  public boolean hasIntents(PoolSite site, UUID family) {
-    return context.read(tx -> !tx.intents(site.row().id(), family).isEmpty());
+  public boolean hasIntents(PoolDirectory poolDir, UUID family) {
+    return context.read(tx -> !tx.intents(poolDir.row().id(), family).isEmpty());
   }
 }

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.journal;
 
-import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.PoolDirectory;
 import java.io.IOException;
 
 /// An operation of several idempotent steps. Its intent is journaled before it touches a file, and
@@ -43,5 +43,5 @@ public interface JournaledOperation {
   ///
   /// @param crashed true if the operation's process died or lost its lock. False if it failed or
   ///   was cancelled; a rollback is then preferred if both are possible
-  void recover(PoolSite site, Intent intent, boolean crashed) throws IOException;
+  void recover(PoolDirectory poolDir, Intent intent, boolean crashed) throws IOException;
 }

@@ -2,7 +2,7 @@
 package io.varve.engine.internal.journal;
 
 import io.varve.engine.internal.pool.Context;
-import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.PoolDirectory;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
@@ -51,8 +51,8 @@ public abstract class StepListOperation<I extends Record> implements JournaledOp
     }
 
     @Override
-    public void recover(PoolSite site, Intent intent, boolean crashed) throws IOException {
-      operation.recover(site, intent, crashed);
+    public void recover(PoolDirectory poolDir, Intent intent, boolean crashed) throws IOException {
+      operation.recover(poolDir, intent, crashed);
     }
   }
 
@@ -60,21 +60,21 @@ public abstract class StepListOperation<I extends Record> implements JournaledOp
   protected abstract void list(Steps steps, I intent) throws IOException;
 
   /// Runs the operation. The caller holds the family's lock.
-  protected final Steps run(PoolSite site, UUID family, I it) throws IOException {
-    return run(site, family, it, _ -> {});
+  protected final Steps run(PoolDirectory poolDir, UUID family, I it) throws IOException {
+    return run(poolDir, family, it, _ -> {});
   }
 
-  /// Like [#run(PoolSite, UUID, Record)], with initial steps that need open files.
+  /// Like [#run(PoolDirectory, UUID, Record)], with initial steps that need open files.
   ///
   /// @param first adds those steps, which recovery never repeats
-  protected final Steps run(PoolSite site, UUID family, I it, Consumer<Steps> first)
+  protected final Steps run(PoolDirectory poolDir, UUID family, I it, Consumer<Steps> first)
       throws IOException {
-    return run(this, List.of(part(site, family, it)), _ -> it, first).getFirst();
+    return run(this, List.of(part(poolDir, family, it)), _ -> it, first).getFirst();
   }
 
   /// The part of an operation on several disks that concerns one of them.
-  protected final Journal.Part part(PoolSite site, UUID family, I it) {
-    return new Journal.Part(site, family, args(it));
+  protected final Journal.Part part(PoolDirectory poolDir, UUID family, I it) {
+    return new Journal.Part(poolDir, family, args(it));
   }
 
   /// Runs the operation on several disks. The caller holds the locks of all their families.
@@ -96,11 +96,11 @@ public abstract class StepListOperation<I extends Record> implements JournaledOp
         as,
         parts,
         intents -> {
-          Steps forAll = Steps.of(context, name, parts.getFirst().site(), intents.getFirst());
+          Steps forAll = Steps.of(context, name, parts.getFirst().poolDir(), intents.getFirst());
           first.accept(forAll);
           List<Steps> all = new ArrayList<>();
           for (int i = 0; i < intents.size(); i++) {
-            all.add(Steps.of(context, name, parts.get(i).site(), intents.get(i)));
+            all.add(Steps.of(context, name, parts.get(i).poolDir(), intents.get(i)));
             list(all.getLast(), what.apply(intents.get(i)));
           }
           try {
@@ -115,8 +115,8 @@ public abstract class StepListOperation<I extends Record> implements JournaledOp
   }
 
   /// Defers the operation to the next one that names the disk or its VM.
-  protected final void leave(PoolSite site, UUID family, I it) throws IOException {
-    journal.leave(this, part(site, family, it));
+  protected final void leave(PoolDirectory poolDir, UUID family, I it) throws IOException {
+    journal.leave(this, part(poolDir, family, it));
   }
 
   /// Encodes the record for the journal.
@@ -129,8 +129,8 @@ public abstract class StepListOperation<I extends Record> implements JournaledOp
   }
 
   @Override
-  public void recover(PoolSite site, Intent intent, boolean crashed) throws IOException {
-    Steps steps = Steps.ofRecovery(context, name, site, intent, crashed);
+  public void recover(PoolDirectory poolDir, Intent intent, boolean crashed) throws IOException {
+    Steps steps = Steps.ofRecovery(context, name, poolDir, intent, crashed);
     list(steps, read(intent));
     steps.recover();
   }

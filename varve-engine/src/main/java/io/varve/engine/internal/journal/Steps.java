@@ -10,8 +10,8 @@ import io.varve.engine.internal.pool.ChainIndexes;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.Fence;
 import io.varve.engine.internal.pool.LayerFiles;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.pool.PoolLocks;
-import io.varve.engine.internal.pool.PoolSite;
 import io.varve.engine.internal.pool.SetAside;
 import io.varve.image.qcow2.format.VarveIdentity;
 import io.varve.image.storage.Directories;
@@ -63,7 +63,7 @@ public final class Steps {
 
   private final Context context;
   private final String operation;
-  private final PoolSite site;
+  private final PoolDirectory poolDir;
   private final Intent intent;
   private final boolean recovering;
   private final boolean crashed;
@@ -85,32 +85,32 @@ public final class Steps {
   private Steps(
       Context context,
       String operation,
-      PoolSite site,
+      PoolDirectory poolDir,
       Intent intent,
       boolean recovering,
       boolean crashed) {
     this.context = context;
     this.operation = operation;
-    this.site = site;
+    this.poolDir = poolDir;
     this.intent = intent;
     this.recovering = recovering;
     this.crashed = crashed;
-    this.precondition = new DeletePrecondition(context, site, recovering);
+    this.precondition = new DeletePrecondition(context, poolDir, recovering);
   }
 
   /// An empty list for the operation's first run.
-  static Steps of(Context context, String operation, PoolSite site, Intent intent) {
-    return new Steps(context, operation, site, intent, false, false);
+  static Steps of(Context context, String operation, PoolDirectory poolDir, Intent intent) {
+    return new Steps(context, operation, poolDir, intent, false, false);
   }
 
   /// An empty list for the recovery of an operation that was interrupted or failed.
   static Steps ofRecovery(
-      Context context, String operation, PoolSite site, Intent intent, boolean crashed) {
-    return new Steps(context, operation, site, intent, true, crashed);
+      Context context, String operation, PoolDirectory poolDir, Intent intent, boolean crashed) {
+    return new Steps(context, operation, poolDir, intent, true, crashed);
   }
 
-  public PoolSite site() {
-    return site;
+  public PoolDirectory poolDir() {
+    return poolDir;
   }
 
   /// The arguments as the journal stores them.
@@ -124,7 +124,7 @@ public final class Steps {
 
   /// The fence of the family's lock, through which steps publish and delete files.
   public Fence fence() {
-    return Fence.of(site, family());
+    return Fence.of(poolDir, family());
   }
 
   /// The intents of all disks of the operation.
@@ -143,7 +143,7 @@ public final class Steps {
   }
 
   public Path file(UUID layer) {
-    return site.file(PoolSite.fileName(layer));
+    return poolDir.file(PoolDirectory.fileName(layer));
   }
 
   /// The number of layers that [#relabelUnlessOpen] skipped.
@@ -249,7 +249,7 @@ public final class Steps {
       UnaryOperator<VarveIdentity> change,
       UnaryOperator<VarveIdentity> undo,
       boolean mayBeInUse) {
-    HeaderUpdate relabel = new HeaderUpdate(context, site, family(), layers, mayBeInUse);
+    HeaderUpdate relabel = new HeaderUpdate(context, poolDir, family(), layers, mayBeInUse);
     step(null, relabel::begin).onRollback(null, relabel::end);
     for (UUID layer : layers) {
       step(name, () -> relabel.to(layer, change)).onRollback(name, () -> relabel.back(layer, undo));
@@ -302,7 +302,7 @@ public final class Steps {
             }
           });
     }
-    return step(null, () -> Directories.flush(site.folder()));
+    return step(null, () -> Directories.flush(poolDir.folder()));
   }
 
   /// Returns true if [#unlink] would delete the file, and no process has written to it after a
@@ -332,7 +332,7 @@ public final class Steps {
     if (DeletePrecondition.isLayer(to, layer)
         && LayerFiles.identity(to).equals(LayerFiles.identity(from))) {
       // An interrupted rename has left the file with both names.
-      Directories.flush(site.folder());
+      Directories.flush(poolDir.folder());
       fence().delete(from);
       return;
     }
@@ -345,7 +345,7 @@ public final class Steps {
               .isPresent();
       Fence.setWritable(from, active);
       if (Files.exists(to)) {
-        new SetAside(site).take(to);
+        new SetAside(poolDir).take(to);
       }
     }
     fence().replace(from, to);
@@ -359,12 +359,12 @@ public final class Steps {
             () ->
                 parent.set(context.read(tx -> tx.layer(layer)).map(LayerRow::parent).orElse(null)))
         .parallelStep(
-            null, () -> new ChainIndexes(context).frozen(site, family(), layer, parent.get()));
+            null, () -> new ChainIndexes(context).frozen(poolDir, family(), layer, parent.get()));
   }
 
   /// Removes layers from the chain index that are deleted, or whose state is unknown.
   public Steps lost(List<UUID> layers) {
-    return step(null, () -> new ChainIndexes(context).lost(site, family(), layers));
+    return step(null, () -> new ChainIndexes(context).lost(poolDir, family(), layers));
   }
 
   /// Sets the final transaction, which also deletes the intent.
@@ -380,7 +380,7 @@ public final class Steps {
         () -> {
           PoolLocks locks = context.locks();
           try (PoolLocks.Held held =
-              recovering ? locks.tryExclusive(site, other) : locks.exclusive(site, other)) {
+              recovering ? locks.tryExclusive(poolDir, other) : locks.exclusive(poolDir, other)) {
             if (held == null) {
               throw new BusyException(
                   ProblemCode.BUSY,

@@ -6,7 +6,7 @@ import io.varve.engine.file.AtomicFile;
 import io.varve.engine.internal.attach.AttachmentRows;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.EngineCall;
-import io.varve.engine.internal.tree.Resolver;
+import io.varve.engine.internal.tree.ResolvedDisk;
 import io.varve.engine.serve.Attachment;
 import io.varve.engine.serve.DiskHost;
 import io.varve.engine.serve.ServerEndpoint;
@@ -116,7 +116,7 @@ public final class DiskWriters {
   }
 
   /// The server of this host that has attached a disk, or null.
-  public @Nullable String serverOf(Resolver.Found disk) {
+  public @Nullable String serverOf(ResolvedDisk disk) {
     Attachment row = rows.live(disk);
     return row != null && rows.isLocal(row) ? row.owner().server() : null;
   }

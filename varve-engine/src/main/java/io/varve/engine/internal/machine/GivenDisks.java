@@ -7,6 +7,7 @@ import io.varve.engine.RefusedException;
 import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.tree.Layers;
+import io.varve.engine.internal.tree.ResolvedDisk;
 import io.varve.engine.internal.tree.Resolver;
 import io.varve.engine.serve.DiskHost;
 import io.varve.engine.vm.GivenDisk;
@@ -36,19 +37,19 @@ public record GivenDisks(
 
   private DiskHost.Defined change(String vm, DiskAddress disk, Path socket, boolean served)
       throws IOException {
-    try (Runner runner = connect(vm)) {
-      StoredVm stored = runner.vm().stored();
+    try (VmSession session = connect(vm)) {
+      StoredVm stored = session.vm().stored();
       if (stored == null) {
         throw undefined(vm, served);
       }
       GivenDisk given = given(disk, socket);
       String device = served ? take(vm, stored, given) : stored.giveBack(given);
-      boolean running = runner.vm().state() != VmState.OFF;
+      boolean running = session.vm().state() != VmState.OFF;
       boolean pluggable =
           running
               && served
-              && !has(runner, given)
-              && (!given.isVhost() || runner.vm().sharesMemory());
+              && !has(session, given)
+              && (!given.isVhost() || session.vm().sharesMemory());
       return new DiskHost.Defined(device, running, pluggable);
     }
   }
@@ -84,13 +85,13 @@ public record GivenDisks(
   }
 
   /// True if the VM has the disk's file open, or has the disk over the other protocol.
-  private static boolean has(Runner runner, GivenDisk given) throws IOException {
-    if (runner.vm().served().stream()
+  private static boolean has(VmSession session, GivenDisk given) throws IOException {
+    if (session.vm().served().stream()
         .anyMatch(own -> own.name().equals(given.name()) && own.isVhost() != given.isVhost())) {
       return true;
     }
     for (Path file : given.files()) {
-      if (VmConnector.disk(runner, file).isPresent()) {
+      if (VmConnector.disk(session, file).isPresent()) {
         return true;
       }
     }
@@ -99,22 +100,22 @@ public record GivenDisks(
 
   /// Changes the definition first, so that a guest never has a disk that its next start lacks.
   public DiskHost.Given give(String vm, DiskAddress disk, Path socket) throws IOException {
-    try (Runner runner = connect(vm)) {
+    try (VmSession session = connect(vm)) {
       GivenDisk given = given(disk, socket);
-      StoredVm stored = runner.vm().stored();
+      StoredVm stored = session.vm().stored();
       if (stored == null) {
         return new DiskHost.Given(
-            runner.vm().plug(given),
+            session.vm().plug(given),
             true,
             null,
             "Its next start needs the options that are printed without --vm.");
       }
       String device = take(vm, stored, given);
-      if (runner.vm().state() == VmState.OFF) {
+      if (session.vm().state() == VmState.OFF) {
         return new DiskHost.Given(device, false, "the VM is off", "Start it.");
       }
       try {
-        return new DiskHost.Given(runner.vm().plug(given), true, null, null);
+        return new DiskHost.Given(session.vm().plug(given), true, null, null);
       } catch (NoAnswerException e) {
         throw e;
       } catch (VmException e) {
@@ -125,11 +126,11 @@ public record GivenDisks(
 
   /// Unplugs first, so that nothing changes if the guest keeps the disk.
   public DiskHost.Taken take(String vm, DiskAddress disk, Path socket) throws IOException {
-    try (Runner runner = connect(vm)) {
+    try (VmSession session = connect(vm)) {
       GivenDisk given = given(disk, socket);
-      StoredVm stored = runner.vm().stored();
-      boolean runs = runner.vm().state() != VmState.OFF;
-      String device = runs ? runner.vm().unplug(given) : null;
+      StoredVm stored = session.vm().stored();
+      boolean runs = session.vm().state() != VmState.OFF;
+      String device = runs ? session.vm().unplug(given) : null;
       return new DiskHost.Taken(device, stored == null ? null : stored.remove(given));
     } catch (VmGoneException e) {
       if (connector.catalog().find(vm).isEmpty()) {
@@ -140,7 +141,7 @@ public record GivenDisks(
   }
 
   /// Connects to the VM's hypervisor, even if requests for its disks go to the server.
-  private Runner connect(String vm) throws IOException {
+  private VmSession connect(String vm) throws IOException {
     RegisteredVm entry = connector.catalog().find(vm).orElse(null);
     if (entry == null) {
       return connectDomain(vm);
@@ -149,7 +150,7 @@ public record GivenDisks(
   }
 
   /// An unregistered name may be a libvirt domain, or a typing error.
-  private static Runner connectDomain(String vm) throws VmException {
+  private static VmSession connectDomain(String vm) throws VmException {
     try {
       return VmConnector.hypervisor(vm, LIBVIRT + vm);
     } catch (VmException e) {
@@ -163,17 +164,17 @@ public record GivenDisks(
 
   /// The disk as the server at this socket exports it.
   public GivenDisk given(DiskAddress disk, Path socket) {
-    Resolver.Found found = resolver.disk(disk);
+    ResolvedDisk found = resolver.disk(disk);
     LayerRow active = Layers.active(context, found.disk());
     List<LayerRow> chain =
-        found.site().virtual() ? context.read(tx -> Layers.chain(tx, active)) : List.of(active);
+        found.poolDir().virtual() ? context.read(tx -> Layers.chain(tx, active)) : List.of(active);
     List<Path> files =
         chain.stream()
             .filter(layer -> layer.disk().equals(found.disk().id()))
-            .map(found.site()::file)
+            .map(found.poolDir()::file)
             .toList();
     return new GivenDisk(
-        new DiskAddress(found.site().row().name(), found.disk().name(), null).toString(),
+        new DiskAddress(found.poolDir().row().name(), found.disk().name(), null).toString(),
         socket,
         files);
   }

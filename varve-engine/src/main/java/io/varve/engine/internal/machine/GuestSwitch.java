@@ -33,7 +33,7 @@ import org.jspecify.annotations.Nullable;
 /// A [GuestMarker] records what the guest needs if this process dies.
 public record GuestSwitch(GuestAddress address, DiskWriter server, RunningVm guest) {
 
-  public static GuestSwitch of(VmConnector connector, Runner server, Runner guest)
+  public static GuestSwitch of(VmConnector connector, VmSession server, VmSession guest)
       throws IOException {
     RegisteredVm vm = connector.catalog().require(guest.name());
     String address = ServerAddress.server(server.isServer() ? server.name() : vm.address());

@@ -3,9 +3,9 @@ package io.varve.engine.internal.machine;
 
 import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.internal.pool.Context;
-import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.tree.OwnFiles;
-import io.varve.engine.internal.tree.Resolver;
+import io.varve.engine.internal.tree.ResolvedDisk;
 import io.varve.engine.vm.DiskReference;
 import io.varve.engine.vm.ServedDisk;
 import io.varve.engine.vm.VmDescription;
@@ -36,7 +36,7 @@ public final class HostView {
   /// @param lacksSharedMemory it has a vhost-user disk that cannot work
   public record Observation(
       VmDescription description,
-      Map<VmDisk, Resolver.Found> disks,
+      Map<VmDisk, ResolvedDisk> disks,
       String program,
       boolean lacksSharedMemory,
       int safeLayers,
@@ -91,7 +91,7 @@ public final class HostView {
     return known != null
             && context.read(tx ->
                 known.disks.values().stream()
-                    .map(Resolver.Found::disk)
+                    .map(ResolvedDisk::disk)
                     .allMatch(disk -> tx.disk(disk.id()).filter(disk::equals).isPresent()))
         ? known
         : null;
@@ -101,16 +101,16 @@ public final class HostView {
   public Observation read(RegisteredVm vm) throws IOException {
     invalidate(vm.name());
     Slot slot = slot(vm);
-    try (Runner guest = connector.hypervisor(vm)) {
+    try (VmSession guest = connector.hypervisor(vm)) {
       VmDescription description = guest.vm().describe();
-      Map<VmDisk, Resolver.Found> disks = new LinkedHashMap<>();
+      Map<VmDisk, ResolvedDisk> disks = new LinkedHashMap<>();
       boolean switching = false;
       for (VmDisk device : description.disks()) {
-        Resolver.Found disk = files.disk(device.file());
+        ResolvedDisk disk = files.disk(device.file());
         if (disk != null) {
           disks.put(device, disk);
         } else {
-          switching |= device.writable() && PoolSite.layerOf(device.file()).isPresent();
+          switching |= device.writable() && PoolDirectory.layerOf(device.file()).isPresent();
         }
       }
       Observation observation =
@@ -132,18 +132,18 @@ public final class HostView {
   /// backing file.
   ///
   /// @param disks if their active layers have been deleted, those are recognized by their paths
-  public List<RegisteredVm> naming(List<Resolver.Found> disks) throws IOException {
+  public List<RegisteredVm> naming(List<ResolvedDisk> disks) throws IOException {
     Set<Object> wanted = new HashSet<>();
-    for (Resolver.Found disk : disks) {
+    for (ResolvedDisk disk : disks) {
       wanted.add(disk.disk().id());
-      wanted.add(disk.site().file(PoolSite.fileName(disk.disk().activeLayer())));
+      wanted.add(disk.poolDir().file(PoolDirectory.fileName(disk.disk().activeLayer())));
     }
     return select(disks, vm -> vm.hasDefinition() && !Collections.disjoint(wanted, named(vm)));
   }
 
   /// The VMs that have the active layer of one of these disks as a file, or that get one from a
   /// server, or that are [#naming] one.
-  public List<RegisteredVm> defining(List<Resolver.Found> disks) throws IOException {
+  public List<RegisteredVm> defining(List<ResolvedDisk> disks) throws IOException {
     Set<Object> wanted = new HashSet<>();
     disks.forEach(
         disk -> wanted.addAll(List.of(disk.disk().id(), disk.address(), disk.disk().name())));
@@ -167,7 +167,7 @@ public final class HostView {
   }
 
   /// Adds the VMs that are recorded with one of the disks, and those that cannot be read.
-  private List<RegisteredVm> select(List<Resolver.Found> disks, Filter filter) throws IOException {
+  private List<RegisteredVm> select(List<ResolvedDisk> disks, Filter filter) throws IOException {
     Set<String> recorded = new HashSet<>();
     connector
         .catalog()
@@ -217,7 +217,7 @@ public final class HostView {
     if (known != null) {
       return known.description.references();
     }
-    try (Runner guest = connector.hypervisor(vm)) {
+    try (VmSession guest = connector.hypervisor(vm)) {
       return guest.vm().references();
     }
   }

@@ -7,7 +7,7 @@ import io.varve.engine.RefusedException;
 import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.tree.Layers;
-import io.varve.engine.internal.tree.Resolver;
+import io.varve.engine.internal.tree.ResolvedDisk;
 import io.varve.engine.vm.VmDisk;
 import io.varve.image.storage.Directories;
 import java.io.IOException;
@@ -18,47 +18,47 @@ import java.util.List;
 ///
 /// @param open as its writer reported it
 /// @param device how the VM's definition names it
-public record LiveDisk(Resolver.Found found, VmDisk open, String device) {
-  public LiveDisk(Resolver.Found found, VmDisk open) {
+public record LiveDisk(ResolvedDisk found, VmDisk open, String device) {
+  public LiveDisk(ResolvedDisk found, VmDisk open) {
     this(found, open, open.device());
   }
 
   /// Looks up a disk among those that a VM currently has open.
   ///
   /// @throws BusyException if the VM has another layer of it open, or has closed it
-  public static LiveDisk of(Context context, Runner runner, Resolver.Found found)
+  public static LiveDisk of(Context context, VmSession session, ResolvedDisk found)
       throws IOException {
-    Path file = found.site().file(Layers.active(context, found.disk()));
-    return VmConnector.disk(runner, file)
+    Path file = found.poolDir().file(Layers.active(context, found.disk()));
+    return VmConnector.disk(session, file)
         .map(disk -> new LiveDisk(found, disk))
         .orElseThrow(() ->
             new BusyException(
                 ProblemCode.CONFLICT,
-                "VM '" + runner.name() + "' does not have " + file + " open any more",
-                "Check the VM's disks, then try again: varve vm show " + runner.name() + "."));
+                "VM '" + session.name() + "' does not have " + file + " open any more",
+                "Check the VM's disks, then try again: varve vm show " + session.name() + "."));
   }
 
   /// Refuses one more layer if the VM's hypervisor could not open it.
-  public void requireShallow(Context context, Runner runner) throws IOException {
-    int maxLayers = runner.vm().mostLayers();
+  public void requireShallow(Context context, VmSession session) throws IOException {
+    int maxLayers = session.vm().mostLayers();
     if (maxLayers == Integer.MAX_VALUE) {
       return;
     }
     LayerRow active = Layers.active(context, found.disk());
     int depth = context.read(tx -> Layers.chain(tx, active)).size();
-    int counted = runner.vm().countedLayers(open);
+    int counted = session.vm().countedLayers(open);
     if (counted >= maxLayers) {
       throw new RefusedException(
           ProblemCode.VM_REFUSED,
           "libvirt has %d layers of disk '%s' open for VM '%s', and allows no more"
-              .formatted(counted, found.address(), runner.name()),
+              .formatted(counted, found.address(), session.name()),
           (depth >= maxLayers
                   ? "Delete snapshots that are not needed. "
                   : "Release the merged layers: varve pool collect %s. "
-                      .formatted(found.site().row().name()))
+                      .formatted(found.poolDir().row().name()))
               + "Disks from varve serve have no such limit:"
               + " varve vm serve "
-              + runner.name());
+              + session.name());
     }
     if (depth >= maxLayers) {
       throw new RefusedException(
@@ -70,7 +70,7 @@ public record LiveDisk(Resolver.Found found, VmDisk open, String device) {
     int safe =
         counted < LayerLimits.LOWEST
             ? maxLayers
-            : new LayerLimits(context.config()).of(runner.vm());
+            : new LayerLimits(context.config()).of(session.vm());
     if (counted >= safe) {
       context
           .config()
@@ -78,7 +78,7 @@ public record LiveDisk(Resolver.Found found, VmDisk open, String device) {
           .warning(
               ("libvirt counts more than %d layers of %s, and this version stops VM"
                       + " '%s' when its daemon restarts. See varve doctor")
-                  .formatted(safe, found.address(), runner.name()));
+                  .formatted(safe, found.address(), session.name()));
     }
   }
 
@@ -90,7 +90,7 @@ public record LiveDisk(Resolver.Found found, VmDisk open, String device) {
   /// Flushes the layer directories, so that the directory entries of new layers are durable.
   public static void flushFolders(List<LiveDisk> disks) throws IOException {
     for (Path folder :
-        disks.stream().map(disk -> disk.found().site().folder()).distinct().toList()) {
+        disks.stream().map(disk -> disk.found().poolDir().folder()).distinct().toList()) {
       Directories.flush(folder);
     }
   }

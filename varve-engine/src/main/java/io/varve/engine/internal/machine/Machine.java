@@ -4,7 +4,7 @@ package io.varve.engine.internal.machine;
 import io.varve.engine.DiskAddress;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
-import io.varve.engine.internal.tree.Resolver;
+import io.varve.engine.internal.tree.ResolvedDisk;
 import io.varve.engine.model.Consistency;
 import io.varve.engine.model.ExcludedDisk;
 import io.varve.engine.vm.ManagedSave;
@@ -55,7 +55,7 @@ public record Machine(
     return new RegisteredVm(name, address).guestAddress();
   }
 
-  public List<Resolver.Found> found() {
+  public List<ResolvedDisk> found() {
     return disks.stream().map(MachineDisk::found).distinct().toList();
   }
 
@@ -68,12 +68,12 @@ public record Machine(
     return disks.stream().filter(disk -> disk.device().equals(device)).findFirst();
   }
 
-  public Optional<MachineDisk> disk(Resolver.Found found) {
+  public Optional<MachineDisk> disk(ResolvedDisk found) {
     return disks.stream().filter(disk -> disk.id().equals(found.disk().id())).findFirst();
   }
 
   /// Returns the disks in `among` that have this writer.
-  public List<Resolver.Found> writtenBy(MachineDisk.Writer writer, List<Resolver.Found> among) {
+  public List<ResolvedDisk> writtenBy(MachineDisk.Writer writer, List<ResolvedDisk> among) {
     return among.stream()
         .filter(found -> disk(found).filter(disk -> disk.writer() == writer).isPresent())
         .toList();
@@ -123,7 +123,7 @@ public record Machine(
   /// The same VM for an operation that covers only some of its disks.
   ///
   /// @param omitted describes the others
-  public Machine restrictedTo(List<Resolver.Found> covered, List<ExcludedDisk> omitted) {
+  public Machine restrictedTo(List<ResolvedDisk> covered, List<ExcludedDisk> omitted) {
     return with(
         state,
         covered.stream().flatMap(found -> disk(found).stream()).toList(),

@@ -4,10 +4,10 @@ package io.varve.engine.internal.machine;
 import io.varve.engine.catalog.CatalogTx;
 import io.varve.engine.internal.machine.MachineDisk.Writer;
 import io.varve.engine.internal.pool.Context;
-import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.tree.Layers;
 import io.varve.engine.internal.tree.OwnFiles;
-import io.varve.engine.internal.tree.Resolver;
+import io.varve.engine.internal.tree.ResolvedDisk;
 import io.varve.engine.model.ExcludedDisk;
 import io.varve.engine.vm.DiskReference;
 import io.varve.engine.vm.NonFileDisk;
@@ -27,7 +27,7 @@ import java.util.Set;
 /// Builds a [Machine] from what its hypervisor reports. It writes nothing.
 record MachineReader(Context context, VmConnector connector, ServedFiles servedFiles) {
   /// @param guest connected to the hypervisor, or to the server if the VM's hypervisor is unknown
-  Machine read(Runner guest) throws IOException {
+  Machine read(VmSession guest) throws IOException {
     return read(connector.catalog().require(guest.name()), guest.vm().describe());
   }
 
@@ -41,7 +41,7 @@ record MachineReader(Context context, VmConnector connector, ServedFiles servedF
     Writer writer = entry.hasHypervisor() ? Writer.HYPERVISOR : Writer.SERVER;
     boolean opensLayers = false;
     for (VmDisk file : files) {
-      Resolver.Found found = new OwnFiles(context).disk(file.file());
+      ResolvedDisk found = new OwnFiles(context).disk(file.file());
       opensLayers |= found != null || (file.writable() && isLayer(file.file()));
       if (found == null) {
         unmanaged.add(unmanaged(file));
@@ -52,7 +52,7 @@ record MachineReader(Context context, VmConnector connector, ServedFiles servedF
     List<ServedDisk> exports = new ArrayList<>();
     for (ServedDisk export : served) {
       boolean ours = isFromItsServer(entry, export) || servedFiles.isOurs(export);
-      Resolver.Found found = ours ? servedFiles.named(export) : null;
+      ResolvedDisk found = ours ? servedFiles.named(export) : null;
       if (ours) {
         exports.add(export);
       }
@@ -61,7 +61,7 @@ record MachineReader(Context context, VmConnector connector, ServedFiles servedF
         boolean writable = !ours || !export.name().contains("@");
         unmanaged.add(new ExcludedDisk(export.device(), export.source(), writable));
       } else {
-        Path layer = found.site().file(Layers.active(context, found.disk()));
+        Path layer = found.poolDir().file(Layers.active(context, found.disk()));
         devices.add(new VmDisk(export.device(), layer, export.writable()));
         disks.add(new MachineDisk(export.device(), found, Writer.SERVER));
       }
@@ -86,7 +86,7 @@ record MachineReader(Context context, VmConnector connector, ServedFiles servedF
   }
 
   /// Builds a VM that is off and has no stored definition from its recorded disks.
-  Machine ofGone(RegisteredVm entry, List<Resolver.Found> recorded) {
+  Machine ofGone(RegisteredVm entry, List<ResolvedDisk> recorded) {
     return new Machine(
         entry.name(),
         entry.vmId(),
@@ -100,7 +100,7 @@ record MachineReader(Context context, VmConnector connector, ServedFiles servedF
         List.of());
   }
 
-  List<MachineDisk> withoutDevices(RegisteredVm entry, List<Resolver.Found> disks) {
+  List<MachineDisk> withoutDevices(RegisteredVm entry, List<ResolvedDisk> disks) {
     return disks.stream()
         .map(disk -> {
           boolean served = entry.isServed() || connector.writers().serverOf(disk) != null;
@@ -112,8 +112,8 @@ record MachineReader(Context context, VmConnector connector, ServedFiles servedF
   /// True if a file is in the layer folder of a pool.
   boolean isLayer(Path file) {
     return context.read(CatalogTx::pools).stream()
-        .map(PoolSite::new)
-        .anyMatch(site -> site.virtual() && file.startsWith(site.folder()));
+        .map(PoolDirectory::new)
+        .anyMatch(poolDir -> poolDir.virtual() && file.startsWith(poolDir.folder()));
   }
 
   private static boolean isFromItsServer(RegisteredVm entry, ServedDisk export) {

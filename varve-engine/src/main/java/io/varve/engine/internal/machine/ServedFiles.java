@@ -5,6 +5,7 @@ import io.varve.engine.DiskAddress;
 import io.varve.engine.NotFoundException;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.tree.Layers;
+import io.varve.engine.internal.tree.ResolvedDisk;
 import io.varve.engine.internal.tree.Resolver;
 import io.varve.engine.serve.DiskHost;
 import io.varve.engine.vm.RunningVm;
@@ -36,9 +37,9 @@ public record ServedFiles(Context context, Resolver resolver, VmConnector connec
   List<VmDisk> of(RunningVm guest) throws IOException {
     List<VmDisk> disks = new ArrayList<>();
     for (ServedDisk disk : guest.served()) {
-      Resolver.Found found = find(disk);
+      ResolvedDisk found = find(disk);
       if (found != null) {
-        Path file = found.site().file(Layers.active(context, found.disk()));
+        Path file = found.poolDir().file(Layers.active(context, found.disk()));
         disks.add(new VmDisk(disk.device(), file, disk.writable()));
       }
     }
@@ -49,7 +50,7 @@ public record ServedFiles(Context context, Resolver resolver, VmConnector connec
   public Map<UUID, String> devices(RunningVm guest) throws IOException {
     Map<UUID, String> devices = new HashMap<>();
     for (ServedDisk disk : guest.served()) {
-      Resolver.Found found = find(disk);
+      ResolvedDisk found = find(disk);
       if (found != null) {
         devices.put(found.disk().id(), disk.device());
       }
@@ -58,12 +59,12 @@ public record ServedFiles(Context context, Resolver resolver, VmConnector connec
   }
 
   /// Returns the disk behind an export; null for a snapshot, or if it is not a disk of this home.
-  public Resolver.@Nullable Found find(ServedDisk disk) throws IOException {
+  public @Nullable ResolvedDisk find(ServedDisk disk) throws IOException {
     return isOurs(disk) ? named(disk) : null;
   }
 
   /// Resolves the name of an export to a disk, regardless of its server; null if there is none.
-  Resolver.@Nullable Found named(ServedDisk disk) {
+  @Nullable ResolvedDisk named(ServedDisk disk) {
     try {
       return disk.name().contains("@") ? null : resolver.disk(DiskAddress.parse(disk.name()));
     } catch (NotFoundException _) {

@@ -56,8 +56,8 @@ public final class ServedGuests {
     if (address == null) {
       return VmState.OFF;
     }
-    try (Runner runner = VmConnector.hypervisor(address.guest(), address.guest())) {
-      return runner.vm().state();
+    try (VmSession session = VmConnector.hypervisor(address.guest(), address.guest())) {
+      return session.vm().state();
     } catch (VmException _) {
       return VmState.OFF;
     }
@@ -112,8 +112,8 @@ public final class ServedGuests {
   }
 
   public static boolean has(String address, List<String> disks, Path socket) {
-    try (Runner runner = VmConnector.hypervisor(address, address)) {
-      return inUse(runner.vm(), socket).containsAll(disks);
+    try (VmSession session = VmConnector.hypervisor(address, address)) {
+      return inUse(session.vm(), socket).containsAll(disks);
     } catch (IOException | RuntimeException _) {
       // It is not running, or does not respond.
       return false;

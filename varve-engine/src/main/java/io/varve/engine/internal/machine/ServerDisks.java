@@ -167,7 +167,7 @@ final class ServerDisks implements RunningVm {
   }
 
   @Override
-  public void goOn(SavedMemory memory) throws VmException {
+  public void loadMemory(SavedMemory memory) throws VmException {
     throw ServingWriter.noGuest("load its memory", "Start it normally.");
   }
 

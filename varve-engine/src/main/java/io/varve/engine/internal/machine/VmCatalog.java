@@ -10,7 +10,7 @@ import io.varve.engine.StoreException;
 import io.varve.engine.VarveException;
 import io.varve.engine.catalog.PoolRow;
 import io.varve.engine.internal.pool.Context;
-import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.pool.Problems;
 import io.varve.engine.internal.tree.Resolver;
 import io.varve.engine.vm.VmFile;
@@ -525,8 +525,8 @@ public final class VmCatalog {
   private @Nullable VarveException offline(List<PoolRow> pools) {
     try {
       for (PoolRow pool : pools) {
-        context.rows().requireResponding(new PoolSite(pool));
-        new PoolSite(pool).requirePresent();
+        context.rows().requireResponding(new PoolDirectory(pool));
+        new PoolDirectory(pool).requirePresent();
       }
       return null;
     } catch (IOException | VarveException e) {

@@ -6,7 +6,7 @@ import io.varve.engine.ProblemCode;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.EngineCall;
 import io.varve.engine.internal.tree.OwnFiles;
-import io.varve.engine.internal.tree.Resolver;
+import io.varve.engine.internal.tree.ResolvedDisk;
 import io.varve.engine.vm.RunningVm;
 import io.varve.engine.vm.StoredVm;
 import io.varve.engine.vm.VmDisk;
@@ -102,7 +102,7 @@ public final class VmConnector {
   }
 
   /// Connects to the server from which a running VM gets a disk.
-  public Runner serverOf(String vm, Resolver.Found disk) throws VmException {
+  public VmSession serverOf(String vm, ResolvedDisk disk) throws VmException {
     String server = writers.serverOf(disk);
     if (server == null || writers.isGone(server)) {
       throw new BusyException(
@@ -115,27 +115,27 @@ public final class VmConnector {
   }
 
   /// Connects to the hypervisor at an address, whose VM need not be registered.
-  public static Runner hypervisor(String name, String address) throws VmException {
+  public static VmSession hypervisor(String name, String address) throws VmException {
     return connect(new RegisteredVm(name, address), VmLinks::connect);
   }
 
   /// Connects to a VM's hypervisor for an operation, even if its disks are served. Records that the
   /// hypervisor has renamed the VM.
-  public Runner hypervisor(String name) throws IOException {
+  public VmSession hypervisor(String name) throws IOException {
     RegisteredVm entry = catalog.require(name);
-    Runner guest = entry.hasDefinition() ? locator.connect(entry) : hypervisor(entry);
+    VmSession guest = entry.hasDefinition() ? locator.connect(entry) : hypervisor(entry);
     return changing(guest);
   }
 
   /// Connects to a VM's hypervisor in order to read. Records nothing.
-  public Runner hypervisor(RegisteredVm vm) throws IOException {
+  public VmSession hypervisor(RegisteredVm vm) throws IOException {
     return vm.hasDefinition()
         ? locator.find(vm)
         : open(new RegisteredVm(vm.name(), vm.guestAddress()));
   }
 
   /// Connects to the writer of a registered VM's disks, which is its hypervisor or a server.
-  public Runner writer(String name) throws IOException {
+  public VmSession writer(String name) throws IOException {
     RegisteredVm entry = catalog.require(name);
     if (!entry.isServed()) {
       return hypervisor(name);
@@ -147,19 +147,19 @@ public final class VmConnector {
   }
 
   /// The same by the VM's address alone.
-  public Runner writer(RegisteredVm entry) throws VmException {
+  public VmSession writer(RegisteredVm entry) throws VmException {
     return changing(open(entry));
   }
 
-  private Runner open(RegisteredVm entry) throws VmException {
+  private VmSession open(RegisteredVm entry) throws VmException {
     return connect(
         entry,
         entry.isServed() ? address -> ServerDisks.connect(writers, address) : VmLinks::connect);
   }
 
-  private Runner changing(Runner connection) {
+  private VmSession changing(VmSession connection) {
     view().invalidate(connection.name());
-    return new Runner(
+    return new VmSession(
         connection.name(), connection.vm(), () -> view().invalidate(connection.name()));
   }
 
@@ -188,7 +188,7 @@ public final class VmConnector {
   }
 
   /// A VM that was unreachable is not contacted again during the same engine call.
-  private static Runner connect(RegisteredVm entry, Connector connector) throws VmException {
+  private static VmSession connect(RegisteredVm entry, Connector connector) throws VmException {
     entry.requireIntact();
     VmException earlierFailure = EngineCall.silent(entry.address());
     if (earlierFailure != null) {
@@ -196,7 +196,7 @@ public final class VmConnector {
           String.valueOf(earlierFailure.getMessage()), earlierFailure.cure(), earlierFailure);
     }
     try {
-      return new Runner(entry.name(), connector.open(entry.address()), () -> {});
+      return new VmSession(entry.name(), connector.open(entry.address()), () -> {});
     } catch (VmGoneException e) {
       // A server is not a registered VM.
       throw entry.name().equals(entry.address()) ? e : e.known(entry.name());
@@ -207,10 +207,10 @@ public final class VmConnector {
   }
 
   /// Finds the disk of a VM that has this file open.
-  public static Optional<VmDisk> disk(Runner runner, Path file) throws IOException {
+  public static Optional<VmDisk> disk(VmSession session, Path file) throws IOException {
     FileKey key = FileKey.of(file);
     // A server may have thousands of disks, and uses the same paths as this engine.
-    List<VmDisk> disks = runner.vm().disks();
+    List<VmDisk> disks = session.vm().disks();
     Optional<VmDisk> named = disk(disks.stream().filter(disk -> disk.file().equals(file)), key);
     return named.isPresent() ? named : disk(disks.stream(), key);
   }

@@ -13,8 +13,9 @@ import io.varve.engine.internal.journal.Journal;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.EngineCall;
 import io.varve.engine.internal.pool.LayerFiles;
-import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.tree.OwnFiles;
+import io.varve.engine.internal.tree.ResolvedDisk;
 import io.varve.engine.internal.tree.Resolver;
 import io.varve.engine.model.ExcludedDisk;
 import io.varve.engine.vm.ServedDisk;
@@ -71,11 +72,11 @@ public final class VmDisks {
     List<PoolRow> pools = context.respondingPools();
     Set<UUID> open = vm == null || !hasIntents(pools) ? Set.of() : layers(vm);
     for (PoolRow pool : pools) {
-      PoolSite site = new PoolSite(pool);
+      PoolDirectory poolDir = new PoolDirectory(pool);
       if (vm == null) {
-        journal.mark(site);
+        journal.mark(poolDir);
       } else {
-        journal.settle(site, vm, open);
+        journal.settle(poolDir, vm, open);
       }
     }
   }
@@ -97,9 +98,9 @@ public final class VmDisks {
   /// The IDs of the layers that a VM has open as its disks, derived from their file names.
   private Set<UUID> layers(String vm) throws IOException {
     Set<UUID> layers = new HashSet<>();
-    try (Runner runner = connector.writer(vm)) {
-      for (VmDisk disk : runner.vm().disks()) {
-        PoolSite.layerOf(disk.file()).ifPresent(layers::add);
+    try (VmSession session = connector.writer(vm)) {
+      for (VmDisk disk : session.vm().disks()) {
+        PoolDirectory.layerOf(disk.file()).ifPresent(layers::add);
       }
     } catch (VmException _) {
       // Its operations are found by its name too, and the caller reports that it is unreachable.
@@ -146,9 +147,9 @@ public final class VmDisks {
     settle(null);
     RegisteredVm entry = connector.catalog().require(vm);
     boolean interrupted = EngineCall.unfinished(vm) != null && !entry.recordedDisks().isEmpty();
-    return EngineCall.asOneLook(() -> {
+    return EngineCall.withCachedRows(() -> {
       Machine machine;
-      try (Runner guest = connector.hypervisor(connector.catalog().require(vm))) {
+      try (VmSession guest = connector.hypervisor(connector.catalog().require(vm))) {
         machine = query(guest);
       } catch (VmGoneException e) {
         return interrupted ? reader.ofGone(entry, recordedDisks(entry)) : ofGone(entry, e);
@@ -169,9 +170,9 @@ public final class VmDisks {
   public Machine of(String vm) throws IOException {
     connector.catalog().requireListed(vm);
     settle(vm);
-    return EngineCall.asOneLook(() -> {
+    return EngineCall.withCachedRows(() -> {
       Machine machine;
-      try (Runner guest = connector.hypervisor(vm)) {
+      try (VmSession guest = connector.hypervisor(vm)) {
         machine = query(guest);
       } catch (VmGoneException e) {
         return ofGone(connector.catalog().require(vm), e);
@@ -190,7 +191,7 @@ public final class VmDisks {
 
   /// A guest that has not connected to the server may report no disks, so the recorded ones are
   /// used instead.
-  private Machine query(Runner guest) throws IOException {
+  private Machine query(VmSession guest) throws IOException {
     Machine machine = reader.read(guest);
     boolean reportsNoDisks = machine.devices().isEmpty() && machine.unmanaged().isEmpty();
     if (reportsNoDisks && !machine.address().equals(machine.guestAddress())) {
@@ -201,7 +202,7 @@ public final class VmDisks {
   }
 
   /// Resolves a VM on a connection from [VmConnector#hypervisor(String)], whatever disks it has.
-  public Machine read(Runner guest) throws IOException {
+  public Machine read(VmSession guest) throws IOException {
     return reader.read(guest);
   }
 
@@ -224,7 +225,7 @@ public final class VmDisks {
           "Nothing was changed. Check the VMs: varve vm list");
     }
     List<String> changed;
-    try (Runner guest = connector.hypervisor(vm)) {
+    try (VmSession guest = connector.hypervisor(vm)) {
       changed = reader.read(guest).changesSince(machine);
     } catch (VmGoneException _) {
       // Plain QEMU that is off has only its recorded disks.
@@ -242,7 +243,7 @@ public final class VmDisks {
   /// A VM with served disks counts as running if a client has any of them open.
   private Machine asServed(Machine machine) throws IOException {
     VmState state;
-    try (Runner server = connector.writer(new RegisteredVm(machine.name(), machine.address()))) {
+    try (VmSession server = connector.writer(new RegisteredVm(machine.name(), machine.address()))) {
       state = server.vm().state();
     } catch (VmGoneException _) {
       return machine.with(VmState.OFF, machine.disks(), machine.unmanaged());
@@ -296,13 +297,13 @@ public final class VmDisks {
   }
 
   private static List<String> addresses(Machine machine) {
-    return machine.found().stream().map(Resolver.Found::address).toList();
+    return machine.found().stream().map(ResolvedDisk::address).toList();
   }
 
   /// Records whether a VM is reached through a server, after its definition has changed.
   public void updateAddress(String vm) throws IOException {
     Machine machine;
-    try (Runner guest = connector.hypervisor(vm)) {
+    try (VmSession guest = connector.hypervisor(vm)) {
       machine = reader.read(guest);
     } catch (VmException _) {
       // The VM's view reports why it is unreachable.
@@ -344,7 +345,7 @@ public final class VmDisks {
   }
 
   /// Rereads the disks of a VM from the catalog.
-  public List<Resolver.Found> found(Machine machine) {
+  public List<ResolvedDisk> found(Machine machine) {
     return machine.addresses().stream().map(resolver::disk).toList();
   }
 
@@ -397,8 +398,8 @@ public final class VmDisks {
   /// The pool whose layer folder contains the file, or null.
   private @Nullable PoolRow containingPool(VmDisk disk) {
     for (PoolRow pool : context.read(CatalogTx::pools)) {
-      PoolSite site = new PoolSite(pool);
-      if (site.virtual() && site.folder().equals(disk.file().getParent())) {
+      PoolDirectory poolDir = new PoolDirectory(pool);
+      if (poolDir.virtual() && poolDir.folder().equals(disk.file().getParent())) {
         return pool;
       }
     }
@@ -414,8 +415,8 @@ public final class VmDisks {
   }
 
   /// The recorded disks of a VM that still exist.
-  public List<Resolver.Found> recordedDisks(RegisteredVm vm) {
-    List<Resolver.Found> disks = new ArrayList<>();
+  public List<ResolvedDisk> recordedDisks(RegisteredVm vm) {
+    List<ResolvedDisk> disks = new ArrayList<>();
     for (RecordedDisk disk : vm.recordedDisks()) {
       try {
         disks.add(resolveRecorded(vm.name(), disk));
@@ -428,8 +429,8 @@ public final class VmDisks {
 
   /// @throws NotFoundException if it was deleted or renamed, even if another disk has its name now.
   ///   Otherwise the operation would cover only a part of the VM, or another VM's disk
-  private Resolver.Found resolveRecorded(String vm, RecordedDisk disk) {
-    Resolver.Found found = resolver.disk(DiskAddress.parse(disk.address()));
+  private ResolvedDisk resolveRecorded(String vm, RecordedDisk disk) {
+    ResolvedDisk found = resolver.disk(DiskAddress.parse(disk.address()));
     if (disk.id() != null && !disk.id().equals(found.disk().id())) {
       throw new NotFoundException(
           ProblemCode.DISK_NOT_FOUND,
@@ -440,7 +441,7 @@ public final class VmDisks {
   }
 
   /// Returns the pool disk whose active layer is this file, or null.
-  public Resolver.@Nullable Found disk(VmDisk disk) throws IOException {
+  public @Nullable ResolvedDisk disk(VmDisk disk) throws IOException {
     return files.disk(disk.file());
   }
 }

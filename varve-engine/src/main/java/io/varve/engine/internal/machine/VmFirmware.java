@@ -32,8 +32,8 @@ public record VmFirmware(
   public record Missing(Kind kind, String reason, String cure) {}
 
   public static VmFirmware of(VmConnector connector, String vm) throws IOException {
-    try (Runner runner = connector.hypervisor(connector.catalog().require(vm))) {
-      return of(connector.catalog(), vm, runner.vm());
+    try (VmSession session = connector.hypervisor(connector.catalog().require(vm))) {
+      return of(connector.catalog(), vm, session.vm());
     } catch (VmGoneException _) {
       return recorded(connector.catalog(), vm);
     }

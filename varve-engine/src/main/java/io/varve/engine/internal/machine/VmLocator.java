@@ -32,19 +32,19 @@ final class VmLocator {
   }
 
   /// Connects to the guest of a VM for which [RegisteredVm#hasDefinition] is true.
-  Runner connect(RegisteredVm entry) throws IOException {
-    Runner runner = find(entry);
+  VmSession connect(RegisteredVm entry) throws IOException {
+    VmSession session = find(entry);
     try {
-      record(entry, runner.vm().identity());
-      return runner;
+      record(entry, session.vm().identity());
+      return session;
     } catch (VmException e) {
-      runner.close();
+      session.close();
       throw e;
     }
   }
 
   /// Like [#connect], but records nothing.
-  Runner find(RegisteredVm entry) throws IOException {
+  VmSession find(RegisteredVm entry) throws IOException {
     String id = entry.id();
     if (id != null) {
       try {
@@ -80,8 +80,8 @@ final class VmLocator {
   }
 
   private Match match(RegisteredVm entry, String address) throws IOException {
-    try (Runner runner = connect(entry, address)) {
-      VmIdentity identity = runner.vm().identity();
+    try (VmSession session = connect(entry, address)) {
+      VmIdentity identity = session.vm().identity();
       for (RegisteredVm other : catalog.all()) {
         if (identity != null
             && !other.name().equals(entry.name())
@@ -89,7 +89,7 @@ final class VmLocator {
           return Match.REGISTERED;
         }
       }
-      return entry.recordedDisks().isEmpty() || hasRecordedDisk(entry, runner.vm())
+      return entry.recordedDisks().isEmpty() || hasRecordedDisk(entry, session.vm())
           ? Match.SAME_DISKS
           : Match.OTHER_DISKS;
     } catch (VmGoneException _) {
@@ -138,7 +138,7 @@ final class VmLocator {
     return found.isEmpty() ? null : found.getFirst();
   }
 
-  private static Runner connect(RegisteredVm entry, String address) throws VmException {
+  private static VmSession connect(RegisteredVm entry, String address) throws VmException {
     return VmConnector.hypervisor(entry.name(), address);
   }
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.machine;
 
-import io.varve.engine.internal.tree.Resolver;
+import io.varve.engine.internal.tree.ResolvedDisk;
 import java.io.IOException;
 import java.util.List;
 
@@ -10,7 +10,7 @@ public interface VmProtection {
   /// Names each part, as in `replication to vault`. Empty if there is none.
   ///
   /// @param disks also name the schedules and the replication of these disks
-  List<String> parts(String vm, List<Resolver.Found> disks) throws IOException;
+  List<String> parts(String vm, List<ResolvedDisk> disks) throws IOException;
 
   /// Where this home replicates the VM as a whole.
   List<String> destinations(String vm) throws IOException;
@@ -18,7 +18,7 @@ public interface VmProtection {
   /// Ends all [#parts] except the VM's schedule, which ends with its record. It releases the
   /// replicas' holds, and deletes no snapshot, replica or backup. The caller must hold no lock on a
   /// disk. Idempotent.
-  void end(String vm, List<Resolver.Found> disks) throws IOException;
+  void end(String vm, List<ResolvedDisk> disks) throws IOException;
 
   /// Unregisters a VM. If it has any [#parts], it becomes one of the [RemovedVms].
   void unregister(String vm) throws IOException;

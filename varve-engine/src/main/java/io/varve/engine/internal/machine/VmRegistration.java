@@ -39,8 +39,8 @@ public record VmRegistration(Context context, VmConnector connector) {
   /// The writable disks of a running VM; empty if it does not respond.
   private List<VmDisk> disks(RegisteredVm vm) throws IOException {
     for (long left = STARTUP_TIMEOUT.dividedBy(POLL_INTERVAL); ; left--) {
-      try (Runner runner = connector.writer(vm)) {
-        return running(runner);
+      try (VmSession session = connector.writer(vm)) {
+        return running(session);
       } catch (VmGoneException _) {
         if (left == 0) {
           return List.of();
@@ -52,10 +52,10 @@ public record VmRegistration(Context context, VmConnector connector) {
     }
   }
 
-  private static List<VmDisk> running(Runner runner) throws VmException {
+  private static List<VmDisk> running(VmSession session) throws VmException {
     List<VmDisk> disks = new ArrayList<>();
-    if (runner.vm().state() != VmState.OFF) {
-      runner.vm().disks().stream().filter(VmDisk::writable).forEach(disks::add);
+    if (session.vm().state() != VmState.OFF) {
+      session.vm().disks().stream().filter(VmDisk::writable).forEach(disks::add);
     }
     return disks;
   }
@@ -82,11 +82,11 @@ public record VmRegistration(Context context, VmConnector connector) {
         && hypervisorOf(known).equals(hypervisorOf(vm))) {
       try {
         VmIdentity old;
-        try (Runner guest = connector.hypervisor(known)) {
+        try (VmSession guest = connector.hypervisor(known)) {
           old = guest.vm().identity();
         }
         connector.identify(known, old);
-        try (Runner added = VmConnector.hypervisor(vm.name(), vm.guestAddress())) {
+        try (VmSession added = VmConnector.hypervisor(vm.name(), vm.guestAddress())) {
           return old != null && old.equals(added.vm().identity());
         }
       } catch (VmException _) {
@@ -104,10 +104,10 @@ public record VmRegistration(Context context, VmConnector connector) {
     if (disks.isEmpty()) {
       return false;
     }
-    try (Runner runner = connector.writer(known.name())) {
+    try (VmSession session = connector.writer(known.name())) {
       for (VmDisk disk : disks) {
-        if (runner.vm().state() != VmState.OFF
-            && VmConnector.disk(runner, disk.file()).isPresent()) {
+        if (session.vm().state() != VmState.OFF
+            && VmConnector.disk(session, disk.file()).isPresent()) {
           return true;
         }
       }

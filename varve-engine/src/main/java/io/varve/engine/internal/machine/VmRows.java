@@ -6,7 +6,7 @@ import io.varve.engine.catalog.CatalogTx;
 import io.varve.engine.catalog.DiskRow;
 import io.varve.engine.catalog.PoolRow;
 import io.varve.engine.internal.pool.Context;
-import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.row.RowTable;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
@@ -229,8 +229,8 @@ record VmRows(Context context) {
         continue;
       }
       try {
-        context.rows().requireResponding(new PoolSite(pool));
-        new PoolSite(pool).requirePresent();
+        context.rows().requireResponding(new PoolDirectory(pool));
+        new PoolDirectory(pool).requirePresent();
       } catch (IOException | VarveException e) {
         context.warn("pool '%s' still lists VM '%s'".formatted(pool.name(), name), e);
         continue;

@@ -7,7 +7,7 @@ import io.varve.engine.Pause;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.internal.tree.OwnFiles;
-import io.varve.engine.internal.tree.Resolver;
+import io.varve.engine.internal.tree.ResolvedDisk;
 import io.varve.engine.vm.VmException;
 import io.varve.engine.vm.VmGoneException;
 import io.varve.engine.vm.VmState;
@@ -27,19 +27,19 @@ public record WriterSearch(VmConnector connector, OwnFiles files) {
 
   /// Connects to the VM that has this file open as a disk; null if no known VM has. `varve serve`
   /// counts as a VM here.
-  public @Nullable Runner of(Path file) throws IOException {
-    Runner found = attached(file);
+  public @Nullable VmSession of(Path file) throws IOException {
+    VmSession found = attached(file);
     if (found == null) {
-      Resolver.Found disk = files.disk(file);
+      ResolvedDisk disk = files.disk(file);
       found =
           disk == null ? null : first(file, connector.catalog().having(List.of(disk.disk().id())));
     }
     return found == null ? first(file, connector.catalog().all()) : found;
   }
 
-  private @Nullable Runner first(Path file, List<RegisteredVm> candidates) throws IOException {
+  private @Nullable VmSession first(Path file, List<RegisteredVm> candidates) throws IOException {
     for (RegisteredVm vm : candidates) {
-      Runner found = connectIfOpen(file, vm);
+      VmSession found = connectIfOpen(file, vm);
       if (found != null) {
         return found;
       }
@@ -48,31 +48,31 @@ public record WriterSearch(VmConnector connector, OwnFiles files) {
   }
 
   /// Connects to the writer that the disk's attachment names, if it has this file open.
-  private @Nullable Runner attached(Path file) throws IOException {
+  private @Nullable VmSession attached(Path file) throws IOException {
     String server = serverOf(file);
     return server == null ? null : connectIfOpen(file, new RegisteredVm(server, server));
   }
 
   private @Nullable String serverOf(Path file) throws IOException {
-    Resolver.Found disk = files.disk(file);
+    ResolvedDisk disk = files.disk(file);
     return disk == null ? null : connector.writers().serverOf(disk);
   }
 
-  private @Nullable Runner connectIfOpen(Path file, RegisteredVm entry) throws IOException {
-    Runner runner = tryConnect(entry);
-    if (runner == null) {
+  private @Nullable VmSession connectIfOpen(Path file, RegisteredVm entry) throws IOException {
+    VmSession session = tryConnect(entry);
+    if (session == null) {
       return null;
     }
     boolean found = false;
     try {
-      found = VmConnector.disk(runner, file).isPresent();
-      return found ? runner : null;
+      found = VmConnector.disk(session, file).isPresent();
+      return found ? session : null;
     } catch (VmException _) {
       // It has just stopped, or does not report its disks.
       return null;
     } finally {
       if (!found) {
-        runner.close();
+        session.close();
       }
     }
   }
@@ -82,10 +82,10 @@ public record WriterSearch(VmConnector connector, OwnFiles files) {
   /// @param refusal the caller's failure to open the file; rethrown if no VM is found that holds it
   /// @throws BusyException if the holder is an unregistered VM (the error explains how to register
   ///   it), if the disk's VM is unreachable, or if the server is still opening the file
-  public Runner holding(Path file, ImageInUseException refusal) throws IOException {
-    Runner runner = of(file);
-    if (runner != null) {
-      return runner;
+  public VmSession holding(Path file, ImageInUseException refusal) throws IOException {
+    VmSession session = of(file);
+    if (session != null) {
+      return session;
     }
     String server = serverOf(file);
     if (server != null && !connector.writers().isGone(server)) {
@@ -114,15 +114,15 @@ public record WriterSearch(VmConnector connector, OwnFiles files) {
   }
 
   /// Like [#holding], for a VM that is running and has opened the file itself.
-  public Runner hypervisorHolding(Path file, ImageInUseException refusal) throws IOException {
-    Runner runner = holding(file, refusal);
+  public VmSession hypervisorHolding(Path file, ImageInUseException refusal) throws IOException {
+    VmSession session = holding(file, refusal);
     try {
-      if (runner.isServer() || runner.vm().state() == VmState.OFF) {
+      if (session.isServer() || session.vm().state() == VmState.OFF) {
         throw refusal;
       }
-      return runner;
+      return session;
     } catch (IOException | RuntimeException e) {
-      runner.close();
+      session.close();
       throw e;
     }
   }
@@ -135,8 +135,8 @@ public record WriterSearch(VmConnector connector, OwnFiles files) {
       if (layer != null
           && !ServerAddress.is(entry.address())
           && connector.catalog().had(entry, layer.disk())) {
-        try (Runner runner = connector.writer(entry.name())) {
-          runner.vm().disks();
+        try (VmSession session = connector.writer(entry.name())) {
+          session.vm().disks();
         } catch (VmGoneException _) {
           // It is off, so another program has the file open.
         } catch (VmException e) {
@@ -154,10 +154,11 @@ public record WriterSearch(VmConnector connector, OwnFiles files) {
 
   /// Connects to the server that holds the file. After a restart its clients reconnect, and it
   /// reports a disk only once that is open, so this polls.
-  private Runner server(Path file, String address, ImageInUseException refusal) throws IOException {
+  private VmSession server(Path file, String address, ImageInUseException refusal)
+      throws IOException {
     long end = System.nanoTime() + OPEN_TIMEOUT.toNanos();
     while (System.nanoTime() < end) {
-      Runner server = connectIfOpen(file, new RegisteredVm(address, address));
+      VmSession server = connectIfOpen(file, new RegisteredVm(address, address));
       if (server != null) {
         return server;
       }
@@ -181,7 +182,7 @@ public record WriterSearch(VmConnector connector, OwnFiles files) {
 
   /// Returns null if the VM is unreachable. [#holding] reports that if the file is one of its
   /// disks.
-  private @Nullable Runner tryConnect(RegisteredVm entry) throws IOException {
+  private @Nullable VmSession tryConnect(RegisteredVm entry) throws IOException {
     try {
       return entry.hasDefinition() ? connector.writer(entry.name()) : connector.writer(entry);
     } catch (VmException | NotFoundException _) {

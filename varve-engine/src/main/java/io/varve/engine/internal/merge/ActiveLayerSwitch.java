@@ -12,18 +12,18 @@ import io.varve.engine.internal.job.EndedJobs;
 import io.varve.engine.internal.job.JobRun;
 import io.varve.engine.internal.job.OperationRunner;
 import io.varve.engine.internal.journal.Args;
-import io.varve.engine.internal.machine.Runner;
 import io.varve.engine.internal.machine.VmConnector;
+import io.varve.engine.internal.machine.VmSession;
 import io.varve.engine.internal.open.OpenRun;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.FreeSpaceGuard;
 import io.varve.engine.internal.pool.JobWaitException;
-import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.pool.Problems;
 import io.varve.engine.internal.tree.AutomaticNames;
 import io.varve.engine.internal.tree.MergeRange;
 import io.varve.engine.internal.tree.Policy;
-import io.varve.engine.internal.tree.Resolver;
+import io.varve.engine.internal.tree.ResolvedDisk;
 import io.varve.engine.model.NodeRole;
 import io.varve.engine.policy.Verb;
 import io.varve.image.storage.ImageUse;
@@ -54,7 +54,7 @@ public record ActiveLayerSwitch(
   /// Takes an automatic snapshot of a disk that its writer has open, under the family's lock.
   @FunctionalInterface
   public interface LiveSnapshot {
-    void take(Runner writer, Resolver.Found disk, String name) throws IOException;
+    void take(VmSession writer, ResolvedDisk disk, String name) throws IOException;
   }
 
   /// Job argument: the active layer that the job was queued to freeze.
@@ -86,7 +86,7 @@ public record ActiveLayerSwitch(
   }
 
   /// A merge job that gives a running disk a new active layer, even if there is nothing to merge.
-  public static JobRow jobFor(Context context, Resolver.Found found) {
+  public static JobRow jobFor(Context context, ResolvedDisk found) {
     DiskRow disk = found.disk();
     Args args = MergeQueue.withLayers(new Args(), Set.of()).with(REQUESTED, disk.activeLayer());
     return JobRow.queued(
@@ -116,12 +116,12 @@ public record ActiveLayerSwitch(
   }
 
   private void freeze(JobRun job, MergeRange run) throws IOException {
-    try (Runner writer = writerOf(job.site(), run.top())) {
+    try (VmSession writer = writerOf(job.poolDir(), run.top())) {
       if (writer == null) {
         return;
       }
     }
-    requireFreeSpace(job.site(), run);
+    requireFreeSpace(job.poolDir(), run);
     freeze(job, run.top(), () -> runs(job).contains(run));
   }
 
@@ -132,7 +132,7 @@ public record ActiveLayerSwitch(
       return;
     }
     operations.onDisk(
-        DiskAddress.disk(job.site().row().name(), disk.name()),
+        DiskAddress.disk(job.poolDir().row().name(), disk.name()),
         found -> {
           if (stillNeeded.getAsBoolean()
               && found.disk().activeLayer().equals(active.id())
@@ -143,9 +143,9 @@ public record ActiveLayerSwitch(
         });
   }
 
-  private @Nullable Runner writerOf(PoolSite site, LayerRow active) throws IOException {
-    Path file = site.file(active);
-    Runner writer =
+  private @Nullable VmSession writerOf(PoolDirectory poolDir, LayerRow active) throws IOException {
+    Path file = poolDir.file(active);
+    VmSession writer =
         Files.exists(file) && ImageUse.of(file).written() ? connector.search().of(file) : null;
     if (writer != null && !writer.vm().switchesForMerges()) {
       writer.close();
@@ -155,23 +155,23 @@ public record ActiveLayerSwitch(
   }
 
   /// In a new layer, every client write allocates space, so switch only if the merge will fit.
-  private void requireFreeSpace(PoolSite site, MergeRange run) {
-    FreeSpaceGuard.requireForLayer(context, site);
-    try (OpenRun open = OpenRun.look(site, run)) {
-      new MergeSpaceGuard(context, site).require("the merge", open.merge().cost(0));
+  private void requireFreeSpace(PoolDirectory poolDir, MergeRange run) {
+    FreeSpaceGuard.requireForLayer(context, poolDir);
+    try (OpenRun open = OpenRun.look(poolDir, run)) {
+      new MergeSpaceGuard(context, poolDir).require("the merge", open.merge().cost(0));
     } catch (IOException _) {
       // The read may have raced with the writer. The merge checks again once the layer is frozen.
     }
   }
 
-  private void takeAndDelete(JobRun job, Resolver.Found found, LayerRow active) throws IOException {
-    Policy.require(context, found.site(), Verb.STORAGE_SNAPSHOT);
+  private void takeAndDelete(JobRun job, ResolvedDisk found, LayerRow active) throws IOException {
+    Policy.require(context, found.poolDir(), Verb.STORAGE_SNAPSHOT);
     String name =
         AutomaticNames.forJob(
             job.row().id(),
             context.config().clock().instant(),
             each -> context.read(tx -> tx.snapshot(found.disk().id(), each)).isPresent());
-    try (Runner writer = writerOf(found.site(), active)) {
+    try (VmSession writer = writerOf(found.poolDir(), active)) {
       if (writer == null) {
         return;
       }
@@ -223,6 +223,6 @@ public record ActiveLayerSwitch(
     } else {
       job.save(job.args().with(EndedJobs.STAYS, layer));
     }
-    reaper.delete(job.site(), job.row().family(), List.of(row), List.of(row.name()));
+    reaper.delete(job.poolDir(), job.row().family(), List.of(row), List.of(row.name()));
   }
 }

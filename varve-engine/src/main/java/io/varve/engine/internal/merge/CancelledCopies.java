@@ -7,7 +7,7 @@ import io.varve.engine.internal.job.JobRun;
 import io.varve.engine.internal.pool.ChainIndexes;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.LayerFiles;
-import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.space.RangeSet;
 import io.varve.engine.internal.tree.Layers;
 import io.varve.image.ExtentKind;
@@ -39,13 +39,13 @@ import java.util.UUID;
 final class CancelledCopies {
   private final Context context;
   private final JobRun job;
-  private final PoolSite site;
+  private final PoolDirectory poolDir;
   private final MergeGuard guard;
 
   CancelledCopies(Context context, JobRun job) {
     this.context = context;
     this.job = job;
-    this.site = job.site();
+    this.poolDir = job.poolDir();
     this.guard = new MergeGuard(context, job);
   }
 
@@ -65,20 +65,20 @@ final class CancelledCopies {
     }
     LayerRow kept = rows.get(keeper);
     job.alone(() -> {
-      try (FileStorage file = LayerFiles.unfrozen(site.file(kept), LockMode.KEY_CHANGER)) {
+      try (FileStorage file = LayerFiles.unfrozen(poolDir.file(kept), LockMode.KEY_CHANGER)) {
         long before = Qcow2Space.allocatedBytes(file);
         free(kept, rows.subList(0, keeper));
         job.freed(before - Qcow2Space.allocatedBytes(file));
       } catch (ImageInUseException _) {
         return false;
       }
-      new ChainIndexes(context).lost(site, kept.family(), List.of(kept.id()));
+      new ChainIndexes(context).lost(poolDir, kept.family(), List.of(kept.id()));
       return true;
     });
   }
 
   private void free(LayerRow kept, List<LayerRow> above) throws IOException {
-    FileStorage file = LayerFiles.unfrozen(site.file(kept), LockMode.NONE);
+    FileStorage file = LayerFiles.unfrozen(poolDir.file(kept), LockMode.NONE);
     try (Qcow2Layer layer = Qcow2Layer.open(file, LayerFiles.readWrite())) {
       LayerFiles.requireLayer(layer, kept.id());
       if (above.isEmpty()) {
@@ -92,7 +92,7 @@ final class CancelledCopies {
   }
 
   private void freeHidden(Qcow2Layer layer, LayerRow above) throws IOException {
-    try (Qcow2Layer upper = LayerFiles.openToLook(site.file(above))) {
+    try (Qcow2Layer upper = LayerFiles.openToInspect(poolDir.file(above))) {
       long end = Math.min(layer.size(), upper.size());
       long cluster = layer.clusterSize();
       for (long at = 0; at < end; ) {
@@ -113,11 +113,11 @@ final class CancelledCopies {
       return;
     }
     ChainOptions options =
-        ChainOptions.readOnly(site.gate()).withMaxDepth(Layers.MAX_DEPTH).withRequireWhole(true);
+        ChainOptions.readOnly(poolDir.gate()).withMaxDepth(Layers.MAX_DEPTH).withRequireWhole(true);
     LayerRow base = context.read(tx -> Layers.require(tx, parent));
     int cluster = layer.clusterSize();
     RangeSet.Builder equal = new RangeSet.Builder();
-    try (Chain beneath = Chain.open(site.file(base), LayerFormat.QCOW2, options)) {
+    try (Chain beneath = Chain.open(poolDir.file(base), LayerFormat.QCOW2, options)) {
       LayerFiles.requireLineage(beneath);
       ByteBuffer own = ByteBuffer.allocate(cluster);
       ByteBuffer below = ByteBuffer.allocate(cluster);

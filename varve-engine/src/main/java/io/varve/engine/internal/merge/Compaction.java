@@ -13,8 +13,8 @@ import io.varve.engine.catalog.SnapshotRow;
 import io.varve.engine.internal.journal.Args;
 import io.varve.engine.internal.open.OpenRun;
 import io.varve.engine.internal.pool.Context;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.pool.PoolLocks;
-import io.varve.engine.internal.pool.PoolSite;
 import io.varve.engine.internal.space.DeadData.Dead;
 import io.varve.engine.internal.tree.Family;
 import io.varve.engine.internal.tree.MergeRange;
@@ -57,12 +57,12 @@ public record Compaction(Context context, MergeQueue queue, ReclaimJob reclaim) 
   /// Queues all possible work, regardless of the pool's policy.
   ///
   /// @param dryRun return the plan without queuing jobs
-  public CompactionPlan byHand(PoolSite site, boolean dryRun) throws IOException {
-    if (!site.virtual()) {
-      throw external(site.row().name());
+  public CompactionPlan byHand(PoolDirectory poolDir, boolean dryRun) throws IOException {
+    if (!poolDir.virtual()) {
+      throw external(poolDir.row().name());
     }
-    site.requirePresent();
-    return plan(site, dryRun ? Mode.DRY_RUN : Mode.MANUAL);
+    poolDir.requirePresent();
+    return plan(poolDir, dryRun ? Mode.DRY_RUN : Mode.MANUAL);
   }
 
   public static RefusedException external(String pool) {
@@ -83,9 +83,9 @@ public record Compaction(Context context, MergeQueue queue, ReclaimJob reclaim) 
     for (PoolRow row : rows) {
       if (!row.compaction().isOff()) {
         try {
-          PoolSite site = new PoolSite(row);
-          site.requirePresent();
-          plan(site, Mode.POLICY);
+          PoolDirectory poolDir = new PoolDirectory(row);
+          poolDir.requirePresent();
+          plan(poolDir, Mode.POLICY);
         } catch (IOException | VarveException e) {
           // Other pools and jobs continue, and the next run retries.
           context.warn("pool %s was not compacted".formatted(row.name()), e);
@@ -94,22 +94,22 @@ public record Compaction(Context context, MergeQueue queue, ReclaimJob reclaim) 
     }
   }
 
-  private CompactionPlan plan(PoolSite site, Mode mode) throws IOException {
+  private CompactionPlan plan(PoolDirectory poolDir, Mode mode) throws IOException {
     List<Step> steps = new ArrayList<>();
     List<DeepDisk> deep = new ArrayList<>();
     Set<UUID> families = new HashSet<>();
     context
-        .read(tx -> tx.layersOfPool(site.row().id()))
+        .read(tx -> tx.layersOfPool(poolDir.row().id()))
         .forEach(layer -> families.add(layer.family()));
     for (UUID id : families) {
-      for (Found found : findSteps(site, id, mode, deep)) {
-        UUID job = mode == Mode.DRY_RUN ? null : queue(site, id, found, mode == Mode.MANUAL);
+      for (Found found : findSteps(poolDir, id, mode, deep)) {
+        UUID job = mode == Mode.DRY_RUN ? null : queue(poolDir, id, found, mode == Mode.MANUAL);
         Step step = found.step;
         steps.add(new Step(step.kind(), step.subject(), step.movedBytes(), step.freedBytes(), job));
       }
     }
     deep.sort(Comparator.comparing(DeepDisk::disk));
-    return new CompactionPlan(site.row().name(), site.row().compaction(), steps, deep);
+    return new CompactionPlan(poolDir.row().name(), poolDir.row().compaction(), steps, deep);
   }
 
   /// A possible compaction step.
@@ -118,46 +118,46 @@ public record Compaction(Context context, MergeQueue queue, ReclaimJob reclaim) 
   private record Found(Step step, @Nullable MergeRange run) {}
 
   /// Finds a family's steps under its shared lock, so that its layer tree cannot change.
-  private List<Found> findSteps(PoolSite site, UUID id, Mode mode, List<DeepDisk> deep)
+  private List<Found> findSteps(PoolDirectory poolDir, UUID id, Mode mode, List<DeepDisk> deep)
       throws IOException {
     List<Found> found = new ArrayList<>();
-    try (PoolLocks.Held _ = context.locks().shared(site, id)) {
+    try (PoolLocks.Held _ = context.locks().shared(poolDir, id)) {
       Family family = context.read(tx -> Family.read(tx, id));
       if (family.layers().stream().anyMatch(row -> row.role() == NodeRole.RETIRED)) {
-        Set<UUID> merging = merge(site, family, mode, found);
-        reclaim(site, id, family, merging, mode, found);
+        Set<UUID> merging = merge(poolDir, family, mode, found);
+        reclaim(poolDir, id, family, merging, mode, found);
       }
       if (mode != Mode.POLICY) {
-        deep.addAll(deep(site, family));
+        deep.addAll(deep(poolDir, family));
       }
     }
     return found;
   }
 
-  private @Nullable UUID queue(PoolSite site, UUID id, Found found, boolean manual)
+  private @Nullable UUID queue(PoolDirectory poolDir, UUID id, Found found, boolean manual)
       throws IOException {
     MergeRange run = found.run;
     return run == null
-        ? queueReclaim(site, id, found.step.subject())
-        : queueMerge(site, context.read(tx -> Family.read(tx, id)), run, manual);
+        ? queueReclaim(poolDir, id, found.step.subject())
+        : queueMerge(poolDir, context.read(tx -> Family.read(tx, id)), run, manual);
   }
 
   /// Adds the merge steps, and returns the layers that they remove.
-  private Set<UUID> merge(PoolSite site, Family family, Mode mode, List<Found> found)
+  private Set<UUID> merge(PoolDirectory poolDir, Family family, Mode mode, List<Found> found)
       throws IOException {
-    Set<UUID> wanted = mode == Mode.POLICY ? layersOfDeepChains(site, family) : null;
+    Set<UUID> wanted = mode == Mode.POLICY ? layersOfDeepChains(poolDir, family) : null;
     Set<UUID> merging = new HashSet<>();
     for (MergeRange run : Plan.of(family, Set.of(), true).runs()) {
       if (wanted != null && !run.holds(wanted)) {
         continue;
       }
       run.gone().forEach(row -> merging.add(row.id()));
-      String subject = count(run.gone().size()) + " into " + name(site, family, run.top());
+      String subject = count(run.gone().size()) + " into " + name(poolDir, family, run.top());
       if (mode == Mode.POLICY) {
         found.add(new Found(new Step(MergeJob.NAME, subject, 0, 0, null), run));
         continue;
       }
-      try (OpenRun open = OpenRun.look(site, run)) {
+      try (OpenRun open = OpenRun.look(poolDir, run)) {
         MergeCost cost = open.merge().cost(0);
         Step step = new Step(MergeJob.NAME, subject, cost.movedBytes(), open.freed(cost), null);
         found.add(new Found(step, run));
@@ -166,15 +166,17 @@ public record Compaction(Context context, MergeQueue queue, ReclaimJob reclaim) 
     return merging;
   }
 
-  private @Nullable UUID queueMerge(PoolSite site, Family family, MergeRange run, boolean manual)
-      throws IOException {
+  private @Nullable UUID queueMerge(
+      PoolDirectory poolDir, Family family, MergeRange run, boolean manual) throws IOException {
     Map<UUID, String> gone = new HashMap<>();
     run.gone()
-        .forEach(row -> gone.put(row.id(), "a retired layer of " + ownerOf(site, family, row)));
+        .forEach(row -> gone.put(row.id(), "a retired layer of " + ownerOf(poolDir, family, row)));
     UUID id = run.top().family();
-    try (PoolLocks.Held _ = context.locks().exclusive(site, id)) {
+    try (PoolLocks.Held _ = context.locks().exclusive(poolDir, id)) {
       Family now = context.read(tx -> Family.of(tx.layersOfFamily(id)));
-      return context.read(tx -> queue.ensure(tx, site.row().id(), id, now, gone, manual)).stream()
+      return context
+          .read(tx -> queue.ensure(tx, poolDir.row().id(), id, now, gone, manual))
+          .stream()
           .filter(job -> isFor(job, gone.keySet()))
           .findFirst()
           .orElse(null);
@@ -190,38 +192,43 @@ public record Compaction(Context context, MergeQueue queue, ReclaimJob reclaim) 
   }
 
   private void reclaim(
-      PoolSite site, UUID id, Family family, Set<UUID> merging, Mode mode, List<Found> found)
+      PoolDirectory poolDir,
+      UUID id,
+      Family family,
+      Set<UUID> merging,
+      Mode mode,
+      List<Found> found)
       throws IOException {
-    int percent = site.row().compaction().deadPercent();
-    if (mode == Mode.POLICY && (percent == 0 || wasStopped(site, id))) {
+    int percent = poolDir.row().compaction().deadPercent();
+    if (mode == Mode.POLICY && (percent == 0 || wasStopped(poolDir, id))) {
       return;
     }
-    List<Dead> dead = reclaim.find(site, family, merging);
+    List<Dead> dead = reclaim.find(poolDir, family, merging);
     long bytes = dead.stream().mapToLong(Dead::bytes).sum();
     if (bytes == 0
-        || (mode == Mode.POLICY && bytes * 100 < reclaim.frozen(site, family) * percent)) {
+        || (mode == Mode.POLICY && bytes * 100 < reclaim.frozen(poolDir, family) * percent)) {
       return;
     }
     String subject = "unreferenced data in " + count(dead.size());
     found.add(new Found(new Step(ReclaimJob.NAME, subject, 0, bytes, null), null));
   }
 
-  private UUID queueReclaim(PoolSite site, UUID family, String subject) {
+  private UUID queueReclaim(PoolDirectory poolDir, UUID family, String subject) {
     return context.read(tx -> {
-      for (JobRow job : tx.jobsOfFamily(site.row().id(), family)) {
+      for (JobRow job : tx.jobsOfFamily(poolDir.row().id(), family)) {
         if (job.kind().equals(ReclaimJob.NAME) && !job.state().ended()) {
           return job.id();
         }
       }
-      JobRow job = ReclaimJob.queued(context, site, family, subject);
+      JobRow job = ReclaimJob.queued(context, poolDir, family, subject);
       tx.insert(job);
       return job.id();
     });
   }
 
   /// True if the last reclaim job failed or was cancelled. Only a user may then queue another.
-  private boolean wasStopped(PoolSite site, UUID family) {
-    return context.read(tx -> tx.jobsOfFamily(site.row().id(), family)).stream()
+  private boolean wasStopped(PoolDirectory poolDir, UUID family) {
+    return context.read(tx -> tx.jobsOfFamily(poolDir.row().id(), family)).stream()
         .filter(job -> job.kind().equals(ReclaimJob.NAME))
         .reduce((_, later) -> later)
         .filter(job -> job.state() == JobState.CANCELLED || job.state() == JobState.FAILED)
@@ -229,8 +236,8 @@ public record Compaction(Context context, MergeQueue queue, ReclaimJob reclaim) 
   }
 
   /// The layers of all chains that exceed the pool's depth threshold.
-  private static Set<UUID> layersOfDeepChains(PoolSite site, Family family) {
-    CompactionPolicy policy = site.row().compaction();
+  private static Set<UUID> layersOfDeepChains(PoolDirectory poolDir, Family family) {
+    CompactionPolicy policy = poolDir.row().compaction();
     Set<UUID> beneath = new HashSet<>();
     for (LayerRow row : family.layers()) {
       if (row.role() == NodeRole.ACTIVE) {
@@ -244,7 +251,7 @@ public record Compaction(Context context, MergeQueue queue, ReclaimJob reclaim) 
   }
 
   /// The disks of a family that are still too deep after all possible merges.
-  private static List<DeepDisk> deep(PoolSite site, Family family) {
+  private static List<DeepDisk> deep(PoolDirectory poolDir, Family family) {
     Set<UUID> removed = new HashSet<>();
     Plan.of(family, Set.of(), true)
         .runs()
@@ -257,11 +264,11 @@ public record Compaction(Context context, MergeQueue queue, ReclaimJob reclaim) 
       }
       List<LayerRow> chain =
           family.chain(row.id()).stream().filter(layer -> !removed.contains(layer.id())).toList();
-      if (site.row().compaction().isDeep(chain.size())) {
+      if (poolDir.row().compaction().isDeep(chain.size())) {
         int shared = (int) chain.stream().filter(l -> l.role() == NodeRole.RETIRED).count();
         deep.add(
             new DeepDisk(
-                site.row().name() + "/" + disk.name(),
+                poolDir.row().name() + "/" + disk.name(),
                 chain.size(),
                 chain.size() - 1 - shared,
                 shared));
@@ -271,14 +278,14 @@ public record Compaction(Context context, MergeQueue queue, ReclaimJob reclaim) 
   }
 
   /// The disks of a pool that are still too deep after all possible merges. Reads only metadata.
-  public List<DeepDisk> deep(CatalogTx tx, PoolSite site) {
+  public List<DeepDisk> deep(CatalogTx tx, PoolDirectory poolDir) {
     List<DeepDisk> deep = new ArrayList<>();
     Set<UUID> families = new HashSet<>();
-    if (site.row().compaction().softDepth() > 0) {
-      tx.layersOfPool(site.row().id()).forEach(layer -> families.add(layer.family()));
+    if (poolDir.row().compaction().softDepth() > 0) {
+      tx.layersOfPool(poolDir.row().id()).forEach(layer -> families.add(layer.family()));
     }
     for (UUID id : families) {
-      deep.addAll(deep(site, Family.read(tx, id)));
+      deep.addAll(deep(poolDir, Family.read(tx, id)));
     }
     deep.sort(Comparator.comparing(DeepDisk::disk));
     return deep;
@@ -288,14 +295,14 @@ public record Compaction(Context context, MergeQueue queue, ReclaimJob reclaim) 
     return layers == 1 ? "1 retired layer" : layers + " retired layers";
   }
 
-  private static String ownerOf(PoolSite site, Family family, LayerRow row) {
+  private static String ownerOf(PoolDirectory poolDir, Family family, LayerRow row) {
     DiskRow owner = family.disk(row.disk());
-    return owner == null ? "a deleted disk" : site.row().name() + "/" + owner.name();
+    return owner == null ? "a deleted disk" : poolDir.row().name() + "/" + owner.name();
   }
 
-  private static String name(PoolSite site, Family family, LayerRow row) {
+  private static String name(PoolDirectory poolDir, Family family, LayerRow row) {
     SnapshotRow name = family.name(row.id());
-    String owner = ownerOf(site, family, row);
+    String owner = ownerOf(poolDir, family, row);
     return name != null
         ? owner + "@" + name.name()
         : row.role() == NodeRole.ACTIVE ? owner : "another";

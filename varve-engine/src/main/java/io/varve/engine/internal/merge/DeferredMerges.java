@@ -10,7 +10,7 @@ import io.varve.engine.internal.job.JobRun;
 import io.varve.engine.internal.journal.Args;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.LayerFiles;
-import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.tree.Family;
 import io.varve.engine.internal.tree.MergeRange;
 import io.varve.engine.internal.tree.Plan;
@@ -80,13 +80,13 @@ public record DeferredMerges(Context context, MergeQueue queue) {
 
   /// The empty active layers that have a writer and are backed by a deferred layer. A merge would
   /// only replace them with another empty layer.
-  static Set<UUID> idleReaders(Context context, PoolSite site, UUID family, Family tree)
+  static Set<UUID> idleReaders(Context context, PoolDirectory poolDir, UUID family, Family tree)
       throws IOException {
     Predicate<MergeRange> left =
-        leftBy(context.read(tx -> tx.jobsOfFamily(site.row().id(), family)));
+        leftBy(context.read(tx -> tx.jobsOfFamily(poolDir.row().id(), family)));
     Set<UUID> idle = new HashSet<>();
     for (MergeRange run : Plan.of(tree, Set.of(), true).runs()) {
-      Path file = site.file(run.top());
+      Path file = poolDir.file(run.top());
       if (left.test(run) && isEmpty(file) && ImageUse.of(file).written()) {
         idle.add(run.top().id());
       }
@@ -96,7 +96,7 @@ public record DeferredMerges(Context context, MergeQueue queue) {
 
   /// An unflushed write is in no index yet, but its data makes the file longer than its index.
   private static boolean isEmpty(Path file) {
-    try (Qcow2Layer layer = LayerFiles.openToLook(file)) {
+    try (Qcow2Layer layer = LayerFiles.openToInspect(file)) {
       for (long at = 0; at < layer.size(); ) {
         LayerExtent extent = layer.lookup(GuestOffset.of(at), layer.size() - at);
         if (extent.kind() != ExtentKind.NONE) {

@@ -6,7 +6,7 @@ import io.varve.engine.internal.job.JobRun;
 import io.varve.engine.internal.journal.Args;
 import io.varve.engine.internal.open.OpenRun;
 import io.varve.engine.internal.pool.LayerFiles;
-import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.tree.MergeRange;
 import io.varve.image.qcow2.Qcow2Layer;
 import java.io.IOException;
@@ -48,22 +48,22 @@ final class EarlierMerge {
   }
 
   /// The layers to merge next: the whole range, or only those below its top.
-  MergeRange next(PoolSite site, MergeRange run) throws IOException {
+  MergeRange next(PoolDirectory poolDir, MergeRange run) throws IOException {
     List<UUID> beneath = ids(run.gone());
     boolean frozenOnly =
         layers.equals(beneath)
             || (beneath.size() > 1
                 && layers.equals(ids(run.rows()))
                 && kept() > 0
-                && !isUnchanged(site, run.top()));
+                && !isUnchanged(poolDir, run.top()));
     return frozenOnly ? run.beneath() : run;
   }
 
   /// True if the merge can resume at its cursor. An upward merge cannot if another process has the
   /// top layer open, because that process might not see appended data.
-  boolean goesOn(PoolSite site, OpenRun run) throws IOException {
+  boolean goesOn(PoolDirectory poolDir, OpenRun run) throws IOException {
     return layers.equals(ids(run.rows()))
-        && isUnchanged(site, run.top())
+        && isUnchanged(poolDir, run.top())
         && (kept() > 0 || !run.readElsewhere());
   }
 
@@ -80,22 +80,23 @@ final class EarlierMerge {
   }
 
   /// Adds the state that the next run needs in order to resume.
-  static Args saved(Args args, PoolSite site, OpenRun run, long wasted) throws IOException {
+  static Args saved(Args args, PoolDirectory poolDir, OpenRun run, long wasted) throws IOException {
     return args.withList(RUN, ids(run.rows()))
         .with(KEPT, run.keeper())
-        .with(TOP_FINGERPRINT, fingerprint(site, run.top(), run.keeper()))
+        .with(TOP_FINGERPRINT, fingerprint(poolDir, run.top(), run.keeper()))
         .with(WASTED, wasted);
   }
 
-  private boolean isUnchanged(PoolSite site, LayerRow top) throws IOException {
-    return fingerprint(site, top, kept()).equals(args.textOrNull(TOP_FINGERPRINT));
+  private boolean isUnchanged(PoolDirectory poolDir, LayerRow top) throws IOException {
+    return fingerprint(poolDir, top, kept()).equals(args.textOrNull(TOP_FINGERPRINT));
   }
 
   /// A fingerprint that detects changes to the top layer between runs. It always includes the
   /// virtual size, because some cursor values are relative to the end of the disk.
-  private static String fingerprint(PoolSite site, LayerRow top, int kept) throws IOException {
-    Path file = site.file(top);
-    try (Qcow2Layer layer = LayerFiles.openToLook(file)) {
+  private static String fingerprint(PoolDirectory poolDir, LayerRow top, int kept)
+      throws IOException {
+    Path file = poolDir.file(top);
+    try (Qcow2Layer layer = LayerFiles.openToInspect(file)) {
       return kept > 0
           ? layer.size()
               + " "

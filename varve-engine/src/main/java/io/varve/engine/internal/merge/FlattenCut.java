@@ -12,7 +12,7 @@ import io.varve.engine.internal.open.OpenRun;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.JobWaitException;
 import io.varve.engine.internal.pool.LayerFiles;
-import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.tree.Family;
 import io.varve.engine.model.JobState;
 import io.varve.image.qcow2.format.VarveIdentity;
@@ -37,7 +37,8 @@ public final class FlattenCut extends StepListOperation<FlattenCut.Cut> {
   /// no longer matches the plan.
   ///
   /// @throws JobWaitException if a merge is running in the family
-  boolean cut(PoolSite site, DiskRow disk, FlattenPlan plan, OpenRun run) throws IOException {
+  boolean cut(PoolDirectory poolDir, DiskRow disk, FlattenPlan plan, OpenRun run)
+      throws IOException {
     DiskRow now = context.read(tx -> tx.disk(disk.id())).orElse(null);
     if (now == null || !now.family().equals(disk.family())) {
       return false;
@@ -45,10 +46,10 @@ public final class FlattenCut extends StepListOperation<FlattenCut.Cut> {
     if (!plan.same(FlattenPlan.of(context.read(tx -> Family.read(tx, now.family())), now))) {
       return false;
     }
-    requireNoMerge(site, disk.family());
+    requireNoMerge(poolDir, disk.family());
     LayerRow root = plan.run().top();
     run(
-        site,
+        poolDir,
         disk.family(),
         new Cut(root.id()),
         steps ->
@@ -63,8 +64,8 @@ public final class FlattenCut extends StepListOperation<FlattenCut.Cut> {
   }
 
   /// A running merge would commit in the family in which it started.
-  private void requireNoMerge(PoolSite site, UUID family) {
-    for (JobRow job : context.read(tx -> tx.jobsOfFamily(site.row().id(), family))) {
+  private void requireNoMerge(PoolDirectory poolDir, UUID family) {
+    for (JobRow job : context.read(tx -> tx.jobsOfFamily(poolDir.row().id(), family))) {
       if (job.kind().equals(MergeJob.NAME) && job.state() == JobState.RUNNING) {
         throw new JobWaitException("a merge is running on disks that share its layers");
       }

@@ -20,9 +20,9 @@ import io.varve.engine.internal.pool.CloseQuietly;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.JobWaitException;
 import io.varve.engine.internal.pool.LayerFiles;
-import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.tree.Family;
-import io.varve.engine.internal.tree.Resolver;
+import io.varve.engine.internal.tree.ResolvedDisk;
 import io.varve.engine.model.FlattenPreview;
 import io.varve.engine.model.JobState;
 import io.varve.image.ImageInUseException;
@@ -115,26 +115,26 @@ public final class FlattenJob implements JobKind {
   }
 
   /// Estimates the cost. The layers may be in use.
-  public FlattenPreview preview(Resolver.Found found) throws IOException {
+  public FlattenPreview preview(ResolvedDisk found) throws IOException {
     Family family = context.read(tx -> Family.read(tx, found.disk().family()));
     FlattenPlan plan = FlattenPlan.of(family, found.disk());
-    requireNoneInside(found.site(), plan);
+    requireNoneInside(found.poolDir(), plan);
     long freed = 0;
     for (LayerRow row : plan.unread(family)) {
       try (FileStorage file =
-          FileStorage.open(found.site().file(row), FileAccess.READ_ONLY, LockMode.FORCE_SHARE)) {
+          FileStorage.open(found.poolDir().file(row), FileAccess.READ_ONLY, LockMode.FORCE_SHARE)) {
         freed += Qcow2Space.allocatedBytes(file);
       }
     }
-    try (OpenRun run = OpenRun.lookUp(found.site(), plan.run())) {
+    try (OpenRun run = OpenRun.lookUp(found.poolDir(), plan.run())) {
       MergeCost cost = run.merge().cost(0);
       return new FlattenPreview(
           found.address(), plan.run().gone().size(), cost.movedBytes(), cost.grownBytes(), freed);
     }
   }
 
-  public static void requireNoneInside(PoolSite site, FlattenPlan plan) throws IOException {
-    try (Qcow2Layer layer = LayerFiles.openToLook(site.file(plan.run().top()))) {
+  public static void requireNoneInside(PoolDirectory poolDir, FlattenPlan plan) throws IOException {
+    try (Qcow2Layer layer = LayerFiles.openToInspect(poolDir.file(plan.run().top()))) {
       if (layer.info().snapshots() > 0) {
         throw new RefusedException(
             ProblemCode.HAS_COMPUTE_SNAPSHOTS,
@@ -191,11 +191,11 @@ public final class FlattenJob implements JobKind {
           job.step("commit");
           return job.alone(() ->
               sessions.cutting(
-                  job.site(),
+                  job.poolDir(),
                   claimed.disk.family(),
                   run.top().id(),
                   claimed.plan.branch(),
-                  () -> cut.cut(job.site(), claimed.disk, claimed.plan, run)));
+                  () -> cut.cut(job.poolDir(), claimed.disk, claimed.plan, run)));
         });
   }
 
@@ -222,9 +222,9 @@ public final class FlattenJob implements JobKind {
       follow(job, disk.family());
       return Optional.empty();
     }
-    requireNoneInside(job.site(), plan);
+    requireNoneInside(job.poolDir(), plan);
     job.step("claim");
-    OpenRun run = OpenRun.claimReader(job.site(), plan.run());
+    OpenRun run = OpenRun.claimReader(job.poolDir(), plan.run());
     try {
       FileStamps.Change stamps = new MergeGuard(context, job).beforeOpen(run.rows());
       run.begin(0, 0);
@@ -257,7 +257,7 @@ public final class FlattenJob implements JobKind {
   private void move(JobRun job, OpenRun run) throws IOException {
     LayerMerge merge = run.merge();
     MergeCost cost = merge.cost(0);
-    new MergeSpaceGuard(context, job.site()).require("the flattening", cost);
+    new MergeSpaceGuard(context, job.poolDir()).require("the flattening", cost);
     long rest = cost.movedBytes();
     job.plan(job.done() + rest, job.done());
     // Record the locked layer, so that operations and sessions can ask this job to yield.
@@ -315,6 +315,6 @@ public final class FlattenJob implements JobKind {
   }
 
   private void collect(JobRun job, UUID family) throws IOException {
-    job.freed(job.alone(family, () -> reaper.collect(job.site(), family, false)).freedBytes());
+    job.freed(job.alone(family, () -> reaper.collect(job.poolDir(), family, false)).freedBytes());
   }
 }

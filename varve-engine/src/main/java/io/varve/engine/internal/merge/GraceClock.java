@@ -5,7 +5,7 @@ import io.varve.engine.catalog.DeletedRow;
 import io.varve.engine.internal.lifecycle.ClockJumps;
 import io.varve.engine.internal.lifecycle.ClockRow;
 import io.varve.engine.internal.pool.Context;
-import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.PoolDirectory;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
@@ -24,9 +24,9 @@ final class GraceClock {
   private final Context context;
   private final UUID pool;
 
-  GraceClock(Context context, PoolSite site) {
+  GraceClock(Context context, PoolDirectory poolDir) {
     this.context = context;
-    this.pool = site.row().id();
+    this.pool = poolDir.row().id();
   }
 
   /// True if the clock can be trusted to expire these deleted snapshots.

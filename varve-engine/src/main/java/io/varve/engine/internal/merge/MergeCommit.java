@@ -11,7 +11,7 @@ import io.varve.engine.internal.open.OpenRun;
 import io.varve.engine.internal.pool.ChainIndexes;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.LayerFiles;
-import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.tree.Layers;
 import io.varve.engine.model.NodeRole;
 import io.varve.image.qcow2.format.VarveIdentity;
@@ -47,7 +47,7 @@ public final class MergeCommit extends StepListOperation<MergeCommit.Merged> {
 
   /// Commits under the family's lock. Returns false, without changes, if the layer tree has
   /// changed.
-  boolean commit(PoolSite site, OpenRun run) throws IOException {
+  boolean commit(PoolDirectory poolDir, OpenRun run) throws IOException {
     LayerRow top = context.read(tx -> tx.layer(run.top().id())).orElse(null);
     if (top == null || !context.read(tx -> unchanged(tx, run.rows()))) {
       return false;
@@ -60,7 +60,7 @@ public final class MergeCommit extends StepListOperation<MergeCommit.Merged> {
             run.rows().get(run.keeper()).id(),
             gone.getLast().parent());
     run(
-        site,
+        poolDir,
         top.family(),
         merged,
         steps -> steps.step("switch", () -> switchOver(run, top, merged.parent)));
@@ -156,7 +156,7 @@ public final class MergeCommit extends StepListOperation<MergeCommit.Merged> {
     }
     UUID parent = LayerFiles.identity(file).map(VarveIdentity::parentId).orElse(null);
     context.write(tx -> tx.update(Layers.require(tx, it.kept).withParent(parent)));
-    new ChainIndexes(context).lost(steps.site(), steps.family(), it.gone);
+    new ChainIndexes(context).lost(steps.poolDir(), steps.family(), it.gone);
   }
 
   /// The identity to restore in a merge target that did not replace the top layer.

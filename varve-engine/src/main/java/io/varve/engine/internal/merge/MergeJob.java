@@ -16,7 +16,7 @@ import io.varve.engine.internal.pool.CloseQuietly;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.JobWaitException;
 import io.varve.engine.internal.pool.LayerFiles;
-import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.pool.UnknownReaders;
 import io.varve.engine.internal.space.MergedFiles;
 import io.varve.engine.internal.tree.Family;
@@ -144,12 +144,13 @@ public record MergeJob(
 
   /// @param end the cursor at the end of the copy
   private boolean commit(JobRun job, OpenRun run, long end) throws IOException {
-    MergedFiles.record(job.args(), job.site(), run.rows()).ifPresent(job::save);
+    MergedFiles.record(job.args(), job.poolDir(), run.rows()).ifPresent(job::save);
     try {
       return job.alone(() -> {
-        requireKnown(job.site(), run.rows());
+        requireKnown(job.poolDir(), run.rows());
         run.requireReplaceable();
-        return sessions.replacing(job.site(), run.rows(), () -> commit.commit(job.site(), run));
+        return sessions.replacing(
+            job.poolDir(), run.rows(), () -> commit.commit(job.poolDir(), run));
       });
     } catch (JobWaitException e) {
       // The next run only has to commit.
@@ -164,16 +165,16 @@ public record MergeJob(
     UUID family = job.row().family();
     Plan plan = plan(job);
     if (plan.removed().stream().anyMatch(row -> wanted.contains(row.id()))) {
-      job.freed(reaper.removeUnread(job.site(), family, null).bytes());
+      job.freed(reaper.removeUnread(job.poolDir(), family, null).bytes());
     }
     for (MergeRange run : plan.runs()) {
       if (run.holds(wanted) && !DeferredMerges.leave(job, run)) {
-        requireMergeable(job.site(), run.top());
+        requireMergeable(job.poolDir(), run.top());
         List<LayerRow> changed = new ArrayList<>(run.gone());
         changed.add(run.top());
-        requireKnown(job.site(), changed);
+        requireKnown(job.poolDir(), changed);
         job.step("claim");
-        return Optional.of(claim(job.site(), EarlierMerge.of(job).next(job.site(), run)));
+        return Optional.of(claim(job.poolDir(), EarlierMerge.of(job).next(job.poolDir(), run)));
       }
     }
     return Optional.empty();
@@ -187,22 +188,22 @@ public record MergeJob(
   }
 
   /// If the active layer is in use, which may last for months, locks only the layers below it.
-  private OpenRun claim(PoolSite site, MergeRange run) throws IOException {
+  private OpenRun claim(PoolDirectory poolDir, MergeRange run) throws IOException {
     ChainIndexes indexes = new ChainIndexes(context);
-    OpenRun.ForeignReaders foreign = (layer, above) -> readers.anyBeside(site, layer, above);
+    OpenRun.ForeignReaders foreign = (layer, above) -> readers.anyBeside(poolDir, layer, above);
     try {
-      return OpenRun.claim(site, run, indexes, foreign);
+      return OpenRun.claim(poolDir, run, indexes, foreign);
     } catch (ImageInUseException e) {
       if (run.gone().size() < 2 || run.top().role() != NodeRole.ACTIVE) {
         throw e;
       }
-      return OpenRun.claim(site, run.beneath(), indexes, foreign);
+      return OpenRun.claim(poolDir, run.beneath(), indexes, foreign);
     }
   }
 
   /// Blocks the job if an untracked file is backed by a layer whose contents the merge changes.
-  private void requireKnown(PoolSite site, List<LayerRow> changed) throws IOException {
-    UnknownReaders unknown = UnknownReaders.of(context, site);
+  private void requireKnown(PoolDirectory poolDir, List<LayerRow> changed) throws IOException {
+    UnknownReaders unknown = UnknownReaders.of(context, poolDir);
     for (LayerRow row : changed) {
       if (unknown.read(row.id())) {
         throw JobWaitException.blocked(unknown.why(row.id()) + ". " + unknown.cure(row.id()));
@@ -210,16 +211,16 @@ public record MergeJob(
     }
   }
 
-  private static void requireMergeable(PoolSite site, LayerRow top) throws IOException {
-    if (!Files.exists(site.file(top))) {
-      throw new JobWaitException("its child layer " + site.file(top) + " is missing");
+  private static void requireMergeable(PoolDirectory poolDir, LayerRow top) throws IOException {
+    if (!Files.exists(poolDir.file(top))) {
+      throw new JobWaitException("its child layer " + poolDir.file(top) + " is missing");
     }
-    try (Qcow2Layer layer = LayerFiles.openToLook(site.file(top))) {
+    try (Qcow2Layer layer = LayerFiles.openToInspect(poolDir.file(top))) {
       if (layer.info().snapshots() > 0) {
         throw JobWaitException.blocked(
             ("%s is backed by it and contains compute snapshots that depend on it: delete"
                     + " them, or delete the snapshot stored in that file")
-                .formatted(site.file(top)));
+                .formatted(poolDir.file(top)));
       }
     }
   }
@@ -234,14 +235,14 @@ public record MergeJob(
   private Work begin(JobRun job, OpenRun run) throws IOException {
     Args args = job.args();
     EarlierMerge before = EarlierMerge.of(job);
-    boolean same = before.goesOn(job.site(), run);
+    boolean same = before.goesOn(job.poolDir(), run);
     long wasted = same ? before.inVain() : before.inVain(run, job.done());
     run.begin(same ? before.kept() : -1, wasted);
     same = same && run.keeper() == before.kept();
     LayerMerge merge = run.merge();
     long cursor = same ? args.number("cursor") : 0;
     MergeCost cost = merge.cost(cursor);
-    MergeSpaceGuard space = new MergeSpaceGuard(context, job.site());
+    MergeSpaceGuard space = new MergeSpaceGuard(context, job.poolDir());
     if (space.lacks(cost)) {
       merge = space.beginAlone(run, cost);
       cursor = 0;
@@ -257,7 +258,7 @@ public record MergeJob(
             earlier,
             same ? args.number("before") : run.allocatedBytes());
     job.save(
-        EarlierMerge.saved(args, job.site(), run, wasted)
+        EarlierMerge.saved(args, job.poolDir(), run, wasted)
             .with("cursor", cursor)
             .with("total", work.total)
             .with("earlier", earlier)
@@ -273,7 +274,7 @@ public record MergeJob(
     run.requireSeen();
     job.step("move");
     long[] reached = {work.cursor, 0};
-    MergeSpaceGuard.Returns returns = new MergeSpaceGuard(context, job.site()).returns(run);
+    MergeSpaceGuard.Returns returns = new MergeSpaceGuard(context, job.poolDir()).returns(run);
     try {
       new MergeGuard(context, job).beforeMerge(run.rows());
       work.merge.run(
@@ -304,14 +305,14 @@ public record MergeJob(
   }
 
   private void finish(JobRun job, OpenRun run, Work work) throws IOException {
-    Path top = job.site().file(run.top());
+    Path top = job.poolDir().file(run.top());
     try (FileStorage file = FileStorage.open(top, FileAccess.READ_ONLY, LockMode.NONE)) {
       job.freed(work.before - Qcow2Space.allocatedBytes(file));
     }
     job.save(job.args().with("run", "").with("earlier", work.earlier + work.total));
     job.alone(() -> {
       run.merged();
-      return reaper.collect(job.site(), job.row().family(), false);
+      return reaper.collect(job.poolDir(), job.row().family(), false);
     });
   }
 }

@@ -5,7 +5,7 @@ import io.varve.engine.internal.open.OpenRun;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.FreeSpaceGuard;
 import io.varve.engine.internal.pool.JobWaitException;
-import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.image.op.ClusterMerge;
 import io.varve.image.op.LayerMerge;
 import io.varve.image.op.MergeCost;
@@ -14,12 +14,12 @@ import java.io.IOException;
 /// Handles merges on a nearly full file system. A merge normally frees space only after it has
 /// copied everything. If both copies do not fit, it locks out all readers and frees the source data
 /// in small chunks as it copies. Failing that, it waits for free space.
-record MergeSpaceGuard(Context context, PoolSite site) {
+record MergeSpaceGuard(Context context, PoolDirectory poolDir) {
   private static final long MIN_CHUNK = 256 << 10;
   private static final long MAX_CHUNK = 64 << 20;
 
   private FreeSpaceGuard freeSpace() {
-    return FreeSpaceGuard.in(context, site.folder());
+    return FreeSpaceGuard.in(context, poolDir.folder());
   }
 
   boolean lacks(MergeCost cost) {

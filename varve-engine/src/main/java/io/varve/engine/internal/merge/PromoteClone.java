@@ -15,10 +15,10 @@ import io.varve.engine.internal.journal.StepListOperation;
 import io.varve.engine.internal.journal.Steps;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.LayerFiles;
-import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.tree.Family;
 import io.varve.engine.internal.tree.Layers;
-import io.varve.engine.internal.tree.Resolver;
+import io.varve.engine.internal.tree.ResolvedDisk;
 import io.varve.image.qcow2.Qcow2Layer;
 import io.varve.image.storage.FileAccess;
 import io.varve.image.storage.FileStorage;
@@ -45,40 +45,44 @@ public final class PromoteClone extends StepListOperation<PromoteClone.Promotion
   /// Promotes a clone, under the family's lock.
   ///
   /// @throws io.varve.image.ImageInUseException before any change, if a layer is being merged
-  public PromotePlan promote(Resolver.Found found) throws IOException {
-    PoolSite site = found.site();
+  public PromotePlan promote(ResolvedDisk found) throws IOException {
+    PoolDirectory poolDir = found.poolDir();
     PromotePlan plan =
         PromotePlan.of(context.read(tx -> Family.read(tx, found.disk().family())), found.disk());
-    requireNoFlatten(site, found.disk());
-    requireNoFlatten(site, plan.owner());
+    requireNoFlatten(poolDir, found.disk());
+    requireNoFlatten(poolDir, plan.owner());
     requireNoClash(found, plan);
     for (LayerRow layer : plan.layers()) {
       // No merge can start after this check, because it would need the family's lock.
-      FileStorage.open(site.file(layer), FileAccess.READ_ONLY, LockMode.FILLER).close();
+      FileStorage.open(poolDir.file(layer), FileAccess.READ_ONLY, LockMode.FILLER).close();
     }
     List<UUID> layers = plan.layers().stream().map(LayerRow::id).toList();
-    run(site, found.disk().family(), new Promotion(plan.taker().id(), plan.owner().id(), layers));
+    run(
+        poolDir,
+        found.disk().family(),
+        new Promotion(plan.taker().id(), plan.owner().id(), layers));
     return plan;
   }
 
   /// After the promotion, a flatten of the clone would have nothing to detach, and a flatten of the
   /// source could split that disk's layers between two families.
-  private void requireNoFlatten(PoolSite site, DiskRow disk) {
+  private void requireNoFlatten(PoolDirectory poolDir, DiskRow disk) {
     for (JobRow job : context.read(tx -> tx.jobsOfFamily(disk.pool(), disk.family()))) {
       if (FlattenJob.isFor(job, disk)) {
         throw new RefusedException(
             ProblemCode.CONFLICT,
-            "a flatten job is pending for disk '%s/%s'".formatted(site.row().name(), disk.name()),
+            "a flatten job is pending for disk '%s/%s'"
+                .formatted(poolDir.row().name(), disk.name()),
             "Run it (varve job run), or cancel it: varve job cancel " + job.id());
       }
     }
   }
 
-  private void requireNoClash(Resolver.Found found, PromotePlan plan) throws IOException {
+  private void requireNoClash(ResolvedDisk found, PromotePlan plan) throws IOException {
     List<String> taken = new ArrayList<>();
     context.read(tx -> tx.snapshots(found.disk().id())).forEach(row -> taken.add(row.name()));
     LayerRow active = Layers.active(context, found.disk());
-    try (Qcow2Layer layer = LayerFiles.openToLook(found.site().file(active))) {
+    try (Qcow2Layer layer = LayerFiles.openToInspect(found.poolDir().file(active))) {
       layer.snapshots().list().forEach(inside -> taken.add(inside.name()));
     }
     List<String> clashes = plan.clashes(taken);

@@ -7,7 +7,7 @@ import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.catalog.SnapshotRow;
 import io.varve.engine.internal.journal.Args;
 import io.varve.engine.internal.pool.Context;
-import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.pool.StateMismatch;
 import io.varve.engine.internal.pool.UnknownReaders;
 import io.varve.engine.internal.state.VmStates;
@@ -73,14 +73,14 @@ public final class Reaper {
 
   /// Deletes storage snapshots of one family, under its lock. They can be undeleted until `until`.
   public DeleteOutcome deleteUntil(
-      PoolSite site, UUID family, List<SnapshotRow> names, List<String> shown, long until)
+      PoolDirectory poolDir, UUID family, List<SnapshotRow> names, List<String> shown, long until)
       throws IOException {
-    requireMatchingHeaders(site, names);
+    requireMatchingHeaders(poolDir, names);
     List<String> notes = new ArrayList<>();
-    if (!retire.retire(site, family, names, shown, until)) {
+    if (!retire.retire(poolDir, family, names, shown, until)) {
       notes.add(NOT_MARKED);
     }
-    Collected collected = collect(site, family, false);
+    Collected collected = collect(poolDir, family, false);
     notes.addAll(collected.notes());
     return new DeleteOutcome(
         How.WAITING,
@@ -98,19 +98,20 @@ public final class Reaper {
   /// Permanently deletes storage snapshots of one family, under its lock, and collects their
   /// layers.
   public DeleteOutcome delete(
-      PoolSite site, UUID family, List<SnapshotRow> names, List<String> shown) throws IOException {
-    requireMatchingHeaders(site, names);
+      PoolDirectory poolDir, UUID family, List<SnapshotRow> names, List<String> shown)
+      throws IOException {
+    requireMatchingHeaders(poolDir, names);
     List<String> notes = new ArrayList<>();
     long freed = 0;
     int removed = 0;
-    Long gone = names.size() == 1 ? removeLeaf(site, names.getFirst(), notes) : null;
+    Long gone = names.size() == 1 ? removeLeaf(poolDir, names.getFirst(), notes) : null;
     if (gone != null) {
       freed = gone;
       removed = 1;
-    } else if (!retire.retire(site, family, names, shown, 0)) {
+    } else if (!retire.retire(poolDir, family, names, shown, 0)) {
       notes.add(NOT_MARKED);
     }
-    Collected collected = collect(site, family, false);
+    Collected collected = collect(poolDir, family, false);
     notes.addAll(collected.notes());
     Set<UUID> layers = new HashSet<>(names.stream().map(SnapshotRow::layer).toList());
     Family tree = context.read(tx -> Family.of(tx.layersOfFamily(family)));
@@ -120,7 +121,7 @@ public final class Reaper {
         notes.add("kept as a retired layer: " + tree.readers(row) + " layers depend on it");
       }
     }
-    Set<UUID> own = left.isEmpty() ? Set.of() : jobsOf(site, tree, layers);
+    Set<UUID> own = left.isEmpty() ? Set.of() : jobsOf(poolDir, tree, layers);
     Set<UUID> jobs = new LinkedHashSet<>(own);
     jobs.addAll(collected.jobs());
     How how = left.isEmpty() ? How.REMOVED : own.isEmpty() ? How.RETIRED : How.QUEUED;
@@ -129,22 +130,23 @@ public final class Reaper {
         how, freed + collected.freedBytes(), 0, 0, 0, true, others, List.copyOf(jobs), notes);
   }
 
-  private void requireMatchingHeaders(PoolSite site, List<SnapshotRow> names) throws IOException {
+  private void requireMatchingHeaders(PoolDirectory poolDir, List<SnapshotRow> names)
+      throws IOException {
     for (SnapshotRow name : names) {
-      StateMismatch.requireNone(site, context.read(tx -> Layers.require(tx, name.layer())));
+      StateMismatch.requireNone(poolDir, context.read(tx -> Layers.require(tx, name.layer())));
     }
   }
 
   /// Fast path for a layer without readers. Returns the freed bytes, or null if it has any.
-  private @Nullable Long removeLeaf(PoolSite site, SnapshotRow name, List<String> notes)
+  private @Nullable Long removeLeaf(PoolDirectory poolDir, SnapshotRow name, List<String> notes)
       throws IOException {
     LayerRow layer = context.read(tx -> Layers.require(tx, name.layer()));
     if (!context.read(tx -> tx.children(layer.id())).isEmpty()
-        || UnknownReaders.of(context, site).read(layer.id())) {
+        || UnknownReaders.of(context, poolDir).read(layer.id())) {
       return null;
     }
     try {
-      return remove.remove(site, layer, name.id());
+      return remove.remove(poolDir, layer, name.id());
     } catch (ImageInUseException e) {
       notes.add("kept as a retired layer for now: " + e.getMessage());
       return null;
@@ -153,10 +155,10 @@ public final class Reaper {
 
   /// The unfinished jobs that will merge any of these layers. A job merges every whole range that
   /// contains one of its own layers.
-  private Set<UUID> jobsOf(PoolSite site, Family tree, Set<UUID> layers) {
+  private Set<UUID> jobsOf(PoolDirectory poolDir, Family tree, Set<UUID> layers) {
     UUID family = tree.layers().iterator().next().family();
     Set<UUID> jobs = new LinkedHashSet<>();
-    for (JobRow job : context.read(tx -> tx.jobsOfFamily(site.row().id(), family))) {
+    for (JobRow job : context.read(tx -> tx.jobsOfFamily(poolDir.row().id(), family))) {
       if (job.kind().equals(MergeJob.NAME) && !job.state().ended()) {
         Set<UUID> own = MergeQueue.layers(Args.decode(job.args()));
         boolean takes =
@@ -175,22 +177,23 @@ public final class Reaper {
   ///
   /// @param manual true for a user's request, which also merges into other disks' layers and
   ///   retries failed and cancelled jobs
-  public Collected collect(PoolSite site, UUID family, boolean manual) throws IOException {
+  public Collected collect(PoolDirectory poolDir, UUID family, boolean manual) throws IOException {
     List<String> notes = new ArrayList<>();
-    List<DeletedRow> deleted = context.read(tx -> tx.deletedSnapshots(site.row().id()));
-    if (new GraceClock(context, site).isRight(deleted)) {
-      endGraces(site, family, context.now());
+    List<DeletedRow> deleted = context.read(tx -> tx.deletedSnapshots(poolDir.row().id()));
+    if (new GraceClock(context, poolDir).isRight(deleted)) {
+      endGraces(poolDir, family, context.now());
     } else {
-      notes.add(GraceClock.IN_DOUBT.formatted(site.row().name()));
+      notes.add(GraceClock.IN_DOUBT.formatted(poolDir.row().name()));
     }
-    Removed removed = removeUnread(site, family, notes);
+    Removed removed = removeUnread(poolDir, family, notes);
     states.sweep(family);
     Family left = context.read(tx -> Family.of(tx.layersOfFamily(family)));
-    Set<UUID> idle = manual ? DeferredMerges.idleReaders(context, site, family, left) : Set.of();
+    Set<UUID> idle = manual ? DeferredMerges.idleReaders(context, poolDir, family, left) : Set.of();
     List<UUID> jobs =
-        context.read(tx -> queue.ensure(tx, site.row().id(), family, left, Map.of(), manual, idle));
+        context.read(
+            tx -> queue.ensure(tx, poolDir.row().id(), family, left, Map.of(), manual, idle));
     if (manual) {
-      markAgain(site, left, notes);
+      markAgain(poolDir, left, notes);
     }
     int retired =
         (int) left.layers().stream().filter(row -> row.role() == NodeRole.RETIRED).count();
@@ -198,32 +201,33 @@ public final class Reaper {
   }
 
   /// Retries the header updates that were skipped because a file was in use when it was deleted.
-  private void markAgain(PoolSite site, Family tree, List<String> notes) throws IOException {
+  private void markAgain(PoolDirectory poolDir, Family tree, List<String> notes)
+      throws IOException {
     List<LayerRow> nameless =
         tree.layers().stream()
             .filter(row -> row.role() == NodeRole.RETIRED || row.role() == NodeRole.DELETED)
             .toList();
-    Set<UUID> spared = disksWithOtherStates(site, nameless);
+    Set<UUID> spared = disksWithOtherStates(poolDir, nameless);
     if (!spared.isEmpty()) {
-      notes.add(SPARED + site.row().name());
+      notes.add(SPARED + poolDir.row().name());
     }
     for (LayerRow row : nameless) {
-      if (Files.notExists(site.file(row))) {
-        notes.add(site.file(row) + " is missing: varve doctor " + site.row().name());
+      if (Files.notExists(poolDir.file(row))) {
+        notes.add(poolDir.file(row) + " is missing: varve doctor " + poolDir.row().name());
       } else if (!spared.contains(row.disk())) {
         long until = context.read(tx -> RetireLayer.until(tx, row));
-        RetireLayer.mark(context, site, row.family(), row.id(), until);
+        RetireLayer.mark(context, poolDir, row.family(), row.id(), until);
       }
     }
   }
 
   /// The disks whose layer headers contradict the metadata. If the metadata is an old copy, such a
   /// disk may since have been undeleted with all its snapshots.
-  private static Set<UUID> disksWithOtherStates(PoolSite site, List<LayerRow> layers)
+  private static Set<UUID> disksWithOtherStates(PoolDirectory poolDir, List<LayerRow> layers)
       throws IOException {
     Set<UUID> disks = new HashSet<>();
     for (LayerRow layer : layers) {
-      if (StateMismatch.isIn(site, layer)) {
+      if (StateMismatch.isIn(poolDir, layer)) {
         disks.add(layer.disk());
       }
     }
@@ -237,13 +241,13 @@ public final class Reaper {
   ///
   /// @param notes receives a line for each layer that is kept because it is in use or backs an
   ///   untracked file; if null, a layer in use is an error
-  Removed removeUnread(PoolSite site, UUID family, @Nullable List<String> notes)
+  Removed removeUnread(PoolDirectory poolDir, UUID family, @Nullable List<String> notes)
       throws IOException {
     Family tree = context.read(tx -> Family.of(tx.layersOfFamily(family)));
     Set<UUID> kept = new HashSet<>();
     int removed = 0;
     long freed = 0;
-    UnknownReaders unknown = tree.unread().isEmpty() ? null : UnknownReaders.of(context, site);
+    UnknownReaders unknown = tree.unread().isEmpty() ? null : UnknownReaders.of(context, poolDir);
     for (LayerRow row : tree.unread()) {
       if (tree.children(row.id()).stream().anyMatch(child -> kept.contains(child.id()))) {
         kept.add(row.id());
@@ -254,7 +258,7 @@ public final class Reaper {
         }
       } else {
         try {
-          freed += remove.remove(site, row, null);
+          freed += remove.remove(poolDir, row, null);
           removed++;
         } catch (ImageInUseException e) {
           if (notes == null) {
@@ -274,11 +278,11 @@ public final class Reaper {
 
   /// Retires the deleted snapshots whose undelete period ends at or before `moment`. The caller
   /// holds the family's lock.
-  public void endGraces(PoolSite site, UUID family, long moment) throws IOException {
+  public void endGraces(PoolDirectory poolDir, UUID family, long moment) throws IOException {
     List<Due> due = new ArrayList<>();
     context.write(tx -> {
       due.clear();
-      for (DeletedRow row : tx.deletedSnapshots(site.row().id())) {
+      for (DeletedRow row : tx.deletedSnapshots(poolDir.row().id())) {
         LayerRow layer = Layers.require(tx, row.layer());
         if (row.untilMillis() <= moment && layer.family().equals(family)) {
           String disk = tx.disk(layer.disk()).map(own -> own.name() + "@").orElse("");
@@ -286,11 +290,11 @@ public final class Reaper {
         }
       }
     });
-    Set<UUID> spared = disksWithOtherStates(site, due.stream().map(Due::layer).toList());
+    Set<UUID> spared = disksWithOtherStates(poolDir, due.stream().map(Due::layer).toList());
     due.removeIf(each -> spared.contains(each.layer.disk()));
     if (!due.isEmpty()) {
       List<String> shown = due.stream().map(Due::shown).toList();
-      retire.end(site, family, due.stream().map(Due::row).toList(), shown);
+      retire.end(poolDir, family, due.stream().map(Due::row).toList(), shown);
     }
   }
 

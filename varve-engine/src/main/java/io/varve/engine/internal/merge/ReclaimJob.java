@@ -14,7 +14,7 @@ import io.varve.engine.internal.pool.ChainIndexes;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.JobWaitException;
 import io.varve.engine.internal.pool.LayerFiles;
-import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.readers.LayerReaders;
 import io.varve.engine.internal.readers.OutdatedReaders;
 import io.varve.engine.internal.space.DeadData;
@@ -62,10 +62,10 @@ public record ReclaimJob(Context context, LayerSpaces spaces, VmReaders readers)
     return NAME;
   }
 
-  static JobRow queued(Context context, PoolSite site, UUID family, String subject) {
+  static JobRow queued(Context context, PoolDirectory poolDir, UUID family, String subject) {
     return JobRow.queued(
         context.newId(),
-        site.row().id(),
+        poolDir.row().id(),
         family,
         NAME,
         subject,
@@ -88,29 +88,29 @@ public record ReclaimJob(Context context, LayerSpaces spaces, VmReaders readers)
     List<UUID> changed = new ArrayList<>();
     try (Claims claims = job.alone(() -> claim(job))) {
       job.step("look");
-      List<Dead> dead = find(job.site(), claims.family, merging(job));
+      List<Dead> dead = find(job.poolDir(), claims.family, merging(job));
       long total = dead.stream().mapToLong(Dead::bytes).sum();
       job.plan(job.done() + total, job.done());
       if (dead.isEmpty()) {
         return;
       }
       job.step("flush");
-      flushIndexes(job.site(), claims.family);
+      flushIndexes(job.poolDir(), claims.family);
       for (Dead each : dead) {
         job.step("punch");
         DeletePrecondition.requirePunchable(
-            context, job.site(), claims.family.layers(), each.layer());
+            context, job.poolDir(), claims.family.layers(), each.layer());
         new MergeGuard(context, job).beforeReclaim(claims.family, each);
         changed.add(each.layer().id());
         FileStamps.Change stamp =
-            new FileStamps(context, job.site()).before(List.of(each.layer().id()));
+            new FileStamps(context, job.poolDir()).before(List.of(each.layer().id()));
         punch(job, each);
         stamp.renew();
       }
     } finally {
       if (!changed.isEmpty()) {
         job.alone(() -> {
-          new ChainIndexes(context).lost(job.site(), job.row().family(), changed);
+          new ChainIndexes(context).lost(job.poolDir(), job.row().family(), changed);
           return true;
         });
       }
@@ -118,21 +118,21 @@ public record ReclaimJob(Context context, LayerSpaces spaces, VmReaders readers)
   }
 
   private Claims claim(JobRun job) throws IOException {
-    PoolSite site = job.site();
+    PoolDirectory poolDir = job.poolDir();
     UUID id = job.row().family();
     Claims claims = new Claims(context.read(tx -> Family.read(tx, id)), new ArrayList<>());
     try {
-      DeletePrecondition.requireUnread(context, site, claims.family.layers());
+      DeletePrecondition.requireUnread(context, poolDir, claims.family.layers());
       boolean copied = hasCopies(job);
       for (LayerRow row : claims.family.layers()) {
         if (row.role() == NodeRole.RETIRED) {
-          requireMarked(site, row);
-          requireKnownReaders(site, claims.family, row);
-          if (copied && !readers.areOnlyVms(site, row)) {
-            requireClosed(site.file(row));
+          requireMarked(poolDir, row);
+          requireKnownReaders(poolDir, claims.family, row);
+          if (copied && !readers.areOnlyVms(poolDir, row)) {
+            requireClosed(poolDir.file(row));
           }
           claims.files.add(
-              FileStorage.open(site.file(row), FileAccess.READ_ONLY, LockMode.ABSORBER));
+              FileStorage.open(poolDir.file(row), FileAccess.READ_ONLY, LockMode.ABSORBER));
         }
       }
       return claims;
@@ -161,43 +161,43 @@ public record ReclaimJob(Context context, LayerSpaces spaces, VmReaders readers)
   }
 
   /// The unflushed indexes of VMs on other hosts are out of reach.
-  private void requireLocalVms(PoolSite site, LayerRow layer) throws IOException {
-    if (!readers.areVms(site, layer) || readers.anyOnUnreachableHost(site)) {
+  private void requireLocalVms(PoolDirectory poolDir, LayerRow layer) throws IOException {
+    if (!readers.areVms(poolDir, layer) || readers.anyOnUnreachableHost(poolDir)) {
       throw new JobWaitException(
-          site.file(layer)
+          poolDir.file(layer)
               + " may be read on another host, or by a program that is not a registered VM");
     }
-    if (LayerReaders.anyWithFormerFile(site, layer)) {
+    if (LayerReaders.anyWithFormerFile(poolDir, layer)) {
       throw new JobWaitException(
           "a VM that reads %s has merged layers open: run varve pool collect %s"
-              .formatted(site.file(layer), site.row().name()));
+              .formatted(poolDir.file(layer), poolDir.row().name()));
     }
   }
 
-  private void requireKnownReaders(PoolSite site, Family family, LayerRow layer)
+  private void requireKnownReaders(PoolDirectory poolDir, Family family, LayerRow layer)
       throws IOException {
-    if (ClusterRow.isShared(context, site) && OtherReaders.any(site.file(layer))) {
-      requireLocalVms(site, layer);
+    if (ClusterRow.isShared(context, poolDir) && OtherReaders.any(poolDir.file(layer))) {
+      requireLocalVms(poolDir, layer);
       return;
     }
     List<LayerRow> above =
         family.layers().stream().filter(row -> layer.id().equals(row.parent())).toList();
-    if (site.isReadBeside(layer, above)) {
+    if (poolDir.isReadBeside(layer, above)) {
       throw new JobWaitException(
-          site.file(layer)
+          poolDir.file(layer)
               + " is read through an overlay outside the pool, or by a process that Varve may not"
               + " inspect (that needs root with CAP_SYS_PTRACE)");
     }
-    if (OutdatedReaders.anyThroughFormerFile(site, layer)) {
+    if (OutdatedReaders.anyThroughFormerFile(poolDir, layer)) {
       throw new JobWaitException(
           "a program has %s open, and has not reopened its chain since a merge"
-              .formatted(site.file(layer)));
+              .formatted(poolDir.file(layer)));
     }
   }
 
-  private void requireMarked(PoolSite site, LayerRow row) throws IOException {
+  private void requireMarked(PoolDirectory poolDir, LayerRow row) throws IOException {
     // Does nothing if the header is already marked.
-    if (!RetireLayer.mark(context, site, row.family(), row.id(), 0)) {
+    if (!RetireLayer.mark(context, poolDir, row.family(), row.id(), 0)) {
       throw new JobWaitException("another program has retired layer " + row.id() + " open");
     }
   }
@@ -213,38 +213,38 @@ public record ReclaimJob(Context context, LayerSpaces spaces, VmReaders readers)
   /// Finds the dead data according to the current indexes.
   ///
   /// @param merging layers to skip, because a merge will remove them
-  List<Dead> find(PoolSite site, Family family, Set<UUID> merging) throws IOException {
+  List<Dead> find(PoolDirectory poolDir, Family family, Set<UUID> merging) throws IOException {
     List<LayerRow> kept =
         Plan.of(family, Set.of(), false).kept().stream()
             .filter(row -> !merging.contains(row.id()))
             .toList();
-    return kept.isEmpty() ? List.of() : DeadData.of(SpaceTree.of(site, family, spaces), kept);
+    return kept.isEmpty() ? List.of() : DeadData.of(SpaceTree.of(poolDir, family, spaces), kept);
   }
 
   /// Data in the frozen layers of a family.
-  long frozen(PoolSite site, Family family) throws IOException {
+  long frozen(PoolDirectory poolDir, Family family) throws IOException {
     long bytes = 0;
     for (LayerRow row : family.layers()) {
       if (row.role() != NodeRole.ACTIVE) {
-        bytes += spaces.of(site.file(row)).space().dataBytes();
+        bytes += spaces.of(poolDir.file(row)).space().dataBytes();
       }
     }
     return bytes;
   }
 
   /// A running disk may hide old data with an index entry that is not durable yet.
-  private static void flushIndexes(PoolSite site, Family family) throws IOException {
-    try (FolderFlush folder = FolderFlush.open(site.folder())) {
+  private static void flushIndexes(PoolDirectory poolDir, Family family) throws IOException {
+    try (FolderFlush folder = FolderFlush.open(poolDir.folder())) {
       folder.files(
           family.layers().stream()
               .filter(row -> row.role() == NodeRole.ACTIVE)
-              .map(site::file)
+              .map(poolDir::file)
               .toList());
     }
   }
 
   private static void punch(JobRun job, Dead dead) throws IOException {
-    FileStorage file = LayerFiles.unfrozen(job.site().file(dead.layer()), LockMode.NONE);
+    FileStorage file = LayerFiles.unfrozen(job.poolDir().file(dead.layer()), LockMode.NONE);
     long before = Qcow2Space.allocatedBytes(file);
     try (Qcow2Layer layer =
         LayerFiles.openToReorganize(file, LayerFiles.readWrite().withRequireWhole(true))) {

@@ -7,7 +7,7 @@ import io.varve.engine.internal.journal.StepListOperation;
 import io.varve.engine.internal.journal.Steps;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.LayerFiles;
-import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.PoolDirectory;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -29,8 +29,8 @@ public final class RemoveLayer extends StepListOperation<RemoveLayer.Removed> {
   ///
   /// @param snapshot the snapshot to delete with it, or null
   /// @throws io.varve.image.ImageInUseException before any change, if a process has it open
-  long remove(PoolSite site, LayerRow layer, @Nullable UUID snapshot) throws IOException {
-    return run(site, layer.family(), new Removed(layer.id(), snapshot)).freed();
+  long remove(PoolDirectory poolDir, LayerRow layer, @Nullable UUID snapshot) throws IOException {
+    return run(poolDir, layer.family(), new Removed(layer.id(), snapshot)).freed();
   }
 
   @Override

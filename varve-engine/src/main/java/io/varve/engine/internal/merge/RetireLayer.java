@@ -12,7 +12,7 @@ import io.varve.engine.internal.journal.Steps;
 import io.varve.engine.internal.pool.ChainIndexes;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.LayerFiles;
-import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.pool.StateMismatch;
 import io.varve.engine.internal.tree.Family;
 import io.varve.engine.internal.tree.Layers;
@@ -49,20 +49,20 @@ public final class RetireLayer extends StepListOperation<RetireLayer.Retired> {
   /// @param shown their display names, in the same order
   /// @param until the end of the undelete period in epoch milliseconds, or 0 for none
   boolean retire(
-      PoolSite site, UUID family, List<SnapshotRow> names, List<String> shown, long until)
+      PoolDirectory poolDir, UUID family, List<SnapshotRow> names, List<String> shown, long until)
       throws IOException {
     List<UUID> layers = names.stream().map(SnapshotRow::layer).toList();
     List<UUID> snapshots = names.stream().map(SnapshotRow::id).toList();
-    return run(site, family, new Retired(layers, snapshots, shown, until)).inUse() == 0;
+    return run(poolDir, family, new Retired(layers, snapshots, shown, until)).inUse() == 0;
   }
 
   /// Ends the undelete period of deleted snapshots, under the family's lock. Their headers are
   /// updated before any merge changes their data.
-  void end(PoolSite site, UUID family, List<DeletedRow> deleted, List<String> shown)
+  void end(PoolDirectory poolDir, UUID family, List<DeletedRow> deleted, List<String> shown)
       throws IOException {
     List<UUID> layers = deleted.stream().map(DeletedRow::layer).toList();
     List<UUID> snapshots = deleted.stream().map(DeletedRow::snapshot).toList();
-    run(site, family, new Retired(layers, snapshots, shown, 0));
+    run(poolDir, family, new Retired(layers, snapshots, shown, 0));
   }
 
   @Override
@@ -70,18 +70,20 @@ public final class RetireLayer extends StepListOperation<RetireLayer.Retired> {
     steps
         .relabelUnlessOpen(
             "mark", it.layers, gone(it.until, context.now()), UnaryOperator.identity())
-        .commit(tx -> commit(tx, steps.site(), steps.family(), it));
+        .commit(tx -> commit(tx, steps.poolDir(), steps.family(), it));
   }
 
   /// Marks the header as retired or deleted. Returns false if the file is in use.
   ///
   /// @param until as for [#retire]
-  public static boolean mark(Context context, PoolSite site, UUID family, UUID layer, long until)
+  public static boolean mark(
+      Context context, PoolDirectory poolDir, UUID family, UUID layer, long until)
       throws IOException {
-    ChainIndexes.Change change = new ChainIndexes(context).before(site, family, List.of(layer));
-    FileStamps.Change stamp = new FileStamps(context, site).before(List.of(layer));
+    ChainIndexes.Change change = new ChainIndexes(context).before(poolDir, family, List.of(layer));
+    FileStamps.Change stamp = new FileStamps(context, poolDir).before(List.of(layer));
     try {
-      LayerFiles.relabel(site.file(PoolSite.fileName(layer)), layer, gone(until, context.now()));
+      LayerFiles.relabel(
+          poolDir.file(PoolDirectory.fileName(layer)), layer, gone(until, context.now()));
     } catch (ImageInUseException _) {
       return false;
     }
@@ -128,7 +130,7 @@ public final class RetireLayer extends StepListOperation<RetireLayer.Retired> {
     return own.role() == VarveIdentity.Role.SNAPSHOT ? own.asDeleted(until) : own;
   }
 
-  private void commit(CatalogTx tx, PoolSite site, UUID id, Retired it) {
+  private void commit(CatalogTx tx, PoolDirectory poolDir, UUID id, Retired it) {
     Map<UUID, String> explicit = new HashMap<>();
     Family family = Family.read(tx, id);
     for (int i = 0; i < it.layers.size(); i++) {
@@ -147,6 +149,6 @@ public final class RetireLayer extends StepListOperation<RetireLayer.Retired> {
         explicit.put(layer.id(), it.shown.get(i));
       }
     }
-    queue.ensure(tx, site.row().id(), id, Family.of(tx.layersOfFamily(id)), explicit, false);
+    queue.ensure(tx, poolDir.row().id(), id, Family.of(tx.layersOfFamily(id)), explicit, false);
   }
 }

@@ -50,13 +50,13 @@ public final class TakenSnapshot {
       return Optional.of(0L);
     }
     SnapshotRow name = found.get();
-    if (LayerFiles.isHeld(job.site(), name)) {
+    if (LayerFiles.isHeld(job.poolDir(), name)) {
       return Optional.empty();
     }
     String disk = context.read(tx -> tx.disk(name.disk())).map(DiskRow::name).orElse("");
     return Optional.of(
         reaper
-            .delete(job.site(), family, List.of(name), List.of(disk + "@" + name.name()))
+            .delete(job.poolDir(), family, List.of(name), List.of(disk + "@" + name.name()))
             .freedBytes());
   }
 

@@ -4,8 +4,8 @@ package io.varve.engine.internal.merge;
 import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.internal.attach.OwnerRows;
 import io.varve.engine.internal.job.JobRun;
-import io.varve.engine.internal.machine.Runner;
 import io.varve.engine.internal.machine.VmConnector;
+import io.varve.engine.internal.machine.VmSession;
 import io.varve.engine.internal.metadata.ClusterRow;
 import io.varve.engine.internal.open.OpenRun;
 import io.varve.engine.internal.open.OpenSessions;
@@ -16,7 +16,7 @@ import io.varve.engine.internal.pool.FreeSpaceGuard;
 import io.varve.engine.internal.pool.JobWaitException;
 import io.varve.engine.internal.pool.LayerFiles;
 import io.varve.engine.internal.pool.Ownership;
-import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.readers.LayerReaders;
 import io.varve.engine.internal.space.MergedFiles;
 import io.varve.engine.internal.tree.Family;
@@ -51,38 +51,38 @@ public record VmReaders(Context context, VmConnector connector, OpenSessions ses
   ///
   /// @throws JobWaitException `wait`, if it has another cause
   void unshare(JobRun job, OpenRun run, JobWaitException wait) throws IOException {
-    PoolSite site = job.site();
+    PoolDirectory poolDir = job.poolDir();
     LayerRow top = run.top();
     if (!wait.isForReaders() || run.keeper() != 0 || top.role() == NodeRole.ACTIVE) {
       throw wait;
     }
-    Path file = site.file(top);
-    Fence fence = Fence.current(site);
+    Path file = poolDir.file(top);
+    Fence fence = Fence.current(poolDir);
     try (FileStorage original =
         job.alone(() -> {
-          if (!isReplaceable(site, top)) {
+          if (!isReplaceable(poolDir, top)) {
             throw wait;
           }
           // A trial, which fails before the copy if another process has a long chain open.
-          sessions.replacing(site, List.of(top), () -> false);
+          sessions.replacing(poolDir, List.of(top), () -> false);
           return FileStorage.open(file, FileAccess.READ_ONLY, LockMode.FILLER);
         })) {
       job.step("unshare");
       copy(job, original, fence);
-      MergedFiles.record(job.args(), site, List.of(top)).ifPresent(job::save);
+      MergedFiles.record(job.args(), poolDir, List.of(top)).ifPresent(job::save);
       job.step("replace");
       boolean replaced =
           job.alone(() -> {
             // This lock would count as an unknown reader. The family's lock excludes other jobs.
             release(original);
-            return isReplaceable(site, top)
+            return isReplaceable(poolDir, top)
                 && sessions.replacing(
-                    site,
+                    poolDir,
                     List.of(top),
                     () -> {
                       fence.publish(file);
-                      Directories.flush(site.folder());
-                      new ChainIndexes(context).lost(site, top.family(), List.of(top.id()));
+                      Directories.flush(poolDir.folder());
+                      new ChainIndexes(context).lost(poolDir, top.family(), List.of(top.id()));
                       return true;
                     });
           });
@@ -102,7 +102,7 @@ public record VmReaders(Context context, VmConnector connector, OpenSessions ses
       Ownership.of(file).giveTo(copy.path());
       long size = original.size();
       if (!FileCopy.reflink(original, 0, copy, 0, size)) {
-        FreeSpaceGuard space = FreeSpaceGuard.in(context, job.site().folder());
+        FreeSpaceGuard space = FreeSpaceGuard.in(context, job.poolDir().folder());
         if (original.allocatedBytes() > space.usable()) {
           throw new JobWaitException(
               space.lack("a copy of a layer that a VM reads", original.allocatedBytes()));
@@ -119,38 +119,39 @@ public record VmReaders(Context context, VmConnector connector, OpenSessions ses
     }
   }
 
-  private boolean isReplaceable(PoolSite site, LayerRow layer) throws IOException {
+  private boolean isReplaceable(PoolDirectory poolDir, LayerRow layer) throws IOException {
     Family family = familyOf(layer);
     return family.layer(layer.id()) != null
-        && sessions.canReopen(site, layer, family.branch(layer.id()))
-        && areVms(site, layer);
+        && sessions.canReopen(poolDir, layer, family.branch(layer.id()))
+        && areVms(poolDir, layer);
   }
 
   /// Like [#areVms], and no disk that this engine has open reads the layer.
-  boolean areOnlyVms(PoolSite site, LayerRow layer) throws IOException {
-    return !sessions.isOpen(site, layer.family(), familyOf(layer).branch(layer.id()))
-        && areVms(site, layer);
+  boolean areOnlyVms(PoolDirectory poolDir, LayerRow layer) throws IOException {
+    return !sessions.isOpen(poolDir, layer.family(), familyOf(layer).branch(layer.id()))
+        && areVms(poolDir, layer);
   }
 
   /// True if other processes read a layer, and all are registered VMs of this host. The caller
   /// holds the family's lock, and no lock on the layer.
-  boolean areVms(PoolSite site, LayerRow layer) throws IOException {
+  boolean areVms(PoolDirectory poolDir, LayerRow layer) throws IOException {
     Family family = familyOf(layer);
     Set<UUID> branch = family.branch(layer.id());
     List<LayerRow> disks = new ArrayList<>();
     for (LayerRow row : family.layers()) {
-      if (branch.contains(row.id()) && isRunning(site, row)) {
-        if (!sessions.isOpen(site, layer.family(), Set.of(row.id())) && !hasVm(site.file(row))) {
+      if (branch.contains(row.id()) && isRunning(poolDir, row)) {
+        if (!sessions.isOpen(poolDir, layer.family(), Set.of(row.id()))
+            && !hasVm(poolDir.file(row))) {
           return false;
         }
         disks.add(row);
       }
     }
-    Path file = site.file(layer);
+    Path file = poolDir.file(layer);
     if (!OtherReaders.any(file)) {
       return false;
     }
-    if (ClusterRow.isShared(context, site)) {
+    if (ClusterRow.isShared(context, poolDir)) {
       if (!LayerReaders.onlyThrough(context, layer, disks)) {
         return false;
       }
@@ -159,28 +160,28 @@ public record VmReaders(Context context, VmConnector connector, OpenSessions ses
         return true;
       }
     }
-    return !OtherReaders.anyBeside(file, disks.stream().map(site::file).toList());
+    return !OtherReaders.anyBeside(file, disks.stream().map(poolDir::file).toList());
   }
 
   private boolean hasVm(Path active) throws IOException {
-    try (Runner writer = connector.search().of(active)) {
+    try (VmSession writer = connector.search().of(active)) {
       return writer != null && !writer.isServer();
     }
   }
 
   /// True if a program may read `layer` other than through `above`.
-  boolean anyBeside(PoolSite site, LayerRow layer, LayerRow above) throws IOException {
-    boolean shared = ClusterRow.isShared(context, site);
-    return LayerReaders.anyBeside(context, site, shared, layer, above)
-        || (shared && OtherReaders.any(site.file(layer)) && anyOnUnreachableHost(site));
+  boolean anyBeside(PoolDirectory poolDir, LayerRow layer, LayerRow above) throws IOException {
+    boolean shared = ClusterRow.isShared(context, poolDir);
+    return LayerReaders.anyBeside(context, poolDir, shared, layer, above)
+        || (shared && OtherReaders.any(poolDir.file(layer)) && anyOnUnreachableHost(poolDir));
   }
 
   /// True if a host that cannot be asked runs a VM on files of this shared pool. After a flatten,
   /// that VM may still read layers of another family.
-  boolean anyOnUnreachableHost(PoolSite site) {
+  boolean anyOnUnreachableHost(PoolDirectory poolDir) {
     OtherHosts hosts = context.otherHosts().get();
     OwnerRows owners = new OwnerRows(context, connector.writers().rows());
-    return context.read(tx -> owners.all(tx, site.row().id())).stream()
+    return context.read(tx -> owners.all(tx, poolDir.row().id())).stream()
         .filter(owner -> owner.isExclusive() && !owner.served() && !owners.isSelf(owner.host()))
         .map(owner -> owner.host().id())
         .distinct()
@@ -191,9 +192,9 @@ public record VmReaders(Context context, VmConnector connector, OpenSessions ses
     return context.read(tx -> Family.of(tx.layersOfFamily(layer.family())));
   }
 
-  private static boolean isRunning(PoolSite site, LayerRow row) throws IOException {
+  private static boolean isRunning(PoolDirectory poolDir, LayerRow row) throws IOException {
     return row.role() == NodeRole.ACTIVE
-        && Files.exists(site.file(row))
-        && ImageUse.of(site.file(row)).written();
+        && Files.exists(poolDir.file(row))
+        && ImageUse.of(poolDir.file(row)).written();
   }
 }

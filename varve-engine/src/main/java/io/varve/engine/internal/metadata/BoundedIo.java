@@ -4,7 +4,7 @@ package io.varve.engine.internal.metadata;
 import io.varve.engine.BusyException;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.internal.host.CephMount;
-import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.pool.Problems;
 import java.io.IOException;
 import java.util.concurrent.CompletableFuture;
@@ -30,11 +30,11 @@ final class BoundedIo {
   private static final ExecutorService THREADS =
       Executors.newCachedThreadPool(Thread.ofPlatform().daemon().name("varve-pool-io").factory());
 
-  private final PoolSite site;
+  private final PoolDirectory poolDir;
   private final AtomicInteger overdue = new AtomicInteger();
 
-  BoundedIo(PoolSite site) {
-    this.site = site;
+  BoundedIo(PoolDirectory poolDir) {
+    this.poolDir = poolDir;
   }
 
   /// @throws BusyException if the pool does not respond
@@ -54,7 +54,7 @@ final class BoundedIo {
     try {
       // Counts slices, so that time in which this process is suspended does not count.
       for (int slice = 0; slice < CEPH_SLICES; ) {
-        if (slice == SLICES && !CephMount.contains(site.root())) {
+        if (slice == SLICES && !CephMount.contains(poolDir.root())) {
           break;
         }
         try {
@@ -86,7 +86,7 @@ final class BoundedIo {
     return new BusyException(
         ProblemCode.BUSY,
         "pool '%s' does not respond: its file system at %s hangs"
-            .formatted(site.row().name(), site.root()),
+            .formatted(poolDir.row().name(), poolDir.root()),
         "Check the storage and the connection to it, then try again.");
   }
 }

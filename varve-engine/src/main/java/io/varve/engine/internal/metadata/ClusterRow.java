@@ -3,7 +3,7 @@ package io.varve.engine.internal.metadata;
 
 import io.varve.engine.catalog.CatalogTx;
 import io.varve.engine.internal.pool.Context;
-import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.row.RowType;
 import io.varve.engine.shared.OtherHosts;
 import java.util.Optional;
@@ -29,16 +29,16 @@ public record ClusterRow(UUID cluster, boolean trusted) {
     return ROWS.in(tx, pool).get(KEY);
   }
 
-  public static boolean isShared(Context context, PoolSite site) {
-    return site.virtual() && context.read(tx -> of(tx, site.row().id())).isPresent();
+  public static boolean isShared(Context context, PoolDirectory poolDir) {
+    return poolDir.virtual() && context.read(tx -> of(tx, poolDir.row().id())).isPresent();
   }
 
   /// Guards the changes that no request names: those of upkeep, and those of a sender.
   ///
   /// @throws io.varve.engine.BusyException if the pool is shared and this host has no quorum
-  public static void requireQuorum(Context context, PoolSite site) {
+  public static void requireQuorum(Context context, PoolDirectory poolDir) {
     OtherHosts hosts = context.otherHosts().get();
-    if (hosts != null && isShared(context, site)) {
+    if (hosts != null && isShared(context, poolDir)) {
       hosts.requireQuorum();
     }
   }

@@ -5,7 +5,7 @@ import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
 import io.varve.engine.internal.host.LocalHost;
 import io.varve.engine.internal.host.MountHazard;
-import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.pool.Problems;
 import io.varve.engine.internal.row.RowTable;
 import io.varve.image.words.ShellWord;
@@ -26,33 +26,33 @@ final class HostAdmission {
 
   private record Probe(LocalHost host, HostRow row, long nanos) {}
 
-  private final PoolSite site;
+  private final PoolDirectory poolDir;
   private final Path home;
   private volatile @Nullable Probe probe;
 
-  HostAdmission(PoolSite site, Path home) {
-    this.site = site;
+  HostAdmission(PoolDirectory poolDir, Path home) {
+    this.poolDir = poolDir;
     this.home = home;
   }
 
   /// Why this host must not change the pool, or null.
   @Nullable RefusedException refusal(Tables tables) {
-    if (!site.virtual()) {
+    if (!poolDir.virtual()) {
       return null;
     }
     Probe own = probe();
-    ClusterRow shared = ClusterRow.of(tables, site.row().id()).orElse(null);
+    ClusterRow shared = ClusterRow.of(tables, poolDir.row().id()).orElse(null);
     if (shared != null) {
       MountHazard hazard = shared.trusted() ? null : own.row.hazard();
       return !isMemberOf(shared.cluster())
           ? notMember()
-          : hazard == null ? null : hazard.refusal(site.root());
+          : hazard == null ? null : hazard.refusal(poolDir.root());
     }
     for (HostRow other : hosts(tables)) {
       HostRow unsafe = own.row.hazard() != null ? own.row : other;
       MountHazard hazard = unsafe.hazard();
       if (hazard != null && !own.host.is(other.id(), other.bootId())) {
-        String pool = site.row().name();
+        String pool = poolDir.row().name();
         return new RefusedException(
             ProblemCode.NOT_ALLOWED_HERE,
             "pool '%s' is also used by host %s, and cannot be shared: its mount on %s %s"
@@ -70,7 +70,7 @@ final class HostAdmission {
   }
 
   private RefusedException notMember() {
-    String pool = site.row().name();
+    String pool = poolDir.row().name();
     return new RefusedException(
         ProblemCode.NOT_ALLOWED_HERE,
         "pool '%s' is shared by a cluster, and this home (%s) is not a member"
@@ -90,14 +90,14 @@ final class HostAdmission {
     if (refusal == null) {
       record(changed);
     } else if (hosts(changed).size() >= hosts(before).size()
-        || ClusterRow.of(changed, site.row().id()).isPresent()) {
+        || ClusterRow.of(changed, poolDir.row().id()).isPresent()) {
       throw refusal;
     }
   }
 
   /// Replaces this host's row, also if it was recorded under an earlier name.
   void record(Tables tables) {
-    if (site.virtual()) {
+    if (poolDir.virtual()) {
       Probe own = probe();
       RowTable<HostRow> rows = table(tables);
       rows.list().stream()
@@ -112,7 +112,7 @@ final class HostAdmission {
   }
 
   private RowTable<HostRow> table(Tables tables) {
-    return HostRow.ROWS.in(tables, site.row().id());
+    return HostRow.ROWS.in(tables, poolDir.row().id());
   }
 
   private Probe probe() {
@@ -122,7 +122,7 @@ final class HostAdmission {
       known =
           Problems.guard(() -> {
             LocalHost host = LocalHost.of(home);
-            MountHazard hazard = MountHazard.of(site.root());
+            MountHazard hazard = MountHazard.of(poolDir.root());
             return new Probe(host, new HostRow(host.id(), host.name(), host.bootId(), hazard), now);
           });
       probe = known;

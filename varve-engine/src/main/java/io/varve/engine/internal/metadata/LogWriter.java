@@ -35,7 +35,7 @@ final class LogWriter implements AutoCloseable {
     try {
       // The lock of a replaced file gives no right to revoke the current writer's work folder.
       if (file.tryLock() && file.isCurrent()) {
-        fence = locks.fenceLog(log.site(), file::stillLocks);
+        fence = locks.fenceLog(log.poolDir(), file::stillLocks);
         // A writer that lost the lock could replace the file until it was fenced off.
         if (file.isCurrent()) {
           writer = new LogWriter(log, file, fence);

@@ -5,8 +5,8 @@ import io.varve.engine.EngineConfig;
 import io.varve.engine.VarveException;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.Fence;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.pool.PoolLocks;
-import io.varve.engine.internal.pool.PoolSite;
 import io.varve.engine.internal.pool.Rows;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -79,8 +79,9 @@ public final class MetadataLogs implements Rows {
   }
 
   @Override
-  public @Nullable VarveException unavailable(PoolSite site) {
-    return inTransaction(tx -> Optional.ofNullable(((RoutingTx) tx).unavailable(site.row().id())))
+  public @Nullable VarveException unavailable(PoolDirectory poolDir) {
+    return inTransaction(
+            tx -> Optional.ofNullable(((RoutingTx) tx).unavailable(poolDir.row().id())))
         .orElse(null);
   }
 
@@ -97,66 +98,67 @@ public final class MetadataLogs implements Rows {
   }
 
   @Override
-  public void requireResponding(PoolSite site) throws IOException {
-    logs.of(site.row()).probe();
+  public void requireResponding(PoolDirectory poolDir) throws IOException {
+    logs.of(poolDir.row()).probe();
   }
 
   @Override
-  public boolean isMigrated(PoolSite site) {
-    PoolLog log = logs.of(site.row());
+  public boolean isMigrated(PoolDirectory poolDir) {
+    PoolLog log = logs.of(poolDir.row());
     return logs.migration().permitsChanges(log, log.lastKnown(null));
   }
 
   @Override
-  public void requireWritable(PoolSite site) {
-    PoolLog log = logs.of(site.row());
+  public void requireWritable(PoolDirectory poolDir) {
+    PoolLog log = logs.of(poolDir.row());
     if (!logs.migration().permitsChanges(log, log.peek())) {
       PoolLog.Reading reading = log.read(null);
       if (reading.unavailable() == null && !logs.migration().permitsChanges(log, reading.state())) {
         logs.migration().require(log);
       }
     }
-    VarveException refusal = hostRefusal(site);
+    VarveException refusal = hostRefusal(poolDir);
     if (refusal != null) {
       throw refusal;
     }
   }
 
   @Override
-  public @Nullable VarveException hostRefusal(PoolSite site) {
-    if (!site.virtual()) {
+  public @Nullable VarveException hostRefusal(PoolDirectory poolDir) {
+    if (!poolDir.virtual()) {
       return null;
     }
-    PoolLog log = logs.of(site.row());
+    PoolLog log = logs.of(poolDir.row());
     return log.hosts().refusal(log.read(null).state().tables());
   }
 
   @Override
-  public @Nullable VarveException damage(PoolSite site) throws IOException {
-    return logs.of(site.row()).damage();
+  public @Nullable VarveException damage(PoolDirectory poolDir) throws IOException {
+    return logs.of(poolDir.row()).damage();
   }
 
   @Override
-  public Optional<String> lostTransactions(PoolSite site) {
-    return logs.of(site.row()).cache().loss();
+  public Optional<String> lostTransactions(PoolDirectory poolDir) {
+    return logs.of(poolDir.row()).cache().loss();
   }
 
   @Override
-  public void rescanned(PoolSite site) throws IOException {
-    logs.of(site.row()).cache().clearLoss();
+  public void rescanned(PoolDirectory poolDir) throws IOException {
+    logs.of(poolDir.row()).cache().clearLoss();
   }
 
   @Override
-  public boolean hadLog(PoolSite site) {
-    PoolLog log = logs.of(site.row());
+  public boolean hadLog(PoolDirectory poolDir) {
+    PoolLog log = logs.of(poolDir.row());
     return Files.exists(log.path())
         || log.cache().exists()
-        || logs.catalog().<Boolean>inTransaction(tx -> tx.layersOfPool(site.row().id()).isEmpty());
+        || logs.catalog()
+            .<Boolean>inTransaction(tx -> tx.layersOfPool(poolDir.row().id()).isEmpty());
   }
 
   @Override
-  public void renew(PoolSite site, Fence poolFence) throws IOException {
-    logs.of(site.row()).renew(poolFence);
+  public void renew(PoolDirectory poolDir, Fence poolFence) throws IOException {
+    logs.of(poolDir.row()).renew(poolFence);
   }
 
   @Override

@@ -2,7 +2,7 @@
 package io.varve.engine.internal.metadata;
 
 import io.varve.engine.internal.pool.Context;
-import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.PoolDirectory;
 import java.io.IOException;
 
 /// One feature's part of the migration to pool format 3.
@@ -16,9 +16,9 @@ public interface MigrationStep {
   String name();
 
   /// Converts files in the pool. Runs until it has succeeded once, from any home.
-  default void migratePool(Context context, PoolSite site) throws IOException {}
+  default void migratePool(Context context, PoolDirectory poolDir) throws IOException {}
 
   /// Converts this home's files about the pool. Runs after all pool steps, when a home first uses
   /// the pool in format 3. It may run again later, and in a home that has no old files.
-  default void migrateHome(Context context, PoolSite site) throws IOException {}
+  default void migrateHome(Context context, PoolDirectory poolDir) throws IOException {}
 }

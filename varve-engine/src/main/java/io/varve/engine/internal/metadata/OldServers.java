@@ -4,7 +4,7 @@ package io.varve.engine.internal.metadata;
 import io.varve.engine.BusyException;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.internal.pool.LayerFiles;
-import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.ffi.Fd;
 import io.varve.ffi.FileLocks;
 import io.varve.ffi.OpenFlag;
@@ -37,10 +37,10 @@ final class OldServers {
   /// the layers that it has locked, and refuses everything else.
   ///
   /// @throws BusyException if an old server of any home has a layer of the pool open
-  static void requireNoneUsing(PoolSite site) throws IOException {
+  static void requireNoneUsing(PoolDirectory poolDir) throws IOException {
     try (DirectoryStream<Path> processes = Files.newDirectoryStream(Path.of("/proc"), "[0-9]*")) {
       for (Path process : processes) {
-        if (isOldServerUsing(process, site.folder())) {
+        if (isOldServerUsing(process, poolDir.folder())) {
           throw busy("as process " + process.getFileName());
         }
       }

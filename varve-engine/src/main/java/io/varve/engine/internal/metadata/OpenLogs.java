@@ -7,9 +7,9 @@ import io.varve.engine.catalog.CatalogTx;
 import io.varve.engine.catalog.PoolRow;
 import io.varve.engine.file.AtomicFile;
 import io.varve.engine.internal.pool.EngineCall;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.pool.PoolFile;
 import io.varve.engine.internal.pool.PoolLocks;
-import io.varve.engine.internal.pool.PoolSite;
 import io.varve.engine.internal.pool.Problems;
 import io.varve.engine.model.PoolKind;
 import java.io.IOException;
@@ -83,10 +83,10 @@ final class OpenLogs {
     }
   }
 
-  /// The catalog's list of pools. An operation reuses it briefly; see [EngineCall#isOfThisLook].
+  /// The catalog's list of pools. An operation reuses it briefly; see [EngineCall#isOfThisScope].
   List<PoolRow> pools() {
     PoolList known = list;
-    if (known == null || !EngineCall.isOfThisLook(known.nanos())) {
+    if (known == null || !EngineCall.isOfThisScope(known.nanos())) {
       long nanos = System.nanoTime();
       known = new PoolList(catalog().inTransaction(CatalogTx::pools), nanos);
       list = known;
@@ -104,13 +104,14 @@ final class OpenLogs {
         ? Objects.requireNonNull(known)
         : logs.compute(
             pool.id(),
-            (_, old) -> isFor(old, pool) ? old : new PoolLog(new PoolSite(pool), config, locks));
+            (_, old) ->
+                isFor(old, pool) ? old : new PoolLog(new PoolDirectory(pool), config, locks));
   }
 
   private static boolean isFor(@Nullable PoolLog log, PoolRow pool) {
     return log != null
-        && log.site().row().path().equals(pool.path())
-        && log.site().row().name().equals(pool.name());
+        && log.poolDir().row().path().equals(pool.path())
+        && log.poolDir().row().name().equals(pool.name());
   }
 
   void used(PoolRow pool) {
@@ -131,12 +132,13 @@ final class OpenLogs {
   /// Creates the log of a pool that is being added to the catalog, unless it has one.
   void begin(PoolRow pool) {
     PoolLog log = of(pool);
-    PoolSite site = log.site();
+    PoolDirectory poolDir = log.poolDir();
     try {
-      if (Files.exists(log.path()) || (site.virtual() && !PoolFile.read(site.root()).hasBooks())) {
+      if (Files.exists(log.path())
+          || (poolDir.virtual() && !PoolFile.read(poolDir.root()).hasBooks())) {
         return;
       }
-      locks.withAnyFence(site, fence -> log.create(fence, new Tables(), 1));
+      locks.withAnyFence(poolDir, fence -> log.create(fence, new Tables(), 1));
       if (Objects.requireNonNull(log.peek()).isCurrentFormat()) {
         migration.markHomeMigrated(log);
       }
@@ -153,7 +155,7 @@ final class OpenLogs {
     try {
       log.cache().delete();
       migration.forget(log);
-      if (!log.site().virtual()) {
+      if (!log.poolDir().virtual()) {
         AtomicFile.of(log.path()).delete();
       }
     } catch (IOException e) {

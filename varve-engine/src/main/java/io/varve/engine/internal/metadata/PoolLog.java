@@ -13,9 +13,9 @@ import io.varve.engine.file.AtomicFile;
 import io.varve.engine.internal.pool.EngineCall;
 import io.varve.engine.internal.pool.Fence;
 import io.varve.engine.internal.pool.LayerFiles;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.pool.PoolFile;
 import io.varve.engine.internal.pool.PoolLocks;
-import io.varve.engine.internal.pool.PoolSite;
 import io.varve.engine.internal.pool.Problems;
 import io.varve.engine.internal.pool.Rows;
 import io.varve.engine.internal.pool.SetAside;
@@ -56,7 +56,7 @@ final class PoolLog {
     LogFormat.Chunk after(@Nullable LogState known) throws IOException;
   }
 
-  private final PoolSite site;
+  private final PoolDirectory poolDir;
   private final Path path;
   private final LogFormat format;
   private final EngineConfig config;
@@ -74,24 +74,24 @@ final class PoolLog {
 
   private volatile @Nullable LogState cached;
 
-  PoolLog(PoolSite site, EngineConfig config, PoolLocks locks) {
-    UUID pool = site.row().id();
-    this.site = site;
+  PoolLog(PoolDirectory poolDir, EngineConfig config, PoolLocks locks) {
+    UUID pool = poolDir.row().id();
+    this.poolDir = poolDir;
     this.path =
-        site.virtual()
-            ? site.root().resolve(Rows.FILE_NAME)
+        poolDir.virtual()
+            ? poolDir.root().resolve(Rows.FILE_NAME)
             : config.home().resolve("external").resolve(pool.toString());
     this.format = new LogFormat(path, pool);
     this.config = config;
     this.locks = locks;
-    this.cache = new LogCache(config.home(), site.row(), config.progress()::warning);
-    this.io = new BoundedIo(site);
-    this.hosts = new HostAdmission(site, config.home());
+    this.cache = new LogCache(config.home(), poolDir.row(), config.progress()::warning);
+    this.io = new BoundedIo(poolDir);
+    this.hosts = new HostAdmission(poolDir, config.home());
     this.acknowledged = cache.lastCommit();
   }
 
-  PoolSite site() {
-    return site;
+  PoolDirectory poolDir() {
+    return poolDir;
   }
 
   Path path() {
@@ -134,7 +134,7 @@ final class PoolLog {
   /// A caller that holds a lock in the pool must see current rows, however long that takes. Any
   /// other may only be searching or listing, and must not hang with this pool.
   private <T> T onPool(Problems.Body<T> action) throws IOException {
-    return !site.virtual() || Fence.isHeld(site) ? action.run() : io.call(action);
+    return !poolDir.virtual() || Fence.isHeld(poolDir) ? action.run() : io.call(action);
   }
 
   /// The pool predates its log.
@@ -154,8 +154,8 @@ final class PoolLog {
       failure = e;
     }
     boolean expected =
-        site.virtual()
-            ? site.requirePoolFile().hasBooks() || (chunk != null && LogFormat.isCurrent(chunk))
+        poolDir.virtual()
+            ? poolDir.requirePoolFile().hasBooks() || (chunk != null && LogFormat.isCurrent(chunk))
             : !(failure instanceof NoSuchFileException);
     if (!expected) {
       throw new NoLogYet();
@@ -214,17 +214,17 @@ final class PoolLog {
   }
 
   private LogState catalogRows(@Nullable CatalogTx catalog) {
-    if (!site.virtual()) {
+    if (!poolDir.virtual()) {
       return LogState.of(new Tables());
     }
-    Catalog.Work<Tables> query = tx -> PoolV1Migration.rows(tx, site.row());
+    Catalog.Work<Tables> query = tx -> PoolV1Migration.rows(tx, poolDir.row());
     return LogState.of(
         catalog == null ? config.catalog().inTransaction(query) : query.run(catalog));
   }
 
   /// @throws BusyException if the pool's file system hangs
   void probe() throws IOException {
-    io.call(() -> Files.exists(site.root()) && Files.exists(site.folder()));
+    io.call(() -> Files.exists(poolDir.root()) && Files.exists(poolDir.folder()));
   }
 
   /// Locks the log. The caller closes the writer in the same thread.
@@ -281,7 +281,7 @@ final class PoolLog {
     }
     throw new BusyException(
         ProblemCode.BUSY,
-        "another process has locked the metadata log of pool '" + site.row().name() + "'",
+        "another process has locked the metadata log of pool '" + poolDir.row().name() + "'",
         "Stop the Varve process that hangs, or check the pool's storage, then try again.");
   }
 
@@ -292,7 +292,7 @@ final class PoolLog {
   /// Writes a complete log under the log's name, atomically and durably.
   LogState write(Fence fence, Tables tables, int version, long number) throws IOException {
     LogFormat.Encoded encoded = format.whole(tables, version, number);
-    if (!site.virtual()) {
+    if (!poolDir.virtual()) {
       AtomicFile.createFolder(LayerFiles.folderOf(path));
     }
     fence.write(path, encoded.bytes());
@@ -337,22 +337,22 @@ final class PoolLog {
     // The files decide about operations that were in progress.
     List.copyOf(tables.intents.all()).forEach(intent -> tables.intents.unload(intent.id()));
     List.copyOf(tables.jobs.all()).forEach(job -> tables.jobs.unload(job.id()));
-    if (site.virtual() && Files.exists(path)) {
-      new SetAside(site).take(path);
+    if (poolDir.virtual() && Files.exists(path)) {
+      new SetAside(poolDir).take(path);
     }
     create(fence, tables, Math.max(known.last().number(), acknowledged.number()) + 1);
   }
 
   /// Writes a first log, in the format that the pool's users expect.
   void create(Fence fence, Tables tables, long number) throws IOException {
-    if (site.virtual() && tables.pools.get(site.row().id()) == null) {
-      tables.pools.load(site.row().withVersion(1));
+    if (poolDir.virtual() && tables.pools.get(poolDir.row().id()) == null) {
+      tables.pools.load(poolDir.row().withVersion(1));
     }
-    boolean current = !site.virtual() || PoolFile.read(site.root()).isCurrent();
+    boolean current = !poolDir.virtual() || PoolFile.read(poolDir.root()).isCurrent();
     if (current) {
       hosts.record(tables);
-      if (site.virtual()) {
-        ClusterRow.set(tables, site.row().id(), PoolFile.read(site.root()).cluster(), false);
+      if (poolDir.virtual()) {
+        ClusterRow.set(tables, poolDir.row().id(), PoolFile.read(poolDir.root()).cluster(), false);
       }
     }
     write(fence, tables, current ? LogFormat.CURRENT : LogFormat.LEGACY, number);
@@ -376,7 +376,7 @@ final class PoolLog {
   RuntimeException explain(IOException e) {
     if (e instanceof NoSuchFileException || e instanceof DamagedLogException) {
       try {
-        site.requirePresent();
+        poolDir.requirePresent();
       } catch (IOException | VarveException gone) {
         return Problems.of(gone);
       }
@@ -386,7 +386,7 @@ final class PoolLog {
   }
 
   private VarveException unreadable(IOException e) {
-    String name = site.row().name();
+    String name = poolDir.row().name();
     if (!(e instanceof NoSuchFileException || e instanceof DamagedLogException)) {
       VarveException why = Problems.of(e);
       return new StoreException(

@@ -9,9 +9,9 @@ import io.varve.engine.VarveException;
 import io.varve.engine.file.AtomicFile;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.LayerFiles;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.pool.PoolFile;
 import io.varve.engine.internal.pool.PoolLocks;
-import io.varve.engine.internal.pool.PoolSite;
 import io.varve.engine.internal.pool.Problems;
 import io.varve.engine.internal.pool.Waits;
 import io.varve.engine.internal.row.RawRow;
@@ -66,7 +66,7 @@ final class PoolMigration {
   }
 
   private static UUID id(PoolLog log) {
-    return log.site().row().id();
+    return log.poolDir().row().id();
   }
 
   private static Set<PoolLog> running() {
@@ -127,7 +127,7 @@ final class PoolMigration {
           .get()
           .warn(
               "schedules, remarks, VMs and replication of pool '%s' are not shown"
-                  .formatted(log.site().row().name()),
+                  .formatted(log.poolDir().row().name()),
               last.why());
     }
   }
@@ -149,11 +149,11 @@ final class PoolMigration {
     Set<PoolLog> running = new HashSet<>(running());
     running.add(log);
     PoolLocks locks = context.get().locks();
-    PoolSite site = log.site();
-    try (PoolLocks.Held _ = locks.homeMigration(site);
+    PoolDirectory poolDir = log.poolDir();
+    try (PoolLocks.Held _ = locks.homeMigration(poolDir);
         PoolLocks.Held _ =
-            site.virtual() && !read(log).isMigrated()
-                ? locks.poolMigration(site)
+            poolDir.virtual() && !read(log).isMigrated()
+                ? locks.poolMigration(poolDir)
                 : PoolLocks.nothing()) {
       ScopedValue.where(RUNNING, running).call(() -> run(log, wait));
       failures.remove(id(log));
@@ -168,7 +168,7 @@ final class PoolMigration {
   private static VarveException explain(PoolLog log, VarveException why) {
     String reason =
         "pool '%s' is read-only until it is migrated to the current format: %s"
-            .formatted(log.site().row().name(), why.reason());
+            .formatted(log.poolDir().row().name(), why.reason());
     return switch (why) {
       case BusyException _ -> new BusyException(why.code(), reason, why.cure(), why);
       case DamagedException _ -> new DamagedException(why.code(), reason, why.cure(), why);
@@ -190,7 +190,7 @@ final class PoolMigration {
 
   private boolean run(PoolLog log, Duration wait) throws IOException {
     Context context = this.context.get();
-    PoolSite site = log.site();
+    PoolDirectory poolDir = log.poolDir();
     // Another process may have finished while this one waited for the lock.
     LogState state = read(log);
     if (state.isMigrated() && isHomeMigrated(log)) {
@@ -200,14 +200,14 @@ final class PoolMigration {
     if (!state.isCurrentFormat()) {
       raiseFormat(log, wait);
     }
-    if (site.virtual() && !isHomeMigrated(log)) {
+    if (poolDir.virtual() && !isHomeMigrated(log)) {
       context.step(OPERATION, "join");
       new PoolV1Migration(context, log).join();
     }
     if (!read(log).isMigrated()) {
       for (MigrationStep step : steps) {
         context.step(OPERATION, "pool-" + step.name());
-        step.migratePool(context, site);
+        step.migratePool(context, poolDir);
       }
       context.step(OPERATION, "pool-done");
       RawRow pending = LogState.MIGRATION_PENDING;
@@ -216,7 +216,7 @@ final class PoolMigration {
     if (!isHomeMigrated(log)) {
       for (MigrationStep step : steps) {
         context.step(OPERATION, "home-" + step.name());
-        step.migrateHome(context, site);
+        step.migrateHome(context, poolDir);
       }
       context.step(OPERATION, "home-done");
       markHomeMigrated(log);
@@ -227,18 +227,19 @@ final class PoolMigration {
   /// Locks older programs out. None of them may be in the middle of anything.
   private void raiseFormat(PoolLog log, Duration wait) throws IOException {
     Context context = this.context.get();
-    PoolSite site = log.site();
-    try (PoolLocks.Held held = excludeAll(site, wait)) {
-      if (site.virtual()) {
-        OldServers.requireNoneUsing(site);
-        PoolFile file = site.requirePoolFile();
+    PoolDirectory poolDir = log.poolDir();
+    try (PoolLocks.Held held = excludeAll(poolDir, wait)) {
+      if (poolDir.virtual()) {
+        OldServers.requireNoneUsing(poolDir);
+        PoolFile file = poolDir.requirePoolFile();
         if (!file.hasBooks()) {
           context.step(OPERATION, "import");
           new PoolV1Migration(context, log).createLog(held.fence());
         }
         context.step(OPERATION, "pool-file");
-        PoolLocks.prepareWork(site.root());
-        held.fence().write(site.root().resolve(PoolFile.FILE_NAME), file.withBooks(true).bytes());
+        PoolLocks.prepareWork(poolDir.root());
+        held.fence()
+            .write(poolDir.root().resolve(PoolFile.FILE_NAME), file.withBooks(true).bytes());
       }
       context.step(OPERATION, "log");
       LogState old = read(log);
@@ -248,9 +249,9 @@ final class PoolMigration {
     }
   }
 
-  private PoolLocks.Held excludeAll(PoolSite site, Duration wait) throws IOException {
+  private PoolLocks.Held excludeAll(PoolDirectory poolDir, Duration wait) throws IOException {
     for (long left = wait.dividedBy(POLL); true; left--) {
-      PoolLocks.Held held = context.get().locks().tryEverything(site);
+      PoolLocks.Held held = context.get().locks().tryEverything(poolDir);
       if (held != null) {
         return held;
       }

@@ -11,7 +11,7 @@ import io.varve.engine.catalog.SnapshotRow;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.Fence;
 import io.varve.engine.internal.pool.LocalIntents;
-import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.model.JobState;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -24,20 +24,20 @@ import java.util.UUID;
 /// migrate creates the log, and each later one adds the disks that only its catalog lists.
 final class PoolV1Migration {
   private final PoolLog log;
-  private final PoolSite site;
+  private final PoolDirectory poolDir;
   private final Catalog catalog;
   private final LocalIntents own;
 
   PoolV1Migration(Context context, PoolLog log) {
     this.log = log;
-    this.site = log.site();
+    this.poolDir = log.poolDir();
     this.catalog = context.config().catalog();
     this.own = new LocalIntents(context.config().home());
   }
 
   /// Replaces the log of an interrupted attempt, because an older program may have continued since.
   void createLog(Fence fence) throws IOException {
-    Tables rows = catalog.inTransaction(tx -> rows(tx, site.row()));
+    Tables rows = catalog.inTransaction(tx -> rows(tx, poolDir.row()));
     for (IntentRow intent : rows.intents.all()) {
       own.note(intent.id(), intent.args());
     }
@@ -50,7 +50,7 @@ final class PoolV1Migration {
     if (catalog.takesCopies() && log.cache().exists()) {
       return;
     }
-    Tables rows = catalog.inTransaction(tx -> rows(tx, site.row()));
+    Tables rows = catalog.inTransaction(tx -> rows(tx, poolDir.row()));
     if (rows.layers.isEmpty()) {
       return;
     }
@@ -62,7 +62,7 @@ final class PoolV1Migration {
     }
     if (!catalog.takesCopies()) {
       catalog.inTransaction(tx -> {
-        PoolRow listed = tx.pool(site.row().id()).orElse(site.row());
+        PoolRow listed = tx.pool(poolDir.row().id()).orElse(poolDir.row());
         tx.deletePool(listed.id());
         tx.insert(listed);
         return true;
@@ -76,14 +76,14 @@ final class PoolV1Migration {
       LayerRow active = rows.layers.get(disk.activeLayer());
       boolean unknown =
           known.disk(disk.id()).isEmpty() && known.layer(disk.activeLayer()).isEmpty();
-      if (unknown && active != null && Files.exists(site.file(active))) {
+      if (unknown && active != null && Files.exists(poolDir.file(active))) {
         known.insert(disk.withName(freeName(known, disk)));
         families.add(disk.family());
       }
     }
-    rows.layersOfPool(site.row().id()).stream()
+    rows.layersOfPool(poolDir.row().id()).stream()
         .filter(layer -> families.contains(layer.family()) && known.layer(layer.id()).isEmpty())
-        .filter(layer -> Files.exists(site.file(layer)))
+        .filter(layer -> Files.exists(poolDir.file(layer)))
         .forEach(known::insert);
     rows.snapshots.all().stream()
         .filter(s -> known.snapshots.get(s.id()) == null && known.disk(s.disk()).isPresent())

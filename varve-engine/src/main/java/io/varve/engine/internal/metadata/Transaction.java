@@ -5,7 +5,7 @@ import io.varve.engine.VarveException;
 import io.varve.engine.catalog.Catalog;
 import io.varve.engine.catalog.CatalogTx;
 import io.varve.engine.catalog.PoolRow;
-import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.pool.Problems;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -119,7 +119,7 @@ final class Transaction {
   private void commit(boolean virtual) {
     for (Access access : accesses.values()) {
       Tables changed = access.changed;
-      if (changed != null && access.log.site().virtual() == virtual) {
+      if (changed != null && access.log.poolDir().virtual() == virtual) {
         access.changed = null;
         try {
           LogState base = Objects.requireNonNull(access.reading).state();
@@ -130,7 +130,7 @@ final class Transaction {
           throw new UncheckedIOException(e);
         }
         if (virtual) {
-          logs.mirror().copy(access.log.site().row().id(), changed);
+          logs.mirror().copy(access.log.poolDir().row().id(), changed);
         }
       }
     }
@@ -240,8 +240,8 @@ final class Transaction {
   }
 
   private boolean mustLeaveCatalog(Access access) {
-    PoolSite site = access.log.site();
-    return catalog != null && site.virtual() && !uncommitted.contains(site.row().id());
+    PoolDirectory poolDir = access.log.poolDir();
+    return catalog != null && poolDir.virtual() && !uncommitted.contains(poolDir.row().id());
   }
 
   private PoolLog.Reading reading(Access access) {
@@ -272,7 +272,7 @@ final class Transaction {
   private boolean wantsMigration(Access access, PoolLog.Reading reading) {
     return reading.unavailable() == null
         && !access.migrationTried
-        && !uncommitted.contains(access.log.site().row().id())
+        && !uncommitted.contains(access.log.poolDir().row().id())
         && logs.migration().isDue(access.log, reading.state());
   }
 

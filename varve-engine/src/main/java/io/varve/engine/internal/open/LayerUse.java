@@ -3,7 +3,7 @@ package io.varve.engine.internal.open;
 
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.LayerFiles;
-import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.pool.UnknownReaders;
 import io.varve.engine.internal.tree.FileFacts;
 import io.varve.image.ImageException;
@@ -29,44 +29,44 @@ public final class LayerUse {
   ///
   /// @param layers in the order in which they were published
   public static boolean ofDisks(
-      Context context, PoolSite site, List<UUID> layers, Collection<UUID> disks)
+      Context context, PoolDirectory poolDir, List<UUID> layers, Collection<UUID> disks)
       throws IOException {
     boolean missing = false;
     for (UUID layer : layers) {
-      boolean there = Files.exists(site.file(PoolSite.fileName(layer)));
+      boolean there = Files.exists(poolDir.file(PoolDirectory.fileName(layer)));
       if (there && missing) {
         return true;
       }
       missing |= !there;
     }
-    return UnknownReaders.of(context, site).goOnFrom(layers, disks);
+    return UnknownReaders.of(context, poolDir).goOnFrom(layers, disks);
   }
 
   /// True if the layer exists and is open, has been written, or has been frozen.
-  public static boolean of(PoolSite site, UUID id) throws IOException {
-    Path file = site.file(PoolSite.fileName(id));
-    return Files.exists(file) && (ImageUse.of(file).read() || hasGoneOn(site, id));
+  public static boolean of(PoolDirectory poolDir, UUID id) throws IOException {
+    Path file = poolDir.file(PoolDirectory.fileName(id));
+    return Files.exists(file) && (ImageUse.of(file).read() || hasGoneOn(poolDir, id));
   }
 
   /// True if the layer exists and has been used as the disk's active layer. A mere reader, such as
   /// a backup, does not count: if a VM has written to the backing file, that file is the current
   /// one.
-  public static boolean hasGoneOn(PoolSite site, UUID id) throws IOException {
-    Path file = site.file(PoolSite.fileName(id));
+  public static boolean hasGoneOn(PoolDirectory poolDir, UUID id) throws IOException {
+    Path file = poolDir.file(PoolDirectory.fileName(id));
     if (!Files.exists(file)) {
       return false;
     }
-    if (ImageUse.of(file).written() || !isActive(site, id)) {
+    if (ImageUse.of(file).written() || !isActive(poolDir, id)) {
       return true;
     }
-    try (Qcow2Layer layer = LayerFiles.openToLook(file)) {
+    try (Qcow2Layer layer = LayerFiles.openToInspect(file)) {
       return FileFacts.holdsAnything(layer);
     }
   }
 
   /// True if the file exists and its header marks it as active.
-  public static boolean isActive(PoolSite site, UUID id) throws IOException {
-    Path file = site.file(PoolSite.fileName(id));
+  public static boolean isActive(PoolDirectory poolDir, UUID id) throws IOException {
+    Path file = poolDir.file(PoolDirectory.fileName(id));
     return Files.exists(file)
         && LayerFiles.identity(file)
             .filter(own -> own.layerId().equals(id))
@@ -76,9 +76,9 @@ public final class LayerUse {
 
   /// True if the header of a supposedly active layer marks it as frozen, which means that a
   /// snapshot was taken through another catalog. False for a damaged file.
-  public static boolean isFrozen(PoolSite site, UUID id) throws IOException {
+  public static boolean isFrozen(PoolDirectory poolDir, UUID id) throws IOException {
     try {
-      return LayerFiles.identity(site.file(PoolSite.fileName(id)))
+      return LayerFiles.identity(poolDir.file(PoolDirectory.fileName(id)))
           .filter(own -> own.layerId().equals(id))
           .filter(own -> own.role() != VarveIdentity.Role.ACTIVE)
           .isPresent();

@@ -19,7 +19,7 @@ import java.util.UUID;
 /// @param inside its internal snapshots
 public record NewImage(long size, List<InternalSnapshot> inside) {
   public static NewImage of(Path file) throws IOException {
-    try (Qcow2Layer layer = LayerFiles.openToLook(file)) {
+    try (Qcow2Layer layer = LayerFiles.openToInspect(file)) {
       return of(layer);
     }
   }

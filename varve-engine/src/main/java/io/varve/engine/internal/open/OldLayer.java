@@ -71,7 +71,7 @@ public final class OldLayer {
     if (isActive(file)) {
       return !isUnwritten(file, stamp);
     }
-    try (Qcow2Layer layer = LayerFiles.openToLook(file)) {
+    try (Qcow2Layer layer = LayerFiles.openToInspect(file)) {
       return layer.isWorkedWith();
     }
   }

@@ -9,7 +9,7 @@ import io.varve.engine.internal.pool.ChainIndexes;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.Fence;
 import io.varve.engine.internal.pool.LayerFiles;
-import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.pool.RefusedLayers;
 import io.varve.engine.internal.pool.StateMismatch;
 import io.varve.engine.internal.tree.Layers;
@@ -43,7 +43,7 @@ public final class OpenChain implements FrozenSource {
   private static final long CACHE_OF_MAPPED = 4L << 20;
 
   private final Context context;
-  private final PoolSite site;
+  private final PoolDirectory poolDir;
   private final LayerRow top;
   private @Nullable FrozenMap known;
   private boolean taken;
@@ -51,9 +51,9 @@ public final class OpenChain implements FrozenSource {
   private boolean directIo;
   private @Nullable UUID redoDisk;
 
-  public OpenChain(Context context, PoolSite site, LayerRow top) {
+  public OpenChain(Context context, PoolDirectory poolDir, LayerRow top) {
     this.context = context;
-    this.site = site;
+    this.poolDir = poolDir;
     this.top = top;
   }
 
@@ -76,10 +76,10 @@ public final class OpenChain implements FrozenSource {
 
   /// @param wrap wraps each layer's storage
   public Chain open(boolean writable, UnaryOperator<Storage> wrap) throws IOException {
-    RefusedLayers.requireNone(site, top.id());
+    RefusedLayers.requireNone(poolDir, top.id());
     lookUp();
     ChainOptions options =
-        ChainOptions.readOnly(site.gate())
+        ChainOptions.readOnly(poolDir.gate())
             .withWritable(writable)
             // If the layer turns out to be frozen, the refused open must not break its seal.
             .withTop(layer -> logged(layer.withSealKept(true)))
@@ -92,7 +92,7 @@ public final class OpenChain implements FrozenSource {
     try {
       Chain chain =
           Chain.open(
-              site.file(top),
+              poolDir.file(top),
               LayerFormat.QCOW2,
               bound() ? options.withOpenLayers(Layers.MAX_DEPTH) : options);
       try {
@@ -114,10 +114,10 @@ public final class OpenChain implements FrozenSource {
 
   private void lookUp() throws IOException {
     UUID parent = top.parent();
-    if (parent == null || !site.virtual()) {
+    if (parent == null || !poolDir.virtual()) {
       return;
     }
-    known = ChainIndexes.of(site, top.family()).find(parent);
+    known = ChainIndexes.of(poolDir, top.family()).find(parent);
     if (known != null && known.rootFirst().size() < ChainIndexes.LEAST_DEPTH) {
       dropUnused();
     }
@@ -167,7 +167,7 @@ public final class OpenChain implements FrozenSource {
 
   /// The newest frozen layer if the chain is long and was opened without an index, otherwise null.
   @Nullable UUID unmapped(Chain chain) {
-    return taken || !site.virtual() || chain.depth() <= ChainIndexes.LEAST_DEPTH
+    return taken || !poolDir.virtual() || chain.depth() <= ChainIndexes.LEAST_DEPTH
         ? null
         : top.parent();
   }
@@ -177,15 +177,15 @@ public final class OpenChain implements FrozenSource {
     if (!taken || !Objects.equals(own.parentId(), top.parent())) {
       // An indexed chain needs no check, because it was verified when the index was built.
       LayerFiles.requireLineage(chain);
-      StateMismatch.requireFrozenBacking(context, site, chain);
+      StateMismatch.requireFrozenBacking(context, poolDir, chain);
     }
-    StateMismatch.requireSnapshot(site, top, own);
+    StateMismatch.requireSnapshot(poolDir, top, own);
     boolean asDisk = writable || top.role() == NodeRole.ACTIVE;
     if (asDisk && own.role() != VarveIdentity.Role.ACTIVE) {
       throw new DamagedException(
           ProblemCode.FROZEN,
           chain.top().name() + " is frozen, but the metadata lists it as an active layer",
-          "Rebuild the metadata from the files: varve pool rescan " + site.row().name() + ".");
+          "Rebuild the metadata from the files: varve pool rescan " + poolDir.row().name() + ".");
     }
   }
 }

@@ -8,7 +8,7 @@ import io.varve.engine.internal.pool.ChainIndexes;
 import io.varve.engine.internal.pool.JobWaitException;
 import io.varve.engine.internal.pool.LayerFiles;
 import io.varve.engine.internal.pool.PendingWrites;
-import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.tree.Layers;
 import io.varve.engine.internal.tree.MergeRange;
 import io.varve.engine.model.NodeRole;
@@ -55,7 +55,7 @@ public final class OpenRun implements Closeable {
   private static final long CACHE_MAX = 32L << 20;
   private static final long CACHE_MIN = 256L << 10;
 
-  private final PoolSite site;
+  private final PoolDirectory poolDir;
   private final List<LayerRow> rows;
   private final List<FileStorage> claims = new ArrayList<>();
   private final List<Qcow2Layer> layers = new ArrayList<>();
@@ -74,10 +74,10 @@ public final class OpenRun implements Closeable {
     boolean any(LayerRow layer, LayerRow above) throws IOException;
   }
 
-  private OpenRun(PoolSite site, MergeRange run) {
-    this.site = site;
+  private OpenRun(PoolDirectory poolDir, MergeRange run) {
+    this.poolDir = poolDir;
     this.rows = run.rows();
-    this.foreign = (layer, above) -> site.isReadBeside(layer, List.of(above));
+    this.foreign = (layer, above) -> poolDir.isReadBeside(layer, List.of(above));
   }
 
   /// Locks the layers against writers and other merges. Readers of the disk are allowed, but not
@@ -85,23 +85,23 @@ public final class OpenRun implements Closeable {
   ///
   /// @throws io.varve.image.ImageInUseException if a conflicting lock is held
   public static OpenRun claim(
-      PoolSite site, MergeRange run, ChainIndexes indexes, ForeignReaders foreign)
+      PoolDirectory poolDir, MergeRange run, ChainIndexes indexes, ForeignReaders foreign)
       throws IOException {
-    OpenRun open = new OpenRun(site, run);
+    OpenRun open = new OpenRun(poolDir, run);
     open.foreign = foreign;
     try {
-      open.stateRead = isStateRead(site.file(run.top()));
+      open.stateRead = isStateRead(poolDir.file(run.top()));
       for (LayerRow row : open.rows) {
         LockMode lock = open.claims.isEmpty() ? LockMode.FILLER : LockMode.ABSORBER;
-        open.claims.add(FileStorage.open(site.file(row), FileAccess.READ_ONLY, lock));
+        open.claims.add(FileStorage.open(poolDir.file(row), FileAccess.READ_ONLY, lock));
       }
       if (run.top().role() == NodeRole.ACTIVE) {
         // The merge may replace this file without ever opening it for writing.
-        PendingWrites.replay(site.file(run.top()), LockMode.NONE);
+        PendingWrites.replay(poolDir.file(run.top()), LockMode.NONE);
       }
       // The locks exclude other writers, so an index that is valid now remains valid.
       List<UUID> ids = open.rows.stream().map(LayerRow::id).toList();
-      open.change = indexes.before(site, open.rows.getFirst().family(), ids);
+      open.change = indexes.before(poolDir, open.rows.getFirst().family(), ids);
       return open;
     } catch (IOException | RuntimeException e) {
       open.close();
@@ -122,13 +122,13 @@ public final class OpenRun implements Closeable {
   /// The lower layers are not changed, so any reader is allowed.
   ///
   /// @throws io.varve.image.ImageInUseException if a conflicting lock is held
-  public static OpenRun claimReader(PoolSite site, MergeRange run) throws IOException {
-    OpenRun open = new OpenRun(site, run);
+  public static OpenRun claimReader(PoolDirectory poolDir, MergeRange run) throws IOException {
+    OpenRun open = new OpenRun(poolDir, run);
     open.flatten = true;
     try {
       for (LayerRow row : open.rows) {
         LockMode lock = open.claims.isEmpty() ? LockMode.FILLER : LockMode.STATE_READER;
-        open.claims.add(FileStorage.open(site.file(row), FileAccess.READ_ONLY, lock));
+        open.claims.add(FileStorage.open(poolDir.file(row), FileAccess.READ_ONLY, lock));
       }
       return open;
     } catch (IOException | RuntimeException e) {
@@ -138,8 +138,8 @@ public final class OpenRun implements Closeable {
   }
 
   /// Like [#look], with the top layer as the target.
-  public static OpenRun lookUp(PoolSite site, MergeRange run) throws IOException {
-    OpenRun open = look(site, run);
+  public static OpenRun lookUp(PoolDirectory poolDir, MergeRange run) throws IOException {
+    OpenRun open = look(poolDir, run);
     open.keeper = 0;
     return open;
   }
@@ -157,13 +157,13 @@ public final class OpenRun implements Closeable {
     if (begun != null && !takesFromBeneath()) {
       begun.merged(ids.subList(1, ids.size()), ids.getFirst());
     } else if (begun != null) {
-      begun.maps().lost(site, rows.getFirst().family(), ids);
+      begun.maps().lost(poolDir, rows.getFirst().family(), ids);
     }
   }
 
   /// Opens the layers without locking out their users, to estimate the cost of a merge.
-  public static OpenRun look(PoolSite site, MergeRange run) throws IOException {
-    OpenRun open = new OpenRun(site, run);
+  public static OpenRun look(PoolDirectory poolDir, MergeRange run) throws IOException {
+    OpenRun open = new OpenRun(poolDir, run);
     try {
       open.openLayers(0);
       return open;
@@ -189,7 +189,7 @@ public final class OpenRun implements Closeable {
     }
     Qcow2Layer kept = layers.get(keeper);
     kept.close();
-    FileStorage file = LayerFiles.unfrozen(site.file(rows.get(keeper)), LockMode.NONE);
+    FileStorage file = LayerFiles.unfrozen(poolDir.file(rows.get(keeper)), LockMode.NONE);
     layers.set(keeper, LayerFiles.openToReorganize(file, options(LayerFiles.readWrite())));
     if (gainsVisibleData(keeper)) {
       new Qcow2Intake(keptLayer()).makeRoom(keeper == 0 ? maxCopiedBytes() : topLayer().size());
@@ -218,7 +218,7 @@ public final class OpenRun implements Closeable {
     }
     for (int i = 1; i < rows.size(); i++) {
       layers.get(i).close();
-      FileStorage file = LayerFiles.unfrozen(site.file(rows.get(i)), LockMode.NONE);
+      FileStorage file = LayerFiles.unfrozen(poolDir.file(rows.get(i)), LockMode.NONE);
       layers.set(i, LayerFiles.openToReorganize(file, options(LayerFiles.readWrite())));
     }
   }
@@ -226,7 +226,7 @@ public final class OpenRun implements Closeable {
   private void claimOthers(LockMode lock) throws IOException {
     for (int i = 1; i < rows.size(); i++) {
       claims.get(i).close();
-      Path file = site.file(rows.get(i));
+      Path file = poolDir.file(rows.get(i));
       claims.set(
           i,
           lock == LockMode.KEY_CHANGER
@@ -300,7 +300,7 @@ public final class OpenRun implements Closeable {
   /// True if another process reads the top layer, and so might not see data appended to its file.
   public boolean readElsewhere() throws IOException {
     return claims.isEmpty()
-        ? OtherReaders.any(site.file(rows.getFirst()))
+        ? OtherReaders.any(poolDir.file(rows.getFirst()))
         : OtherReaders.any(claims.getFirst());
   }
 
@@ -310,7 +310,7 @@ public final class OpenRun implements Closeable {
   public void requireSeen() throws IOException {
     if (gainsVisibleData(keeper) && readElsewhere() && !(keeper == 0 && isTopComplete())) {
       cutTail();
-      Path file = site.file(top());
+      Path file = poolDir.file(top());
       throw JobWaitException.forReaders(
           "another program has %s open, and would not see the merged data%s"
               .formatted(
@@ -329,7 +329,7 @@ public final class OpenRun implements Closeable {
   /// @throws JobWaitException if there is such a reader
   public void requireReplaceable() throws IOException {
     if (keeper > 0) {
-      Path file = site.file(top());
+      Path file = poolDir.file(top());
       // No other merge can take the file in between, because it would need the family's lock.
       claims.getFirst().close();
       try {
@@ -343,7 +343,7 @@ public final class OpenRun implements Closeable {
   private JobWaitException stateIsRead() {
     return new JobWaitException(
         "the merge must replace %s, and a program is reading that snapshot"
-            .formatted(site.file(top())));
+            .formatted(poolDir.file(top())));
   }
 
   /// Truncates the unused space that [#begin] reserved. The target must have been flushed.
@@ -357,7 +357,7 @@ public final class OpenRun implements Closeable {
     for (LayerRow row : rows) {
       // A shared lock would conflict with our own exclusive one.
       LockMode lock = alone ? LockMode.NONE : LockMode.FORCE_SHARE;
-      FileStorage file = FileStorage.open(site.file(row), FileAccess.READ_ONLY, lock);
+      FileStorage file = FileStorage.open(poolDir.file(row), FileAccess.READ_ONLY, lock);
       layers.add(Qcow2Layer.open(file, options(Qcow2Options.readOnly())));
     }
     requireLineage();
@@ -375,16 +375,16 @@ public final class OpenRun implements Closeable {
     if (parent == null) {
       return;
     }
-    Path file = site.file(PoolSite.fileName(parent));
+    Path file = poolDir.file(PoolDirectory.fileName(parent));
     if (exact() && !ClusterMerge.needsBelow(layers)) {
-      try (Qcow2Layer layer = LayerFiles.openToLook(file)) {
+      try (Qcow2Layer layer = LayerFiles.openToInspect(file)) {
         beneath =
             LayerFiles.requireLayer(layer, parent).layerId().equals(parent) ? layer.size() : 0;
       }
       return;
     }
     ChainOptions options =
-        ChainOptions.readOnly(site.gate())
+        ChainOptions.readOnly(poolDir.gate())
             .withMaxDepth(Layers.MAX_DEPTH)
             .withRequireWhole(true)
             .withCacheBytes(CACHE_MIN);
@@ -403,7 +403,7 @@ public final class OpenRun implements Closeable {
             ProblemCode.FOREIGN_FILE,
             "%s is backed by layer %s, but the metadata lists %s"
                 .formatted(layers.get(i).name(), own.parentId(), rows.get(i).parent()),
-            "Rebuild the metadata from the files: varve pool rescan " + site.row().name() + ".");
+            "Rebuild the metadata from the files: varve pool rescan " + poolDir.row().name() + ".");
       }
     }
   }
@@ -447,7 +447,7 @@ public final class OpenRun implements Closeable {
   }
 
   private String owner(int index) throws IOException {
-    Path file = site.file(rows.get(index));
+    Path file = poolDir.file(rows.get(index));
     return Files.getAttribute(file, "unix:uid") + ":" + Files.getAttribute(file, "unix:gid");
   }
 

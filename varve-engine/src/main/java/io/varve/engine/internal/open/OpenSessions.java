@@ -6,8 +6,8 @@ import io.varve.engine.internal.job.OperationRunner;
 import io.varve.engine.internal.pool.ChainIndexes;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.JobWaitException;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.pool.PoolLocks;
-import io.varve.engine.internal.pool.PoolSite;
 import io.varve.image.chain.Chain;
 import java.io.IOException;
 import java.nio.channels.ClosedChannelException;
@@ -56,7 +56,7 @@ public final class OpenSessions {
   }
 
   private final class Reader implements Registration {
-    final PoolSite site;
+    final PoolDirectory poolDir;
     final Chain chain;
     volatile UUID top;
 
@@ -66,12 +66,12 @@ public final class OpenSessions {
     Key key;
     volatile boolean follows;
 
-    Reader(PoolSite site, Chain chain, LayerRow top) {
-      this.site = site;
+    Reader(PoolDirectory poolDir, Chain chain, LayerRow top) {
+      this.poolDir = poolDir;
       this.chain = chain;
       this.top = top.id();
       this.lazy = chain.depth() > ChainIndexes.LEAST_DEPTH;
-      this.key = new Key(site.row().id(), top.family());
+      this.key = new Key(poolDir.row().id(), top.family());
     }
 
     @Override
@@ -88,7 +88,7 @@ public final class OpenSessions {
     public void grown(UUID layer) throws IOException {
       top = layer;
       lazy = chain.depth() > ChainIndexes.LEAST_DEPTH;
-      share(site, key);
+      share(poolDir, key);
     }
   }
 
@@ -97,18 +97,18 @@ public final class OpenSessions {
   }
 
   /// @param top the chain's top layer
-  Registration add(PoolSite site, LayerRow top, Chain chain) throws IOException {
-    if (!site.virtual()) {
+  Registration add(PoolDirectory poolDir, LayerRow top, Chain chain) throws IOException {
+    if (!poolDir.virtual()) {
       return () -> {};
     }
-    Reader reader = new Reader(site, chain, top);
+    Reader reader = new Reader(poolDir, chain, top);
     enter(reader);
     return reader;
   }
 
   private synchronized void enter(Reader reader) throws IOException {
     open.computeIfAbsent(reader.key, _ -> new Entry()).readers.add(reader);
-    share(reader.site, reader.key);
+    share(reader.poolDir, reader.key);
   }
 
   private synchronized void leave(Reader reader) throws IOException {
@@ -125,10 +125,10 @@ public final class OpenSessions {
   }
 
   /// If a long chain is open, takes the shared lock that delays other processes' merges.
-  private synchronized void share(PoolSite site, Key key) throws IOException {
+  private synchronized void share(PoolDirectory poolDir, Key key) throws IOException {
     Entry entry = open.get(key);
     if (entry != null && entry.lock == null && entry.readers.stream().anyMatch(each -> each.lazy)) {
-      entry.lock = context.locks().trySessions(site, key.family, false);
+      entry.lock = context.locks().trySessions(poolDir, key.family, false);
     }
   }
 
@@ -159,12 +159,12 @@ public final class OpenSessions {
   ///   which is correct whether or not it committed
   /// @throws JobWaitException if another process has a long chain of the family open
   public boolean replacing(
-      PoolSite site, List<LayerRow> rows, OperationRunner.InFamily<Boolean> step)
+      PoolDirectory poolDir, List<LayerRow> rows, OperationRunner.InFamily<Boolean> step)
       throws IOException {
-    Key key = new Key(site.row().id(), rows.getFirst().family());
-    List<Path> files = rows.stream().map(site::file).toList();
+    Key key = new Key(poolDir.row().id(), rows.getFirst().family());
+    List<Path> files = rows.stream().map(poolDir::file).toList();
     return exclusively(
-        site,
+        poolDir,
         key,
         () -> {
           List<Reader> readers = readers(key);
@@ -181,8 +181,8 @@ public final class OpenSessions {
   }
 
   /// True if a chain of this engine has one of these layers on top.
-  public boolean isOpen(PoolSite site, UUID family, Set<UUID> layers) {
-    return readers(new Key(site.row().id(), family)).stream()
+  public boolean isOpen(PoolDirectory poolDir, UUID family, Set<UUID> layers) {
+    return readers(new Key(poolDir.row().id(), family)).stream()
         .anyMatch(reader -> layers.contains(reader.top));
   }
 
@@ -190,8 +190,8 @@ public final class OpenSessions {
   /// of the layer's own snapshot cannot, because its lock is on the original.
   ///
   /// @param branch the layer and its descendants
-  public boolean canReopen(PoolSite site, LayerRow layer, Set<UUID> branch) {
-    return readers(new Key(site.row().id(), layer.family())).stream()
+  public boolean canReopen(PoolDirectory poolDir, LayerRow layer, Set<UUID> branch) {
+    return readers(new Key(poolDir.row().id(), layer.family())).stream()
         .filter(reader -> branch.contains(reader.top))
         .allMatch(reader -> reader.follows && !reader.top.equals(layer.id()));
   }
@@ -228,15 +228,15 @@ public final class OpenSessions {
   /// @param root the branch's lowest layer, whose ID becomes the new family's ID
   /// @throws JobWaitException if another process has a long chain of the family open
   public boolean cutting(
-      PoolSite site,
+      PoolDirectory poolDir,
       UUID family,
       UUID root,
       Set<UUID> branch,
       OperationRunner.InFamily<Boolean> step)
       throws IOException {
-    Key key = new Key(site.row().id(), family);
+    Key key = new Key(poolDir.row().id(), family);
     return exclusively(
-        site,
+        poolDir,
         key,
         () -> {
           List<Reader> cut =
@@ -247,7 +247,7 @@ public final class OpenSessions {
           boolean done = step.run();
           if (done) {
             move(cut, new Key(key.pool, root));
-            Path lowest = site.file(PoolSite.fileName(root));
+            Path lowest = poolDir.file(PoolDirectory.fileName(root));
             cut.stream()
                 .filter(reader -> reader.follows)
                 .forEach(reader -> switchFiles(() -> reader.chain.standsAlone(lowest)));
@@ -288,17 +288,17 @@ public final class OpenSessions {
     }
   }
 
-  private boolean exclusively(PoolSite site, Key key, OperationRunner.InFamily<Boolean> step)
-      throws IOException {
+  private boolean exclusively(
+      PoolDirectory poolDir, Key key, OperationRunner.InFamily<Boolean> step) throws IOException {
     unshare(key);
-    try (PoolLocks.Held exclusive = context.locks().trySessions(site, key.family, true)) {
+    try (PoolLocks.Held exclusive = context.locks().trySessions(poolDir, key.family, true)) {
       if (exclusive == null) {
         throw JobWaitException.forReaders(
             "another program has the disk, or one that shares layers with it, open");
       }
       return step.run();
     } finally {
-      share(site, key);
+      share(poolDir, key);
     }
   }
 }

@@ -5,7 +5,7 @@ import io.varve.engine.catalog.CatalogTx;
 import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.internal.journal.Steps;
 import io.varve.engine.internal.pool.LayerFiles;
-import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.tree.Layers;
 import io.varve.engine.model.NodeRole;
 import io.varve.image.qcow2.Qcow2Layer;
@@ -30,10 +30,10 @@ public record Published(List<One> layers) {
     }
   }
 
-  public static Published of(PoolSite site, List<UUID> ids) throws IOException {
+  public static Published of(PoolDirectory poolDir, List<UUID> ids) throws IOException {
     List<One> layers = new ArrayList<>();
     for (UUID id : ids) {
-      try (Qcow2Layer layer = LayerFiles.openToLook(site.file(PoolSite.fileName(id)))) {
+      try (Qcow2Layer layer = LayerFiles.openToInspect(poolDir.file(PoolDirectory.fileName(id)))) {
         layers.add(new One(LayerFiles.requireLayer(layer, id), NewImage.of(layer)));
       }
     }
@@ -55,7 +55,7 @@ public record Published(List<One> layers) {
       }
     }
     Set<UUID> seen = new HashSet<>();
-    for (One each : of(steps.site(), ids).layers) {
+    for (One each : of(steps.poolDir(), ids).layers) {
       UUID parent = each.own.parentId();
       boolean hasParent = parent == null || seen.contains(parent) || outside.isKnown(parent);
       if (!hasParent || (!each.isActive() && each.own.snapshotId() == null)) {
@@ -67,10 +67,10 @@ public record Published(List<One> layers) {
   }
 
   /// Records the layers, with a disk for each active one and a snapshot for each frozen one.
-  public void insert(CatalogTx tx, PoolSite site, UUID family) {
+  public void insert(CatalogTx tx, PoolDirectory poolDir, UUID family) {
     for (One each : layers) {
       if (each.isActive()) {
-        LayerRow row = row(each, site, family);
+        LayerRow row = row(each, poolDir, family);
         each.image.insert(tx, row, each.own.diskName(), row.createdMillis());
       }
     }
@@ -80,7 +80,7 @@ public record Published(List<One> layers) {
       if (parent != null) {
         Layers.require(tx, parent);
       }
-      tx.insert(row(each, site, family));
+      tx.insert(row(each, poolDir, family));
       if (!each.isActive()) {
         tx.insert(
             Layers.name(
@@ -94,16 +94,16 @@ public record Published(List<One> layers) {
     }
   }
 
-  private static LayerRow row(One each, PoolSite site, UUID family) {
+  private static LayerRow row(One each, PoolDirectory poolDir, UUID family) {
     VarveIdentity own = each.own;
     return new LayerRow(
         own.layerId(),
-        site.row().id(),
+        poolDir.row().id(),
         family,
         own.diskId(),
         own.parentId(),
         each.isActive() ? NodeRole.ACTIVE : NodeRole.SNAPSHOT,
-        PoolSite.fileName(own.layerId()),
+        PoolDirectory.fileName(own.layerId()),
         own.createdEpochMillis(),
         own.frozenEpochMillis(),
         0);

@@ -11,7 +11,7 @@ import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.LayerFiles;
 import io.varve.engine.internal.tree.ComputeSnapshots;
 import io.varve.engine.internal.tree.Layers;
-import io.varve.engine.internal.tree.Resolver;
+import io.varve.engine.internal.tree.ResolvedDisk;
 import io.varve.engine.model.SnapshotKind;
 import io.varve.image.ImageInUseException;
 import io.varve.image.Layer;
@@ -51,8 +51,8 @@ public final class Sources {
     return new Sources(context, sessions, direct);
   }
 
-  private OpenChain chainOf(Resolver.Found found, LayerRow top) {
-    return new OpenChain(context, found.site(), top).withDirectIo(directIo);
+  private OpenChain chainOf(ResolvedDisk found, LayerRow top) {
+    return new OpenChain(context, found.poolDir(), top).withDirectIo(directIo);
   }
 
   /// An open chain.
@@ -98,7 +98,7 @@ public final class Sources {
 
   /// @param wrap wraps each layer's storage
   public Opened open(
-      Resolver.Found found, DiskAddress address, boolean writable, UnaryOperator<Storage> wrap)
+      ResolvedDisk found, DiskAddress address, boolean writable, UnaryOperator<Storage> wrap)
       throws IOException {
     String snapshot = address.snapshot();
     if (snapshot == null) {
@@ -120,20 +120,20 @@ public final class Sources {
   }
 
   /// Opens a disk for writing, in a chain that may gain many layers while it is open.
-  public Opened openToGrow(Resolver.Found found) throws IOException {
+  public Opened openToGrow(ResolvedDisk found) throws IOException {
     LayerRow active = Layers.active(context, found.disk());
     OpenChain opening = chainOf(found, active).growing().withRedoLog(found.disk().id());
     return whole(found, active, opening, true, UnaryOperator.identity());
   }
 
   private Opened whole(
-      Resolver.Found found, LayerRow layer, boolean writable, UnaryOperator<Storage> wrap)
+      ResolvedDisk found, LayerRow layer, boolean writable, UnaryOperator<Storage> wrap)
       throws IOException {
     return whole(found, layer, chainOf(found, layer), writable, wrap);
   }
 
   private Opened whole(
-      Resolver.Found found,
+      ResolvedDisk found,
       LayerRow layer,
       OpenChain opening,
       boolean writable,
@@ -147,17 +147,17 @@ public final class Sources {
           null,
           opening.unmapped(chain),
           null,
-          sessions.add(found.site(), layer, chain));
+          sessions.add(found.poolDir(), layer, chain));
     } catch (IOException | RuntimeException e) {
       chain.close();
       throw e;
     }
   }
 
-  private Opened state(Resolver.Found found, LayerRow layer, UnaryOperator<Storage> wrap)
+  private Opened state(ResolvedDisk found, LayerRow layer, UnaryOperator<Storage> wrap)
       throws IOException {
     FileStorage state =
-        FileStorage.open(found.site().file(layer), FileAccess.READ_ONLY, LockMode.STATE_READER);
+        FileStorage.open(found.poolDir().file(layer), FileAccess.READ_ONLY, LockMode.STATE_READER);
     try {
       Opened opened = whole(found, layer, false, wrap);
       return new Opened(
@@ -169,7 +169,7 @@ public final class Sources {
   }
 
   private Opened compute(
-      Resolver.Found found, DiskAddress address, String snapshot, UnaryOperator<Storage> wrap)
+      ResolvedDisk found, DiskAddress address, String snapshot, UnaryOperator<Storage> wrap)
       throws IOException {
     LayerRow active = Layers.active(context, found.disk());
     Chain chain;
@@ -177,7 +177,7 @@ public final class Sources {
       chain = chainOf(found, active).open(false, wrap);
     } catch (ImageInUseException e) {
       // If the snapshot does not exist, report that rather than the lock conflict.
-      try (Qcow2Layer beside = LayerFiles.openToLook(found.site().file(active))) {
+      try (Qcow2Layer beside = LayerFiles.openToInspect(found.poolDir().file(active))) {
         ComputeSnapshots.find(beside, snapshot, address);
       }
       throw new BusyException(

@@ -33,36 +33,36 @@ public final class ChainIndexes {
     this.context = context;
   }
 
-  private static Path folder(PoolSite site) {
-    return site.root().resolve(PoolSite.INDEX);
+  private static Path folder(PoolDirectory poolDir) {
+    return poolDir.root().resolve(PoolDirectory.INDEX);
   }
 
   /// The chain index of a family, for reading. It may be missing.
-  public static FamilyMap of(PoolSite site, UUID family) {
-    return new FamilyMap(folder(site), family, site.folder());
+  public static FamilyMap of(PoolDirectory poolDir, UUID family) {
+    return new FamilyMap(folder(poolDir), family, poolDir.folder());
   }
 
   /// Starts checking that all files of a chain of frozen layers exist, which is much faster than
   /// following the rows. Returns null if the chain is not indexed.
-  public static @Nullable ChainLook look(PoolSite site, UUID family, UUID newest) {
-    return site.virtual() ? of(site, family).look(newest) : null;
+  public static @Nullable ChainLook look(PoolDirectory poolDir, UUID family, UUID newest) {
+    return poolDir.virtual() ? of(poolDir, family).look(newest) : null;
   }
 
   /// Returns true if all files of a chain of frozen layers match their records in the index.
-  public static boolean isUnchanged(PoolSite site, UUID family, UUID newest) {
-    return site.virtual() && of(site, family).isUnchanged(newest);
+  public static boolean isUnchanged(PoolDirectory poolDir, UUID family, UUID newest) {
+    return poolDir.virtual() && of(poolDir, family).isUnchanged(newest);
   }
 
   private interface Work {
     void on(FamilyMapWriter writer) throws IOException;
   }
 
-  private void write(PoolSite site, UUID family, Work work) {
-    if (!site.virtual()) {
+  private void write(PoolDirectory poolDir, UUID family, Work work) {
+    if (!poolDir.virtual()) {
       return;
     }
-    SideStores files = new FencedIndexFiles(Fence.of(site, family), folder(site));
-    FamilyMap map = new FamilyMap(files, family, site.folder());
+    SideStores files = new FencedIndexFiles(Fence.of(poolDir, family), folder(poolDir));
+    FamilyMap map = new FamilyMap(files, family, poolDir.folder());
     try (FamilyMapWriter writer = FamilyMapWriter.open(map, context::newId)) {
       work.on(writer);
     } catch (IOException | RuntimeException _) {
@@ -72,23 +72,23 @@ public final class ChainIndexes {
 
   /// Adds a newly frozen layer if its backing chain is indexed; otherwise [#keep] must add the
   /// chain. Several threads of an operation may call this.
-  public void frozen(PoolSite site, UUID family, UUID layer, @Nullable UUID parent) {
+  public void frozen(PoolDirectory poolDir, UUID family, UUID layer, @Nullable UUID parent) {
     // Disks of one operation may be in one family, whose index has one writer at a time.
-    synchronized (Fence.of(site, family)) {
-      write(site, family, writer -> writer.add(layer, parent, MOST_PAGES));
+    synchronized (Fence.of(poolDir, family)) {
+      write(poolDir, family, writer -> writer.add(layer, parent, MOST_PAGES));
     }
   }
 
   /// Indexes a whole chain of frozen layers, without a limit.
-  void keep(PoolSite site, UUID family, UUID newest) {
-    write(site, family, writer -> writer.keep(newest, Long.MAX_VALUE));
+  void keep(PoolDirectory poolDir, UUID family, UUID newest) {
+    write(poolDir, family, writer -> writer.keep(newest, Long.MAX_VALUE));
   }
 
   /// Like [#keep], for a caller without the family's lock. Does nothing if the lock is taken.
-  public void catchUp(PoolSite site, UUID family, UUID newest) {
-    try (PoolLocks.Held held = context.locks().tryExclusive(site, family)) {
+  public void catchUp(PoolDirectory poolDir, UUID family, UUID newest) {
+    try (PoolLocks.Held held = context.locks().tryExclusive(poolDir, family)) {
       if (held != null) {
-        keep(site, family, newest);
+        keep(poolDir, family, newest);
       }
     } catch (IOException _) {
       // A read-only pool gets no index.
@@ -96,9 +96,9 @@ public final class ChainIndexes {
   }
 
   /// Removes layers that are deleted, or whose state is unknown.
-  public void lost(PoolSite site, UUID family, List<UUID> layers) {
+  public void lost(PoolDirectory poolDir, UUID family, List<UUID> layers) {
     write(
-        site,
+        poolDir,
         family,
         writer -> {
           for (UUID layer : layers) {
@@ -119,10 +119,10 @@ public final class ChainIndexes {
 
   /// Begins a change to frozen layers that keeps their content. Checks their records first, because
   /// updating them afterwards would hide that they were already stale.
-  public Change before(PoolSite site, UUID family, List<UUID> layers) {
+  public Change before(PoolDirectory poolDir, UUID family, List<UUID> layers) {
     Set<UUID> known = new HashSet<>();
     write(
-        site,
+        poolDir,
         family,
         writer -> {
           for (UUID layer : layers) {
@@ -131,13 +131,13 @@ public final class ChainIndexes {
             }
           }
         });
-    return new Change(this, site, family, known);
+    return new Change(this, poolDir, family, known);
   }
 
   /// A change to frozen layers.
   ///
   /// @param known the layers whose records were valid when it began
-  public record Change(ChainIndexes maps, PoolSite site, UUID family, Set<UUID> known) {
+  public record Change(ChainIndexes maps, PoolDirectory poolDir, UUID family, Set<UUID> known) {
     /// The header or the permissions of a layer were changed.
     public void touched(UUID layer) {
       touched(List.of(layer));
@@ -148,7 +148,7 @@ public final class ChainIndexes {
       List<UUID> right = layers.stream().filter(known::contains).toList();
       if (!right.isEmpty()) {
         maps.write(
-            site,
+            poolDir,
             family,
             writer -> {
               for (UUID layer : right) {
@@ -163,7 +163,7 @@ public final class ChainIndexes {
     /// @param below the removed layers, newest first
     public void merged(List<UUID> below, UUID top) {
       maps.write(
-          site,
+          poolDir,
           family,
           writer -> {
             if (known.contains(top) && known.containsAll(below)) {
@@ -181,14 +181,14 @@ public final class ChainIndexes {
 
   /// Deletes the indexes of all other families, since a rescan may change a family's id. The caller
   /// holds the pool's lock.
-  public static void keepOnly(PoolSite site, Set<UUID> families) {
-    if (!site.virtual() || !Files.isDirectory(folder(site))) {
+  public static void keepOnly(PoolDirectory poolDir, Set<UUID> families) {
+    if (!poolDir.virtual() || !Files.isDirectory(folder(poolDir))) {
       return;
     }
     try {
-      for (Path file : LayerFiles.list(folder(site))) {
+      for (Path file : LayerFiles.list(folder(poolDir))) {
         if (!isOf(file, families)) {
-          Fence.current(site).delete(file);
+          Fence.current(poolDir).delete(file);
         }
       }
     } catch (IOException _) {

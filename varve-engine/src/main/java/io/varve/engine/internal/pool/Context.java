@@ -66,7 +66,7 @@ public record Context(
     List<PoolRow> responding = new ArrayList<>();
     for (PoolRow pool : read(CatalogTx::pools)) {
       try {
-        rows.requireResponding(new PoolSite(pool));
+        rows.requireResponding(new PoolDirectory(pool));
         responding.add(pool);
       } catch (IOException | BusyException e) {
         warn("skipped pool '" + pool.name() + "'", e);
@@ -76,10 +76,10 @@ public record Context(
   }
 
   /// Fails unless a pool is present, responding and migrated, so that its rows are current.
-  public void requireCurrent(PoolSite site) throws IOException {
-    rows.requireResponding(site);
-    site.requirePresent();
-    rows.requireWritable(site);
+  public void requireCurrent(PoolDirectory poolDir) throws IOException {
+    rows.requireResponding(poolDir);
+    poolDir.requirePresent();
+    rows.requireWritable(poolDir);
   }
 
   public long now() {

@@ -21,7 +21,7 @@ import org.jspecify.annotations.Nullable;
 public final class EngineCall {
   private static final ScopedValue<EngineCall> NOW = ScopedValue.newInstance();
 
-  /// The scope of [#asOneLook].
+  /// The scope of [#withCachedRows].
   ///
   /// @param begun its start time
   /// @param since when it last acquired a lock, which invalidates earlier reads
@@ -99,7 +99,7 @@ public final class EngineCall {
   /// Runs a body that reads many rows, and lets it reuse them briefly without rereading the log.
   /// This is safe for an operation that has locked its disks, because no other process changes
   /// their rows. Nested calls share the outer scope.
-  public static <T> T asOneLook(Problems.Body<T> body) throws IOException {
+  public static <T> T withCachedRows(Problems.Body<T> body) throws IOException {
     if (READ_SCOPE.isBound()) {
       return body.run();
     }
@@ -127,7 +127,7 @@ public final class EngineCall {
   }
 
   /// Like [#isRecent], for data that no lock protects, so that taking one does not invalidate it.
-  public static boolean isOfThisLook(long nanos) {
+  public static boolean isOfThisScope(long nanos) {
     return READ_SCOPE.isBound() && isRecent(nanos, READ_SCOPE.get().begun);
   }
 

@@ -35,19 +35,19 @@ public final class Exposure {
   private final Map<Path, Set<Ownership>> writers = new HashMap<>();
 
   /// @param layers whole families
-  public Exposure(PoolSite site, List<LayerRow> layers) throws IOException {
-    pool = PoolAccess.of(site);
+  public Exposure(PoolDirectory poolDir, List<LayerRow> layers) throws IOException {
+    pool = PoolAccess.of(poolDir);
     Map<Ownership, Set<UUID>> disks = new HashMap<>();
     for (LayerRow layer : layers) {
-      if (layer.role() == NodeRole.ACTIVE && Files.exists(site.file(layer))) {
+      if (layer.role() == NodeRole.ACTIVE && Files.exists(poolDir.file(layer))) {
         disks
-            .computeIfAbsent(Ownership.of(site.file(layer)), _ -> new HashSet<>())
+            .computeIfAbsent(Ownership.of(poolDir.file(layer)), _ -> new HashSet<>())
             .add(layer.disk());
       }
     }
     disks.forEach((writer, own) -> {
       for (LayerRow layer : readBy(own, layers)) {
-        writers.computeIfAbsent(site.file(layer), _ -> new HashSet<>()).add(writer);
+        writers.computeIfAbsent(poolDir.file(layer), _ -> new HashSet<>()).add(writer);
       }
     });
   }
@@ -67,11 +67,12 @@ public final class Exposure {
   }
 
   /// Closes the files of a newly adopted family, and warns about those that stay exposed.
-  public static void closeAdopted(Context context, PoolSite site, UUID family) throws IOException {
+  public static void closeAdopted(Context context, PoolDirectory poolDir, UUID family)
+      throws IOException {
     List<LayerRow> layers = context.read(tx -> tx.layersOfFamily(family));
-    Exposure exposure = new Exposure(site, layers);
+    Exposure exposure = new Exposure(poolDir, layers);
     for (LayerRow layer : layers) {
-      Path file = site.file(layer);
+      Path file = poolDir.file(layer);
       if (!hasOpenMode(file)) {
         continue;
       }

@@ -81,7 +81,7 @@ public final class Fence implements AutoCloseable {
     void run() throws IOException;
   }
 
-  private final PoolSite site;
+  private final PoolDirectory poolDir;
   private final LockScope scope;
   private final Lock lock;
   private final EngineConfig config;
@@ -89,8 +89,8 @@ public final class Fence implements AutoCloseable {
   private final AtomicInteger entries = new AtomicInteger();
   private @Nullable WorkFolder work;
 
-  private Fence(PoolSite site, LockScope scope, Lock lock, EngineConfig config) {
-    this.site = site;
+  private Fence(PoolDirectory poolDir, LockScope scope, Lock lock, EngineConfig config) {
+    this.poolDir = poolDir;
     this.scope = scope;
     this.lock = lock;
     this.config = config;
@@ -98,15 +98,15 @@ public final class Fence implements AutoCloseable {
 
   /// Fences off the earlier holders of a lock that the caller has just taken, and confirms the
   /// outer locks. The caller closes the fence before it releases the lock.
-  static Fence enter(PoolSite site, LockScope scope, Lock lock, EngineConfig config)
+  static Fence enter(PoolDirectory poolDir, LockScope scope, Lock lock, EngineConfig config)
       throws IOException {
-    Fence fence = new Fence(site, scope, lock, config);
-    List<Path> stale = site.virtual() ? WorkFolder.conflicting(site, scope) : List.of();
+    Fence fence = new Fence(poolDir, scope, lock, config);
+    List<Path> stale = poolDir.virtual() ? WorkFolder.conflicting(poolDir, scope) : List.of();
     confirmHeld();
     if (!stale.isEmpty()) {
       // Only the holder knows that the listed folders are stale.
       fence.renew();
-      WorkFolder.revoke(site, scope, stale);
+      WorkFolder.revoke(poolDir, scope, stale);
     }
     fence.held.add(fence);
     return fence;
@@ -116,9 +116,9 @@ public final class Fence implements AutoCloseable {
   /// whole pool.
   ///
   /// @throws IllegalStateException if it has not
-  public static Fence of(PoolSite site, UUID family) {
+  public static Fence of(PoolDirectory poolDir, UUID family) {
     for (Fence fence : HELD.get().reversed()) {
-      if (fence.isIn(site) && fence.scope.covers(family)) {
+      if (fence.isIn(poolDir) && fence.scope.covers(family)) {
         return fence;
       }
     }
@@ -128,45 +128,45 @@ public final class Fence implements AutoCloseable {
   /// Returns the fence of this thread's innermost exclusive lock in a pool.
   ///
   /// @throws IllegalStateException if it holds none
-  public static Fence current(PoolSite site) {
-    Fence fence = innermost(site);
+  public static Fence current(PoolDirectory poolDir) {
+    Fence fence = innermost(poolDir);
     if (fence == null) {
-      throw new IllegalStateException("pool " + site.row().name() + " is not locked");
+      throw new IllegalStateException("pool " + poolDir.row().name() + " is not locked");
     }
     return fence;
   }
 
-  static @Nullable Fence innermost(PoolSite site) {
+  static @Nullable Fence innermost(PoolDirectory poolDir) {
     for (Fence fence : HELD.get().reversed()) {
-      if (fence.isIn(site) && fence.scope.exclusive()) {
+      if (fence.isIn(poolDir) && fence.scope.exclusive()) {
         return fence;
       }
     }
     return null;
   }
 
-  public PoolSite site() {
-    return site;
+  public PoolDirectory poolDir() {
+    return poolDir;
   }
 
   /// Returns true if this thread holds any lock in the pool.
-  public static boolean isHeld(PoolSite site) {
-    return HELD.get().stream().anyMatch(fence -> fence.isIn(site));
+  public static boolean isHeld(PoolDirectory poolDir) {
+    return HELD.get().stream().anyMatch(fence -> fence.isIn(poolDir));
   }
 
   /// Returns true if this thread has locked the whole pool.
-  public static boolean isPoolHeld(PoolSite site) {
+  public static boolean isPoolHeld(PoolDirectory poolDir) {
     return HELD.get().stream()
-        .anyMatch(fence -> fence.isIn(site) && fence.scope.equals(LockScope.POOL));
+        .anyMatch(fence -> fence.isIn(poolDir) && fence.scope.equals(LockScope.POOL));
   }
 
   /// Returns true if [#of] would find a fence.
-  public static boolean isHeld(PoolSite site, UUID family) {
-    return HELD.get().stream().anyMatch(fence -> fence.isIn(site) && fence.scope.covers(family));
+  public static boolean isHeld(PoolDirectory poolDir, UUID family) {
+    return HELD.get().stream().anyMatch(fence -> fence.isIn(poolDir) && fence.scope.covers(family));
   }
 
-  private boolean isIn(PoolSite other) {
-    return site.row().id().equals(other.row().id()) && site.root().equals(other.root());
+  private boolean isIn(PoolDirectory other) {
+    return poolDir.row().id().equals(other.row().id()) && poolDir.root().equals(other.root());
   }
 
   /// Makes an action run under this thread's locks in whichever thread runs it. The caller must
@@ -202,7 +202,7 @@ public final class Fence implements AutoCloseable {
 
   /// Rule 2 for a transaction on the catalog, which has the rows of external storage.
   static void confirmExternal() {
-    renew(HELD.get().stream().filter(fence -> !fence.site.virtual()).toList());
+    renew(HELD.get().stream().filter(fence -> !fence.poolDir.virtual()).toList());
   }
 
   private static void confirm(List<Fence> fences) {
@@ -230,7 +230,7 @@ public final class Fence implements AutoCloseable {
   }
 
   private StoreException lost(@Nullable IOException cause) {
-    String pool = site.row().name();
+    String pool = poolDir.row().name();
     StoreException lost =
         new StoreException(
             ProblemCode.LOCK_LOST,
@@ -306,8 +306,8 @@ public final class Fence implements AutoCloseable {
   /// Returns the path at which to build a new file before [#publish] gives it its name. No other
   /// process uses that path, so writes to it need no lock.
   public Path staged(Path file) throws IOException {
-    String name = file.getFileName() + PoolSite.UNFINISHED;
-    return site.virtual() ? work().resolve(name) : file.resolveSibling(name);
+    String name = file.getFileName() + PoolDirectory.UNFINISHED;
+    return poolDir.virtual() ? work().resolve(name) : file.resolveSibling(name);
   }
 
   /// Renames a [#staged] file to its own name within the work folder, for a program that depends on
@@ -320,7 +320,7 @@ public final class Fence implements AutoCloseable {
   /// Creates the [#staged] file, in place of an earlier one. Only the users of [PoolAccess] can
   /// read it.
   public FileStorage createStaged(Path file, LockMode mode) throws IOException {
-    return createStaged(file, mode, staged -> PoolAccess.of(site).grant(staged));
+    return createStaged(file, mode, staged -> PoolAccess.of(poolDir).grant(staged));
   }
 
   private FileStorage createStaged(Path file, LockMode mode, AtomicFile.Preparation preparation)
@@ -371,7 +371,7 @@ public final class Fence implements AutoCloseable {
   /// Deletes the [#staged] file. That includes `NAME.new` next to the file, where earlier releases
   /// staged it.
   public void discardStaged(Path file) throws IOException {
-    String name = file.getFileName() + PoolSite.UNFINISHED;
+    String name = file.getFileName() + PoolDirectory.UNFINISHED;
     delete(file.resolveSibling(name));
     WorkFolder own;
     synchronized (this) {
@@ -400,9 +400,9 @@ public final class Fence implements AutoCloseable {
 
   /// Creates a folder that only its owner can enter.
   public void createPrivateFolder(Path folder) throws IOException {
-    Path staged = site.virtual() ? staged(folder) : folder;
+    Path staged = poolDir.virtual() ? staged(folder) : folder;
     fenced("create", () -> Files.createDirectory(staged, PRIVATE));
-    if (site.virtual()) {
+    if (poolDir.virtual()) {
       publish(folder);
     }
   }
@@ -414,14 +414,14 @@ public final class Fence implements AutoCloseable {
     if (Files.isDirectory(file, LinkOption.NOFOLLOW_LINKS)) {
       throw new FileSystemException(file.toString(), null, "expected a file, found a directory");
     }
-    if (file.toString().endsWith(PoolSite.SUFFIX)
+    if (file.toString().endsWith(PoolDirectory.SUFFIX)
         && Files.isRegularFile(file, LinkOption.NOFOLLOW_LINKS)
-        && RetainedLayers.names(site, file) <= 1
+        && RetainedLayers.names(poolDir, file) <= 1
         && ImageUse.of(file).written()) {
       throw new BusyException(
           ProblemCode.BUSY,
           file + " is not deleted, because a process is writing to it",
-          "Stop that process, then run: varve doctor %s --fix".formatted(site.row().name()));
+          "Stop that process, then run: varve doctor %s --fix".formatted(poolDir.row().name()));
     }
     retain(file);
     return unlink(file);
@@ -447,7 +447,7 @@ public final class Fence implements AutoCloseable {
 
   /// Moves a file or folder into the work folder. Returns its new path, or null if it is missing.
   private @Nullable Path detach(Path file) throws IOException {
-    if (!site.virtual()) {
+    if (!poolDir.virtual()) {
       return file;
     }
     if (Files.notExists(file, LinkOption.NOFOLLOW_LINKS)) {
@@ -471,7 +471,7 @@ public final class Fence implements AutoCloseable {
     boolean linked = isSameFile(from, to);
     if (!linked) {
       retain(to);
-      Path link = site.virtual() ? newEntry() : null;
+      Path link = poolDir.virtual() ? newEntry() : null;
       linked = link != null && fenced("link", () -> link(from, link));
       // A file system without hard links does not qualify as a shared one.
       Path source = link != null && linked ? link : from;
@@ -497,7 +497,7 @@ public final class Fence implements AutoCloseable {
   }
 
   private void retain(Path file) throws IOException {
-    RetainedLayers.retain(site, file, Ownership::ensureSubfolder, this::addName);
+    RetainedLayers.retain(poolDir, file, Ownership::ensureSubfolder, this::addName);
   }
 
   /// Like [#replace], and the removal of the old name is durable too.
@@ -549,7 +549,7 @@ public final class Fence implements AutoCloseable {
     }
     WorkFolder own = work;
     if (own == null) {
-      own = WorkFolder.create(site, scope, Ids.next(config));
+      own = WorkFolder.create(poolDir, scope, Ids.next(config));
       try {
         confirm(held);
       } catch (RuntimeException e) {
@@ -568,7 +568,7 @@ public final class Fence implements AutoCloseable {
     try {
       return operation.run();
     } catch (IOException e) {
-      if (site.virtual() && Files.notExists(work())) {
+      if (poolDir.virtual() && Files.notExists(work())) {
         throw lost(e);
       }
       throw e;

@@ -33,7 +33,7 @@ record FencedIndexFiles(Fence fence, Path folder) implements SideStores {
   @Override
   public Storage create(String name) throws IOException {
     Ownership.ensureSubfolder(folder);
-    boolean temporary = name.endsWith(PoolSite.UNFINISHED);
+    boolean temporary = name.endsWith(PoolDirectory.UNFINISHED);
     Path file = folder.resolve(temporary ? finalName(name) : name);
     fence.createStaged(file, LockMode.NONE).close();
     if (!temporary) {
@@ -43,12 +43,12 @@ record FencedIndexFiles(Fence fence, Path folder) implements SideStores {
   }
 
   private static String finalName(String temporary) {
-    return temporary.substring(0, temporary.length() - PoolSite.UNFINISHED.length());
+    return temporary.substring(0, temporary.length() - PoolDirectory.UNFINISHED.length());
   }
 
   @Override
   public void rename(String from, String to) throws IOException {
-    if (!from.equals(to + PoolSite.UNFINISHED)) {
+    if (!from.equals(to + PoolDirectory.UNFINISHED)) {
       throw new IllegalArgumentException(from + " is not the temporary name of " + to);
     }
     fence.publish(folder.resolve(to));

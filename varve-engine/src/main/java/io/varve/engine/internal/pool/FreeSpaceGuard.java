@@ -36,8 +36,8 @@ public record FreeSpaceGuard(Path folder, long free, long kept) {
 
   /// Refuses a new disk, snapshot or clone on a nearly full file system. The layer itself is small,
   /// but a VM that used to write in place would now allocate clusters, and soon be paused.
-  public static void requireForLayer(Context context, PoolSite site) {
-    Path folder = site.folder();
+  public static void requireForLayer(Context context, PoolDirectory poolDir) {
+    Path folder = poolDir.folder();
     long total = folder.toFile().getTotalSpace();
     if (!Files.isDirectory(folder) || reserve(context, folder).of(total) == 0) {
       return;
@@ -105,7 +105,7 @@ public record FreeSpaceGuard(Path folder, long free, long kept) {
 
   private static @Nullable Path rootOf(Path folder) {
     Path root = PoolFile.isIn(folder) ? folder : folder.getParent();
-    if (root != null && root.endsWith(PoolSite.WORK) && !PoolFile.isIn(root)) {
+    if (root != null && root.endsWith(PoolDirectory.WORK) && !PoolFile.isIn(root)) {
       root = root.getParent();
     }
     return root != null && PoolFile.isIn(root) ? root : null;

@@ -75,7 +75,7 @@ public final class LayerFiles {
         }
       }
       if (replaced != null) {
-        PoolAccess.of(fence.site()).successorOf(replaced).giveTo(storage.path());
+        PoolAccess.of(fence.poolDir()).successorOf(replaced).giveTo(storage.path());
       }
       storage.flush();
     }
@@ -102,19 +102,19 @@ public final class LayerFiles {
   ///
   /// @throws NoSuchFileException if there is no such file
   public static Optional<VarveIdentity> identity(Path file) throws IOException {
-    try (Qcow2Layer layer = openToLook(file)) {
+    try (Qcow2Layer layer = openToInspect(file)) {
       return layer.identity();
     }
   }
 
   /// True if the header of a storage snapshot records a hold. False if the file is missing or
   /// corrupt, so that such a snapshot can still be deleted.
-  public static boolean isHeld(PoolSite site, SnapshotRow snapshot) {
-    if (!site.virtual() || snapshot.kind() != SnapshotKind.STORAGE) {
+  public static boolean isHeld(PoolDirectory poolDir, SnapshotRow snapshot) {
+    if (!poolDir.virtual() || snapshot.kind() != SnapshotKind.STORAGE) {
       return false;
     }
     try {
-      return identity(site.file(PoolSite.fileName(snapshot.layer())))
+      return identity(poolDir.file(PoolDirectory.fileName(snapshot.layer())))
           .filter(VarveIdentity::held)
           .isPresent();
     } catch (NoSuchFileException
@@ -136,13 +136,13 @@ public final class LayerFiles {
   }
 
   /// Opens a file read-only, even while a VM writes to it, to inspect its header, tables and size.
-  public static Qcow2Layer openToLook(Path file) throws IOException {
+  public static Qcow2Layer openToInspect(Path file) throws IOException {
     return Qcow2Layer.open(
         FileStorage.open(file, FileAccess.READ_ONLY, LockMode.FORCE_SHARE),
         Qcow2Options.readOnly());
   }
 
-  /// Like [#openToLook], but reports a truncated file instead of reading zeros.
+  /// Like [#openToInspect], but reports a truncated file instead of reading zeros.
   public static Qcow2Layer openWhole(Path file) throws IOException {
     return Qcow2Layer.open(
         FileStorage.open(file, FileAccess.READ_ONLY, LockMode.FORCE_SHARE),
@@ -254,7 +254,7 @@ public final class LayerFiles {
   public static void relabel(Path file, UUID id, UnaryOperator<VarveIdentity> change)
       throws IOException {
     VarveIdentity next;
-    try (Qcow2Layer layer = openToLook(file)) {
+    try (Qcow2Layer layer = openToInspect(file)) {
       VarveIdentity own = requireLayer(layer, id);
       next = change.apply(own);
       if (next.equals(own)) {
@@ -276,7 +276,7 @@ public final class LayerFiles {
 
   /// Seals a frozen layer again if another program has broken its seal.
   public static void reseal(Path file) throws IOException {
-    try (Qcow2Layer layer = openToLook(file)) {
+    try (Qcow2Layer layer = openToInspect(file)) {
       if (!layer.isWorkedWith()) {
         return;
       }

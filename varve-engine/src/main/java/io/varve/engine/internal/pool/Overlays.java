@@ -18,29 +18,33 @@ public final class Overlays {
   private Overlays() {}
 
   public static Qcow2CreateOptions on(
-      PoolSite site, Qcow2Info base, String baseFile, VarveIdentity own) throws IOException {
-    return shape(site, base, base.virtualSize()).withBacking(reference(baseFile)).withIdentity(own);
+      PoolDirectory poolDir, Qcow2Info base, String baseFile, VarveIdentity own)
+      throws IOException {
+    return shape(poolDir, base, base.virtualSize())
+        .withBacking(reference(baseFile))
+        .withIdentity(own);
   }
 
   /// A layer of that size with the cluster size of its backing file.
-  public static Qcow2CreateOptions shape(PoolSite site, Qcow2Info base, long size)
+  public static Qcow2CreateOptions shape(PoolDirectory poolDir, Qcow2Info base, long size)
       throws IOException {
-    boolean extended = base.extendedL2() || extendedL2(site, base.clusterSize(), base.version());
+    boolean extended = base.extendedL2() || extendedL2(poolDir, base.clusterSize(), base.version());
     return Qcow2CreateOptions.ofSize(size)
         .withClusterBits(Integer.numberOfTrailingZeros(base.clusterSize()))
         .withExtendedL2(extended);
   }
 
   /// A layer of that size with the default cluster size.
-  public static Qcow2CreateOptions shape(PoolSite site, long size) throws IOException {
+  public static Qcow2CreateOptions shape(PoolDirectory poolDir, long size) throws IOException {
     Qcow2CreateOptions usual = Qcow2CreateOptions.ofSize(size);
-    return usual.withExtendedL2(extendedL2(site, 1 << usual.clusterBits(), usual.version()));
+    return usual.withExtendedL2(extendedL2(poolDir, 1 << usual.clusterBits(), usual.version()));
   }
 
   /// Whether a new layer has subclusters by default. A user who chose version 2 has readers that do
   /// not support them.
-  public static boolean extendedL2(PoolSite site, int clusterSize, int version) throws IOException {
-    return version >= 3 && clusterSize >= LEAST_CLUSTER && site.extendedL2();
+  public static boolean extendedL2(PoolDirectory poolDir, int clusterSize, int version)
+      throws IOException {
+    return version >= 3 && clusterSize >= LEAST_CLUSTER && poolDir.extendedL2();
   }
 
   public static BackingReference reference(String baseFile) {

@@ -21,16 +21,18 @@ public record PoolAccess(int user, int group, int groupBits) {
   private static final int PRIVATE = 0600;
   private static final int SET_GROUP_ID = 02000;
 
-  public static PoolAccess of(PoolSite site) throws IOException {
-    Path layers = Files.isDirectory(site.folder()) ? site.folder() : site.root();
+  public static PoolAccess of(PoolDirectory poolDir) throws IOException {
+    Path layers = Files.isDirectory(poolDir.folder()) ? poolDir.folder() : poolDir.root();
     Ownership folder = Ownership.of(layers);
     int bits = groupBits(layers);
-    return bits != 0 ? new PoolAccess(folder.user(), folder.group(), bits) : ofRoot(site, folder);
+    return bits != 0
+        ? new PoolAccess(folder.user(), folder.group(), bits)
+        : ofRoot(poolDir, folder);
   }
 
-  private static PoolAccess ofRoot(PoolSite site, Ownership folder) throws IOException {
-    int bits = groupBits(site.root());
-    int group = bits == 0 ? folder.group() : Ownership.of(site.root()).group();
+  private static PoolAccess ofRoot(PoolDirectory poolDir, Ownership folder) throws IOException {
+    int bits = groupBits(poolDir.root());
+    int group = bits == 0 ? folder.group() : Ownership.of(poolDir.root()).group();
     return new PoolAccess(folder.user(), group, bits);
   }
 

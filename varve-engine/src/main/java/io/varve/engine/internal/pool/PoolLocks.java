@@ -78,35 +78,35 @@ public final class PoolLocks {
   }
 
   /// Locks a family exclusively, for an operation.
-  public Held exclusive(PoolSite site, UUID family) throws IOException {
-    return waitFor(site, family, true);
+  public Held exclusive(PoolDirectory poolDir, UUID family) throws IOException {
+    return waitFor(poolDir, family, true);
   }
 
   /// Locks a family shared, for opening a session.
-  public Held shared(PoolSite site, UUID family) throws IOException {
-    return waitFor(site, family, false);
+  public Held shared(PoolDirectory poolDir, UUID family) throws IOException {
+    return waitFor(poolDir, family, false);
   }
 
   /// Locks the whole pool exclusively.
-  public Held wholePool(PoolSite site) throws IOException {
-    return waitFor(site, null, true);
+  public Held wholePool(PoolDirectory poolDir) throws IOException {
+    return waitFor(poolDir, null, true);
   }
 
   /// Locks the whole pool for an inspection. On a read-only mount no lock can be taken, and none is
   /// needed.
-  public Held wholePoolToLook(PoolSite site) throws IOException {
-    boolean readOnly = site.virtual() && FileSystemKind.readOnly(site.root());
-    return readOnly ? nothing() : wholePool(site);
+  public Held wholePoolToLook(PoolDirectory poolDir) throws IOException {
+    boolean readOnly = poolDir.virtual() && FileSystemKind.readOnly(poolDir.root());
+    return readOnly ? nothing() : wholePool(poolDir);
   }
 
   /// Like [#exclusive], but returns null instead of waiting.
-  public @Nullable Held tryExclusive(PoolSite site, UUID family) throws IOException {
-    return attempt(site, family, true);
+  public @Nullable Held tryExclusive(PoolDirectory poolDir, UUID family) throws IOException {
+    return attempt(poolDir, family, true);
   }
 
   /// Returns true if the family is locked. Takes no lock, so it blocks no other caller.
-  public boolean isTaken(PoolSite site, UUID family) throws IOException {
-    Path file = lockFile(site);
+  public boolean isTaken(PoolDirectory poolDir, UUID family) throws IOException {
+    Path file = lockFile(poolDir);
     if (!Files.exists(file)) {
       return false;
     }
@@ -118,9 +118,9 @@ public final class PoolLocks {
 
   /// Locks a job, or returns null if another runner has it. It conflicts with no other lock, so a
   /// job blocks no operation.
-  public @Nullable Held tryJob(PoolSite site, UUID job) throws IOException {
-    Held held = take(lockFile(site), true, locks -> locks.tryExclusive(position(job), 1));
-    return fenced(site, LockScope.job(job), held);
+  public @Nullable Held tryJob(PoolDirectory poolDir, UUID job) throws IOException {
+    Held held = take(lockFile(poolDir), true, locks -> locks.tryExclusive(position(job), 1));
+    return fenced(poolDir, LockScope.job(job), held);
   }
 
   /// An action on files that no particular lock protects.
@@ -132,44 +132,44 @@ public final class PoolLocks {
   /// Runs an action whose changes are harmless whenever they happen, such as deleting files that
   /// can never be needed again. It uses a lock that this thread holds in the pool, or a private
   /// one.
-  public void withAnyFence(PoolSite site, FencedAction action) throws IOException {
-    Fence fence = Fence.innermost(site);
+  public void withAnyFence(PoolDirectory poolDir, FencedAction action) throws IOException {
+    Fence fence = Fence.innermost(poolDir);
     if (fence != null) {
       action.run(fence);
       return;
     }
 
-    try (Held held = Objects.requireNonNull(tryJob(site, Ids.next(config)))) {
+    try (Held held = Objects.requireNonNull(tryJob(poolDir, Ids.next(config)))) {
       action.run(held.fence());
     }
   }
 
   /// Removes the work folders of jobs that no longer run, and restores the reserve folder.
-  public void tidyWorkFolders(PoolSite site) throws IOException {
-    for (UUID job : WorkFolder.jobs(site)) {
-      Held held = tryJob(site, job);
+  public void tidyWorkFolders(PoolDirectory poolDir) throws IOException {
+    for (UUID job : WorkFolder.jobs(poolDir)) {
+      Held held = tryJob(poolDir, job);
       if (held != null) {
         held.close();
       }
     }
-    WorkFolder.prepare(site.root());
+    WorkFolder.prepare(poolDir.root());
   }
 
   /// Returns the fence of the metadata log's lock, which the caller has just taken. See
   /// [Fence#enter].
-  public Fence fenceLog(PoolSite site, Fence.Lock lock) throws IOException {
-    return Fence.enter(site, LockScope.LOG, lock, config);
+  public Fence fenceLog(PoolDirectory poolDir, Fence.Lock lock) throws IOException {
+    return Fence.enter(poolDir, LockScope.LOG, lock, config);
   }
 
   /// Adds a fence to a lock that was just taken. Releases the lock if that fails.
-  private @Nullable Held fenced(PoolSite site, LockScope scope, @Nullable Held held)
+  private @Nullable Held fenced(PoolDirectory poolDir, LockScope scope, @Nullable Held held)
       throws IOException {
     if (held == null) {
       return null;
     }
     Fd fd = Objects.requireNonNull(held.fd);
     try {
-      return new Held(fd, Fence.enter(site, scope, () -> Fence.stillLocks(fd), config));
+      return new Held(fd, Fence.enter(poolDir, scope, () -> Fence.stillLocks(fd), config));
     } catch (IOException | RuntimeException e) {
       try (held) {
         throw e;
@@ -178,18 +178,18 @@ public final class PoolLocks {
   }
 
   /// Marks an id, such as a snapshot's, as in use by a running command; [#isTaken] finds the mark.
-  public Held reading(PoolSite site, UUID id) throws IOException {
-    Held held = lock(lockFile(site), false, locks -> locks.tryShared(position(id), 1));
+  public Held reading(PoolDirectory poolDir, UUID id) throws IOException {
+    Held held = lock(lockFile(poolDir), false, locks -> locks.tryShared(position(id), 1));
     return held == null ? nothing() : held;
   }
 
   /// Shared: announces that this engine has long chains of a family open. Exclusive: proves that no
   /// other engine has. Returns null on a conflict.
-  public @Nullable Held trySessions(PoolSite site, UUID family, boolean exclusive)
+  public @Nullable Held trySessions(PoolDirectory poolDir, UUID family, boolean exclusive)
       throws IOException {
     long position =
         position(new UUID(~family.getMostSignificantBits(), family.getLeastSignificantBits()));
-    Path file = lockFile(site);
+    Path file = lockFile(poolDir);
     if (!exclusive && !Files.exists(file) && !Files.isWritable(file.getParent())) {
       return nothing();
     }
@@ -197,14 +197,14 @@ public final class PoolLocks {
   }
 
   /// The right to migrate the pool. It excludes only another migration.
-  public Held poolMigration(PoolSite site) throws IOException {
+  public Held poolMigration(PoolDirectory poolDir) throws IOException {
     return migration(
-        () -> fenced(site, LockScope.MIGRATION, take(lockFile(site), true, MIGRATING)));
+        () -> fenced(poolDir, LockScope.MIGRATION, take(lockFile(poolDir), true, MIGRATING)));
   }
 
   /// The right to migrate this home's files about a pool, which may be read-only.
-  public Held homeMigration(PoolSite site) throws IOException {
-    return migration(() -> take(homeLockFile(site), true, MIGRATING));
+  public Held homeMigration(PoolDirectory poolDir) throws IOException {
+    return migration(() -> take(homeLockFile(poolDir), true, MIGRATING));
   }
 
   private interface Attempt {
@@ -227,17 +227,18 @@ public final class PoolLocks {
 
   /// Acquires every lock that any release uses in the lock file. Returns null immediately if one is
   /// held.
-  public @Nullable Held tryEverything(PoolSite site) throws IOException {
+  public @Nullable Held tryEverything(PoolDirectory poolDir) throws IOException {
     long gap = Fence.CONFIRMATION_BYTE;
     Taking taking =
         locks -> locks.tryExclusive(0, gap) && locks.tryExclusive(gap + 1, MIGRATION - gap - 1);
-    return fenced(site, LockScope.POOL, take(lockFile(site), true, taking));
+    return fenced(poolDir, LockScope.POOL, take(lockFile(poolDir), true, taking));
   }
 
-  private Held waitFor(PoolSite site, @Nullable UUID family, boolean exclusive) throws IOException {
+  private Held waitFor(PoolDirectory poolDir, @Nullable UUID family, boolean exclusive)
+      throws IOException {
     long attempts = Math.max(1, config.lockWait().dividedBy(STEP));
     for (long i = 0; i < attempts; i++) {
-      Held held = attempt(site, family, exclusive);
+      Held held = attempt(poolDir, family, exclusive);
       if (held != null) {
         return held;
       }
@@ -246,27 +247,27 @@ public final class PoolLocks {
     throw new BusyException(
         ProblemCode.BUSY,
         family == null
-            ? "another Varve process is using pool '" + site.row().name() + "'"
+            ? "another Varve process is using pool '" + poolDir.row().name() + "'"
             : "another Varve process is using this disk, or one that shares layers with it",
         "Wait until it has finished, then try again.");
   }
 
-  private @Nullable Held attempt(PoolSite site, @Nullable UUID family, boolean exclusive)
+  private @Nullable Held attempt(PoolDirectory poolDir, @Nullable UUID family, boolean exclusive)
       throws IOException {
-    Path file = lockFile(site);
+    Path file = lockFile(poolDir);
     if (!exclusive && !Files.exists(file) && !Files.isWritable(file.getParent())) {
       // A read-only pool that was never locked has no writer to exclude.
       return nothing();
     }
     if (family == null) {
-      return fenced(site, LockScope.POOL, take(file, true, locks -> locks.tryExclusive(0, 1)));
+      return fenced(poolDir, LockScope.POOL, take(file, true, locks -> locks.tryExclusive(0, 1)));
     }
     Held held =
         take(
             file,
             exclusive,
             locks -> locks.tryShared(0, 1) && lock(locks, position(family), exclusive));
-    return fenced(site, LockScope.family(family, exclusive), held);
+    return fenced(poolDir, LockScope.family(family, exclusive), held);
   }
 
   private static boolean lock(FileLocks locks, long position, boolean exclusive)
@@ -334,14 +335,14 @@ public final class PoolLocks {
   }
 
   /// The lock file of a pool.
-  public Path lockFile(PoolSite site) throws IOException {
-    return site.virtual() ? site.root().resolve(LOCK_FILE) : homeLockFile(site);
+  public Path lockFile(PoolDirectory poolDir) throws IOException {
+    return poolDir.virtual() ? poolDir.root().resolve(LOCK_FILE) : homeLockFile(poolDir);
   }
 
-  private Path homeLockFile(PoolSite site) throws IOException {
+  private Path homeLockFile(PoolDirectory poolDir) throws IOException {
     Path folder = config.home().resolve("locks");
     Files.createDirectories(folder);
-    return folder.resolve(site.row().id() + ".lock");
+    return folder.resolve(poolDir.row().id() + ".lock");
   }
 
   /// A byte other than the pool's. Two families that map to one byte merely wait for each other.

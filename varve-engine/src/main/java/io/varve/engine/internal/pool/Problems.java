@@ -56,9 +56,9 @@ public final class Problems {
     }
   }
 
-  /// Like [#guard], for a call that reads many rows; see [EngineCall#asOneLook].
+  /// Like [#guard], for a call that reads many rows; see [EngineCall#withCachedRows].
   public static <T> T reading(Body<T> body) {
-    return guard(() -> EngineCall.asOneLook(body));
+    return guard(() -> EngineCall.withCachedRows(body));
   }
 
   public static VarveException of(Exception e) {

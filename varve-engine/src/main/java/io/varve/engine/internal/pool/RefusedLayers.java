@@ -37,31 +37,31 @@ public final class RefusedLayers {
   ///   a layer that is restored as an active one and frozen again gets another
   public record Dropped(UUID disk, @Nullable UUID parent, long parentFrozen) {}
 
-  private static Path marker(PoolSite site, UUID layer) {
-    return site.root().resolve(FOLDER).resolve(layer.toString());
+  private static Path marker(PoolDirectory poolDir, UUID layer) {
+    return poolDir.root().resolve(FOLDER).resolve(layer.toString());
   }
 
   /// True if the layer is refused or was dropped.
-  public static boolean has(PoolSite site, UUID layer) {
-    return site.virtual() && Files.exists(marker(site, layer));
+  public static boolean has(PoolDirectory poolDir, UUID layer) {
+    return poolDir.virtual() && Files.exists(marker(poolDir, layer));
   }
 
   /// The layers that are refused or were dropped.
-  public static Set<UUID> all(PoolSite site) throws IOException {
+  public static Set<UUID> all(PoolDirectory poolDir) throws IOException {
     Set<UUID> layers = new HashSet<>();
-    Path folder = site.root().resolve(FOLDER);
-    if (site.virtual() && Files.isDirectory(folder)) {
+    Path folder = poolDir.root().resolve(FOLDER);
+    if (poolDir.virtual() && Files.isDirectory(folder)) {
       for (Path file : LayerFiles.list(folder)) {
-        PoolSite.layerOf(Path.of(file + PoolSite.SUFFIX)).ifPresent(layers::add);
+        PoolDirectory.layerOf(Path.of(file + PoolDirectory.SUFFIX)).ifPresent(layers::add);
       }
     }
     return layers;
   }
 
   /// Empty unless the layer was dropped.
-  public static Optional<Dropped> dropped(PoolSite site, UUID layer) throws IOException {
-    Path file = marker(site, layer);
-    if (!has(site, layer) || Files.size(file) > LONGEST) {
+  public static Optional<Dropped> dropped(PoolDirectory poolDir, UUID layer) throws IOException {
+    Path file = marker(poolDir, layer);
+    if (!has(poolDir, layer) || Files.size(file) > LONGEST) {
       return Optional.empty();
     }
     Matcher line = DROPPED.matcher(Files.readString(file, StandardCharsets.ISO_8859_1));
@@ -75,31 +75,33 @@ public final class RefusedLayers {
   }
 
   /// @throws DamagedException if the layer is refused or was dropped
-  public static void requireNone(PoolSite site, UUID layer) {
-    if (has(site, layer)) {
-      throw new DamagedException(ProblemCode.MIXED_FILES, why(site, layer), cure(site));
+  public static void requireNone(PoolDirectory poolDir, UUID layer) {
+    if (has(poolDir, layer)) {
+      throw new DamagedException(ProblemCode.MIXED_FILES, why(poolDir, layer), cure(poolDir));
     }
   }
 
-  public static String why(PoolSite site, UUID layer) {
+  public static String why(PoolDirectory poolDir, UUID layer) {
     return "a rescan has refused %s, because the files of its disk may be of different ages"
-        .formatted(site.file(PoolSite.fileName(layer)));
+        .formatted(poolDir.file(PoolDirectory.fileName(layer)));
   }
 
-  public static String cure(PoolSite site) {
-    return "Check them again, and list the choices: varve pool rescan " + site.row().name() + ".";
+  public static String cure(PoolDirectory poolDir) {
+    return "Check them again, and list the choices: varve pool rescan "
+        + poolDir.row().name()
+        + ".";
   }
 
   /// Marks a layer durably. A dropped one stays dropped.
   public static void refuse(Fence fence, UUID layer) throws IOException {
-    if (!has(fence.site(), layer)) {
+    if (!has(fence.poolDir(), layer)) {
       write(fence, layer, "refused\n");
     }
   }
 
   /// Marks a layer durably as dropped. The first record counts.
   public static void drop(Fence fence, UUID layer, Dropped it) throws IOException {
-    if (dropped(fence.site(), layer).isEmpty()) {
+    if (dropped(fence.poolDir(), layer).isEmpty()) {
       write(
           fence,
           layer,
@@ -114,19 +116,19 @@ public final class RefusedLayers {
   }
 
   private static void write(Fence fence, UUID layer, String line) throws IOException {
-    PoolSite site = fence.site();
-    Path folder = site.root().resolve(FOLDER);
+    PoolDirectory poolDir = fence.poolDir();
+    Path folder = poolDir.root().resolve(FOLDER);
     if (!Files.isDirectory(folder)) {
       Ownership.ensureSubfolder(folder);
-      Directories.flush(site.root());
+      Directories.flush(poolDir.root());
     }
-    fence.write(marker(site, layer), line.getBytes(StandardCharsets.US_ASCII));
+    fence.write(marker(poolDir, layer), line.getBytes(StandardCharsets.US_ASCII));
   }
 
   /// Deletes a layer's marker durably.
   public static void clear(Fence fence, UUID layer) throws IOException {
-    if (fence.delete(marker(fence.site(), layer))) {
-      Directories.flush(fence.site().root().resolve(FOLDER));
+    if (fence.delete(marker(fence.poolDir(), layer))) {
+      Directories.flush(fence.poolDir().root().resolve(FOLDER));
     }
   }
 }

@@ -26,19 +26,19 @@ public final class RenameMarkers {
 
   /// Records a name durably, replacing an earlier one.
   public static void note(Fence fence, UUID disk, String name) throws IOException {
-    PoolSite site = fence.site();
-    Path folder = site.root().resolve(FOLDER);
+    PoolDirectory poolDir = fence.poolDir();
+    Path folder = poolDir.root().resolve(FOLDER);
     if (!Files.isDirectory(folder)) {
       Ownership.ensureSubfolder(folder);
-      Directories.flush(site.root());
+      Directories.flush(poolDir.root());
     }
     fence.write(folder.resolve(disk.toString()), (name + "\n").getBytes(StandardCharsets.UTF_8));
   }
 
   /// The recorded name of a disk.
-  public static Optional<String> of(PoolSite site, UUID disk) throws IOException {
-    Path file = site.root().resolve(FOLDER).resolve(disk.toString());
-    return site.virtual() && Files.exists(file) ? read(file) : Optional.empty();
+  public static Optional<String> of(PoolDirectory poolDir, UUID disk) throws IOException {
+    Path file = poolDir.root().resolve(FOLDER).resolve(disk.toString());
+    return poolDir.virtual() && Files.exists(file) ? read(file) : Optional.empty();
   }
 
   private static Optional<String> read(Path file) throws IOException {
@@ -49,10 +49,10 @@ public final class RenameMarkers {
   }
 
   /// All recorded names, by disk.
-  public static Map<UUID, String> all(PoolSite site) throws IOException {
+  public static Map<UUID, String> all(PoolDirectory poolDir) throws IOException {
     Map<UUID, String> names = new HashMap<>();
-    Path folder = site.root().resolve(FOLDER);
-    if (!site.virtual() || !Files.isDirectory(folder)) {
+    Path folder = poolDir.root().resolve(FOLDER);
+    if (!poolDir.virtual() || !Files.isDirectory(folder)) {
       return names;
     }
     try (Stream<Path> files = Files.list(folder)) {
@@ -76,8 +76,8 @@ public final class RenameMarkers {
 
   /// Deletes the marker, once the headers have the name or the disk is deleted.
   public static void forget(Fence fence, UUID disk) throws IOException {
-    Path folder = fence.site().root().resolve(FOLDER);
-    if (fence.site().virtual() && fence.delete(folder.resolve(disk.toString()))) {
+    Path folder = fence.poolDir().root().resolve(FOLDER);
+    if (fence.poolDir().virtual() && fence.delete(folder.resolve(disk.toString()))) {
       Directories.flush(folder);
     }
   }

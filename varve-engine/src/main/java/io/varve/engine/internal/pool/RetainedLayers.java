@@ -35,48 +35,51 @@ public final class RetainedLayers {
 
   /// Call before a file loses its name. The link is durable on return. Does nothing for a file that
   /// is not a layer, has another name or has no reader.
-  static void retain(PoolSite site, Path file, CreateFolder createFolder, Link addName)
+  static void retain(PoolDirectory poolDir, Path file, CreateFolder createFolder, Link addName)
       throws IOException {
-    if (!site.virtual()
-        || !site.folder().equals(file.getParent())
+    if (!poolDir.virtual()
+        || !poolDir.folder().equals(file.getParent())
         || !Files.isRegularFile(file)
-        || !isNeeded(site)
-        || names(site, file) > 1
+        || !isNeeded(poolDir)
+        || names(poolDir, file) > 1
         || !ImageUse.of(file).read()) {
       return;
     }
-    Path link = linkOf(site, FileStat.of(file).inode());
-    createFolder.run(folder(site));
+    Path link = linkOf(poolDir, FileStat.of(file).inode());
+    createFolder.run(folder(poolDir));
     if (!Files.exists(link) && !addName.run(file, link)) {
-      throw new IOException("cannot link %s into %s for its readers".formatted(file, folder(site)));
+      throw new IOException(
+          "cannot link %s into %s for its readers".formatted(file, folder(poolDir)));
     }
-    Directories.flush(folder(site));
+    Directories.flush(folder(poolDir));
   }
 
-  private static boolean isNeeded(PoolSite site) throws IOException {
-    if (Files.isDirectory(folder(site))) {
+  private static boolean isNeeded(PoolDirectory poolDir) throws IOException {
+    if (Files.isDirectory(folder(poolDir))) {
       return true;
     }
-    try (Fd root = Fd.open(site.root(), 0)) {
+    try (Fd root = Fd.open(poolDir.root(), 0)) {
       return root.fileSystem().type() == FileSystemStat.NFS;
     }
   }
 
   /// The number of a file's names, without the one in `retained/`.
-  public static int names(PoolSite site, Path file) throws IOException {
+  public static int names(PoolDirectory poolDir, Path file) throws IOException {
     int links = (Integer) Files.getAttribute(file, "unix:nlink");
-    return links > 0 && site.virtual() && Files.exists(linkOf(site, FileStat.of(file).inode()))
+    return links > 0
+            && poolDir.virtual()
+            && Files.exists(linkOf(poolDir, FileStat.of(file).inode()))
         ? links - 1
         : links;
   }
 
   /// The retained files. After a crash, one may also still be a layer.
-  public static List<Path> list(PoolSite site) throws IOException {
-    if (!site.virtual() || !Files.isDirectory(folder(site))) {
+  public static List<Path> list(PoolDirectory poolDir) throws IOException {
+    if (!poolDir.virtual() || !Files.isDirectory(folder(poolDir))) {
       return List.of();
     }
-    try (Stream<Path> files = Files.list(folder(site))) {
-      return files.filter(file -> file.toString().endsWith(PoolSite.SUFFIX)).sorted().toList();
+    try (Stream<Path> files = Files.list(folder(poolDir))) {
+      return files.filter(file -> file.toString().endsWith(PoolDirectory.SUFFIX)).sorted().toList();
     }
   }
 
@@ -89,12 +92,12 @@ public final class RetainedLayers {
     }
   }
 
-  private static Path folder(PoolSite site) {
-    return site.root().resolve(FOLDER);
+  private static Path folder(PoolDirectory poolDir) {
+    return poolDir.root().resolve(FOLDER);
   }
 
   /// The inode number is unique while the link exists, whereas a merge reuses a layer's name.
-  private static Path linkOf(PoolSite site, long inode) {
-    return folder(site).resolve(Long.toUnsignedString(inode) + PoolSite.SUFFIX);
+  private static Path linkOf(PoolDirectory poolDir, long inode) {
+    return folder(poolDir).resolve(Long.toUnsignedString(inode) + PoolDirectory.SUFFIX);
   }
 }

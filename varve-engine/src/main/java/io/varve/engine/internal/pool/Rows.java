@@ -28,7 +28,7 @@ public interface Rows extends Catalog {
   boolean isRestricted();
 
   /// Returns why the pool's rows are only the last known ones, or null if they are current.
-  @Nullable VarveException unavailable(PoolSite site);
+  @Nullable VarveException unavailable(PoolDirectory poolDir);
 
   /// Like [#inTransaction], but fails instead of using the last known rows of this pool if it is
   /// shared, because another host may have changed them.
@@ -42,31 +42,31 @@ public interface Rows extends Catalog {
   /// Waits a few seconds at most.
   ///
   /// @throws io.varve.engine.BusyException if the pool's file system hangs
-  void requireResponding(PoolSite site) throws IOException;
+  void requireResponding(PoolDirectory poolDir) throws IOException;
 
   /// True if the pool and this home's files about it were last seen in the current format.
-  boolean isMigrated(PoolSite site);
+  boolean isMigrated(PoolDirectory poolDir);
 
   /// Completes the pool's migration, and throws if that fails or this host may not change the pool.
   /// Call it before taking a lock.
-  void requireWritable(PoolSite site);
+  void requireWritable(PoolDirectory poolDir);
 
   /// Why this host may only read the pool, or null: another host uses it, and a mount is unsafe.
-  @Nullable VarveException hostRefusal(PoolSite site);
+  @Nullable VarveException hostRefusal(PoolDirectory poolDir);
 
   /// Reads the whole log of a pool that is present. Returns its damage, or null if it is intact.
-  @Nullable VarveException damage(PoolSite site) throws IOException;
+  @Nullable VarveException damage(PoolDirectory poolDir) throws IOException;
 
   /// Describes acknowledged transactions that the log was found to lack, until [#rescanned].
-  Optional<String> lostTransactions(PoolSite site);
+  Optional<String> lostTransactions(PoolDirectory poolDir);
 
   /// Records that the rows were rebuilt from the pool's files.
-  void rescanned(PoolSite site) throws IOException;
+  void rescanned(PoolDirectory poolDir) throws IOException;
 
   /// False for a pool in format 1, whose rows are in the catalog.
-  boolean hadLog(PoolSite site);
+  boolean hadLog(PoolDirectory poolDir);
 
   /// Replaces a damaged log with the last known rows. The caller holds the pool's lock, and then
   /// corrects them from the pool's files.
-  void renew(PoolSite site, Fence poolFence) throws IOException;
+  void renew(PoolDirectory poolDir, Fence poolFence) throws IOException;
 }

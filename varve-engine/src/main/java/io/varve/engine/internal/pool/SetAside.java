@@ -11,10 +11,10 @@ import java.nio.file.Path;
 public final class SetAside {
   public static final String FOLDER = "set-aside";
 
-  private final PoolSite site;
+  private final PoolDirectory poolDir;
 
-  public SetAside(PoolSite site) {
-    this.site = site;
+  public SetAside(PoolDirectory poolDir) {
+    this.poolDir = poolDir;
   }
 
   /// Moves a file there durably, under an unused name. The caller holds an exclusive lock in the
@@ -25,7 +25,7 @@ public final class SetAside {
     if (Files.isRegularFile(file)) {
       LayerFiles.claim(file).close();
     }
-    Fence.current(site).move(file, unused(file.getFileName().toString()));
+    Fence.current(poolDir).move(file, unused(file.getFileName().toString()));
   }
 
   /// Keeps a damaged file that is about to be replaced, as a hard link. Returns that link.
@@ -34,13 +34,13 @@ public final class SetAside {
     if (!fence.addName(file, to)) {
       throw new IOException("cannot link " + file + " to " + to);
     }
-    Directories.flush(site.root().resolve(FOLDER));
+    Directories.flush(poolDir.root().resolve(FOLDER));
     return to;
   }
 
   /// A path in the folder that is not taken. Creates the folder.
   public Path unused(String name) throws IOException {
-    Path folder = site.root().resolve(FOLDER);
+    Path folder = poolDir.root().resolve(FOLDER);
     Ownership.ensureSubfolder(folder);
     Path to = folder.resolve(name);
     for (int i = 2; Files.exists(to); i++) {

@@ -35,13 +35,14 @@ public final class StateMismatch {
   }
 
   /// Like [#is], and reads the header from the row's file.
-  public static boolean isIn(PoolSite site, LayerRow row) throws IOException {
-    return header(site, row).filter(header -> is(row, header)).isPresent();
+  public static boolean isIn(PoolDirectory poolDir, LayerRow row) throws IOException {
+    return header(poolDir, row).filter(header -> is(row, header)).isPresent();
   }
 
-  private static Optional<VarveIdentity> header(PoolSite site, LayerRow row) throws IOException {
+  private static Optional<VarveIdentity> header(PoolDirectory poolDir, LayerRow row)
+      throws IOException {
     try {
-      return LayerFiles.identity(site.file(row));
+      return LayerFiles.identity(poolDir.file(row));
     } catch (NoSuchFileException | ImageException _) {
       // A missing or damaged file contains no state.
       return Optional.empty();
@@ -49,31 +50,33 @@ public final class StateMismatch {
   }
 
   /// Refuses a row whose file contains a different state.
-  public static void requireNone(PoolSite site, LayerRow row) throws IOException {
-    if (isIn(site, row)) {
-      throw refusal(site, row);
+  public static void requireNone(PoolDirectory poolDir, LayerRow row) throws IOException {
+    if (isIn(poolDir, row)) {
+      throw refusal(poolDir, row);
     }
   }
 
-  private static DamagedException refusal(PoolSite site, LayerRow row) {
+  private static DamagedException refusal(PoolDirectory poolDir, LayerRow row) {
     return new DamagedException(
         ProblemCode.FOREIGN_FILE,
-        why(site.file(row)),
-        "First rebuild the metadata from the files: varve pool rescan " + site.row().name() + ".");
+        why(poolDir.file(row)),
+        "First rebuild the metadata from the files: varve pool rescan "
+            + poolDir.row().name()
+            + ".");
   }
 
   /// Refuses to use a listed snapshot whose file has a different state, or is retired and may have
   /// lost data since.
-  public static void requireSnapshot(PoolSite site, LayerRow row, VarveIdentity header) {
+  public static void requireSnapshot(PoolDirectory poolDir, LayerRow row, VarveIdentity header) {
     if (isSnapshot(row) && (is(row, header) || header.role() == VarveIdentity.Role.RETIRED)) {
-      throw refusal(site, row);
+      throw refusal(poolDir, row);
     }
   }
 
-  /// Like [#requireSnapshot(PoolSite, LayerRow, VarveIdentity)], and reads the header.
-  public static void requireSnapshot(PoolSite site, LayerRow row) throws IOException {
+  /// Like [#requireSnapshot(PoolDirectory, LayerRow, VarveIdentity)], and reads the header.
+  public static void requireSnapshot(PoolDirectory poolDir, LayerRow row) throws IOException {
     if (isSnapshot(row)) {
-      header(site, row).ifPresent(header -> requireSnapshot(site, row, header));
+      header(poolDir, row).ifPresent(header -> requireSnapshot(poolDir, row, header));
     }
   }
 
@@ -82,7 +85,7 @@ public final class StateMismatch {
   }
 
   /// Refuses a chain with a backing file that was restored from before it was frozen.
-  public static void requireFrozenBacking(Context context, PoolSite site, Chain chain)
+  public static void requireFrozenBacking(Context context, PoolDirectory poolDir, Chain chain)
       throws IOException {
     List<Layer> layers = chain.layers();
     for (Layer each : layers.subList(1, layers.size())) {
@@ -94,7 +97,7 @@ public final class StateMismatch {
             ProblemCode.MIXED_FILES,
             each.name()
                 + " is a copy from before it became a backing file, and may lack later writes",
-            RefusedLayers.cure(site));
+            RefusedLayers.cure(poolDir));
       }
     }
   }

@@ -45,11 +45,12 @@ import java.util.regex.Pattern;
 public final class UnknownReaders {
   /// Matches within a path, a `file:` name or a `json:` name.
   private static final Pattern LAYER =
-      Pattern.compile("[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}" + Pattern.quote(PoolSite.SUFFIX));
+      Pattern.compile(
+          "[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}" + Pattern.quote(PoolDirectory.SUFFIX));
 
   private static final int USUAL_HEADER = 4096;
 
-  private final PoolSite site;
+  private final PoolDirectory poolDir;
 
   /// The readers, by the name of their backing file.
   private final Map<String, Path> readers;
@@ -65,20 +66,20 @@ public final class UnknownReaders {
 
   private boolean compared;
 
-  private UnknownReaders(PoolSite site, Map<String, Path> readers) {
-    this.site = site;
+  private UnknownReaders(PoolDirectory poolDir, Map<String, Path> readers) {
+    this.poolDir = poolDir;
     this.readers = readers;
   }
 
   /// Scans the folder of a virtual pool. Images on external storage have no backing files.
-  public static UnknownReaders of(Context context, PoolSite site) throws IOException {
-    UnknownReaders found = new UnknownReaders(site, new HashMap<>());
-    if (site.virtual() && Files.isDirectory(site.folder())) {
+  public static UnknownReaders of(Context context, PoolDirectory poolDir) throws IOException {
+    UnknownReaders found = new UnknownReaders(poolDir, new HashMap<>());
+    if (poolDir.virtual() && Files.isDirectory(poolDir.folder())) {
       Map<String, LayerRow> rows = new HashMap<>();
       context
-          .read(tx -> tx.layersOfPool(site.row().id()))
+          .read(tx -> tx.layersOfPool(poolDir.row().id()))
           .forEach(row -> rows.put(row.file(), row));
-      for (Path file : LayerFiles.list(site.folder())) {
+      for (Path file : LayerFiles.list(poolDir.folder())) {
         LayerRow row = rows.get(file.getFileName().toString());
         if (row == null) {
           found.addUnlisted(file);
@@ -86,21 +87,23 @@ public final class UnknownReaders {
           found.known.put(row.id(), row);
         }
       }
-      RefusedLayers.all(site).forEach(found::addRefused);
+      RefusedLayers.all(poolDir).forEach(found::addRefused);
     }
     return found;
   }
 
   /// Refuses to change an image on external storage that backs an overlay next to it, as `virsh
   /// snapshot-create --disk-only` creates one.
-  public static void requireNoneOn(Context context, PoolSite site, LayerRow image)
+  public static void requireNoneOn(Context context, PoolDirectory poolDir, LayerRow image)
       throws IOException {
-    Path file = site.file(image);
-    if (site.virtual() || !Files.isRegularFile(file)) {
+    Path file = poolDir.file(image);
+    if (poolDir.virtual() || !Files.isRegularFile(file)) {
       return;
     }
     Set<Path> known = new HashSet<>();
-    context.read(tx -> tx.layersOfPool(site.row().id())).forEach(row -> known.add(site.file(row)));
+    context
+        .read(tx -> tx.layersOfPool(poolDir.row().id()))
+        .forEach(row -> known.add(poolDir.file(row)));
     for (Path other : LayerFiles.list(LayerFiles.folderOf(file))) {
       if (!known.contains(other)
           && Files.isRegularFile(other)
@@ -151,11 +154,11 @@ public final class UnknownReaders {
   private void addRefused(UUID layer) {
     LayerRow row = known.get(layer);
     if (row != null) {
-      Path file = site.file(row);
+      Path file = poolDir.file(row);
       others.add(file);
       readers.putIfAbsent(row.file(), file);
       if (row.parent() != null) {
-        readers.putIfAbsent(PoolSite.fileName(row.parent()), file);
+        readers.putIfAbsent(PoolDirectory.fileName(row.parent()), file);
       }
     }
   }
@@ -164,7 +167,7 @@ public final class UnknownReaders {
   public UnknownReaders compared() {
     if (!compared) {
       compared = true;
-      known.values().forEach(row -> compareHeader(site.file(row), row));
+      known.values().forEach(row -> compareHeader(poolDir.file(row), row));
     }
     return this;
   }
@@ -183,7 +186,7 @@ public final class UnknownReaders {
       }
       UUID parent = header.parentId();
       if (parent != null && !parent.equals(row.parent())) {
-        readers.putIfAbsent(PoolSite.fileName(parent), file);
+        readers.putIfAbsent(PoolDirectory.fileName(parent), file);
         others.add(file);
       }
     } catch (IOException _) {
@@ -218,8 +221,8 @@ public final class UnknownReaders {
   public boolean goOnFrom(Collection<UUID> layers, Collection<UUID> disks) {
     Set<String> own = new HashSet<>();
     for (UUID layer : layers) {
-      own.add(PoolSite.fileName(layer));
-      own.add(PoolSite.fileName(layer) + PoolSite.UNFINISHED);
+      own.add(PoolDirectory.fileName(layer));
+      own.add(PoolDirectory.fileName(layer) + PoolDirectory.UNFINISHED);
     }
     return identities.entrySet().stream()
         .filter(other -> !own.contains(other.getKey()))
@@ -236,7 +239,7 @@ public final class UnknownReaders {
     if (row == null || row.role() != NodeRole.ACTIVE) {
       compared();
     }
-    return readers.containsKey(PoolSite.fileName(layer));
+    return readers.containsKey(PoolDirectory.fileName(layer));
   }
 
   /// Fails if an unlisted file reads one of these layers.
@@ -250,11 +253,11 @@ public final class UnknownReaders {
 
   /// The reason why this layer must be kept.
   public String why(UUID layer) {
-    String name = PoolSite.fileName(layer);
-    Path file = site.file(name);
-    UUID reader = PoolSite.layerOf(readers.getOrDefault(name, file)).orElse(null);
-    if (reader != null && RefusedLayers.has(site, reader)) {
-      return RefusedLayers.why(site, reader);
+    String name = PoolDirectory.fileName(layer);
+    Path file = poolDir.file(name);
+    UUID reader = PoolDirectory.layerOf(readers.getOrDefault(name, file)).orElse(null);
+    if (reader != null && RefusedLayers.has(poolDir, reader)) {
+      return RefusedLayers.why(poolDir, reader);
     }
     return file.equals(readers.get(name))
         ? StateMismatch.why(file)
@@ -263,11 +266,11 @@ public final class UnknownReaders {
   }
 
   public String cure(UUID layer) {
-    Path reader = readers.get(PoolSite.fileName(layer));
+    Path reader = readers.get(PoolDirectory.fileName(layer));
     return reader == null
             || others.contains(reader)
             || identities.containsKey(reader.getFileName().toString())
-        ? "Rebuild the metadata from the files: varve pool rescan " + site.row().name()
+        ? "Rebuild the metadata from the files: varve pool rescan " + poolDir.row().name()
         : "Another program created it. Delete it, or make it standalone: qemu-img rebase -b '' "
             + ShellWord.of(reader);
   }

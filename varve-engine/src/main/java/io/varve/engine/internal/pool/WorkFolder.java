@@ -33,16 +33,16 @@ record WorkFolder(Path path, boolean reserve) {
 
   /// The log is locked often and replaced rarely. Its work folders have their own parent, which is
   /// normally absent, so that looking for them costs one system call.
-  private static Path parent(PoolSite site, LockScope scope) {
-    Path work = site.root().resolve(PoolSite.WORK);
+  private static Path parent(PoolDirectory poolDir, LockScope scope) {
+    Path work = poolDir.root().resolve(PoolDirectory.WORK);
     return scope.equals(LockScope.LOG) ? work.resolve(scope.name()) : work;
   }
 
   /// Creates `work` and its reserve if they are missing. Layers are built there, so it gets the
   /// owner, group and mode of `layers`.
   static void prepare(Path root) throws IOException {
-    Path work = root.resolve(PoolSite.WORK);
-    Path layers = root.resolve(PoolSite.LAYERS);
+    Path work = root.resolve(PoolDirectory.WORK);
+    Path layers = root.resolve(PoolDirectory.LAYERS);
     ensure(work, Files.isDirectory(layers) ? layers : root);
     ensure(work.resolve(RESERVE), work);
   }
@@ -55,15 +55,15 @@ record WorkFolder(Path path, boolean reserve) {
     }
   }
 
-  static WorkFolder create(PoolSite site, LockScope scope, UUID random) throws IOException {
-    Path parent = parent(site, scope);
+  static WorkFolder create(PoolDirectory poolDir, LockScope scope, UUID random) throws IOException {
+    Path parent = parent(poolDir, scope);
     Path path = parent.resolve(scope.name() + "." + random);
     try {
       try {
         Ownership.createFolder(path, parent);
       } catch (NoSuchFileException _) {
-        prepare(site.root());
-        ensure(parent, site.root().resolve(PoolSite.WORK));
+        prepare(poolDir.root());
+        ensure(parent, poolDir.root().resolve(PoolDirectory.WORK));
         Ownership.createFolder(path, parent);
       }
       return new WorkFolder(path, false);
@@ -92,8 +92,8 @@ record WorkFolder(Path path, boolean reserve) {
   }
 
   /// Lists the folders whose holders cannot hold their lock together with this one.
-  static List<Path> conflicting(PoolSite site, LockScope scope) throws IOException {
-    Path parent = parent(site, scope);
+  static List<Path> conflicting(PoolDirectory poolDir, LockScope scope) throws IOException {
+    Path parent = parent(poolDir, scope);
     List<Path> found = new ArrayList<>();
     for (Path folder : list(parent)) {
       String lock = lockOf(folder);
@@ -105,8 +105,8 @@ record WorkFolder(Path path, boolean reserve) {
   }
 
   /// Lists the jobs that have a work folder.
-  static List<UUID> jobs(PoolSite site) throws IOException {
-    return list(site.root().resolve(PoolSite.WORK)).stream()
+  static List<UUID> jobs(PoolDirectory poolDir) throws IOException {
+    return list(poolDir.root().resolve(PoolDirectory.WORK)).stream()
         .map(WorkFolder::lockOf)
         .filter(lock ->
             lock.matches(LockScope.JOB + "\\p{XDigit}{8}(-\\p{XDigit}{4}){4}\\p{XDigit}{8}"))
@@ -128,8 +128,9 @@ record WorkFolder(Path path, boolean reserve) {
   }
 
   /// Empties and removes the folders of earlier holders.
-  static void revoke(PoolSite site, LockScope scope, List<Path> folders) throws IOException {
-    if (!scope.exclusive() && !Files.isWritable(parent(site, scope))) {
+  static void revoke(PoolDirectory poolDir, LockScope scope, List<Path> folders)
+      throws IOException {
+    if (!scope.exclusive() && !Files.isWritable(parent(poolDir, scope))) {
       // A user who cannot change the pool has nothing to protect.
       return;
     }
@@ -138,7 +139,7 @@ record WorkFolder(Path path, boolean reserve) {
     }
     try {
       // A holder that crashed may have borrowed the reserve.
-      prepare(site.root());
+      prepare(poolDir.root());
     } catch (FileSystemException _) {
       // The file system is full. The next revocation, or `doctor --fix`, tries again.
     }

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.readers;
 
-import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.pool.RetainedLayers;
 import io.varve.ffi.Errno;
 import io.varve.ffi.FileStat;
@@ -37,35 +37,36 @@ public final class HeldSpace {
 
   /// The allocated bytes that these processes hold, counting each file once. A process that cannot
   /// be inspected counts as 0; use [#scan] to detect that.
-  public static long ofProcesses(PoolSite site, Collection<Long> pids) throws IOException {
-    return scan(site, pids).bytes();
+  public static long ofProcesses(PoolDirectory poolDir, Collection<Long> pids) throws IOException {
+    return scan(poolDir, pids).bytes();
   }
 
-  public static HeldSpace scan(PoolSite site, Collection<Long> pids) throws IOException {
+  public static HeldSpace scan(PoolDirectory poolDir, Collection<Long> pids) throws IOException {
     HeldSpace held = new HeldSpace();
-    if (site.virtual()) {
-      Path root = site.root().toRealPath();
-      List<Path> folders = List.of(root.resolve(PoolSite.LAYERS), root.resolve(PoolSite.WORK));
+    if (poolDir.virtual()) {
+      Path root = poolDir.root().toRealPath();
+      List<Path> folders =
+          List.of(root.resolve(PoolDirectory.LAYERS), root.resolve(PoolDirectory.WORK));
       ProcessFiles open = ProcessFiles.of(pids);
       held.complete = open.complete();
-      open.descriptors().forEach(descriptor -> held.add(site, folders, descriptor));
+      open.descriptors().forEach(descriptor -> held.add(poolDir, folders, descriptor));
     }
     return held;
   }
 
   /// Scans every process that this user may inspect, and the files kept for other hosts.
-  public static HeldSpace scanHost(PoolSite site) throws IOException {
-    HeldSpace held = scan(site, ProcessFiles.processes());
-    for (Path file : RetainedLayers.list(site)) {
-      held.addRetained(site, file);
+  public static HeldSpace scanHost(PoolDirectory poolDir) throws IOException {
+    HeldSpace held = scan(poolDir, ProcessFiles.processes());
+    for (Path file : RetainedLayers.list(poolDir)) {
+      held.addRetained(poolDir, file);
     }
     return held;
   }
 
-  private void addRetained(PoolSite site, Path file) throws IOException {
+  private void addRetained(PoolDirectory poolDir, Path file) throws IOException {
     try {
       FileStat stat = FileStat.of(file);
-      if (RetainedLayers.names(site, file) == 0) {
+      if (RetainedLayers.names(poolDir, file) == 0) {
         bytesByInode.put(stat.inode(), stat.blocks() * BLOCK);
       }
     } catch (IOException e) {
@@ -134,7 +135,7 @@ public final class HeldSpace {
     return complete;
   }
 
-  private void add(PoolSite site, List<Path> folders, Descriptor descriptor) {
+  private void add(PoolDirectory poolDir, List<Path> folders, Descriptor descriptor) {
     try {
       Path name = descriptor.name();
       if (folders.stream().anyMatch(name::startsWith)) {
@@ -143,7 +144,7 @@ public final class HeldSpace {
             .computeIfAbsent(stat.inode(), _ -> new HashSet<>())
             .add(descriptor.process());
         if (stat.isRegularFile()
-            && isDeleted(site, descriptor.path(), String.valueOf(name.getFileName()))) {
+            && isDeleted(poolDir, descriptor.path(), String.valueOf(name.getFileName()))) {
           bytesByInode.put(stat.inode(), stat.blocks() * BLOCK);
         }
       }
@@ -156,8 +157,9 @@ public final class HeldSpace {
   }
 
   /// NFS and FUSE keep a placeholder name for a deleted file while it is open.
-  private static boolean isDeleted(PoolSite site, Path descriptor, String name) throws IOException {
+  private static boolean isDeleted(PoolDirectory poolDir, Path descriptor, String name)
+      throws IOException {
     int placeholders = name.startsWith(".nfs") || name.startsWith(".fuse_hidden") ? 1 : 0;
-    return RetainedLayers.names(site, descriptor) <= placeholders;
+    return RetainedLayers.names(poolDir, descriptor) <= placeholders;
   }
 }

@@ -3,8 +3,8 @@ package io.varve.engine.internal.readers;
 
 import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.internal.pool.Context;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.pool.PoolLocks;
-import io.varve.engine.internal.pool.PoolSite;
 import io.varve.engine.shared.OtherHosts;
 import io.varve.engine.shared.OtherHosts.Readers;
 import io.varve.image.process.Descriptor;
@@ -32,13 +32,13 @@ public final class LayerReaders {
   ///
   /// @param shared the pool belongs to a cluster
   public static boolean anyBeside(
-      Context context, PoolSite site, boolean shared, LayerRow layer, LayerRow above)
+      Context context, PoolDirectory poolDir, boolean shared, LayerRow layer, LayerRow above)
       throws IOException {
     if (!shared) {
-      return site.isReadBeside(layer, List.of(above))
-          || OutdatedReaders.anyFromOtherFamily(context, site, layer);
+      return poolDir.isReadBeside(layer, List.of(above))
+          || OutdatedReaders.anyFromOtherFamily(context, poolDir, layer);
     }
-    if (!OtherReaders.any(site.file(layer))) {
+    if (!OtherReaders.any(poolDir.file(layer))) {
       return false;
     }
     OtherHosts hosts = context.otherHosts().get();
@@ -57,7 +57,7 @@ public final class LayerReaders {
     for (long process : ProcessFiles.processes()) {
       List<String> open =
           includeSelf || process != ProcessFiles.SELF ? openFiles(process) : List.of();
-      if (open.contains(PoolSite.fileName(layer))) {
+      if (open.contains(PoolDirectory.fileName(layer))) {
         // Varve opens the layers of a long chain on demand, and holds a lock on the pool.
         if (count(open, layer) > count(open, above) && !open.contains(PoolLocks.LOCK_FILE)) {
           return Readers.FOREIGN;
@@ -70,7 +70,7 @@ public final class LayerReaders {
 
   /// QEMU opens a layer once for each of its disks that reads it.
   private static int count(List<String> open, UUID layer) {
-    return Collections.frequency(open, PoolSite.fileName(layer));
+    return Collections.frequency(open, PoolDirectory.fileName(layer));
   }
 
   /// For a shared pool: true if other processes read a layer, all of them on this host and only
@@ -91,13 +91,14 @@ public final class LayerReaders {
 
   /// For a shared pool: true if a reader of this layer on this host has a layer open that has been
   /// replaced or deleted.
-  public static boolean anyWithFormerFile(PoolSite site, LayerRow layer) throws IOException {
-    long device = FileKey.of(site.folder()).device();
+  public static boolean anyWithFormerFile(PoolDirectory poolDir, LayerRow layer)
+      throws IOException {
+    long device = FileKey.of(poolDir.folder()).device();
     for (long process : processesWith(layer)) {
       for (Descriptor descriptor : ProcessFiles.of(process).descriptors()) {
         String name = nameOf(descriptor);
         try {
-          if (PoolSite.layerOf(Path.of(name)).isPresent()
+          if (PoolDirectory.layerOf(Path.of(name)).isPresent()
               && FileKey.of(descriptor.path()).device() == device
               && !Files.isSameFile(descriptor.path(), descriptor.name())) {
             return true;

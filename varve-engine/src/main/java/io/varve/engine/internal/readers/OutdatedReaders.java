@@ -5,7 +5,7 @@ import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.JobWaitException;
 import io.varve.engine.internal.pool.LayerFiles;
-import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.pool.Problems;
 import io.varve.image.EncryptionException;
 import io.varve.image.UnsupportedImageException;
@@ -33,7 +33,8 @@ import org.jspecify.annotations.Nullable;
 /// between a flatten and its refresh. Another of its disks may read the same layer in the current
 /// way, so this follows the headers of the very files that each process has open.
 ///
-/// It sees only processes that this user may inspect. [PoolSite#isReadBeside] reports the others.
+/// It sees only processes that this user may inspect. [PoolDirectory#isReadBeside] reports the
+/// others.
 public final class OutdatedReaders {
   private static final Pattern READ_LOCK = Pattern.compile("(?m)^lock:.* 100 \\d+$");
 
@@ -43,10 +44,10 @@ public final class OutdatedReaders {
   private OutdatedReaders() {}
 
   /// True if the layer is read through a former file of a disk that has left its family.
-  public static boolean anyFromOtherFamily(Context context, PoolSite site, LayerRow layer)
+  public static boolean anyFromOtherFamily(Context context, PoolDirectory poolDir, LayerRow layer)
       throws IOException {
     return anyAbove(
-        site,
+        poolDir,
         layer,
         open ->
             !open.current
@@ -57,16 +58,17 @@ public final class OutdatedReaders {
   }
 
   /// True if the layer is read through a file that has been replaced or deleted.
-  public static boolean anyThroughFormerFile(PoolSite site, LayerRow layer) throws IOException {
-    return anyAbove(site, layer, open -> !open.current);
+  public static boolean anyThroughFormerFile(PoolDirectory poolDir, LayerRow layer)
+      throws IOException {
+    return anyAbove(poolDir, layer, open -> !open.current);
   }
 
-  private static boolean anyAbove(PoolSite site, LayerRow layer, Predicate<OpenLayer> wanted)
-      throws IOException {
-    Path file = site.file(layer);
+  private static boolean anyAbove(
+      PoolDirectory poolDir, LayerRow layer, Predicate<OpenLayer> wanted) throws IOException {
+    Path file = poolDir.file(layer);
     for (long process : OtherReaders.any(file) ? ImageUse.holders(file) : List.<Long>of()) {
       List<OpenLayer> left =
-          process == ProcessFiles.SELF ? new ArrayList<>() : openLayers(site, process);
+          process == ProcessFiles.SELF ? new ArrayList<>() : openLayers(poolDir, process);
       Deque<UUID> parents = new ArrayDeque<>(List.of(layer.id()));
       while (!parents.isEmpty()) {
         UUID parent = parents.remove();
@@ -85,30 +87,32 @@ public final class OutdatedReaders {
     return false;
   }
 
-  private static List<OpenLayer> openLayers(PoolSite site, long process) throws IOException {
+  private static List<OpenLayer> openLayers(PoolDirectory poolDir, long process)
+      throws IOException {
     List<OpenLayer> layers = new ArrayList<>();
     ProcessFiles open = ProcessFiles.of(process);
     if (!open.complete()) {
       throw new JobWaitException("cannot inspect the images that process " + process + " has open");
     }
     for (Descriptor descriptor : open.descriptors()) {
-      inspect(site, descriptor).ifPresent(layers::add);
+      inspect(poolDir, descriptor).ifPresent(layers::add);
     }
     return layers;
   }
 
-  private static Optional<OpenLayer> inspect(PoolSite site, Descriptor open) throws IOException {
+  private static Optional<OpenLayer> inspect(PoolDirectory poolDir, Descriptor open)
+      throws IOException {
     Path descriptor = open.path();
     try {
       if (!READ_LOCK.matcher(open.info()).find()
-          || FileKey.of(descriptor).device() != FileKey.of(site.folder()).device()) {
+          || FileKey.of(descriptor).device() != FileKey.of(poolDir.folder()).device()) {
         return Optional.empty();
       }
       VarveIdentity own = LayerFiles.identity(descriptor).orElse(null);
       if (own == null) {
         return Optional.empty();
       }
-      Path named = site.file(PoolSite.fileName(own.layerId()));
+      Path named = poolDir.file(PoolDirectory.fileName(own.layerId()));
       boolean current = Files.exists(named) && Files.isSameFile(named, descriptor);
       return Optional.of(new OpenLayer(own.layerId(), own.parentId(), own.diskId(), current));
     } catch (WrongFormatException | UnsupportedImageException | EncryptionException _) {

@@ -6,11 +6,11 @@ import io.varve.engine.catalog.DiskRow;
 import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.internal.guard.Definitions;
 import io.varve.engine.internal.job.ChainListener;
-import io.varve.engine.internal.machine.Runner;
 import io.varve.engine.internal.machine.VmConnector;
+import io.varve.engine.internal.machine.VmSession;
 import io.varve.engine.internal.pool.Context;
-import io.varve.engine.internal.pool.PoolSite;
-import io.varve.engine.internal.tree.Resolver;
+import io.varve.engine.internal.pool.PoolDirectory;
+import io.varve.engine.internal.tree.ResolvedDisk;
 import io.varve.engine.vm.VmDisk;
 import io.varve.image.storage.ImageUse;
 import java.io.IOException;
@@ -26,26 +26,26 @@ public record ChainRefresh(Context context, VmConnector connector, Definitions d
   private static final System.Logger LOGGER = System.getLogger("io.varve.engine");
 
   @Override
-  public void prepare(PoolSite site, UUID family) throws IOException {
+  public void prepare(PoolDirectory poolDir, UUID family) throws IOException {
     definitions.requireNotMigrating(
         context.read(tx -> tx.disksOfFamily(family)).stream()
-            .map(disk -> new Resolver.Found(site, disk))
+            .map(disk -> new ResolvedDisk(poolDir, disk))
             .toList());
-    definitions.dropBackingFiles(site, family);
+    definitions.dropBackingFiles(poolDir, family);
   }
 
   /// Running VMs reopen their chains, which frees the space of deleted layers. libvirt cannot do
   /// that without a pause, so the command refreshes its VMs after its last job.
   @Override
-  public void merged(PoolSite site, UUID family) throws IOException {
+  public void merged(PoolDirectory poolDir, UUID family) throws IOException {
     // A VM may have been saved while the job ran.
-    definitions.dropBackingFiles(site, family);
-    if (site.virtual()
-        && (!connector.writers().rows().local(site.row().id()).isEmpty()
+    definitions.dropBackingFiles(poolDir, family);
+    if (poolDir.virtual()
+        && (!connector.writers().rows().local(poolDir.row().id()).isEmpty()
             || !connector.view().vms().isEmpty())) {
       for (DiskRow disk : context.read(tx -> tx.disksOfFamily(family))) {
         try {
-          refresh(site, disk);
+          refresh(poolDir, disk);
         } catch (IOException | VarveException e) {
           LOGGER.log(
               System.Logger.Level.WARNING,
@@ -57,30 +57,30 @@ public record ChainRefresh(Context context, VmConnector connector, Definitions d
   }
 
   /// Like [#merged], for one disk after a job that ran on another host.
-  public void mergedElsewhere(PoolSite site, DiskRow disk) throws IOException {
-    definitions.dropBackingFiles(site, disk.family());
-    refresh(site, disk);
+  public void mergedElsewhere(PoolDirectory poolDir, DiskRow disk) throws IOException {
+    definitions.dropBackingFiles(poolDir, disk.family());
+    refresh(poolDir, disk);
   }
 
-  private void refresh(PoolSite site, DiskRow disk) throws IOException {
+  private void refresh(PoolDirectory poolDir, DiskRow disk) throws IOException {
     LayerRow active = context.read(tx -> tx.layer(disk.activeLayer())).orElse(null);
     if (active == null) {
       return;
     }
-    Path file = site.file(active);
+    Path file = poolDir.file(active);
     if (!Files.exists(file) || !ImageUse.of(file).written()) {
       return;
     }
-    try (Runner runner = connector.search().of(file)) {
-      VmDisk open = runner == null ? null : VmConnector.disk(runner, file).orElse(null);
-      if (runner != null && open != null) {
-        runner.vm().lookAgain(open, baseOf(active));
+    try (VmSession session = connector.search().of(file)) {
+      VmDisk open = session == null ? null : VmConnector.disk(session, file).orElse(null);
+      if (session != null && open != null) {
+        session.vm().lookAgain(open, baseOf(active));
       }
     }
   }
 
   private @Nullable String baseOf(LayerRow active) {
     UUID parent = active.parent();
-    return parent == null ? null : PoolSite.fileName(parent);
+    return parent == null ? null : PoolDirectory.fileName(parent);
   }
 }

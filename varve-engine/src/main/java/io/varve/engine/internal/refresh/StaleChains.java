@@ -14,13 +14,13 @@ import io.varve.engine.catalog.PoolRow;
 import io.varve.engine.internal.job.JobRunner;
 import io.varve.engine.internal.job.OperationRunner;
 import io.varve.engine.internal.journal.Journal;
-import io.varve.engine.internal.machine.Runner;
 import io.varve.engine.internal.machine.VmConnector;
+import io.varve.engine.internal.machine.VmSession;
 import io.varve.engine.internal.merge.ActiveLayerSwitch;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.EngineCall;
 import io.varve.engine.internal.pool.FreeSpaceGuard;
-import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.pool.Problems;
 import io.varve.engine.internal.pool.RetainedLayers;
 import io.varve.engine.internal.readers.HeldSpace;
@@ -29,7 +29,7 @@ import io.varve.engine.internal.relocate.ReopenChain;
 import io.varve.engine.internal.space.HeldAccounts;
 import io.varve.engine.internal.tree.Layers;
 import io.varve.engine.internal.tree.OwnFiles;
-import io.varve.engine.internal.tree.Resolver;
+import io.varve.engine.internal.tree.ResolvedDisk;
 import io.varve.engine.model.HeldOpen;
 import io.varve.engine.vm.VmDisk;
 import io.varve.engine.vm.VmState;
@@ -119,14 +119,14 @@ public record StaleChains(
   public void refreshAdopted(String vm) {
     try {
       List<Stale> found = new ArrayList<>();
-      try (Runner runner = connector.hypervisor(vm)) {
+      try (VmSession session = connector.hypervisor(vm)) {
         for (VmDisk device :
-            runner.vm().state() == VmState.OFF ? List.<VmDisk>of() : runner.vm().disks()) {
-          Resolver.Found disk = new OwnFiles(context).disk(device.file());
+            session.vm().state() == VmState.OFF ? List.<VmDisk>of() : session.vm().disks()) {
+          ResolvedDisk disk = new OwnFiles(context).disk(device.file());
           if (disk != null
-              && disk.site().virtual()
-              && disk.site().autoRefresh()
-              && runner.vm().namesMovedFile(device)) {
+              && disk.poolDir().virtual()
+              && disk.poolDir().autoRefresh()
+              && session.vm().namesMovedFile(device)) {
             found.add(new Stale(vm, disk));
           }
         }
@@ -143,23 +143,23 @@ public record StaleChains(
   }
 
   /// Like [#refresh(Set)], for all disks of these pools.
-  public void refreshPools(List<PoolSite> pools) throws IOException {
+  public void refreshPools(List<PoolDirectory> pools) throws IOException {
     refresh(disksOf(pools));
   }
 
   /// Refreshes the disks that hold enough to justify the pause, if their pool allows that.
   ///
   /// @param failed receives each failure
-  public void refreshDue(List<PoolSite> pools, BiConsumer<String, VarveException> failed)
+  public void refreshDue(List<PoolDirectory> pools, BiConsumer<String, VarveException> failed)
       throws IOException {
     refresh(disksOf(pools), Set.of(), failed);
   }
 
-  private Set<UUID> disksOf(List<PoolSite> pools) {
+  private Set<UUID> disksOf(List<PoolDirectory> pools) {
     return context.read(tx ->
         pools.stream()
-            .filter(PoolSite::virtual)
-            .flatMap(site -> tx.disksOfPool(site.row().id()).stream())
+            .filter(PoolDirectory::virtual)
+            .flatMap(poolDir -> tx.disksOfPool(poolDir.row().id()).stream())
             .map(DiskRow::id)
             .collect(Collectors.toSet()));
   }
@@ -171,7 +171,8 @@ public record StaleChains(
     for (Stale stale :
         disks.isEmpty()
             ? List.<Stale>of()
-            : EngineCall.asOneLook(() -> new StaleDisks(context, connector).find(disks, urgent))) {
+            : EngineCall.withCachedRows(
+                () -> new StaleDisks(context, connector).find(disks, urgent))) {
       try {
         refresh(stale);
         any = true;
@@ -180,7 +181,7 @@ public record StaleChains(
       } catch (IOException | VarveException e) {
         String what =
             "VM '%s' keeps deleted layers of %s open ('varve pool collect %s' tries again)"
-                .formatted(stale.vm(), stale.disk().address(), stale.disk().site().row().name());
+                .formatted(stale.vm(), stale.disk().address(), stale.disk().poolDir().row().name());
         if (isUnfinished(stale) || (!(e instanceof BusyException) && isRunning(stale))) {
           failed.accept(what, Problems.of(e));
         } else {
@@ -189,19 +190,19 @@ public record StaleChains(
       }
     }
     for (PoolRow pool : poolsOf(disks)) {
-      PoolSite site = new PoolSite(pool);
-      if (context.rows().unavailable(site) == null) {
-        releaseRetained(site);
+      PoolDirectory poolDir = new PoolDirectory(pool);
+      if (context.rows().unavailable(poolDir) == null) {
+        releaseRetained(poolDir);
       }
     }
     return any;
   }
 
   /// Deletes the retained files that no host reads any more.
-  private void releaseRetained(PoolSite site) throws IOException {
-    for (Path file : RetainedLayers.list(site)) {
+  private void releaseRetained(PoolDirectory poolDir) throws IOException {
+    for (Path file : RetainedLayers.list(poolDir)) {
       if (RetainedLayers.isUnread(file)) {
-        context.locks().withAnyFence(site, fence -> fence.delete(file));
+        context.locks().withAnyFence(poolDir, fence -> fence.delete(file));
       }
     }
   }
@@ -220,7 +221,7 @@ public record StaleChains(
   private boolean isRunning(Stale stale) throws IOException {
     DiskRow disk = context.read(tx -> tx.disk(stale.disk().disk().id())).orElse(null);
     return disk != null
-        && ImageUse.of(activeFile(new Resolver.Found(stale.disk().site(), disk))).written();
+        && ImageUse.of(activeFile(new ResolvedDisk(stale.disk().poolDir(), disk))).written();
   }
 
   private boolean isUnfinished(Stale stale) {
@@ -230,24 +231,24 @@ public record StaleChains(
   }
 
   /// Plain QEMU does not report its layers, and is judged by its open files.
-  private boolean isStale(Runner runner, VmDisk device, Resolver.Found disk) throws IOException {
-    int counted = runner.vm().countedLayers(device);
+  private boolean isStale(VmSession session, VmDisk device, ResolvedDisk disk) throws IOException {
+    int counted = session.vm().countedLayers(device);
     return counted == 0 ? heldBytes(disk) > 0 : counted > chain(disk).size();
   }
 
-  private List<LayerRow> chain(Resolver.Found disk) {
+  private List<LayerRow> chain(ResolvedDisk disk) {
     LayerRow active = Layers.active(context, disk.disk());
     return context.read(tx -> Layers.chain(tx, active));
   }
 
-  private Path activeFile(Resolver.Found disk) {
-    return disk.site().file(Layers.active(context, disk.disk()));
+  private Path activeFile(ResolvedDisk disk) {
+    return disk.poolDir().file(Layers.active(context, disk.disk()));
   }
 
-  private long heldBytes(Resolver.Found disk) throws IOException {
+  private long heldBytes(ResolvedDisk disk) throws IOException {
     List<Long> others = new ArrayList<>(ImageUse.holders(activeFile(disk)));
     others.remove(Long.valueOf(ProcessHandle.current().pid()));
-    return HeldSpace.ofProcesses(disk.site(), others);
+    return HeldSpace.ofProcesses(disk.poolDir(), others);
   }
 
   private void refresh(Stale stale) throws IOException {
@@ -270,31 +271,33 @@ public record StaleChains(
   /// Returns false if the disk needs a new active layer first.
   ///
   /// @param anySize copy the active layer even if it is large
-  private boolean reopen(String vm, Resolver.Found disk, boolean anySize) throws IOException {
+  private boolean reopen(String vm, ResolvedDisk disk, boolean anySize) throws IOException {
     Path active = activeFile(disk);
-    try (Runner runner = connector.hypervisor(vm)) {
-      VmDisk device = VmConnector.disk(runner, active).orElse(null);
+    try (VmSession session = connector.hypervisor(vm)) {
+      VmDisk device = VmConnector.disk(session, active).orElse(null);
       if (device == null
-          || (!isStale(runner, device, disk)
+          || (!isStale(session, device, disk)
               && heldBytes(disk) == 0
-              && !runner.vm().namesMovedFile(device))) {
+              && !session.vm().namesMovedFile(device))) {
         return true;
       }
-      if (runner.vm().countedLayers(device) == 0) {
+      if (session.vm().countedLayers(device) == 0) {
         UUID parent = chain(disk).getFirst().parent();
-        return runner.vm().lookAgain(device, parent == null ? null : PoolSite.fileName(parent));
+        return session
+            .vm()
+            .lookAgain(device, parent == null ? null : PoolDirectory.fileName(parent));
       }
-      ReopenChain.requirePossible(runner, device.device(), active);
-      long free = FreeSpaceGuard.in(context, disk.site().folder()).free();
+      ReopenChain.requirePossible(session, device.device(), active);
+      long free = FreeSpaceGuard.in(context, disk.poolDir().folder()).free();
       if (!anySize && Files.size(active) > Math.min(ActiveLayerSwitch.LARGEST_COPY, free / 2)) {
         return false;
       }
       try {
-        new ReopenChain(context, journal, connector).reopen(runner, disk, device.device());
+        new ReopenChain(context, journal, connector).reopen(session, disk, device.device());
       } finally {
         // A copy that was rolled back has added rules too.
         if (!isUnfinished(new Stale(vm, disk))) {
-          pruneAccessRules(runner);
+          pruneAccessRules(session);
         }
       }
       return true;
@@ -302,10 +305,10 @@ public record StaleChains(
   }
 
   /// Connects again, because a failed operation has closed the connection.
-  private void pruneAccessRules(Runner used) {
+  private void pruneAccessRules(VmSession used) {
     used.close();
-    try (Runner runner = connector.hypervisor(used.name())) {
-      VmStorage storage = runner.vm().storage();
+    try (VmSession session = connector.hypervisor(used.name())) {
+      VmStorage storage = session.vm().storage();
       if (storage != null) {
         storage.pruneAccessRules();
       }

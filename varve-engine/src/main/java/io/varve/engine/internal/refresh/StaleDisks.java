@@ -8,12 +8,12 @@ import io.varve.engine.internal.machine.RegisteredVm;
 import io.varve.engine.internal.machine.VmConnector;
 import io.varve.engine.internal.merge.ReclaimJob;
 import io.varve.engine.internal.pool.Context;
-import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.readers.HeldSpace;
 import io.varve.engine.internal.tree.Layers;
-import io.varve.engine.internal.tree.Resolver;
 /// One search for the disks whose running VMs still have merged layers open. It uses the host view,
 /// and at most one scan of `/proc` for each pool.
+import io.varve.engine.internal.tree.ResolvedDisk;
 import io.varve.engine.model.JobState;
 import io.varve.engine.vm.VmDisk;
 import io.varve.engine.vm.VmException;
@@ -38,7 +38,7 @@ final class StaleDisks {
   private static final int DUE_PERCENT_FREE = 20;
   private static final int DUE_LAYERS = 24;
 
-  record Stale(String vm, Resolver.Found disk) {}
+  record Stale(String vm, ResolvedDisk disk) {}
 
   private final Context context;
   private final VmConnector connector;
@@ -82,7 +82,7 @@ final class StaleDisks {
             disks.stream()
                 .flatMap(id -> tx.disk(id).flatMap(disk -> tx.layer(disk.activeLayer())).stream())
                 .flatMap(layer ->
-                    tx.pool(layer.pool()).map(pool -> new PoolSite(pool).file(layer)).stream())
+                    tx.pool(layer.pool()).map(pool -> new PoolDirectory(pool).file(layer)).stream())
                 .toList());
     for (Path file : files) {
       try {
@@ -113,11 +113,11 @@ final class StaleDisks {
     if (seen.description().state() == VmState.OFF) {
       return;
     }
-    for (Map.Entry<VmDisk, Resolver.Found> each : seen.disks().entrySet()) {
+    for (Map.Entry<VmDisk, ResolvedDisk> each : seen.disks().entrySet()) {
       VmDisk device = each.getKey();
-      Resolver.Found disk = each.getValue();
+      ResolvedDisk disk = each.getValue();
       UUID id = disk.disk().id();
-      if (disk.site().virtual()
+      if (disk.poolDir().virtual()
           && left.contains(id)
           && isStale(seen, device, disk)
           && (urgent.contains(id) || isDue(seen, device, disk))) {
@@ -130,7 +130,7 @@ final class StaleDisks {
   }
 
   /// Plain QEMU does not report its layers, and is judged by its open files.
-  private boolean isStale(HostView.Observation seen, VmDisk device, Resolver.Found disk)
+  private boolean isStale(HostView.Observation seen, VmDisk device, ResolvedDisk disk)
       throws IOException {
     int counted = seen.description().countedLayers(device);
     return (counted == 0 ? heldBytes(disk) > 0 : counted > chain(disk).size())
@@ -139,22 +139,23 @@ final class StaleDisks {
 
   /// True if a job has replaced a layer by its copy, and has then been cancelled or has failed. A
   /// job that will continue needs the copy to itself.
-  private boolean holdsOriginal(Resolver.Found disk) throws IOException {
+  private boolean holdsOriginal(ResolvedDisk disk) throws IOException {
     List<JobRow> merges =
         context.read(tx -> tx.jobsOfFamily(disk.disk().pool(), disk.disk().family())).stream()
             .filter(job -> job.state() != JobState.DONE && !job.kind().equals(ReclaimJob.NAME))
             .toList();
     return !merges.isEmpty()
         && merges.stream().noneMatch(job -> job.state().ready())
-        && scan(disk.site()).holdsFormerLayer(chain(disk).stream().map(disk.site()::file).toList());
+        && scan(disk.poolDir())
+            .holdsFormerLayer(chain(disk).stream().map(disk.poolDir()::file).toList());
   }
 
-  private boolean isDue(HostView.Observation seen, VmDisk device, Resolver.Found disk)
+  private boolean isDue(HostView.Observation seen, VmDisk device, ResolvedDisk disk)
       throws IOException {
-    File store = disk.site().folder().toFile();
+    File store = disk.poolDir().folder().toFile();
     long percent = store.getTotalSpace() / 100;
     int counted = seen.description().countedLayers(device);
-    return disk.site().autoRefresh()
+    return disk.poolDir().autoRefresh()
         && (counted - chain(disk).size() >= DUE_LAYERS
             // The next snapshot, and a freeze for a merge, must still fit.
             || counted + 2 >= seen.safeLayers()
@@ -164,31 +165,32 @@ final class StaleDisks {
   }
 
   /// True if a compaction waits, or the VM still reads layers that a flatten has left to others.
-  private boolean delaysJobs(List<Path> open, Resolver.Found disk) {
+  private boolean delaysJobs(List<Path> open, ResolvedDisk disk) {
     UUID family = disk.disk().family();
     return context.read(tx ->
         open.stream()
-                .flatMap(file -> PoolSite.layerOf(file).flatMap(tx::layer).stream())
+                .flatMap(file -> PoolDirectory.layerOf(file).flatMap(tx::layer).stream())
                 .anyMatch(row -> !row.family().equals(family))
             || tx.jobsOfFamily(disk.disk().pool(), family).stream()
                 .anyMatch(
                     job -> job.kind().equals(ReclaimJob.NAME) && job.state() == JobState.WAITING));
   }
 
-  private List<LayerRow> chain(Resolver.Found disk) {
+  private List<LayerRow> chain(ResolvedDisk disk) {
     LayerRow active = Layers.active(context, disk.disk());
     return context.read(tx -> Layers.chain(tx, active));
   }
 
-  private long heldBytes(Resolver.Found disk) throws IOException {
-    return scan(disk.site()).bytesBeside(disk.site().file(Layers.active(context, disk.disk())));
+  private long heldBytes(ResolvedDisk disk) throws IOException {
+    return scan(disk.poolDir())
+        .bytesBeside(disk.poolDir().file(Layers.active(context, disk.disk())));
   }
 
-  private HeldSpace scan(PoolSite site) throws IOException {
-    HeldSpace scan = scans.get(site.row().id());
+  private HeldSpace scan(PoolDirectory poolDir) throws IOException {
+    HeldSpace scan = scans.get(poolDir.row().id());
     if (scan == null) {
-      scan = HeldSpace.scanHost(site);
-      scans.put(site.row().id(), scan);
+      scan = HeldSpace.scanHost(poolDir);
+      scans.put(poolDir.row().id(), scan);
     }
     return scan;
   }

@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.relocate;
 
-import io.varve.engine.internal.machine.Runner;
 import io.varve.engine.internal.machine.VmConnector;
+import io.varve.engine.internal.machine.VmSession;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.Fence;
 import io.varve.engine.internal.pool.LayerFiles;
 import io.varve.engine.internal.pool.PendingWrites;
-import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.pool.SetAside;
 import io.varve.image.storage.Directories;
 import io.varve.image.storage.FileStorage;
@@ -53,15 +53,15 @@ final class ActiveLayerMove implements Closeable {
     this.from = from;
     this.to = to;
     this.layer = member.layer();
-    this.source = from.site().file(PoolSite.fileName(layer));
-    this.target = to.site().file(PoolSite.fileName(layer));
+    this.source = from.poolDir().file(PoolDirectory.fileName(layer));
+    this.target = to.poolDir().file(PoolDirectory.fileName(layer));
     String vm = member.vm();
     this.handover =
         vm == null
             ? null
             : new Handover(
                 context,
-                from.site(),
+                from.poolDir(),
                 family,
                 new Handover.Device(
                     vm,
@@ -90,22 +90,22 @@ final class ActiveLayerMove implements Closeable {
     discard();
     if (handover != null && ImageUse.of(source).written()) {
       CopyTarget.create(to, target, layer, source, layer);
-      try (Runner runner = connector.hypervisor(handover.vm())) {
-        handover.copy(runner, true);
+      try (VmSession session = connector.hypervisor(handover.vm())) {
+        handover.copy(session, true);
       }
       mirroring = true;
     } else {
       claim = LayerFiles.claim(source);
       PendingWrites.replay(source, LockMode.NONE);
       LayerTransfer.bring(context, to, claim, target, true);
-      Directories.flush(to.site().folder());
+      Directories.flush(to.poolDir().folder());
     }
   }
 
   void complete() throws IOException {
     if (handover != null && found != Handover.Outcome.UNKNOWN && (claim != null || mirroring)) {
-      try (Runner runner = connector.hypervisor(handover.vm())) {
-        handover.complete(runner, mirroring);
+      try (VmSession session = connector.hypervisor(handover.vm())) {
+        handover.complete(session, mirroring);
       }
     }
     context.step(MoveFamily.NAME, "leave");
@@ -114,7 +114,7 @@ final class ActiveLayerMove implements Closeable {
     } else {
       from.deleteClaimed(claim);
     }
-    Directories.flush(from.site().folder());
+    Directories.flush(from.poolDir().folder());
     close();
   }
 
@@ -124,7 +124,7 @@ final class ActiveLayerMove implements Closeable {
         && Files.exists(source)
         && Files.exists(target)
         && !Fence.isSameFile(source, target)) {
-      new SetAside(to.site()).take(target);
+      new SetAside(to.poolDir()).take(target);
     }
     MoveFamily.deleteCopy(to, target, source);
   }

@@ -14,7 +14,7 @@ import io.varve.engine.internal.pool.Fence;
 import io.varve.engine.internal.pool.FreeSpaceGuard;
 import io.varve.engine.internal.pool.LayerFiles;
 import io.varve.engine.internal.pool.Overlays;
-import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.tree.FreeNames;
 import io.varve.image.ImageException;
 import io.varve.image.qcow2.Qcow2Layer;
@@ -59,42 +59,43 @@ public final class AdoptDisks extends StepListOperation<AdoptPlan> {
   }
 
   /// Adopts, under the lock of the new family.
-  public void adopt(PoolSite site, AdoptPlan plan) throws IOException {
-    context.write(tx -> requireFree(tx, site, plan));
-    run(site, plan.family(), plan);
-    Exposure.closeAdopted(context, site, plan.family());
+  public void adopt(PoolDirectory poolDir, AdoptPlan plan) throws IOException {
+    context.write(tx -> requireFree(tx, poolDir, plan));
+    run(poolDir, plan.family(), plan);
+    Exposure.closeAdopted(context, poolDir, plan.family());
   }
 
-  public static void requireFree(CatalogTx tx, PoolSite site, AdoptPlan plan) {
+  public static void requireFree(CatalogTx tx, PoolDirectory poolDir, AdoptPlan plan) {
     for (AdoptPlan.Disk disk : plan.disks()) {
-      if (tx.disk(site.row().id(), disk.name()).isPresent()) {
-        throw FreeNames.diskExists(site, disk.name());
+      if (tx.disk(poolDir.row().id(), disk.name()).isPresent()) {
+        throw FreeNames.diskExists(poolDir, disk.name());
       }
     }
   }
 
   /// The file's current path, or null if it is missing.
-  private static @Nullable Path whereIs(PoolSite site, AdoptedFile file) {
-    Path target = file.target(site);
+  private static @Nullable Path whereIs(PoolDirectory poolDir, AdoptedFile file) {
+    Path target = file.target(poolDir);
     return Files.exists(target) ? target : Files.exists(file.source()) ? file.source() : null;
   }
 
   @Override
   protected void list(Steps steps, AdoptPlan plan) {
-    PoolSite site = steps.site();
+    PoolDirectory poolDir = steps.poolDir();
     for (AdoptedFile file : plan.files()) {
       steps.onRollback("back", () -> rollBack(steps.fence(), plan, file));
     }
     List<FileStorage> held = new ArrayList<>();
     steps
-        .commitPoint(() -> steps.crashed() && !isUsed(site, plan) && canRollForward(site, plan))
+        .commitPoint(
+            () -> steps.crashed() && !isUsed(poolDir, plan) && canRollForward(poolDir, plan))
         .unlessTaken()
-        .unlessUsed(() -> steps.crashed() && isUsed(site, plan))
+        .unlessUsed(() -> steps.crashed() && isUsed(poolDir, plan))
         .step(
             "claim",
             () -> {
               for (AdoptedFile file : plan.files()) {
-                held.add(claim(site, file, plan.copy()));
+                held.add(claim(poolDir, file, plan.copy()));
                 steps.closeLater(held.getLast());
               }
             });
@@ -108,19 +109,19 @@ public final class AdoptDisks extends StepListOperation<AdoptPlan> {
             "freeze",
             () -> {
               for (AdoptedFile file : plan.files()) {
-                Fence.setWritable(file.target(site), file.snapshot() == null);
+                Fence.setWritable(file.target(poolDir), file.snapshot() == null);
               }
             })
         .commit(() -> {
           Published adopted =
-              Published.of(site, plan.files().stream().map(AdoptedFile::layer).toList());
-          return tx -> adopted.insert(tx, site, plan.family());
+              Published.of(poolDir, plan.files().stream().map(AdoptedFile::layer).toList());
+          return tx -> adopted.insert(tx, poolDir, plan.family());
         });
   }
 
-  private static FileStorage claim(PoolSite site, AdoptedFile file, boolean copy)
+  private static FileStorage claim(PoolDirectory poolDir, AdoptedFile file, boolean copy)
       throws IOException {
-    Path at = whereIs(site, file);
+    Path at = whereIs(poolDir, file);
     if (at == null) {
       throw new NoSuchFileException(file.source().toString());
     }
@@ -131,7 +132,7 @@ public final class AdoptDisks extends StepListOperation<AdoptPlan> {
   }
 
   private static void move(Steps steps, AdoptPlan plan, List<FileStorage> held) {
-    PoolSite site = steps.site();
+    PoolDirectory poolDir = steps.poolDir();
     for (int i = 0; i < plan.files().size(); i++) {
       int number = i;
       steps.step("mark", () -> mark(held.get(number), plan, number));
@@ -140,7 +141,7 @@ public final class AdoptDisks extends StepListOperation<AdoptPlan> {
       steps.step(
           "move",
           () -> {
-            Path target = file.target(site);
+            Path target = file.target(poolDir);
             if (!Files.exists(target) || Fence.isSameFile(file.source(), target)) {
               steps.fence().replace(file.source(), target);
             }
@@ -151,7 +152,7 @@ public final class AdoptDisks extends StepListOperation<AdoptPlan> {
         () -> {
           Set<Path> folders = new TreeSet<>();
           plan.files().forEach(file -> folders.add(LayerFiles.folderOf(file.source())));
-          Directories.flush(site.folder());
+          Directories.flush(poolDir.folder());
           for (Path folder : folders) {
             if (Files.isDirectory(folder)) {
               Directories.flush(folder);
@@ -163,7 +164,7 @@ public final class AdoptDisks extends StepListOperation<AdoptPlan> {
   private void copy(Steps steps, AdoptPlan plan, List<FileStorage> held) {
     for (int i = 0; i < plan.files().size(); i++) {
       int number = i;
-      Path target = plan.files().get(i).target(steps.site());
+      Path target = plan.files().get(i).target(steps.poolDir());
       steps
           .step(
               "copy",
@@ -180,7 +181,7 @@ public final class AdoptDisks extends StepListOperation<AdoptPlan> {
                 }
               });
     }
-    steps.step(null, () -> Directories.flush(steps.site().folder()));
+    steps.step(null, () -> Directories.flush(steps.poolDir().folder()));
   }
 
   /// Copies one file. Without reflinks, first checks that all remaining files will fit.
@@ -221,7 +222,7 @@ public final class AdoptDisks extends StepListOperation<AdoptPlan> {
         return;
       }
       layer.setBackingAndIdentity(
-          parent == null ? null : Overlays.reference(PoolSite.fileName(parent)), own);
+          parent == null ? null : Overlays.reference(PoolDirectory.fileName(parent)), own);
     }
   }
 
@@ -229,27 +230,27 @@ public final class AdoptDisks extends StepListOperation<AdoptPlan> {
     return layer.identity().map(own -> own.layerId().equals(file.layer())).orElse(false);
   }
 
-  private boolean isUsed(PoolSite site, AdoptPlan plan) throws IOException {
+  private boolean isUsed(PoolDirectory poolDir, AdoptPlan plan) throws IOException {
     return LayerUse.ofDisks(
         context,
-        site,
+        poolDir,
         plan.files().stream().map(AdoptedFile::layer).toList(),
         plan.disks().stream().map(AdoptPlan.Disk::id).toList());
   }
 
   /// True if recovery can roll forward. It does not repeat a copy, which would delay the waiting
   /// operation. If not even the first file was marked, the sources may have been replaced since.
-  private static boolean canRollForward(PoolSite site, AdoptPlan plan) throws IOException {
+  private static boolean canRollForward(PoolDirectory poolDir, AdoptPlan plan) throws IOException {
     for (AdoptedFile file : plan.files()) {
-      if (plan.copy() ? !Files.exists(file.target(site)) : whereIs(site, file) == null) {
+      if (plan.copy() ? !Files.exists(file.target(poolDir)) : whereIs(poolDir, file) == null) {
         return false;
       }
     }
-    return isMarked(site, plan.files().getFirst());
+    return isMarked(poolDir, plan.files().getFirst());
   }
 
-  private static boolean isMarked(PoolSite site, AdoptedFile file) throws IOException {
-    Path at = whereIs(site, file);
+  private static boolean isMarked(PoolDirectory poolDir, AdoptedFile file) throws IOException {
+    Path at = whereIs(poolDir, file);
     try {
       return at != null && LayerFiles.isLayer(at, file.layer());
     } catch (ImageException _) {
@@ -259,19 +260,19 @@ public final class AdoptDisks extends StepListOperation<AdoptPlan> {
 
   private static void rollBack(Fence fence, AdoptPlan plan, AdoptedFile file) throws IOException {
     if (plan.copy()) {
-      LayerFiles.undo(fence, file.target(fence.site()));
+      LayerFiles.undo(fence, file.target(fence.poolDir()));
     } else {
       restoreSource(fence, file);
     }
   }
 
   private static void restoreSource(Fence fence, AdoptedFile file) throws IOException {
-    PoolSite site = fence.site();
-    Path at = whereIs(site, file);
+    PoolDirectory poolDir = fence.poolDir();
+    Path at = whereIs(poolDir, file);
     if (at == null) {
       return;
     }
-    if (isMarked(site, file)) {
+    if (isMarked(poolDir, file)) {
       unmark(at, file);
     } else if (at.equals(file.source()) && file.mode().startsWith("rw")) {
       // The file was not modified, and may since have been replaced.

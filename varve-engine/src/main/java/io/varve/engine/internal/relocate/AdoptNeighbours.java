@@ -144,7 +144,7 @@ final class AdoptNeighbours {
     if (Directories.isHiddenDeleted(file) || !Files.isRegularFile(file) || !isQcow2(file)) {
       return null;
     }
-    try (Qcow2Layer layer = LayerFiles.openToLook(file)) {
+    try (Qcow2Layer layer = LayerFiles.openToInspect(file)) {
       return layer.backing().orElse(null);
     } catch (IOException _) {
       unreadable.add(file);

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.relocate;
 
-import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.model.AdoptReport;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -24,18 +24,18 @@ public record AdoptPlan(List<Disk> disks, List<AdoptedFile> files, boolean copy,
     return disks.getFirst().id();
   }
 
-  public AdoptReport report(PoolSite site, List<String> notes, boolean done) {
+  public AdoptReport report(PoolDirectory poolDir, List<String> notes, boolean done) {
     List<AdoptReport.File> rows = new ArrayList<>();
     for (AdoptedFile file : files) {
       rows.add(
           new AdoptReport.File(
               file.source(),
-              file.target(site),
+              file.target(poolDir),
               disks.get((int) file.disk()).name,
               file.snapshot(),
               sourceOf(file.parent())));
     }
-    return new AdoptReport(site.row().name(), rows, notes, done);
+    return new AdoptReport(poolDir.row().name(), rows, notes, done);
   }
 
   private @Nullable Path sourceOf(@Nullable UUID layer) {

@@ -9,8 +9,8 @@ import io.varve.engine.RefusedException;
 import io.varve.engine.internal.disk.Resize;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.LayerFiles;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.pool.PoolFile;
-import io.varve.engine.internal.pool.PoolSite;
 import io.varve.engine.model.AdoptSpec;
 import io.varve.image.BackingChainException;
 import io.varve.image.BackingReference;
@@ -44,7 +44,7 @@ import org.jspecify.annotations.Nullable;
 /// image cannot pull an arbitrary host file into a pool.
 public final class AdoptScan {
   private final Context context;
-  private final PoolSite site;
+  private final PoolDirectory poolDir;
   private final AdoptSpec spec;
   private final Map<FileKey, Found> found = new LinkedHashMap<>();
   private final Set<FileKey> named = new HashSet<>();
@@ -61,9 +61,9 @@ public final class AdoptScan {
       long size,
       String mode) {}
 
-  public AdoptScan(Context context, PoolSite site, AdoptSpec spec) {
+  public AdoptScan(Context context, PoolDirectory poolDir, AdoptSpec spec) {
     this.context = context;
-    this.site = site;
+    this.poolDir = poolDir;
     this.spec = spec;
   }
 
@@ -190,7 +190,7 @@ public final class AdoptScan {
 
   /// The address of the disk with this index.
   private String disk(int number) {
-    return site.row().name() + "/" + spec.disks().get(number).name();
+    return poolDir.row().name() + "/" + spec.disks().get(number).name();
   }
 
   private String importing(Path file, int disk) {
@@ -210,7 +210,7 @@ public final class AdoptScan {
 
   private Found inspect(Path file, int disk, boolean top) throws IOException {
     requireMovable(file, disk);
-    try (Qcow2Layer layer = LayerFiles.openToLook(file)) {
+    try (Qcow2Layer layer = LayerFiles.openToInspect(file)) {
       if (layer.identity().isPresent()) {
         throw refused(
             file,
@@ -261,10 +261,10 @@ public final class AdoptScan {
           "it has " + links + " names (hard links), and the others would still refer to it",
           "Remove the others, or take a copy (--copy).");
     }
-    if (FileKey.of(file).device() != FileKey.of(site.folder()).device()) {
+    if (FileKey.of(file).device() != FileKey.of(poolDir.folder()).device()) {
       throw refused(
           file,
-          "it is on a different file system than pool '" + site.row().name() + "'",
+          "it is on a different file system than pool '" + poolDir.row().name() + "'",
           "Take a copy (--copy), or make a pool on its file system.");
     }
   }

@@ -7,8 +7,8 @@ import io.varve.engine.internal.journal.Journal;
 import io.varve.engine.internal.journal.StepListOperation;
 import io.varve.engine.internal.journal.Steps;
 import io.varve.engine.internal.lifecycle.RemarkRow;
-import io.varve.engine.internal.machine.Runner;
 import io.varve.engine.internal.machine.VmConnector;
+import io.varve.engine.internal.machine.VmSession;
 import io.varve.engine.internal.open.Published;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.Exposure;
@@ -16,7 +16,7 @@ import io.varve.engine.internal.pool.Fence;
 import io.varve.engine.internal.pool.LayerFiles;
 import io.varve.engine.internal.pool.Overlays;
 import io.varve.engine.internal.pool.PoolAccess;
-import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.pool.SetAside;
 import io.varve.engine.internal.pool.UnknownReaders;
 import io.varve.engine.internal.tree.FileFacts;
@@ -65,75 +65,77 @@ public final class AdoptVmDisks extends StepListOperation<VmDiskPlan> {
     return true;
   }
 
-  /// Adopts them, under the locks of [VmScan#families]. Closes the runner and the scan.
-  public void adopt(PoolSite site, Runner runner, VmScan scan) throws IOException {
+  /// Adopts them, under the locks of [VmScan#families]. Closes the session and the scan.
+  public void adopt(PoolDirectory poolDir, VmSession session, VmScan scan) throws IOException {
     List<VmDiskPlan> plans = scan.items().stream().map(VmScan.Item::plan).toList();
     runAll(
         this,
-        plans.stream().map(plan -> part(site, plan.family(), plan)).toList(),
+        plans.stream().map(plan -> part(poolDir, plan.family(), plan)).toList(),
         first -> {
-          first.onFailure(runner::close).closeLater(scan);
+          first.onFailure(session::close).closeLater(scan);
           for (VmScan.Item item : scan.items()) {
             for (VmDiskPlan.Frozen layer : item.plan().layers()) {
-              first.step(layer.moved() ? "link" : "copy", () -> bring(site, item, layer));
+              first.step(layer.moved() ? "link" : "copy", () -> bring(poolDir, item, layer));
             }
-            first.step("overlay", () -> createActive(site, item, scan.isRunning()));
+            first.step("overlay", () -> createActive(poolDir, item, scan.isRunning()));
           }
-          first.step(null, () -> Directories.flush(site.folder()));
+          first.step(null, () -> Directories.flush(poolDir.folder()));
           for (VmScan.Item item : scan.items()) {
             if (item.plan().mirrored()) {
-              Handover handover = item.plan().handover(context, site);
-              first.step("mirror", () -> handover.copy(runner, isShallow(item)));
+              Handover handover = item.plan().handover(context, poolDir);
+              first.step("mirror", () -> handover.copy(session, isShallow(item)));
             }
           }
-          switchAll(first, runner, plans, scan.isRunning());
-          first.step(null, runner::close);
+          switchAll(first, session, plans, scan.isRunning());
+          first.step(null, session::close);
         });
     for (VmDiskPlan plan : plans) {
-      Exposure.closeAdopted(context, site, plan.family());
+      Exposure.closeAdopted(context, poolDir, plan.family());
     }
   }
 
-  private void switchAll(Steps steps, Runner runner, List<VmDiskPlan> plans, boolean running) {
+  private void switchAll(Steps steps, VmSession session, List<VmDiskPlan> plans, boolean running) {
     List<NewLayer> overlays =
         plans.stream()
             .filter(plan -> !plan.mirrored())
-            .map(plan -> plan.handover(context, steps.site()).asLayer(plan.active()))
+            .map(plan -> plan.handover(context, steps.poolDir()).asLayer(plan.active()))
             .toList();
     if (!overlays.isEmpty()) {
       steps.step(
           "switch",
           () -> {
             if (running) {
-              runner.vm().switchTo(overlays, new SwitchOrder(false, null, null));
+              session.vm().switchTo(overlays, new SwitchOrder(false, null, null));
             } else {
-              runner.vm().moved(overlays);
+              session.vm().moved(overlays);
             }
           });
     }
     for (VmDiskPlan plan : plans) {
       if (plan.mirrored() || !running) {
-        steps.step("pivot", () -> plan.handover(context, steps.site()).complete(runner, running));
+        steps.step(
+            "pivot", () -> plan.handover(context, steps.poolDir()).complete(session, running));
       }
     }
   }
 
-  private static Path file(PoolSite site, UUID layer) {
-    return site.file(PoolSite.fileName(layer));
+  private static Path file(PoolDirectory poolDir, UUID layer) {
+    return poolDir.file(PoolDirectory.fileName(layer));
   }
 
   private static @Nullable BackingReference backing(@Nullable UUID parent) {
-    return parent == null ? null : Overlays.reference(PoolSite.fileName(parent));
+    return parent == null ? null : Overlays.reference(PoolDirectory.fileName(parent));
   }
 
-  private void bring(PoolSite site, VmScan.Item item, VmDiskPlan.Frozen layer) throws IOException {
-    Fence fence = Fence.of(site, item.plan().family());
-    Path target = file(site, layer.id());
+  private void bring(PoolDirectory poolDir, VmScan.Item item, VmDiskPlan.Frozen layer)
+      throws IOException {
+    Fence fence = Fence.of(poolDir, item.plan().family());
+    Path target = file(poolDir, layer.id());
     if (layer.moved()) {
       if (!fence.addName(layer.file(), target)) {
         throw AdoptScan.refused(
             layer.file(),
-            "it cannot be linked into " + site.folder(),
+            "it cannot be linked into " + poolDir.folder(),
             "Run Varve as the file's owner, and with both directories on one mount. Or add"
                 + " --copy.");
       }
@@ -143,7 +145,7 @@ public final class AdoptVmDisks extends StepListOperation<VmDiskPlan> {
     VarveIdentity identity = item.plan().identity(layer);
     String phase = "copy " + item.plan().name() + "@" + layer.snapshot();
     try (FileStorage file = fence.createStaged(target, LockMode.WRITER)) {
-      PoolAccess.of(site).successorOf(item.tree().top().file()).giveTo(file.path());
+      PoolAccess.of(poolDir).successorOf(item.tree().top().file()).giveTo(file.path());
       if (image.needsConversion() == null) {
         LayerTransfer.copy(context, image.storage(), file, phase);
         try (Qcow2Layer copy = MakeDisk.openIn(file)) {
@@ -151,7 +153,7 @@ public final class AdoptVmDisks extends StepListOperation<VmDiskPlan> {
         }
       } else {
         Chain content = image.view(layer.internalId());
-        Qcow2Create.create(file, options(Overlays.shape(site, content.size()), identity));
+        Qcow2Create.create(file, options(Overlays.shape(poolDir, content.size()), identity));
         try (Qcow2Layer copy = MakeDisk.openIn(file)) {
           new CopySource(context).onto(view(item, layer.parent()), content, copy, phase);
         }
@@ -180,19 +182,19 @@ public final class AdoptVmDisks extends StepListOperation<VmDiskPlan> {
     return parent != null && !item.plan().layer(parent).file().equals(item.tree().top().file());
   }
 
-  private static void createActive(PoolSite site, VmScan.Item item, boolean running)
+  private static void createActive(PoolDirectory poolDir, VmScan.Item item, boolean running)
       throws IOException {
     VmDiskPlan plan = item.plan();
     SourceImage top = item.tree().top();
     Qcow2Layer asItIs = top.needsConversion() == null ? top.qcow2() : null;
     Qcow2CreateOptions shape =
         asItIs == null
-            ? Overlays.shape(site, top.size())
-            : Overlays.shape(site, asItIs.info(), top.size());
+            ? Overlays.shape(poolDir, top.size())
+            : Overlays.shape(poolDir, asItIs.info(), top.size());
     VarveIdentity identity =
         VarveIdentity.active(plan.active(), plan.parent(), plan.disk(), plan.name(), plan.when());
-    Path file = file(site, plan.active());
-    Fence fence = Fence.of(site, plan.family());
+    Path file = file(poolDir, plan.active());
+    Fence fence = Fence.of(poolDir, plan.family());
     // A running VM carries its dirty bitmaps over by itself.
     LayerFiles.make(fence, file, options(shape, identity), top.file(), running ? null : asItIs);
     Chain parent = plan.mirrored() && !isShallow(item) ? view(item, plan.parent()) : null;
@@ -209,8 +211,8 @@ public final class AdoptVmDisks extends StepListOperation<VmDiskPlan> {
 
   @Override
   protected void list(Steps steps, VmDiskPlan plan) {
-    PoolSite site = steps.site();
-    Handover handover = plan.handover(context, site);
+    PoolDirectory poolDir = steps.poolDir();
+    Handover handover = plan.handover(context, poolDir);
     AtomicReference<Handover.Outcome> found = new AtomicReference<>(Handover.Outcome.SWITCHED);
     steps
         .beforeRecovery(() -> found.set(handover.settle(connector)))
@@ -233,13 +235,13 @@ public final class AdoptVmDisks extends StepListOperation<VmDiskPlan> {
               }
             })
         .commit(() -> {
-          Published adopted = Published.of(site, plan.ids());
+          Published adopted = Published.of(poolDir, plan.ids());
           return tx -> {
-            adopted.insert(tx, site, plan.family());
+            adopted.insert(tx, poolDir, plan.family());
             for (VmDiskPlan.Frozen layer : plan.layers()) {
               RemarkRow.empty(layer.snapshotId(), plan.disk())
                   .withDescription(layer.description())
-                  .store(tx, site.row().id());
+                  .store(tx, poolDir.row().id());
             }
           };
         });
@@ -248,7 +250,7 @@ public final class AdoptVmDisks extends StepListOperation<VmDiskPlan> {
   /// True if the adoption had finished, and the metadata log was restored from an older copy.
   private boolean isUsed(Steps steps, VmDiskPlan plan) throws IOException {
     return steps.crashed()
-        && UnknownReaders.of(context, steps.site()).goOnFrom(plan.ids(), List.of(plan.disk()));
+        && UnknownReaders.of(context, steps.poolDir()).goOnFrom(plan.ids(), List.of(plan.disk()));
   }
 
   /// The files also prove a switch, in case the domain was edited or undefined afterwards.
@@ -265,7 +267,7 @@ public final class AdoptVmDisks extends StepListOperation<VmDiskPlan> {
         return true;
       }
     }
-    try (Qcow2Layer active = LayerFiles.openToLook(steps.file(plan.active()))) {
+    try (Qcow2Layer active = LayerFiles.openToInspect(steps.file(plan.active()))) {
       return !plan.mirrored() && FileFacts.holdsAnything(active);
     }
   }
@@ -294,7 +296,7 @@ public final class AdoptVmDisks extends StepListOperation<VmDiskPlan> {
       if (!Files.exists(file)) {
         steps.fence().discardStaged(file);
       } else if (mayHaveWrites || (linked && !Fence.isSameFile(plan.layer(id).file(), file))) {
-        new SetAside(steps.site()).take(file);
+        new SetAside(steps.poolDir()).take(file);
       } else {
         LayerFiles.undo(steps.fence(), file);
       }

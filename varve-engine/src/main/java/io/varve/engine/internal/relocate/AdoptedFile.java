@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.relocate;
 
-import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.image.BackingReference;
 import java.nio.file.Path;
 import java.util.UUID;
@@ -31,8 +31,8 @@ record AdoptedFile(
     String mode,
     long size) {
 
-  Path target(PoolSite site) {
-    return site.file(PoolSite.fileName(layer));
+  Path target(PoolDirectory poolDir) {
+    return poolDir.file(PoolDirectory.fileName(layer));
   }
 
   /// The original backing reference.

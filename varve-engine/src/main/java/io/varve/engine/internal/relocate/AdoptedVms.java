@@ -5,10 +5,10 @@ import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
 import io.varve.engine.StoreException;
 import io.varve.engine.internal.machine.RegisteredVm;
-import io.varve.engine.internal.machine.Runner;
 import io.varve.engine.internal.machine.VmConnector;
 import io.varve.engine.internal.machine.VmDisks;
-import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.machine.VmSession;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.model.AdoptReport;
 import io.varve.engine.vm.DiskReference;
 import io.varve.engine.vm.NewLayer;
@@ -44,8 +44,8 @@ public final class AdoptedVms {
       if (!entry.hasDefinition()) {
         continue;
       }
-      try (Runner runner = connector.hypervisor(entry.name())) {
-        for (DiskReference reference : runner.vm().references()) {
+      try (VmSession session = connector.hypervisor(entry.name())) {
+        for (DiskReference reference : session.vm().references()) {
           find(entry.name(), reference.disk(), plan.files());
         }
       } catch (VmGoneException _) {
@@ -85,11 +85,11 @@ public final class AdoptedVms {
       List<NewLayer> layers = new ArrayList<>();
       for (Use use : uses.stream().filter(each -> each.vm().equals(vm)).distinct().toList()) {
         Path file = report.files().get(use.index()).to();
-        layers.add(new NewLayer(use.device(), file, PoolSite.layerOf(file).orElseThrow()));
+        layers.add(new NewLayer(use.device(), file, PoolDirectory.layerOf(file).orElseThrow()));
       }
-      try (Runner runner = connector.hypervisor(vm)) {
-        runner.vm().moved(layers);
-        vmDisks.recordDisks(vmDisks.read(runner));
+      try (VmSession session = connector.hypervisor(vm)) {
+        session.vm().moved(layers);
+        vmDisks.recordDisks(vmDisks.read(session));
       } catch (VmException e) {
         layers.forEach(layer ->
             failures.add(

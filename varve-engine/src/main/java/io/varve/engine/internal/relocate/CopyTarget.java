@@ -19,14 +19,14 @@ final class CopyTarget {
   /// Creates it durably, with the backing file name, the disk, the owner and the mode of `source`.
   static void create(Fence fence, Path target, UUID targetId, Path source, UUID sourceId)
       throws IOException {
-    try (Qcow2Layer old = LayerFiles.openToLook(source)) {
+    try (Qcow2Layer old = LayerFiles.openToInspect(source)) {
       Qcow2CreateOptions options =
-          Overlays.shape(fence.site(), old.info(), old.size())
+          Overlays.shape(fence.poolDir(), old.info(), old.size())
               .withIdentity(renamed(LayerFiles.requireLayer(old, sourceId), targetId));
       LayerFiles.make(
           fence, target, old.backing().map(options::withBacking).orElse(options), source, null);
     }
-    Directories.flush(fence.site().folder());
+    Directories.flush(fence.poolDir().folder());
   }
 
   private static VarveIdentity renamed(VarveIdentity own, UUID id) {

@@ -12,7 +12,8 @@ import io.varve.engine.internal.machine.VmDisks;
 import io.varve.engine.internal.machine.VmMembership;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.FreeSpaceGuard;
-import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.PoolDirectory;
+import io.varve.engine.internal.tree.ResolvedDisk;
 import io.varve.engine.internal.tree.Resolver;
 import io.varve.engine.model.ExcludedDisk;
 import io.varve.engine.model.Relocation;
@@ -63,7 +64,7 @@ final class DiskMoves {
 
   Relocation moveVm(String vm) throws IOException {
     connector.catalog().requireListed(vm);
-    PoolSite to = RelocationsImpl.virtualPool(resolver, pool);
+    PoolDirectory to = RelocationsImpl.virtualPool(resolver, pool);
     recover(to);
     RelocationsImpl.requireFinished(vmDisks, vm, dryRun);
     Machine machine = dryRun ? vmDisks.look(vm) : vmDisks.of(vm);
@@ -71,9 +72,9 @@ final class DiskMoves {
   }
 
   Relocation moveDisk(DiskAddress address) throws IOException {
-    PoolSite to = RelocationsImpl.virtualPool(resolver, pool);
+    PoolDirectory to = RelocationsImpl.virtualPool(resolver, pool);
     boolean interrupted = recover(to);
-    Resolver.Found found;
+    ResolvedDisk found;
     try {
       found = resolver.disk(DiskAddress.parseDisk(address.toString()));
     } catch (NotFoundException e) {
@@ -86,31 +87,32 @@ final class DiskMoves {
   }
 
   /// Returns true if a move to that pool was interrupted.
-  private boolean recover(PoolSite to) throws IOException {
-    List<PoolSite> sites = context.respondingPools().stream().map(PoolSite::new).toList();
-    return !dryRun && operation.recoverMovesTo(to, sites);
+  private boolean recover(PoolDirectory to) throws IOException {
+    List<PoolDirectory> poolDirs =
+        context.respondingPools().stream().map(PoolDirectory::new).toList();
+    return !dryRun && operation.recoverMovesTo(to, poolDirs);
   }
 
   private Relocation move(
-      @Nullable String vm, List<Resolver.Found> named, PoolSite to, List<ExcludedDisk> excluded)
+      @Nullable String vm, List<ResolvedDisk> named, PoolDirectory to, List<ExcludedDisk> excluded)
       throws IOException {
     Set<UUID> wanted = named.stream().map(found -> found.disk().id()).collect(Collectors.toSet());
     Set<String> notes = new LinkedHashSet<>();
-    Map<UUID, Resolver.Found> families = new LinkedHashMap<>();
-    for (Resolver.Found found : named) {
-      if (found.site().row().id().equals(to.row().id())) {
+    Map<UUID, ResolvedDisk> families = new LinkedHashMap<>();
+    for (ResolvedDisk found : named) {
+      if (found.poolDir().row().id().equals(to.row().id())) {
         notes.add("%s is already in pool %s".formatted(found.disk().name(), pool));
       } else {
         families.putIfAbsent(found.disk().family(), found);
         if (new MovedSchedules(context, to).needed(found.disk()) == null) {
-          noteSchedule(found.site(), notes);
+          noteSchedule(found.poolDir(), notes);
         } else {
-          notes.add("the VM keeps a copy of the schedule of pool " + found.site().row().name());
+          notes.add("the VM keeps a copy of the schedule of pool " + found.poolDir().row().name());
         }
       }
     }
     List<Relocation.Disk> disks = new ArrayList<>();
-    for (Resolver.Found found : families.values()) {
+    for (ResolvedDisk found : families.values()) {
       disks.addAll(
           new MovePlan(context, resolver, operations, connector, found, to)
               .check(wanted, withClones));
@@ -129,13 +131,13 @@ final class DiskMoves {
     if (!dryRun) {
       new MovedSchedules(context, to).keep(vm, named);
     }
-    for (Resolver.Found found : dryRun ? List.<Resolver.Found>of() : families.values()) {
+    for (ResolvedDisk found : dryRun ? List.<ResolvedDisk>of() : families.values()) {
       moveFamily(found, to, wanted);
     }
     return new Relocation(vm, !dryRun, disks, excluded, List.copyOf(notes));
   }
 
-  private void noteSchedule(PoolSite from, Set<String> notes) {
+  private void noteSchedule(PoolDirectory from, Set<String> notes) {
     UUID id = from.row().id();
     if (context.read(tx -> ScheduleRow.ROWS.in(tx, id).get(id)).isPresent()) {
       notes.add(
@@ -143,7 +145,7 @@ final class DiskMoves {
     }
   }
 
-  private void requirePossible(List<Relocation.Disk> disks, PoolSite to, Set<String> notes) {
+  private void requirePossible(List<Relocation.Disk> disks, PoolDirectory to, Set<String> notes) {
     Set<String> names = new HashSet<>();
     for (Relocation.Disk disk : disks) {
       if (!names.add(disk.to())) {
@@ -157,24 +159,24 @@ final class DiskMoves {
     FreeSpaceGuard.in(context, to.folder()).require("the move", bytes);
   }
 
-  private void moveFamily(Resolver.Found first, PoolSite to, Set<UUID> wanted) {
+  private void moveFamily(ResolvedDisk first, PoolDirectory to, Set<UUID> wanted) {
     List<DiskAddress> all =
         context.read(tx -> tx.disksOfFamily(first.disk().family())).stream()
-            .map(disk -> DiskAddress.disk(first.site().row().name(), disk.name()))
+            .map(disk -> DiskAddress.disk(first.poolDir().row().name(), disk.name()))
             .toList();
     operations.onDisks(
         all,
         found -> {
-          Resolver.Found disk = found.getFirst();
+          ResolvedDisk disk = found.getFirst();
           return operations.inPool(to, disk.disk().family(), () -> moveLocked(disk, to, wanted));
         });
   }
 
-  private boolean moveLocked(Resolver.Found disk, PoolSite to, Set<UUID> wanted)
+  private boolean moveLocked(ResolvedDisk disk, PoolDirectory to, Set<UUID> wanted)
       throws IOException {
     MovePlan plan = new MovePlan(context, resolver, operations, connector, disk, to);
     plan.check(wanted, withClones);
-    operation.move(disk.site(), to, disk.disk(), plan.members());
+    operation.move(disk.poolDir(), to, disk.disk(), plan.members());
     return true;
   }
 }

@@ -12,7 +12,7 @@ import io.varve.engine.internal.attach.OwnerRows;
 import io.varve.engine.internal.lifecycle.RemarkRow;
 import io.varve.engine.internal.metadata.ClusterRow;
 import io.varve.engine.internal.pool.Context;
-import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.row.RawRow;
 import io.varve.engine.internal.row.RawRows;
 import io.varve.engine.model.DiskIo;
@@ -37,12 +37,12 @@ public record FamilyRows(
     Map<UUID, DiskIo> counters,
     List<RawRow> features) {
 
-  static Context only(Context context, PoolSite site) {
-    return context.forRequest(context.config().progress(), Set.of(site.row().name()));
+  static Context only(Context context, PoolDirectory poolDir) {
+    return context.forRequest(context.config().progress(), Set.of(poolDir.row().name()));
   }
 
-  public static FamilyRows read(Context context, PoolSite site, UUID family) {
-    return only(context, site).read(tx -> read(tx, site.row().id(), family));
+  public static FamilyRows read(Context context, PoolDirectory poolDir, UUID family) {
+    return only(context, poolDir).read(tx -> read(tx, poolDir.row().id(), family));
   }
 
   private static FamilyRows read(CatalogTx tx, UUID pool, UUID family) {

@@ -4,13 +4,13 @@ package io.varve.engine.internal.relocate;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.varve.engine.catalog.DiskRow;
-import io.varve.engine.internal.machine.Runner;
+import io.varve.engine.internal.machine.VmSession;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.state.StateFolder;
 import io.varve.engine.internal.state.StateRecord;
 import io.varve.engine.internal.tree.FreeNames;
 import io.varve.engine.internal.tree.Layers;
-import io.varve.engine.internal.tree.Resolver;
+import io.varve.engine.internal.tree.ResolvedDisk;
 import io.varve.engine.model.Consistency;
 import io.varve.engine.vm.VmStorage;
 import java.io.IOException;
@@ -85,25 +85,25 @@ public final class ForeignSnapshots {
   /// hypervisor could no longer revert to it. Idempotent. The caller holds the disks' locks.
   ///
   /// @param disks by device
-  public void takeOver(Context context, Runner runner, Map<String, Resolver.Found> disks)
+  public void takeOver(Context context, VmSession session, Map<String, ResolvedDisk> disks)
       throws IOException {
     // Newest first, so that the remaining records keep their names after an interruption.
     for (VmStorage.Snapshot record : all().reversed()) {
       List<StateRecord.Member> members = members(context, record, disks);
       if (!members.isEmpty() && members.size() == record.disks().size()) {
         context.step("vm-adopt", "record");
-        Resolver.Found first = Objects.requireNonNull(disks.get(members.getFirst().device()));
-        saveState(context, runner.name(), record, members, first);
-        Handover.storageOf(runner).forgetSnapshot(record.name());
+        ResolvedDisk first = Objects.requireNonNull(disks.get(members.getFirst().device()));
+        saveState(context, session.name(), record, members, first);
+        Handover.storageOf(session).forgetSnapshot(record.name());
       }
     }
   }
 
   private List<StateRecord.Member> members(
-      Context context, VmStorage.Snapshot record, Map<String, Resolver.Found> disks) {
+      Context context, VmStorage.Snapshot record, Map<String, ResolvedDisk> disks) {
     List<StateRecord.Member> members = new ArrayList<>();
     for (VmStorage.Member member : record.disks()) {
-      Resolver.Found found = disks.get(member.device());
+      ResolvedDisk found = disks.get(member.device());
       if (found != null) {
         DiskRow disk = found.disk();
         context
@@ -123,17 +123,17 @@ public final class ForeignSnapshots {
       String vm,
       VmStorage.Snapshot record,
       List<StateRecord.Member> members,
-      Resolver.Found first)
+      ResolvedDisk first)
       throws IOException {
     UUID id = UUID.nameUUIDFromBytes(members.getFirst().snapshot().toString().getBytes(UTF_8));
     Consistency level = record.off() ? Consistency.OFF : Consistency.CRASH;
     long taken = record.taken().toEpochMilli();
     StateRecord state =
         new StateRecord(id, vm, nameOf(record), taken, level, level, null, members, List.of());
-    StateFolder folder = StateFolder.of(context, first.site());
+    StateFolder folder = StateFolder.of(context, first.poolDir());
     folder.discard(id);
     folder.begin(
-        state, record.definition(), first.site().file(Layers.active(context, first.disk())));
+        state, record.definition(), first.poolDir().file(Layers.active(context, first.disk())));
     folder.seal(state);
     folder.complete(id);
   }

@@ -4,13 +4,13 @@ package io.varve.engine.internal.relocate;
 import io.varve.engine.BusyException;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
-import io.varve.engine.internal.machine.Runner;
 import io.varve.engine.internal.machine.VmConnector;
+import io.varve.engine.internal.machine.VmSession;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.Fence;
 import io.varve.engine.internal.pool.FreeSpaceGuard;
 import io.varve.engine.internal.pool.LayerFiles;
-import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.pool.Waits;
 import io.varve.engine.internal.relocate.PivotRecord.Phase;
 import io.varve.engine.vm.NewLayer;
@@ -85,20 +85,24 @@ public final class Handover {
 
   /// @param family has the operation's intent in this pool, and is locked by the caller. A live
   ///   restore has no intent, so it records its pause itself and does not call [#settle]
-  public Handover(Context context, PoolSite site, UUID family, Device device) {
-    this(context, site, family, device, null);
+  public Handover(Context context, PoolDirectory poolDir, UUID family, Device device) {
+    this(context, poolDir, family, device, null);
   }
 
   /// @param sourceFence allows devices that no stored definition has; see [#redirect]
   Handover(
-      Context context, PoolSite site, UUID family, Device device, @Nullable Fence sourceFence) {
+      Context context,
+      PoolDirectory poolDir,
+      UUID family,
+      Device device,
+      @Nullable Fence sourceFence) {
     this.sourceFence = sourceFence;
     this.context = context;
     this.vm = device.vm;
     this.device = device.name;
     this.from = device.from;
     this.to = device.to;
-    this.journal = new PivotRecord(context, site, family, "pivot." + to.getFileName());
+    this.journal = new PivotRecord(context, poolDir, family, "pivot." + to.getFileName());
   }
 
   String vm() {
@@ -111,38 +115,38 @@ public final class Handover {
   }
 
   /// @throws RefusedException unless the VM has a persistent libvirt definition
-  public static VmStorage storageOf(Runner runner) throws VmException {
-    VmStorage storage = runner.vm().storage();
-    if (storage == null || runner.vm().stored() == null) {
+  public static VmStorage storageOf(VmSession session) throws VmException {
+    VmStorage storage = session.vm().storage();
+    if (storage == null || session.vm().stored() == null) {
       throw new RefusedException(
           ProblemCode.VM_REFUSED,
-          "VM '%s' has no persistent libvirt definition".formatted(runner.name()),
+          "VM '%s' has no persistent libvirt definition".formatted(session.name()),
           "Make a transient domain persistent with virsh define. For plain QEMU, shut the VM down"
               + " and use varve disk adopt, varve disk export or varve disk move.");
     }
     return storage;
   }
 
-  private static VmStorage blockJobsOf(Runner runner) throws VmException {
-    VmStorage storage = runner.vm().storage();
-    return storage == null ? storageOf(runner) : storage;
+  private static VmStorage blockJobsOf(VmSession session) throws VmException {
+    VmStorage storage = session.vm().storage();
+    return storage == null ? storageOf(session) : storage;
   }
 
   /// @throws RefusedException if a block copy cannot switch this device of the running VM
-  public static void requireCopyable(Runner runner, String device) throws VmException {
-    VmStorage storage = blockJobsOf(runner);
+  public static void requireCopyable(VmSession session, String device) throws VmException {
+    VmStorage storage = blockJobsOf(session);
     String obstacle = storage.copyObstacle(device);
     for (VmStorage.Drive drive : storage.drives()) {
       if (drive.disk().device().equals(device)
           && !drive.format().equals("qcow2")
-          && PoolSite.layerOf(drive.disk().file()).isPresent()) {
+          && PoolDirectory.layerOf(drive.disk().file()).isPresent()) {
         obstacle = "is opened as '%s', and not as a qcow2 image".formatted(drive.format());
       }
     }
     if (obstacle != null) {
       throw new RefusedException(
           ProblemCode.VM_REFUSED,
-          "%s of VM '%s' %s".formatted(device, runner.name(), obstacle),
+          "%s of VM '%s' %s".formatted(device, session.name(), obstacle),
           "Shut the VM down, then repeat the command.");
     }
   }
@@ -155,18 +159,18 @@ public final class Handover {
   /// in sync until [#complete] or [#settle].
   ///
   /// @param shallow see [VmStorage#startCopy]
-  public void copy(Runner runner, boolean shallow) throws IOException {
+  public void copy(VmSession session, boolean shallow) throws IOException {
     Path folder = LayerFiles.folderOf(to);
     copy(
-        runner,
+        session,
         shallow,
         FreeSpaceGuard.watched(context, folder, context.progress("copy " + device)));
   }
 
-  /// Like [#copy(Runner, boolean)], and may use the file system's reserve.
-  void copy(Runner runner, boolean shallow, Progress progress) throws IOException {
-    VmStorage storage = sourceFence == null ? storageOf(runner) : blockJobsOf(runner);
-    if (VmConnector.disk(runner, from).filter(disk -> disk.device().equals(device)).isEmpty()) {
+  /// Like [#copy(VmSession, boolean)], and may use the file system's reserve.
+  void copy(VmSession session, boolean shallow, Progress progress) throws IOException {
+    VmStorage storage = sourceFence == null ? storageOf(session) : blockJobsOf(session);
+    if (VmConnector.disk(session, from).filter(disk -> disk.device().equals(device)).isEmpty()) {
       throw new VmException(
           "%s is in use, but not as %s of VM '%s'".formatted(from, device, vm),
           "Stop the program that writes to it, then repeat the command.");
@@ -177,8 +181,8 @@ public final class Handover {
               .formatted(vm, from),
           "Enable QEMU's image locking, or shut the VM down first.");
     }
-    requireCopyable(runner, device);
-    start(runner, storage, shallow);
+    requireCopyable(session, device);
+    start(session, storage, shallow);
     for (int polls = 1; ; polls++) {
       VmStorage.Copy copy = ownCopy(storage);
       if (copy == null) {
@@ -194,12 +198,12 @@ public final class Handover {
 
   /// Some versions of QEMU lose writes that arrive while a mirror job starts. The guest is paused
   /// until the job reports its size, which it does after its initial scan.
-  private void start(Runner runner, VmStorage storage, boolean shallow) throws IOException {
-    boolean running = runner.vm().state() == VmState.RUNNING;
+  private void start(VmSession session, VmStorage storage, boolean shallow) throws IOException {
+    boolean running = session.vm().state() == VmState.RUNNING;
     if (running) {
       flush(from);
       journal.store(Phase.COPYING, true);
-      runner.vm().pause();
+      session.vm().pause();
     }
     context.step(STEPS, "start");
     try {
@@ -212,13 +216,13 @@ public final class Handover {
       }
     } catch (IOException | RuntimeException e) {
       if (running) {
-        resume(runner);
+        resume(session);
       }
       throw e;
     }
     context.step(STEPS, "started");
     if (running) {
-      resume(runner);
+      resume(session);
     }
   }
 
@@ -238,56 +242,56 @@ public final class Handover {
   ///
   /// @param copied [#copy] was called. Otherwise the VM is off, and the caller has kept it from
   ///   opening [#from] since it filled [#to]
-  public void complete(Runner runner, boolean copied) throws IOException {
+  public void complete(VmSession session, boolean copied) throws IOException {
     if (copied) {
-      pivot(runner);
+      pivot(session);
     } else {
-      updateDefinition(runner);
-      if (!isDefined(runner)) {
+      updateDefinition(session);
+      if (!isDefined(session)) {
         throw notSwitched();
       }
     }
   }
 
   /// After a failure the guest stays paused, and [#settle] decides.
-  private void pivot(Runner runner) throws IOException {
-    VmStorage storage = blockJobsOf(runner);
+  private void pivot(VmSession session) throws IOException {
+    VmStorage storage = blockJobsOf(session);
     // QEMU would otherwise flush both files during the pause.
     flush(from);
     flush(to);
     if (ownCopy(storage) == null) {
       throw copyEnded();
     }
-    boolean running = runner.vm().state() == VmState.RUNNING;
+    boolean running = session.vm().state() == VmState.RUNNING;
     journal.store(Phase.PIVOTING, running);
     if (running) {
-      runner.vm().pause();
+      session.vm().pause();
     }
     context.step(STEPS, "pivot");
     storage.endCopy(device, true);
     context.step(STEPS, "verify");
-    if (!hasPivoted(runner)) {
+    if (!hasPivoted(session)) {
       throw notSwitched();
     }
-    redirect(runner);
+    redirect(session);
     context.step(STEPS, "record");
     journal.store(Phase.SWITCHED, running);
     context.step(STEPS, "resume");
     if (running) {
-      resume(runner);
+      resume(session);
     }
-    requireReleased(runner);
+    requireReleased(session);
   }
 
   /// A running domain names the new file only after QEMU has confirmed the pivot, so its guest uses
   /// that file even if something else still has the old one.
-  private boolean hasPivoted(Runner runner) throws IOException {
-    return runner.vm().state() != VmState.OFF && isLive(runner) && isWritten(to);
+  private boolean hasPivoted(VmSession session) throws IOException {
+    return session.vm().state() != VmState.OFF && isLive(session) && isWritten(to);
   }
 
   /// Keeps the operation from completing while the old file has a writer.
-  private void requireReleased(Runner runner) throws IOException {
-    if (isWritten(from) && !Fence.isSameFile(from, to) && hasPivoted(runner)) {
+  private void requireReleased(VmSession session) throws IOException {
+    if (isWritten(from) && !Fence.isSameFile(from, to) && hasPivoted(session)) {
       throw new BusyException(
           ProblemCode.BUSY,
           "VM '%s' continues on %s, but the previous file of %s, %s, is still open for writing"
@@ -302,9 +306,9 @@ public final class Handover {
   /// Keeps the VM's next start from using the old file, before the guest can write to the new one.
   /// Varve cannot edit the XML of a transient domain or of a hot-plugged disk, so it deletes the
   /// file.
-  private void redirect(Runner runner) throws IOException {
-    updateDefinition(runner);
-    if (sourceFence != null && !isStored(runner)) {
+  private void redirect(VmSession session) throws IOException {
+    updateDefinition(session);
+    if (sourceFence != null && !isStored(session)) {
       sourceFence.delete(from);
       Directories.flush(LayerFiles.folderOf(from));
     }
@@ -317,9 +321,9 @@ public final class Handover {
   }
 
   /// Clears the record afterwards, so that recovery does not end the pause of another device.
-  private void resume(Runner runner) throws VmException {
-    if (runner.vm().state() == VmState.PAUSED) {
-      runner.vm().resume();
+  private void resume(VmSession session) throws VmException {
+    if (session.vm().state() == VmState.PAUSED) {
+      session.vm().resume();
     }
     journal.store(journal.phase(), false);
   }
@@ -330,14 +334,14 @@ public final class Handover {
   }
 
   /// Makes the stored definition and the managed save name [#to], without backing files.
-  public void updateDefinition(Runner runner) throws VmException {
-    runner.vm().moved(List.of(asLayer(PoolSite.layerOf(to).orElse(new UUID(0, 0)))));
+  public void updateDefinition(VmSession session) throws VmException {
+    session.vm().moved(List.of(asLayer(PoolDirectory.layerOf(to).orElse(new UUID(0, 0)))));
   }
 
-  /// Like [#updateDefinition(Runner)], unless the VM no longer exists.
+  /// Like [#updateDefinition(VmSession)], unless the VM no longer exists.
   public void updateDefinition(VmConnector connector) throws IOException {
-    try (Runner runner = connector.hypervisor(vm)) {
-      updateDefinition(runner);
+    try (VmSession session = connector.hypervisor(vm)) {
+      updateDefinition(session);
     } catch (VmGoneException _) {
       // It has no definition.
     }
@@ -347,16 +351,16 @@ public final class Handover {
     return Files.exists(file) && ImageUse.of(file).written();
   }
 
-  private boolean isLive(Runner runner) throws VmException {
-    return runner.vm().disks().stream().anyMatch(disk -> disk.file().equals(to));
+  private boolean isLive(VmSession session) throws VmException {
+    return session.vm().disks().stream().anyMatch(disk -> disk.file().equals(to));
   }
 
-  private boolean isDefined(Runner runner) throws VmException {
-    return isLive(runner) || isStored(runner);
+  private boolean isDefined(VmSession session) throws VmException {
+    return isLive(session) || isStored(session);
   }
 
-  private boolean isStored(Runner runner) throws VmException {
-    return runner.vm().references().stream().anyMatch(each -> each.disk().file().equals(to));
+  private boolean isStored(VmSession session) throws VmException {
+    return session.vm().references().stream().anyMatch(each -> each.disk().file().equals(to));
   }
 
   /// Waits for requests that an interrupted process has left with the hypervisor, cancels its block
@@ -373,10 +377,10 @@ public final class Handover {
       }
       return withoutVm();
     }
-    try (Runner runner = connector.hypervisor(vm)) {
-      Outcome outcome = inspect(runner);
+    try (VmSession session = connector.hypervisor(vm)) {
+      Outcome outcome = inspect(session);
       if (outcome == Outcome.SWITCHED && journal.phase() != Phase.SWITCHED) {
-        redirect(runner);
+        redirect(session);
       }
       if (hasBegunPivot()) {
         Phase phase =
@@ -388,9 +392,9 @@ public final class Handover {
         journal.store(phase, journal.owesResume());
       }
       if (journal.owesResume()) {
-        resume(runner);
+        resume(session);
       }
-      requireReleased(runner);
+      requireReleased(session);
       return outcome;
     } catch (VmGoneException e) {
       if (isWritten(to)) {
@@ -409,18 +413,18 @@ public final class Handover {
         || (sourceFence != null && hasBegunPivot() && Files.notExists(from));
   }
 
-  private Outcome inspect(Runner runner) throws IOException {
+  private Outcome inspect(VmSession session) throws IOException {
     if (isCommitted()) {
       return Outcome.SWITCHED;
     }
-    VmState state = runner.vm().state();
+    VmState state = session.vm().state();
     boolean mirrored = false;
     if (state != VmState.OFF) {
-      runner.vm().recover(List.of(), false);
-      mirrored = ownCopy(blockJobsOf(runner)) != null;
+      session.vm().recover(List.of(), false);
+      mirrored = ownCopy(blockJobsOf(session)) != null;
     }
-    requireAgreement(runner, doctor());
-    if (isDefined(runner)) {
+    requireAgreement(session, doctor());
+    if (isDefined(session)) {
       return Outcome.SWITCHED;
     }
     if (!hasBegunPivot() || mirrored || Files.notExists(to) || haveSameContent()) {
@@ -472,17 +476,17 @@ public final class Handover {
   }
 
   private String doctor() {
-    return "varve doctor %s --fix".formatted(journal.site().row().name());
+    return "varve doctor %s --fix".formatted(journal.poolDir().row().name());
   }
 
   /// Cancels a remaining block copy, and checks that a paused guest may be resumed.
   ///
   /// @param retry the command that completes the operation
   /// @throws BusyException if libvirt and QEMU disagree
-  public void requireAgreement(Runner runner, String retry) throws IOException {
-    if (runner.vm().state() != VmState.OFF) {
+  public void requireAgreement(VmSession session, String retry) throws IOException {
+    if (session.vm().state() != VmState.OFF) {
       try {
-        cancelCopy(blockJobsOf(runner));
+        cancelCopy(blockJobsOf(session));
       } catch (VmException e) {
         if (hasBegunPivot() && isWritten(to) && !(e instanceof NoAnswerException)) {
           throw disagreement(retry, e);
@@ -492,8 +496,8 @@ public final class Handover {
     }
     // A move within one file system gives a single file both names.
     if (!Fence.isSameFile(from, to)
-        && isWritten(isDefined(runner) ? from : to)
-        && !hasPivoted(runner)) {
+        && isWritten(isDefined(session) ? from : to)
+        && !hasPivoted(session)) {
       throw disagreement(retry, null);
     }
   }

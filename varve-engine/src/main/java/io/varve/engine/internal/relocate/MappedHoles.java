@@ -36,7 +36,7 @@ final class MappedHoles {
 
   /// Refuses the block copy of an active layer that has many.
   static void requireFew(Path active, String disk, String vm) throws IOException {
-    try (Qcow2Layer layer = LayerFiles.openToLook(active)) {
+    try (Qcow2Layer layer = LayerFiles.openToInspect(active)) {
       if (areMany(layer)) {
         throw new RefusedException(
             ProblemCode.VM_REFUSED,

@@ -19,8 +19,8 @@ import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.Fence;
 import io.varve.engine.internal.pool.LayerFiles;
 import io.varve.engine.internal.pool.LocalIntents;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.pool.PoolLocks;
-import io.varve.engine.internal.pool.PoolSite;
 import io.varve.engine.internal.pool.RenameMarkers;
 import io.varve.image.storage.Directories;
 import io.varve.image.storage.FileAccess;
@@ -81,7 +81,7 @@ public final class MoveFamily extends StepListOperation<MoveFamily.Moved> {
   }
 
   /// Moves it, under its lock in both pools.
-  public void move(PoolSite from, PoolSite to, DiskRow disk, List<Member> members)
+  public void move(PoolDirectory from, PoolDirectory to, DiskRow disk, List<Member> members)
       throws IOException {
     String vm = members.stream().map(Member::vm).filter(Objects::nonNull).findFirst().orElse(null);
     Moved it = new Moved(from.row().id(), to.row().id(), disk.id(), vm, members);
@@ -90,15 +90,15 @@ public final class MoveFamily extends StepListOperation<MoveFamily.Moved> {
 
   /// Recovers the interrupted moves to a pool. Returns true if there was one.
   ///
-  /// @param sites the pools to search for their intents
-  public boolean recoverMovesTo(PoolSite to, List<PoolSite> sites) throws IOException {
+  /// @param poolDirs the pools to search for their intents
+  public boolean recoverMovesTo(PoolDirectory to, List<PoolDirectory> poolDirs) throws IOException {
     boolean found = false;
-    for (PoolSite site : sites) {
-      for (IntentRow row : context.read(tx -> tx.intents(site.row().id()))) {
+    for (PoolDirectory poolDir : poolDirs) {
+      for (IntentRow row : context.read(tx -> tx.intents(poolDir.row().id()))) {
         if (isMoveTo(row, to.row().id())) {
-          try (PoolLocks.Held held = context.locks().tryExclusive(site, row.family())) {
+          try (PoolLocks.Held held = context.locks().tryExclusive(poolDir, row.family())) {
             if (held != null) {
-              journal.recover(site, row);
+              journal.recover(poolDir, row);
               found = true;
             }
           }
@@ -109,36 +109,36 @@ public final class MoveFamily extends StepListOperation<MoveFamily.Moved> {
   }
 
   @Override
-  public void recover(PoolSite site, Intent intent, boolean crashed) throws IOException {
+  public void recover(PoolDirectory poolDir, Intent intent, boolean crashed) throws IOException {
     UUID family = intent.family();
-    if (site.row().id().equals(intent.args().id("from"))) {
-      try (PoolLocks.Held _ = lock(site(intent.args().id("to")), family)) {
-        super.recover(site, intent, crashed);
+    if (poolDir.row().id().equals(intent.args().id("from"))) {
+      try (PoolLocks.Held _ = lock(poolDir(intent.args().id("to")), family)) {
+        super.recover(poolDir, intent, crashed);
       }
       return;
     }
-    PoolSite from = site(intent.args().id("from"));
-    for (IntentRow row : intents(from, family, site.row().id())) {
+    PoolDirectory from = poolDir(intent.args().id("from"));
+    for (IntentRow row : intents(from, family, poolDir.row().id())) {
       try (PoolLocks.Held _ = lock(from, family)) {
         journal.recover(from, row);
       }
     }
-    forgetIntent(site, family);
+    forgetIntent(poolDir, family);
   }
 
   @Override
   protected void list(Steps steps, Moved it) throws IOException {
-    if (steps.site().row().id().equals(it.from)) {
+    if (steps.poolDir().row().id().equals(it.from)) {
       listInSource(steps, it);
     }
   }
 
   private void listInSource(Steps steps, Moved it) throws IOException {
-    PoolSite to = site(it.to);
+    PoolDirectory to = poolDir(it.to);
     UUID family = steps.family();
     Fence target = Fence.of(to, family);
-    FamilyRows rows = FamilyRows.read(context, steps.site(), family);
-    StateMove states = new StateMove(context, steps.site(), target, rows.diskIds());
+    FamilyRows rows = FamilyRows.read(context, steps.poolDir(), family);
+    StateMove states = new StateMove(context, steps.poolDir(), target, rows.diskIds());
     List<ActiveLayerMove> active = new ArrayList<>();
     for (Member member : it.members) {
       active.add(new ActiveLayerMove(context, connector, steps.fence(), target, family, member));
@@ -147,8 +147,9 @@ public final class MoveFamily extends StepListOperation<MoveFamily.Moved> {
     steps.onRollback(null, () -> forgetIntent(to, family)).onRollback(null, states::undo);
     for (LayerRow layer : rows.frozen()) {
       steps
-          .step("copy", () -> copy(steps.site().file(layer), target, to.file(layer)))
-          .onRollback("undo", () -> deleteCopy(target, to.file(layer), steps.site().file(layer)));
+          .step("copy", () -> copy(steps.poolDir().file(layer), target, to.file(layer)))
+          .onRollback(
+              "undo", () -> deleteCopy(target, to.file(layer), steps.poolDir().file(layer)));
     }
     steps.step("states", states::copy).step(null, () -> Directories.flush(to.folder()));
     active.forEach(each -> steps.step("prepare", each::prepare).onRollback("undo", each::discard));
@@ -157,15 +158,15 @@ public final class MoveFamily extends StepListOperation<MoveFamily.Moved> {
       steps.step(null, each::prepare).step("switch", each::complete);
     }
     steps
-        .step("arrive", () -> arrive(steps.site(), target, rows))
+        .step("arrive", () -> arrive(steps.poolDir(), target, rows))
         .step("vms", () -> recordVms(rows, to))
         .step("unlink", states::complete);
     for (LayerRow layer : rows.frozen()) {
       steps.step(
-          "unlink", () -> deleteCopy(steps.fence(), steps.site().file(layer), to.file(layer)));
+          "unlink", () -> deleteCopy(steps.fence(), steps.poolDir().file(layer), to.file(layer)));
     }
     steps
-        .step(null, () -> Directories.flush(steps.site().folder()))
+        .step(null, () -> Directories.flush(steps.poolDir().folder()))
         .lost(rows.layers().stream().map(LayerRow::id).toList())
         .step("commit", () -> leave(steps, it, rows))
         .step(null, () -> forgetIntent(to, family));
@@ -187,9 +188,9 @@ public final class MoveFamily extends StepListOperation<MoveFamily.Moved> {
     return moved;
   }
 
-  private PoolSite site(UUID pool) throws IOException {
-    PoolSite site =
-        new PoolSite(
+  private PoolDirectory poolDir(UUID pool) throws IOException {
+    PoolDirectory poolDir =
+        new PoolDirectory(
             context
                 .read(tx -> tx.pool(pool))
                 .orElseThrow(() ->
@@ -197,12 +198,12 @@ public final class MoveFamily extends StepListOperation<MoveFamily.Moved> {
                         ProblemCode.BUSY,
                         "a move of the disk was interrupted, and its other pool is not available",
                         "Register that pool again with varve pool rescan, and repeat the move.")));
-    site.requirePresent();
-    return site;
+    poolDir.requirePresent();
+    return poolDir;
   }
 
   /// Does not wait, because another process may take the two locks in the other order.
-  private PoolLocks.Held lock(PoolSite other, UUID family) throws IOException {
+  private PoolLocks.Held lock(PoolDirectory other, UUID family) throws IOException {
     PoolLocks.Held held =
         Fence.isHeld(other, family)
             ? PoolLocks.nothing()
@@ -217,8 +218,8 @@ public final class MoveFamily extends StepListOperation<MoveFamily.Moved> {
   }
 
   /// The intents in one pool of a move to the pool `to`.
-  private List<IntentRow> intents(PoolSite site, UUID family, UUID to) {
-    return context.read(tx -> tx.intents(site.row().id(), family)).stream()
+  private List<IntentRow> intents(PoolDirectory poolDir, UUID family, UUID to) {
+    return context.read(tx -> tx.intents(poolDir.row().id(), family)).stream()
         .filter(row -> isMoveTo(row, to))
         .toList();
   }
@@ -227,7 +228,7 @@ public final class MoveFamily extends StepListOperation<MoveFamily.Moved> {
     return row.verb().equals(NAME) && pool.equals(Args.decode(row.args()).id("to"));
   }
 
-  private void forgetIntent(PoolSite target, UUID family) {
+  private void forgetIntent(PoolDirectory target, UUID family) {
     for (IntentRow row : intents(target, family, target.row().id())) {
       context.write(tx -> tx.deleteIntent(row.id()));
       new LocalIntents(context.config().home()).forget(row.id());
@@ -241,7 +242,7 @@ public final class MoveFamily extends StepListOperation<MoveFamily.Moved> {
     }
   }
 
-  private void arrive(PoolSite from, Fence target, FamilyRows rows) throws IOException {
+  private void arrive(PoolDirectory from, Fence target, FamilyRows rows) throws IOException {
     for (UUID disk : rows.diskIds()) {
       String name = RenameMarkers.of(from, disk).orElse(null);
       if (name != null) {
@@ -249,11 +250,12 @@ public final class MoveFamily extends StepListOperation<MoveFamily.Moved> {
       }
     }
     ChecksumTransfer.run(context, from, target, rows.frozen());
-    FamilyRows.only(context, target.site()).write(tx -> rows.insert(tx, target.site().row().id()));
+    FamilyRows.only(context, target.poolDir())
+        .write(tx -> rows.insert(tx, target.poolDir().row().id()));
   }
 
   /// A VM without a stored definition is known only by its recorded disks.
-  private void recordVms(FamilyRows rows, PoolSite to) throws IOException {
+  private void recordVms(FamilyRows rows, PoolDirectory to) throws IOException {
     Map<UUID, String> moved = new HashMap<>();
     rows.disks().forEach(disk -> moved.put(disk.id(), to.row().name() + "/" + disk.name()));
     for (RegisteredVm vm : connector.catalog().all()) {
@@ -272,8 +274,8 @@ public final class MoveFamily extends StepListOperation<MoveFamily.Moved> {
     for (UUID disk : rows.diskIds()) {
       RenameMarkers.forget(steps.fence(), disk);
     }
-    List<IntentRow> intents = intents(steps.site(), steps.family(), it.to);
-    FamilyRows.only(context, steps.site())
+    List<IntentRow> intents = intents(steps.poolDir(), steps.family(), it.to);
+    FamilyRows.only(context, steps.poolDir())
         .write(tx -> {
           rows.delete(tx, it.from);
           intents.forEach(row -> tx.deleteIntent(row.id()));

@@ -13,18 +13,19 @@ import io.varve.engine.internal.guard.NextStartGuard;
 import io.varve.engine.internal.job.OperationRunner;
 import io.varve.engine.internal.lifecycle.RestoreRow;
 import io.varve.engine.internal.machine.RegisteredVm;
-import io.varve.engine.internal.machine.Runner;
 import io.varve.engine.internal.machine.VmCatalog;
 import io.varve.engine.internal.machine.VmConnector;
+import io.varve.engine.internal.machine.VmSession;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.LayerFiles;
-import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.pool.UnknownReaders;
 import io.varve.engine.internal.state.SavedVmState;
 import io.varve.engine.internal.state.StateFolder;
 import io.varve.engine.internal.tree.Family;
 import io.varve.engine.internal.tree.OwnFiles;
 import io.varve.engine.internal.tree.Policy;
+import io.varve.engine.internal.tree.ResolvedDisk;
 import io.varve.engine.internal.tree.Resolver;
 import io.varve.engine.model.Relocation;
 import io.varve.engine.policy.Verb;
@@ -55,8 +56,8 @@ final class MovePlan {
   private final OperationRunner operations;
   private final VmConnector connector;
   private final Context context;
-  private final PoolSite from;
-  private final PoolSite to;
+  private final PoolDirectory from;
+  private final PoolDirectory to;
   private final UUID family;
   private final FamilyRows rows;
   private final Map<UUID, MoveFamily.Member> members = new LinkedHashMap<>();
@@ -66,13 +67,13 @@ final class MovePlan {
       Resolver resolver,
       OperationRunner operations,
       VmConnector connector,
-      Resolver.Found found,
-      PoolSite to) {
+      ResolvedDisk found,
+      PoolDirectory to) {
     this.resolver = resolver;
     this.operations = operations;
     this.connector = connector;
     this.context = context;
-    this.from = found.site();
+    this.from = found.poolDir();
     this.to = to;
     this.family = found.disk().family();
     this.rows = FamilyRows.read(context, from, family);
@@ -90,7 +91,7 @@ final class MovePlan {
   }
 
   private String address(DiskRow disk) {
-    return new Resolver.Found(from, disk).address();
+    return new ResolvedDisk(from, disk).address();
   }
 
   /// @param wanted the ids of the disks that the user named
@@ -144,7 +145,7 @@ final class MovePlan {
     }
   }
 
-  static AlreadyExistsException nameTaken(PoolSite pool, String name, String moving) {
+  static AlreadyExistsException nameTaken(PoolDirectory pool, String name, String moving) {
     return new AlreadyExistsException(
         ProblemCode.DISK_EXISTS,
         "pool '%s' would have two disks named '%s'".formatted(pool.row().name(), name),
@@ -165,7 +166,7 @@ final class MovePlan {
 
   private void requireFiles() throws IOException {
     for (LayerRow layer : rows.layers()) {
-      try (Qcow2Layer open = LayerFiles.openToLook(from.file(layer))) {
+      try (Qcow2Layer open = LayerFiles.openToInspect(from.file(layer))) {
         LayerFiles.requireLayer(open, layer.id());
       }
       if (Files.exists(to.file(layer))) {
@@ -183,8 +184,8 @@ final class MovePlan {
     for (RegisteredVm vm : catalog.all()) {
       boolean had = rows.disks().stream().anyMatch(disk -> catalog.had(vm, disk.id()));
       if (had || vm.hasDefinition()) {
-        try (Runner runner = connector.hypervisor(vm.name())) {
-          findDevices(runner);
+        try (VmSession session = connector.hypervisor(vm.name())) {
+          findDevices(session);
         } catch (VmGoneException _) {
           // It is off, and has no definition to update.
         } catch (VmException e) {
@@ -197,16 +198,16 @@ final class MovePlan {
     }
   }
 
-  private void findDevices(Runner runner) throws IOException {
-    for (ServedDisk served : runner.vm().served()) {
+  private void findDevices(VmSession session) throws IOException {
+    for (ServedDisk served : session.vm().served()) {
       if (rows.disks().stream()
           .anyMatch(disk -> List.of(disk.name(), address(disk)).contains(served.name()))) {
         throw served(
-            served.name(), "varve detach %s --vm %s".formatted(served.name(), runner.name()));
+            served.name(), "varve detach %s --vm %s".formatted(served.name(), session.name()));
       }
     }
-    List<VmDisk> devices = new ArrayList<>(runner.vm().disks());
-    runner.vm().references().forEach(reference -> devices.add(reference.disk()));
+    List<VmDisk> devices = new ArrayList<>(session.vm().disks());
+    session.vm().references().forEach(reference -> devices.add(reference.disk()));
     for (VmDisk device : devices) {
       LayerRow layer = new OwnFiles(context).layer(device.file());
       if (layer == null || !layer.family().equals(family)) {
@@ -214,33 +215,33 @@ final class MovePlan {
       }
       MoveFamily.Member known = members.get(layer.id());
       MoveFamily.Member found =
-          new MoveFamily.Member(layer.id(), runner.name(), device.device(), device.file());
+          new MoveFamily.Member(layer.id(), session.name(), device.device(), device.file());
       if (known == null || !device.writable() || (known.vm() != null && !known.equals(found))) {
-        throw cannotFollow(runner, device, "read-only, a snapshot, or shared with another device");
+        throw cannotFollow(session, device, "read-only, a snapshot, or shared with another device");
       }
-      NextStartGuard.requireNotSavedToFile(runner);
+      NextStartGuard.requireNotSavedToFile(session);
       if (ImageUse.of(from.file(layer)).written()) {
-        requireBlockCopy(runner, device);
+        requireBlockCopy(session, device);
       }
       members.put(layer.id(), found);
     }
   }
 
-  private static void requireBlockCopy(Runner runner, VmDisk device) throws VmException {
-    for (VmStorage.Drive drive : Handover.storageOf(runner).drives()) {
+  private static void requireBlockCopy(VmSession session, VmDisk device) throws VmException {
+    for (VmStorage.Drive drive : Handover.storageOf(session).drives()) {
       String obstacle = drive.obstacle();
       if (obstacle != null && drive.disk().device().equals(device.device())) {
-        throw cannotFollow(runner, device, obstacle);
+        throw cannotFollow(session, device, obstacle);
       }
     }
-    Handover.requireCopyable(runner, device.device());
+    Handover.requireCopyable(session, device.device());
   }
 
-  private static RefusedException cannotFollow(Runner runner, VmDisk device, String why) {
+  private static RefusedException cannotFollow(VmSession session, VmDisk device, String why) {
     return new RefusedException(
         ProblemCode.VM_REFUSED,
         "%s of VM '%s' cannot follow %s to another pool (%s)"
-            .formatted(device.device(), runner.name(), device.file(), why),
+            .formatted(device.device(), session.name(), device.file(), why),
         why.equals(VmStorage.Drive.NOT_STORED)
             ? "Add it there first: virsh attach-disk --config."
             : "Remove the device from the VM first.");
@@ -254,14 +255,14 @@ final class MovePlan {
   }
 
   private Relocation.Disk check(DiskRow disk) throws IOException {
-    operations.requireNameUnused(new Resolver.Found(from, disk));
+    operations.requireNameUnused(new ResolvedDisk(from, disk));
     RestoreRow.requireComplete(context, disk);
     RestoreRow.requireUnclaimed(context, to.row().id(), disk.name());
     if (ExportConfig.read(context.config().home()).words().contains(address(disk))) {
       throw served(address(disk), "varve detach " + address(disk));
     }
     MoveFamily.Member member = Objects.requireNonNull(members.get(disk.activeLayer()));
-    Path active = from.file(PoolSite.fileName(disk.activeLayer()));
+    Path active = from.file(PoolDirectory.fileName(disk.activeLayer()));
     if (member.vm() == null) {
       LayerFiles.requireUnwritten(active);
     }
@@ -279,7 +280,7 @@ final class MovePlan {
               || (disk.equals(rows.disks().getFirst())
                   && rows.disks().stream().noneMatch(each -> each.id().equals(layer.disk())));
       if (own && (copied || (running && layer.id().equals(disk.activeLayer())))) {
-        try (Qcow2Layer open = LayerFiles.openToLook(from.file(layer))) {
+        try (Qcow2Layer open = LayerFiles.openToInspect(from.file(layer))) {
           bytes += open.storage().allocatedBytes();
         }
       }

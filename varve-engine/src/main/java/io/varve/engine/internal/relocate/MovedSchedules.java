@@ -6,8 +6,8 @@ import io.varve.engine.internal.lifecycle.ScheduleRow;
 import io.varve.engine.internal.machine.VmCatalog;
 import io.varve.engine.internal.machine.VmMembership;
 import io.varve.engine.internal.pool.Context;
-import io.varve.engine.internal.pool.PoolSite;
-import io.varve.engine.internal.tree.Resolver;
+import io.varve.engine.internal.pool.PoolDirectory;
+import io.varve.engine.internal.tree.ResolvedDisk;
 import java.io.IOException;
 import java.util.List;
 import java.util.UUID;
@@ -15,7 +15,7 @@ import org.jspecify.annotations.Nullable;
 
 /// Keeps a VM scheduled if it leaves a pool that has a schedule for one that has none. The schedule
 /// is copied before the move, so that an interruption leaves no gap.
-record MovedSchedules(Context context, PoolSite to) {
+record MovedSchedules(Context context, PoolDirectory to) {
   private @Nullable String rule(UUID pool, UUID subject) {
     return context
         .read(tx -> ScheduleRow.ROWS.in(tx, pool).get(subject))
@@ -36,9 +36,9 @@ record MovedSchedules(Context context, PoolSite to) {
   }
 
   /// @param vm null unless these are all disks of that VM
-  void keep(@Nullable String vm, List<Resolver.Found> disks) throws IOException {
+  void keep(@Nullable String vm, List<ResolvedDisk> disks) throws IOException {
     boolean onePool = disks.stream().map(each -> each.disk().pool()).distinct().count() == 1;
-    for (Resolver.Found found : disks) {
+    for (ResolvedDisk found : disks) {
       DiskRow disk = found.disk();
       String rule = needed(disk);
       if (rule != null && vm != null && onePool) {

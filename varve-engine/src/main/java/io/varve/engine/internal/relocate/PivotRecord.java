@@ -4,7 +4,7 @@ package io.varve.engine.internal.relocate;
 import io.varve.engine.catalog.IntentRow;
 import io.varve.engine.internal.journal.Args;
 import io.varve.engine.internal.pool.Context;
-import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.PoolDirectory;
 import java.util.Objects;
 import java.util.UUID;
 import org.jspecify.annotations.Nullable;
@@ -13,7 +13,7 @@ import org.jspecify.annotations.Nullable;
 /// The caller holds the family's lock.
 ///
 /// @param key distinguishes the devices of one operation
-record PivotRecord(Context context, PoolSite site, UUID family, String key) {
+record PivotRecord(Context context, PoolDirectory poolDir, UUID family, String key) {
   /// The journal stores these names.
   enum Phase {
     /// The guest has only used the old file. Earlier releases recorded nothing.
@@ -35,9 +35,9 @@ record PivotRecord(Context context, PoolSite site, UUID family, String key) {
   }
 
   void store(Phase phase, boolean owesResume) {
-    FamilyRows.only(context, site)
+    FamilyRows.only(context, poolDir)
         .write(tx -> {
-          for (IntentRow row : tx.intents(site.row().id(), family)) {
+          for (IntentRow row : tx.intents(poolDir.row().id(), family)) {
             Args args =
                 Args.decode(row.args())
                     .with(key + ".phase", phase)
@@ -49,7 +49,7 @@ record PivotRecord(Context context, PoolSite site, UUID family, String key) {
   }
 
   private @Nullable String value(String suffix) {
-    return context.read(tx -> tx.intents(site.row().id(), family)).stream()
+    return context.read(tx -> tx.intents(poolDir.row().id(), family)).stream()
         .map(row -> Args.decode(row.args()).textOrNull(key + suffix))
         .filter(Objects::nonNull)
         .findFirst()

@@ -6,14 +6,14 @@ import io.varve.engine.internal.disk.MakeDisk;
 import io.varve.engine.internal.journal.Journal;
 import io.varve.engine.internal.journal.StepListOperation;
 import io.varve.engine.internal.journal.Steps;
-import io.varve.engine.internal.machine.Runner;
 import io.varve.engine.internal.machine.VmConnector;
+import io.varve.engine.internal.machine.VmSession;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.Fence;
 import io.varve.engine.internal.pool.LayerFiles;
 import io.varve.engine.internal.pool.Ownership;
-import io.varve.engine.internal.pool.PoolSite;
-import io.varve.engine.internal.tree.Resolver;
+import io.varve.engine.internal.pool.PoolDirectory;
+import io.varve.engine.internal.tree.ResolvedDisk;
 import io.varve.engine.vm.VmDisk;
 import io.varve.image.Layer;
 import io.varve.image.chain.Chain;
@@ -40,8 +40,8 @@ public final class ReleaseDisks extends StepListOperation<ReleaseDisks.Released>
   /// @param from the disk's active layer
   /// @param temporary beside `file`
   record Released(UUID disk, String vm, String device, Path from, Path file, Path temporary) {
-    private Handover handover(Context context, PoolSite site, UUID family) {
-      return new Handover(context, site, family, new Handover.Device(vm, device, from, file));
+    private Handover handover(Context context, PoolDirectory poolDir, UUID family) {
+      return new Handover(context, poolDir, family, new Handover.Device(vm, device, from, file));
     }
   }
 
@@ -50,7 +50,7 @@ public final class ReleaseDisks extends StepListOperation<ReleaseDisks.Released>
   /// @param content the disk, opened so that a VM which is off cannot start
   /// @param running the VM has it open
   public record Item(
-      Resolver.Found found, VmDisk device, Chain content, Path file, boolean running) {}
+      ResolvedDisk found, VmDisk device, Chain content, Path file, boolean running) {}
 
   private final VmConnector connector;
 
@@ -66,20 +66,20 @@ public final class ReleaseDisks extends StepListOperation<ReleaseDisks.Released>
 
   /// Releases them, under the locks of their families. No device is switched before all files are
   /// complete.
-  public void release(Runner runner, List<Item> items) throws IOException {
-    List<Released> all = items.stream().map(item -> intent(runner, item)).toList();
+  public void release(VmSession session, List<Item> items) throws IOException {
+    List<Released> all = items.stream().map(item -> intent(session, item)).toList();
     List<Journal.Part> parts = new ArrayList<>();
     List<Handover> handovers = new ArrayList<>();
     for (int i = 0; i < all.size(); i++) {
-      Resolver.Found found = items.get(i).found;
-      parts.add(part(found.site(), found.disk().family(), all.get(i)));
-      handovers.add(all.get(i).handover(context, found.site(), found.disk().family()));
+      ResolvedDisk found = items.get(i).found;
+      parts.add(part(found.poolDir(), found.disk().family(), all.get(i)));
+      handovers.add(all.get(i).handover(context, found.poolDir(), found.disk().family()));
     }
     runAll(
         this,
         parts,
         first -> {
-          first.onFailure(runner::close);
+          first.onFailure(session::close);
           for (int i = 0; i < all.size(); i++) {
             Released it = all.get(i);
             Handover handover = handovers.get(i);
@@ -87,23 +87,24 @@ public final class ReleaseDisks extends StepListOperation<ReleaseDisks.Released>
             boolean running = items.get(i).running;
             first.step("fill", () -> fill(it, content, running));
             if (running) {
-              first.step("mirror", () -> handover.copy(runner, isPrefilled(content)));
+              first.step("mirror", () -> handover.copy(session, isPrefilled(content)));
             }
           }
           for (int i = 0; i < all.size(); i++) {
             Handover handover = handovers.get(i);
             boolean running = items.get(i).running;
-            first.step("switch", () -> handover.complete(runner, running));
+            first.step("switch", () -> handover.complete(session, running));
           }
-          first.step(null, runner::close);
+          first.step(null, session::close);
         });
   }
 
-  private Released intent(Runner runner, Item item) {
-    Path temporary = item.file.resolveSibling(".varve-" + context.newId() + PoolSite.UNFINISHED);
+  private Released intent(VmSession session, Item item) {
+    Path temporary =
+        item.file.resolveSibling(".varve-" + context.newId() + PoolDirectory.UNFINISHED);
     return new Released(
         item.found.disk().id(),
-        runner.name(),
+        session.name(),
         item.device.device(),
         item.device.file(),
         item.file,
@@ -142,7 +143,7 @@ public final class ReleaseDisks extends StepListOperation<ReleaseDisks.Released>
 
   @Override
   protected void list(Steps steps, Released it) {
-    Handover handover = it.handover(context, steps.site(), steps.family());
+    Handover handover = it.handover(context, steps.poolDir(), steps.family());
     AtomicReference<Handover.Outcome> found = new AtomicReference<>(Handover.Outcome.SWITCHED);
     steps
         .beforeRecovery(() -> found.set(handover.settle(connector)))

@@ -14,7 +14,7 @@ import io.varve.engine.internal.machine.VmConnector;
 import io.varve.engine.internal.machine.VmDisks;
 import io.varve.engine.internal.machine.VmProtection;
 import io.varve.engine.internal.pool.Context;
-import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.pool.Problems;
 import io.varve.engine.internal.tree.Resolver;
 import io.varve.engine.model.Relocation;
@@ -100,16 +100,16 @@ public record RelocationsImpl(
   }
 
   /// @throws RefusedException if the pool is on external storage
-  static PoolSite virtualPool(Resolver resolver, String name) throws IOException {
-    PoolSite site = resolver.pool(name);
-    if (!site.virtual()) {
+  static PoolDirectory virtualPool(Resolver resolver, String name) throws IOException {
+    PoolDirectory poolDir = resolver.pool(name);
+    if (!poolDir.virtual()) {
       throw new RefusedException(
           ProblemCode.NOT_ALLOWED_HERE,
           "pool '%s' is on external storage, where each disk is a single image".formatted(name),
           "Use a pool on virtual storage. To copy the content of a disk: varve clone full.");
     }
-    site.requirePresent();
-    return site;
+    poolDir.requirePresent();
+    return poolDir;
   }
 
   /// Recovers the interrupted operations of a VM. A dry run refuses instead, since the plan depends

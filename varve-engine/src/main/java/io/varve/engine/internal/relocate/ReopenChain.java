@@ -10,15 +10,15 @@ import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.internal.journal.Journal;
 import io.varve.engine.internal.journal.StepListOperation;
 import io.varve.engine.internal.journal.Steps;
-import io.varve.engine.internal.machine.Runner;
 import io.varve.engine.internal.machine.VmConnector;
+import io.varve.engine.internal.machine.VmSession;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.FreeSpaceGuard;
 import io.varve.engine.internal.pool.LayerFiles;
-import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.pool.SetAside;
 import io.varve.engine.internal.tree.Layers;
-import io.varve.engine.internal.tree.Resolver;
+import io.varve.engine.internal.tree.ResolvedDisk;
 import io.varve.engine.vm.VmStorage;
 import io.varve.image.op.Progress;
 import io.varve.image.qcow2.Qcow2Layer;
@@ -49,31 +49,31 @@ public final class ReopenChain extends StepListOperation<ReopenChain.Reopened> {
   }
 
   /// The caller holds the family's lock, and has called [#requirePossible].
-  public void reopen(Runner runner, Resolver.Found found, String device) throws IOException {
-    PoolSite site = found.site();
+  public void reopen(VmSession session, ResolvedDisk found, String device) throws IOException {
+    PoolDirectory poolDir = found.poolDir();
     DiskRow disk = found.disk();
-    Path active = site.file(Layers.active(context, disk));
-    FreeSpaceGuard space = FreeSpaceGuard.in(context, site.folder());
+    Path active = poolDir.file(Layers.active(context, disk));
+    FreeSpaceGuard space = FreeSpaceGuard.in(context, poolDir.folder());
     // It frees more than it takes, so it may use the reserve.
     new FreeSpaceGuard(space.folder(), space.free(), 0)
         .require("a copy of the active layer", Files.size(active));
     Reopened it =
-        new Reopened(disk.id(), disk.activeLayer(), context.newId(), runner.name(), device);
+        new Reopened(disk.id(), disk.activeLayer(), context.newId(), session.name(), device);
     run(
-        site,
+        poolDir,
         disk.family(),
         it,
         steps -> {
           Handover handover = handover(steps, it);
           steps
-              .onFailure(runner::close)
+              .onFailure(session::close)
               .step(
                   "sibling",
                   () ->
                       CopyTarget.create(
                           steps.fence(), steps.file(it.next), it.next, active, it.layer))
-              .step("copy", () -> handover.copy(runner, true, bounded(disk, Files.size(active))))
-              .step("switch", () -> handover.complete(runner, true));
+              .step("copy", () -> handover.copy(session, true, bounded(disk, Files.size(active))))
+              .step("switch", () -> handover.complete(session, true));
         });
   }
 
@@ -92,8 +92,9 @@ public final class ReopenChain extends StepListOperation<ReopenChain.Reopened> {
   }
 
   /// @throws BusyException if the disk cannot be switched safely now
-  public static void requirePossible(Runner runner, String device, Path active) throws IOException {
-    VmStorage storage = Objects.requireNonNull(runner.vm().storage());
+  public static void requirePossible(VmSession session, String device, Path active)
+      throws IOException {
+    VmStorage storage = Objects.requireNonNull(session.vm().storage());
     for (VmStorage.Drive drive : storage.drives()) {
       String name = drive.disk().device();
       String obstacle = drive.obstacle();
@@ -118,7 +119,7 @@ public final class ReopenChain extends StepListOperation<ReopenChain.Reopened> {
           device + " " + unsupported,
           "The space returns when the VM is shut down.");
     }
-    try (Qcow2Layer layer = LayerFiles.openToLook(active)) {
+    try (Qcow2Layer layer = LayerFiles.openToInspect(active)) {
       if (layer.info().snapshots() > 0) {
         throw new BusyException(
             ProblemCode.BUSY,
@@ -131,7 +132,7 @@ public final class ReopenChain extends StepListOperation<ReopenChain.Reopened> {
   private Handover handover(Steps steps, Reopened it) {
     return new Handover(
         context,
-        steps.site(),
+        steps.poolDir(),
         steps.family(),
         new Handover.Device(it.vm, it.device, steps.file(it.layer), steps.file(it.next)),
         steps.fence());
@@ -151,7 +152,7 @@ public final class ReopenChain extends StepListOperation<ReopenChain.Reopened> {
               if (found.get().mayHaveWrittenTarget()
                   && handover.hasBegunPivot()
                   && Files.exists(next)) {
-                new SetAside(steps.site()).take(next);
+                new SetAside(steps.poolDir()).take(next);
               }
               LayerFiles.undo(steps.fence(), next);
             })
@@ -173,7 +174,7 @@ public final class ReopenChain extends StepListOperation<ReopenChain.Reopened> {
             old.disk(),
             old.parent(),
             old.role(),
-            PoolSite.fileName(it.next),
+            PoolDirectory.fileName(it.next),
             old.createdMillis(),
             0,
             0));

@@ -6,7 +6,7 @@ import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.Fence;
 import io.varve.engine.internal.pool.LayerFiles;
 import io.varve.engine.internal.pool.Ownership;
-import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.state.SavedVmState;
 import io.varve.engine.internal.state.StateFolder;
 import io.varve.engine.internal.state.StateRecord;
@@ -25,13 +25,13 @@ import java.util.UUID;
 /// records the pool of each disk. Every method is idempotent.
 ///
 /// @param disks the ids of the family's disks
-record StateMove(Context context, PoolSite from, Fence to, Set<UUID> disks) {
+record StateMove(Context context, PoolDirectory from, Fence to, Set<UUID> disks) {
   private StateFolder source() {
     return StateFolder.of(context, from);
   }
 
   private StateFolder target() {
-    return StateFolder.of(context, to.site());
+    return StateFolder.of(context, to.poolDir());
   }
 
   private List<SavedVmState> moving() throws IOException {
@@ -39,7 +39,7 @@ record StateMove(Context context, PoolSite from, Fence to, Set<UUID> disks) {
   }
 
   private StateRecord moved(SavedVmState state) {
-    return state.record().withPool(disks, to.site().row().id());
+    return state.record().withPool(disks, to.poolDir().row().id());
   }
 
   void copy() throws IOException {
@@ -76,7 +76,7 @@ record StateMove(Context context, PoolSite from, Fence to, Set<UUID> disks) {
       source().discard(state.record().id());
     }
     for (PoolRow pool : context.respondingPools()) {
-      StateFolder folder = StateFolder.of(context, new PoolSite(pool));
+      StateFolder folder = StateFolder.of(context, new PoolDirectory(pool));
       for (SavedVmState state : folder.all()) {
         if (!moved(state).equals(state.record())) {
           folder.update(moved(state));

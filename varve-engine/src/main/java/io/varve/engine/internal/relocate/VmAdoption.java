@@ -11,18 +11,19 @@ import io.varve.engine.Vms;
 import io.varve.engine.internal.job.OperationRunner;
 import io.varve.engine.internal.journal.Journal;
 import io.varve.engine.internal.machine.RegisteredVm;
-import io.varve.engine.internal.machine.Runner;
 import io.varve.engine.internal.machine.VmConnector;
 import io.varve.engine.internal.machine.VmDisks;
+import io.varve.engine.internal.machine.VmSession;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.Fence;
-import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.state.StateFolder;
 import io.varve.engine.internal.state.StateRecord;
 import io.varve.engine.internal.state.VmStateWriter;
 import io.varve.engine.internal.tree.FreeNames;
 import io.varve.engine.internal.tree.Layers;
 import io.varve.engine.internal.tree.OwnFiles;
+import io.varve.engine.internal.tree.ResolvedDisk;
 import io.varve.engine.internal.tree.Resolver;
 import io.varve.engine.model.Consistency;
 import io.varve.engine.model.Relocation;
@@ -52,13 +53,13 @@ record VmAdoption(
     VmAdoptSpec spec) {
 
   Relocation run() throws IOException {
-    PoolSite site = RelocationsImpl.virtualPool(resolver, spec.pool());
+    PoolDirectory poolDir = RelocationsImpl.virtualPool(resolver, spec.pool());
     VmConnector.requireAddress(spec.address());
     RegisteredVm known;
     String name;
-    try (Runner runner = connect(spec.address())) {
-      Handover.storageOf(runner);
-      VmIdentity identity = Objects.requireNonNull(runner.vm().identity());
+    try (VmSession session = connect(spec.address())) {
+      Handover.storageOf(session);
+      VmIdentity identity = Objects.requireNonNull(session.vm().identity());
       known = registered(identity);
       name = name(known, identity);
     }
@@ -66,16 +67,16 @@ record VmAdoption(
       RelocationsImpl.requireFinished(vmDisks, name, spec.dryRun());
     }
     boolean registered = false;
-    try (VmScan scan = new VmScan(context, site, spec)) {
-      try (Runner runner = connect(name)) {
-        scan.scan(runner);
+    try (VmScan scan = new VmScan(context, poolDir, spec)) {
+      try (VmSession session = connect(name)) {
+        scan.scan(session);
       }
       if (spec.dryRun()) {
         return scan.report(name, false);
       }
       if (scan.hasPreallocated()) {
-        try (Runner runner = connect(name)) {
-          scan.freezePreallocated(runner);
+        try (VmSession session = connect(name)) {
+          scan.freezePreallocated(session);
         }
       } else {
         if (known == null) {
@@ -83,7 +84,7 @@ record VmAdoption(
           registered = true;
         }
         if (!scan.families().isEmpty()) {
-          adopt(site, name, scan, scan.families());
+          adopt(poolDir, name, scan, scan.families());
         }
         finish(name, scan);
         return scan.report(name, true);
@@ -110,7 +111,7 @@ record VmAdoption(
         .orElse(null);
   }
 
-  private Runner connect(String name) throws IOException {
+  private VmSession connect(String name) throws IOException {
     try {
       return VmConnector.hypervisor(name, spec.address());
     } catch (VmGoneException e) {
@@ -146,24 +147,25 @@ record VmAdoption(
   }
 
   /// Locks the new families one by one, and then adopts.
-  private boolean adopt(PoolSite site, String name, VmScan scan, List<UUID> unlocked)
+  private boolean adopt(PoolDirectory poolDir, String name, VmScan scan, List<UUID> unlocked)
       throws IOException {
     if (!unlocked.isEmpty()) {
       List<UUID> rest = unlocked.subList(1, unlocked.size());
-      return operations.inPool(site, unlocked.getFirst(), () -> adopt(site, name, scan, rest));
+      return operations.inPool(
+          poolDir, unlocked.getFirst(), () -> adopt(poolDir, name, scan, rest));
     }
-    try (Runner runner = connector.hypervisor(name)) {
-      new AdoptVmDisks(context, journal, connector).adopt(site, runner, scan);
+    try (VmSession session = connector.hypervisor(name)) {
+      new AdoptVmDisks(context, journal, connector).adopt(poolDir, session, scan);
     }
     return true;
   }
 
   private void finish(String name, VmScan scan) throws IOException {
-    Map<String, Resolver.Found> disks = new LinkedHashMap<>();
-    try (Runner runner = connector.hypervisor(name)) {
-      vmDisks.recordDisks(vmDisks.read(runner));
-      for (VmDisk device : runner.vm().disks()) {
-        Resolver.Found found = new OwnFiles(context).disk(device.file());
+    Map<String, ResolvedDisk> disks = new LinkedHashMap<>();
+    try (VmSession session = connector.hypervisor(name)) {
+      vmDisks.recordDisks(vmDisks.read(session));
+      for (VmDisk device : session.vm().disks()) {
+        ResolvedDisk found = new OwnFiles(context).disk(device.file());
         if (found != null) {
           disks.put(device.device(), found);
         }
@@ -172,17 +174,17 @@ record VmAdoption(
     operations.onDisks(
         disks.values().stream().map(disk -> DiskAddress.parse(disk.address())).toList(),
         _ -> {
-          try (Runner runner = connector.hypervisor(name)) {
-            new ForeignSnapshots(Handover.storageOf(runner).snapshots())
-                .takeOver(context, runner, disks);
-            saveState(runner, scan, disks);
+          try (VmSession session = connector.hypervisor(name)) {
+            new ForeignSnapshots(Handover.storageOf(session).snapshots())
+                .takeOver(context, session, disks);
+            saveState(session, scan, disks);
           }
           return true;
         });
   }
 
   /// Makes `@adopted` a VM snapshot, if one switch has taken it on all disks.
-  private void saveState(Runner runner, VmScan scan, Map<String, Resolver.Found> disks)
+  private void saveState(VmSession session, VmScan scan, Map<String, ResolvedDisk> disks)
       throws IOException {
     List<VmDiskPlan> plans = scan.items().stream().map(VmScan.Item::plan).toList();
     if (plans.isEmpty()
@@ -190,7 +192,7 @@ record VmAdoption(
         || plans.stream().anyMatch(VmDiskPlan::mirrored)) {
       return;
     }
-    Resolver.Found first = disks.values().iterator().next();
+    ResolvedDisk first = disks.values().iterator().next();
     List<StateRecord.Member> members =
         plans.stream()
             .map(plan ->
@@ -202,24 +204,24 @@ record VmAdoption(
     StateRecord record =
         new StateRecord(
             context.newId(),
-            runner.name(),
+            session.name(),
             snapshot.snapshot(),
             snapshot.when(),
             level,
             null,
-            runner.vm().program(),
+            session.vm().program(),
             members,
             List.of(),
-            connector.catalog().id(runner.name()).orElse(null));
+            connector.catalog().id(session.name()).orElse(null));
     VmStateWriter state =
         VmStateWriter.begin(
-            StateFolder.of(context, first.site())
-                .stagedIn(Fence.of(first.site(), first.disk().family())),
+            StateFolder.of(context, first.poolDir())
+                .stagedIn(Fence.of(first.poolDir(), first.disk().family())),
             record,
-            runner.vm(),
+            session.vm(),
             true,
-            first.site().file(Layers.active(context, first.disk())));
-    state.seal(level, runner.vm()::files);
+            first.poolDir().file(Layers.active(context, first.disk())));
+    state.seal(level, session.vm()::files);
     state.complete();
     state.troubles().forEach(context.config().progress()::warning);
   }

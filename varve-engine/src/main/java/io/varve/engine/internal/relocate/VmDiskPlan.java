@@ -2,7 +2,7 @@
 package io.varve.engine.internal.relocate;
 
 import io.varve.engine.internal.pool.Context;
-import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.image.qcow2.format.VarveIdentity;
 import java.nio.file.Path;
 import java.util.List;
@@ -68,11 +68,11 @@ record VmDiskPlan(
         .asSnapshot(layer.snapshot, layer.snapshotId, layer.when);
   }
 
-  Handover handover(Context context, PoolSite site) {
+  Handover handover(Context context, PoolDirectory poolDir) {
     return new Handover(
         context,
-        site,
+        poolDir,
         family(),
-        new Handover.Device(vm, device, source, site.file(PoolSite.fileName(active))));
+        new Handover.Device(vm, device, source, poolDir.file(PoolDirectory.fileName(active))));
   }
 }

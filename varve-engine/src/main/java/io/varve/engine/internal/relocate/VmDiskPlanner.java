@@ -4,7 +4,7 @@ package io.varve.engine.internal.relocate;
 import static java.nio.file.attribute.PosixFilePermission.OWNER_WRITE;
 
 import io.varve.engine.internal.pool.Context;
-import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.tree.FreeNames;
 import io.varve.engine.vm.VmDisk;
 import io.varve.engine.vm.VmStorage;
@@ -68,9 +68,9 @@ final class VmDiskPlanner {
   /// can still be opened.
   ///
   /// @param shared files that something else reads, each with the reason
-  void keep(PoolSite site, boolean copy, Map<FileKey, String> shared) throws IOException {
+  void keep(PoolDirectory poolDir, boolean copy, Map<FileKey, String> shared) throws IOException {
     for (SourceImage image : tree.images().reversed()) {
-      String own = copy ? "a copy was requested" : reasonToKeep(site, image, shared);
+      String own = copy ? "a copy was requested" : reasonToKeep(poolDir, image, shared);
       if (own != null) {
         kept.put(image, own);
       }
@@ -82,13 +82,13 @@ final class VmDiskPlanner {
   }
 
   private @Nullable String reasonToKeep(
-      PoolSite site, SourceImage image, Map<FileKey, String> shared) throws IOException {
+      PoolDirectory poolDir, SourceImage image, Map<FileKey, String> shared) throws IOException {
     Path file = image.file();
     String other = shared.get(FileKey.of(file));
     if (other != null) {
       return other;
     }
-    if (!LayerTransfer.isOnFileSystemOf(file, site.folder())) {
+    if (!LayerTransfer.isOnFileSystemOf(file, poolDir.folder())) {
       return "it is not on the pool's file system";
     }
     if (Files.getAttribute(file, "unix:nlink") instanceof Integer links && links > 1) {

@@ -13,17 +13,17 @@ import io.varve.engine.internal.guard.NextStartGuard;
 import io.varve.engine.internal.integrity.KnownDamage;
 import io.varve.engine.internal.job.OperationRunner;
 import io.varve.engine.internal.journal.Journal;
-import io.varve.engine.internal.machine.Runner;
 import io.varve.engine.internal.machine.VmConnector;
 import io.varve.engine.internal.machine.VmDisks;
 import io.varve.engine.internal.machine.VmProtection;
+import io.varve.engine.internal.machine.VmSession;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.FreeSpaceGuard;
-import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.space.RangeSet;
 import io.varve.engine.internal.tree.Layers;
 import io.varve.engine.internal.tree.OwnFiles;
-import io.varve.engine.internal.tree.Resolver;
+import io.varve.engine.internal.tree.ResolvedDisk;
 import io.varve.engine.model.ExcludedDisk;
 import io.varve.engine.model.Relocation;
 import io.varve.engine.vm.DiskReference;
@@ -58,7 +58,7 @@ final class VmRelease {
   private final VmProtection protection;
   private final String vm;
   private final Path directory;
-  private final Map<VmDisk, Resolver.Found> devices = new LinkedHashMap<>();
+  private final Map<VmDisk, ResolvedDisk> devices = new LinkedHashMap<>();
   private final List<ExcludedDisk> excluded = new ArrayList<>();
 
   /// The devices that the VM gets only at its next start.
@@ -97,12 +97,12 @@ final class VmRelease {
             ? release(List.copyOf(devices.values()), true)
             : operations.onDisks(addresses, found -> release(found, false));
     List<String> notes = new ArrayList<>();
-    for (Resolver.Found found : devices.values()) {
+    for (ResolvedDisk found : devices.values()) {
       notes.add(
           "%s stays in its pool. To delete it: varve disk delete %s --with-snapshots"
               .formatted(found.address(), found.address()));
     }
-    List<Resolver.Found> released = List.copyOf(devices.values());
+    List<ResolvedDisk> released = List.copyOf(devices.values());
     List<String> parts = protection.parts(vm, released);
     if (!parts.isEmpty()) {
       notes.add(
@@ -118,16 +118,16 @@ final class VmRelease {
 
   private void findDevices() throws IOException {
     OwnFiles files = new OwnFiles(context);
-    try (Runner runner = connector.hypervisor(vm)) {
-      VmStorage storage = Handover.storageOf(runner);
-      NextStartGuard.requireNotSavedToFile(runner);
-      for (ServedDisk served : runner.vm().served()) {
+    try (VmSession session = connector.hypervisor(vm)) {
+      VmStorage storage = Handover.storageOf(session);
+      NextStartGuard.requireNotSavedToFile(session);
+      for (ServedDisk served : session.vm().served()) {
         throw new RefusedException(
             ProblemCode.VM_REFUSED,
             "VM '%s' has %s from varve serve".formatted(vm, served.device()),
             "Shut it down and give it the files: varve vm serve %s --off".formatted(vm));
       }
-      for (ServedDisk served : runner.vm().storedDevices().served()) {
+      for (ServedDisk served : session.vm().storedDevices().served()) {
         throw new RefusedException(
             ProblemCode.VM_REFUSED,
             "VM '%s' gets %s from varve serve at its next start".formatted(vm, served.device()),
@@ -135,7 +135,7 @@ final class VmRelease {
       }
       for (VmStorage.Drive drive : storage.drives()) {
         VmDisk device = drive.disk();
-        Resolver.Found found = files.disk(device.file());
+        ResolvedDisk found = files.disk(device.file());
         if (found != null && drive.obstacle() == null) {
           devices.put(device, found);
         } else if (found != null && VmStorage.Drive.NOT_STORED.equals(drive.obstacle())) {
@@ -151,20 +151,20 @@ final class VmRelease {
               new ExcludedDisk(device.device(), why + ": " + device.file(), device.writable()));
         }
       }
-      findPendingDevices(runner, files);
+      findPendingDevices(session, files);
       connector.catalog().requirePools(vm);
     }
   }
 
-  private void findPendingDevices(Runner runner, OwnFiles files) throws IOException {
+  private void findPendingDevices(VmSession session, OwnFiles files) throws IOException {
     Set<Path> seen = new HashSet<>();
-    runner.vm().disks().forEach(device -> seen.add(device.file()));
-    for (DiskReference reference : runner.vm().references()) {
+    session.vm().disks().forEach(device -> seen.add(device.file()));
+    for (DiskReference reference : session.vm().references()) {
       VmDisk device = reference.disk();
       if (!seen.add(device.file())) {
         continue;
       }
-      Resolver.Found found = files.disk(device.file());
+      ResolvedDisk found = files.disk(device.file());
       if (found != null && device.writable()) {
         if (!devices.containsValue(found)) {
           devices.put(device, found);
@@ -185,11 +185,12 @@ final class VmRelease {
     imageFiles.requireOutside(directory);
   }
 
-  private Path fileOf(Resolver.Found found, VmDisk device) {
+  private Path fileOf(ResolvedDisk found, VmDisk device) {
     String name = found.disk().name();
     boolean unique =
         devices.values().stream().filter(d -> d.disk().name().equals(name)).count() < 2;
-    Path file = directory.resolve((unique ? name : name + "-" + device.device()) + PoolSite.SUFFIX);
+    Path file =
+        directory.resolve((unique ? name : name + "-" + device.device()) + PoolDirectory.SUFFIX);
     if (Files.exists(file, LinkOption.NOFOLLOW_LINKS)) {
       throw new AlreadyExistsException(
           ProblemCode.FILE_EXISTS,
@@ -200,21 +201,22 @@ final class VmRelease {
   }
 
   /// @param found the disks of [#devices], in their order
-  private List<Relocation.Disk> release(List<Resolver.Found> found, boolean dryRun)
+  private List<Relocation.Disk> release(List<ResolvedDisk> found, boolean dryRun)
       throws IOException {
     List<ReleaseDisks.Item> items = new ArrayList<>();
     List<Relocation.Disk> disks = new ArrayList<>();
-    try (Runner runner = connector.hypervisor(vm)) {
-      boolean off = runner.vm().state() == VmState.OFF;
+    try (VmSession session = connector.hypervisor(vm)) {
+      boolean off = session.vm().state() == VmState.OFF;
       for (VmDisk device : devices.keySet()) {
         boolean running = !off && !pending.contains(device);
-        Resolver.Found disk = found.get(items.size());
+        ResolvedDisk disk = found.get(items.size());
         Path file = fileOf(disk, device);
-        new KnownDamage(context).requireNone(disk.site(), disk.disk().activeLayer(), RangeSet.ALL);
+        new KnownDamage(context)
+            .requireNone(disk.poolDir(), disk.disk().activeLayer(), RangeSet.ALL);
         Chain content = open(disk, device, running || dryRun);
         items.add(new ReleaseDisks.Item(disk, device, content, file, running));
         if (running) {
-          Handover.requireCopyable(runner, device.device());
+          Handover.requireCopyable(session, device.device());
           MappedHoles.requireFew(device.file(), disk.address(), vm);
         }
         long bytes = CopyNeed.of(FreeSpaceGuard.in(context, directory), content);
@@ -225,7 +227,7 @@ final class VmRelease {
       FreeSpaceGuard.in(context, directory)
           .require("the release", disks.stream().mapToLong(Relocation.Disk::copyBytes).sum());
       if (!dryRun && !items.isEmpty()) {
-        new ReleaseDisks(context, journal, connector).release(runner, items);
+        new ReleaseDisks(context, journal, connector).release(session, items);
       }
       return disks;
     } finally {
@@ -236,14 +238,14 @@ final class VmRelease {
   }
 
   /// @param shared a VM may write to it; only its size and allocation are meaningful then
-  private Chain open(Resolver.Found disk, VmDisk device, boolean shared) throws IOException {
-    Path active = disk.site().file(Layers.active(context, disk.disk()));
+  private Chain open(ResolvedDisk disk, VmDisk device, boolean shared) throws IOException {
+    Path active = disk.poolDir().file(Layers.active(context, disk.disk()));
     if (!Files.isSameFile(active, device.file())) {
       throw new BusyException(
           ProblemCode.CONFLICT, disk.address() + " has just changed", "Repeat the command.");
     }
     LockMode lock = shared ? LockMode.FORCE_SHARE : LockMode.SHARED_READER;
-    ChainOptions options = ChainOptions.readOnly(disk.site().gate()).withBaseLock(lock);
+    ChainOptions options = ChainOptions.readOnly(disk.poolDir().gate()).withBaseLock(lock);
     return Chain.open(active, LayerFormat.QCOW2, options);
   }
 }

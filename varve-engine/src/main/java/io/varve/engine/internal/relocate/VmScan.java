@@ -9,16 +9,16 @@ import io.varve.engine.RefusedException;
 import io.varve.engine.catalog.SnapshotRow;
 import io.varve.engine.internal.guard.NextStartGuard;
 import io.varve.engine.internal.machine.PendingDevices;
-import io.varve.engine.internal.machine.Runner;
+import io.varve.engine.internal.machine.VmSession;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.FreeSpaceGuard;
 import io.varve.engine.internal.pool.LayerFiles;
 import io.varve.engine.internal.pool.Overlays;
 import io.varve.engine.internal.pool.Ownership;
-import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.tree.OwnFiles;
 import io.varve.engine.internal.tree.Policy;
-import io.varve.engine.internal.tree.Resolver;
+import io.varve.engine.internal.tree.ResolvedDisk;
 import io.varve.engine.model.ExcludedDisk;
 import io.varve.engine.model.Relocation;
 import io.varve.engine.model.VmAdoptSpec;
@@ -60,7 +60,7 @@ public final class VmScan implements Closeable {
   record Item(VmDiskPlan plan, SourceTree tree, long copyBytes) {}
 
   private final Context context;
-  private final PoolSite site;
+  private final PoolDirectory poolDir;
   private final VmAdoptSpec spec;
   private final List<SourceTree> trees = new ArrayList<>();
   private final List<Item> items = new ArrayList<>();
@@ -70,18 +70,18 @@ public final class VmScan implements Closeable {
   private final List<SourceTree> preallocated = new ArrayList<>();
   private boolean running;
 
-  public VmScan(Context context, PoolSite site, VmAdoptSpec spec) {
+  public VmScan(Context context, PoolDirectory poolDir, VmAdoptSpec spec) {
     this.context = context;
-    this.site = site;
+    this.poolDir = poolDir;
     this.spec = spec;
   }
 
   /// @throws RefusedException if the VM cannot be adopted
-  public void scan(Runner runner) throws IOException {
-    VmStorage storage = Handover.storageOf(runner);
-    running = runner.vm().state() != VmState.OFF;
+  public void scan(VmSession session) throws IOException {
+    VmStorage storage = Handover.storageOf(session);
+    running = session.vm().state() != VmState.OFF;
     List<VmStorage.Drive> drives = storage.drives();
-    requireDevices(runner, drives);
+    requireDevices(session, drives);
     ForeignSnapshots foreign = new ForeignSnapshots(storage.snapshots());
     Map<Path, String> readers = new LinkedHashMap<>();
     storage.filesOfOtherVms().forEach((file, vm) -> readers.put(file, "VM '" + vm + "'"));
@@ -91,32 +91,32 @@ public final class VmScan implements Closeable {
         trees.getLast().open(foreign.all(), running);
       }
     }
-    addOtherDevices(runner);
+    addOtherDevices(session);
     if (snapshotNames.isEmpty() && trees.isEmpty()) {
-      throw nothingToAdopt(runner.name());
+      throw nothingToAdopt(session.name());
     }
     for (SourceTree tree : trees) {
-      plan(runner.name(), tree, foreign, shared(tree, drives, readers), drives);
+      plan(session.name(), tree, foreign, shared(tree, drives, readers), drives);
     }
     for (Item item : items) {
       if (item.plan().mirrored()) {
-        Handover.requireCopyable(runner, item.plan().device());
+        Handover.requireCopyable(session, item.plan().device());
       }
     }
     if (!trees.isEmpty()) {
-      NextStartGuard.requireNotSavedToFile(runner);
+      NextStartGuard.requireNotSavedToFile(session);
     }
     notes.addAll(foreign.notes(snapshotNames));
     requirePossible();
   }
 
-  private void requireDevices(Runner runner, List<VmStorage.Drive> drives) {
+  private void requireDevices(VmSession session, List<VmStorage.Drive> drives) {
     List<String> devices = drives.stream().map(drive -> drive.disk().device()).toList();
     for (String device : spec.exclude()) {
       if (!devices.contains(device)) {
         throw new InvalidRequestException(
             ProblemCode.INVALID_REQUEST,
-            "VM '%s' has no device '%s' with a file".formatted(runner.name(), device),
+            "VM '%s' has no device '%s' with a file".formatted(session.name(), device),
             "Name one of: " + String.join(", ", devices));
       }
     }
@@ -124,7 +124,7 @@ public final class VmScan implements Closeable {
 
   private boolean isWanted(VmStorage.Drive drive) throws IOException {
     VmDisk disk = drive.disk();
-    Resolver.Found found = new OwnFiles(context).disk(disk.file());
+    ResolvedDisk found = new OwnFiles(context).disk(disk.file());
     if (found != null) {
       List<SnapshotRow> rows = context.read(tx -> tx.snapshots(found.disk().id()));
       snapshotNames.put(disk.device(), rows.stream().map(SnapshotRow::name).toList());
@@ -145,18 +145,18 @@ public final class VmScan implements Closeable {
     return obstacle == null;
   }
 
-  private void addOtherDevices(Runner runner) throws VmException {
-    for (NonFileDisk disk : runner.vm().nonFileDisks()) {
+  private void addOtherDevices(VmSession session) throws VmException {
+    for (NonFileDisk disk : session.vm().nonFileDisks()) {
       excluded.add(new ExcludedDisk(disk.device(), disk.source(), disk.writable()));
     }
-    for (ServedDisk disk : runner.vm().served()) {
+    for (ServedDisk disk : session.vm().served()) {
       excluded.add(new ExcludedDisk(disk.device(), disk.source(), disk.writable()));
     }
     Set<String> attached = new HashSet<>();
-    runner.vm().disks().forEach(disk -> attached.add(disk.device()));
-    runner.vm().served().forEach(disk -> attached.add(disk.device()));
-    excluded.addAll(PendingDevices.of(runner.vm().describe(), attached));
-    for (DiskReference reference : runner.vm().references()) {
+    session.vm().disks().forEach(disk -> attached.add(disk.device()));
+    session.vm().served().forEach(disk -> attached.add(disk.device()));
+    excluded.addAll(PendingDevices.of(session.vm().describe(), attached));
+    for (DiskReference reference : session.vm().references()) {
       VmDisk disk = reference.disk();
       if (attached.add(disk.device())) {
         String source = "attached only at the next start: " + disk.file();
@@ -203,7 +203,7 @@ public final class VmScan implements Closeable {
       List<VmStorage.Drive> drives)
       throws IOException {
     VmDiskPlanner planner = new VmDiskPlanner(context, tree, foreign);
-    planner.keep(site, spec.copy(), shared);
+    planner.keep(poolDir, spec.copy(), shared);
     String device = tree.drive().disk().device();
     VmStorage.Drive first =
         drives.stream().filter(drive -> drive.obstacle() == null).findFirst().orElseThrow();
@@ -238,21 +238,21 @@ public final class VmScan implements Closeable {
   }
 
   private void requirePossible() {
-    Policy.require(context, site, Verb.STORAGE_SNAPSHOT);
+    Policy.require(context, poolDir, Verb.STORAGE_SNAPSHOT);
     requireFreeNames();
-    FreeSpaceGuard.requireForLayer(context, site);
+    FreeSpaceGuard.requireForLayer(context, poolDir);
     long bytes = items.stream().mapToLong(Item::copyBytes).sum();
-    FreeSpaceGuard.in(context, site.folder()).require("the adoption", bytes);
+    FreeSpaceGuard.in(context, poolDir.folder()).require("the adoption", bytes);
   }
 
   private void requireFreeNames() {
     for (Item item : items) {
       String name = item.plan.name();
-      if (context.read(tx -> tx.disk(site.row().id(), name)).isPresent()) {
+      if (context.read(tx -> tx.disk(poolDir.row().id(), name)).isPresent()) {
         throw new AlreadyExistsException(
             ProblemCode.DISK_EXISTS,
             "%s would become disk '%s/%s', which already exists"
-                .formatted(item.plan.device(), site.row().name(), name),
+                .formatted(item.plan.device(), poolDir.row().name(), name),
             "Rename that disk with varve disk rename, or give the VM another name with --name.");
       }
     }
@@ -278,12 +278,12 @@ public final class VmScan implements Closeable {
 
   /// Switches the running VM to an empty overlay of each such file, which makes this plan outdated.
   /// The VM is complete before and after the switch, so there is nothing to recover.
-  void freezePreallocated(Runner runner) throws IOException {
+  void freezePreallocated(VmSession session) throws IOException {
     List<NewLayer> overlays = new ArrayList<>();
     for (SourceTree tree : preallocated) {
       SourceImage top = tree.top();
       UUID id = context.newId();
-      Path file = top.file().resolveSibling("varve-overlay-" + id + PoolSite.SUFFIX);
+      Path file = top.file().resolveSibling("varve-overlay-" + id + PoolDirectory.SUFFIX);
       try (FileStorage storage = FileStorage.createPrivate(file, LockMode.WRITER)) {
         Ownership.of(top.file()).giveTo(file);
         BackingReference backing = Overlays.reference(top.file().toString());
@@ -293,7 +293,7 @@ public final class VmScan implements Closeable {
       Directories.flush(LayerFiles.folderOf(file));
       overlays.add(new NewLayer(tree.drive().disk(), file, id));
     }
-    runner.vm().switchTo(overlays, new SwitchOrder(false, null, null));
+    session.vm().switchTo(overlays, new SwitchOrder(false, null, null));
   }
 
   public Relocation report(String vm, boolean done) {
@@ -304,7 +304,7 @@ public final class VmScan implements Closeable {
           new Relocation.Disk(
               plan.device(),
               plan.source().toString(),
-              site.row().name() + "/" + plan.name(),
+              poolDir.row().name() + "/" + plan.name(),
               plan.layers().stream().map(VmDiskPlan.Frozen::snapshot).toList(),
               item.copyBytes,
               plan.mirrored()));

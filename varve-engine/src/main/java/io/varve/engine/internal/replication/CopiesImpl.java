@@ -14,7 +14,7 @@ import io.varve.engine.internal.lifecycle.ReplicationRow;
 import io.varve.engine.internal.machine.FirmwareCoverage;
 import io.varve.engine.internal.pool.EngineCall;
 import io.varve.engine.internal.pool.HiddenPools;
-import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.pool.Problems;
 import io.varve.engine.internal.replication.source.FollowedSources;
 import io.varve.engine.internal.replication.source.ReplicationState;
@@ -22,7 +22,7 @@ import io.varve.engine.internal.replication.source.SourceHistory;
 import io.varve.engine.internal.schedule.EngineServices;
 import io.varve.engine.internal.state.SavedVmState;
 import io.varve.engine.internal.state.StateFolder;
-import io.varve.engine.internal.tree.Resolver;
+import io.varve.engine.internal.tree.ResolvedDisk;
 import io.varve.engine.model.CopyOutcome;
 import io.varve.engine.model.CopyView;
 import io.varve.engine.model.SnapshotView;
@@ -170,7 +170,7 @@ public final class CopiesImpl implements Copies, Replicas {
   @Override
   public List<Group> groups(Run run, List<String> disks, String to, Listener listener) {
     return Problems.guard(
-        () -> EngineCall.asOneLook(() -> ((ReplicationRun) run).groups(disks, to, listener)));
+        () -> EngineCall.withCachedRows(() -> ((ReplicationRun) run).groups(disks, to, listener)));
   }
 
   @Override
@@ -194,7 +194,7 @@ public final class CopiesImpl implements Copies, Replicas {
 
   @Override
   public List<Followed> followed() {
-    return Problems.guard(() -> EngineCall.asOneLook(follows::all));
+    return Problems.guard(() -> EngineCall.withCachedRows(follows::all));
   }
 
   @Override
@@ -212,12 +212,12 @@ public final class CopiesImpl implements Copies, Replicas {
   @Override
   public List<CopyView> list(BiConsumer<String, VarveException> unreadable) {
     return Problems.guard(() ->
-        EngineCall.asOneLook(() -> {
-          BiPredicate<Resolver.Found, String> followed = follows.followed();
+        EngineCall.withCachedRows(() -> {
+          BiPredicate<ResolvedDisk, String> followed = follows.followed();
           List<CopyView> views = new ArrayList<>();
           for (PoolRow pool : dependencies.context().read(CatalogTx::pools)) {
             try {
-              addViews(new PoolSite(pool), followed, views);
+              addViews(new PoolDirectory(pool), followed, views);
             } catch (IOException | VarveException e) {
               unreadable.accept(pool.name(), Problems.of(e));
             }
@@ -228,26 +228,26 @@ public final class CopiesImpl implements Copies, Replicas {
   }
 
   private void addViews(
-      PoolSite site, BiPredicate<Resolver.Found, String> followed, List<CopyView> views)
+      PoolDirectory poolDir, BiPredicate<ResolvedDisk, String> followed, List<CopyView> views)
       throws IOException {
-    dependencies.context().requireCurrent(site);
-    List<ReplicationRow> rows = replication.all(site);
+    dependencies.context().requireCurrent(poolDir);
+    List<ReplicationRow> rows = replication.all(poolDir);
     Map<UUID, SavedVmState> states =
         rows.isEmpty()
             ? Map.of()
-            : StateIntake.bySnapshot(StateFolder.of(dependencies.context(), site).all());
+            : StateIntake.bySnapshot(StateFolder.of(dependencies.context(), poolDir).all());
     for (ReplicationRow row : rows) {
       DiskRow disk = dependencies.context().read(tx -> tx.disk(row.disk())).orElse(null);
       if (disk != null && !HiddenPools.hides(dependencies.context(), row.destination())) {
-        views.add(view(new Resolver.Found(site, disk), row, followed, states));
+        views.add(view(new ResolvedDisk(poolDir, disk), row, followed, states));
       }
     }
   }
 
   private CopyView view(
-      Resolver.Found found,
+      ResolvedDisk found,
       ReplicationRow row,
-      BiPredicate<Resolver.Found, String> followed,
+      BiPredicate<ResolvedDisk, String> followed,
       Map<UUID, SavedVmState> states) {
     String disk = found.address();
     SourceHistory history = SourceHistory.of(services, DiskAddress.parseDisk(disk));
@@ -291,7 +291,7 @@ public final class CopiesImpl implements Copies, Replicas {
   }
 
   /// True if this home was not the last to follow the disk, and the replica is recent or current.
-  private boolean isKeptUpElsewhere(Resolver.Found disk, ReplicationRow row, boolean current) {
+  private boolean isKeptUpElsewhere(ResolvedDisk disk, ReplicationRow row, boolean current) {
     Instant last = row.position().time();
     return !FollowerRow.isThisHome(dependencies.context(), disk.disk(), row.destination())
         && last != null
@@ -303,7 +303,7 @@ public final class CopiesImpl implements Copies, Replicas {
   @Override
   public void failed(DiskAddress disk, String to, String why) {
     Problems.guard(() -> {
-      Resolver.Found found = dependencies.resolver().disk(disk);
+      ResolvedDisk found = dependencies.resolver().disk(disk);
       replication.failed(
           found, to, why, replication.isFollowed(found, to) || follows.followed().test(found, to));
       return true;
@@ -313,7 +313,7 @@ public final class CopiesImpl implements Copies, Replicas {
   @Override
   public void forget(DiskAddress disk, String to) {
     Problems.guard(() -> {
-      Resolver.Found found = dependencies.resolver().disk(disk);
+      ResolvedDisk found = dependencies.resolver().disk(disk);
       replication.forget(found, to);
       dependencies.replicaHolds().update(DiskAddress.parseDisk(found.address()));
       return true;

@@ -13,6 +13,7 @@ import io.varve.engine.internal.replication.source.SourceHistory;
 import io.varve.engine.internal.schedule.EngineServices;
 import io.varve.engine.internal.tree.Beneath;
 import io.varve.engine.internal.tree.Layers;
+import io.varve.engine.internal.tree.ResolvedDisk;
 import io.varve.engine.internal.tree.Resolver;
 import io.varve.engine.model.CopyOutcome;
 import io.varve.engine.model.SnapshotView;
@@ -38,7 +39,7 @@ final class DiskTransfer {
   private final EngineServices services;
   private final ReplicationState replication;
   private final Sender sender;
-  private final Resolver.Found disk;
+  private final ResolvedDisk disk;
   private final SourceId source;
   private final String to;
   private final List<String> warnings = new ArrayList<>();
@@ -73,7 +74,7 @@ final class DiskTransfer {
       ReplicationDependencies dependencies,
       EngineServices services,
       Sender sender,
-      Resolver.Found disk,
+      ResolvedDisk disk,
       String name,
       String to) {
     this.dependencies = dependencies;
@@ -95,7 +96,7 @@ final class DiskTransfer {
   }
 
   Sender.Standing locate(SourceGeneration asked) throws IOException {
-    ClusterRow.requireQuorum(dependencies.context(), disk.site());
+    ClusterRow.requireQuorum(dependencies.context(), disk.poolDir());
     services.disks().finish(address());
     Sender.Standing answer =
         new ReplicaLookup(dependencies.context(), sender, disk, to, asked, warnings).locate(name);
@@ -291,7 +292,7 @@ final class DiskTransfer {
     return dependencies
         .context()
         .read(tx -> tx.snapshot(owner, Resolver.snapshotName(base.address())))
-        .flatMap(row -> AcceptedChange.of(dependencies.context(), disk.site(), row.id()))
+        .flatMap(row -> AcceptedChange.of(dependencies.context(), disk.poolDir(), row.id()))
         .filter(AcceptedChange::resized)
         .isPresent();
   }
@@ -339,7 +340,7 @@ final class DiskTransfer {
     if (backing.isEmpty()) {
       return null;
     }
-    Resolver.Found original = ownerOf(backing.getFirst());
+    ResolvedDisk original = ownerOf(backing.getFirst());
     String replica =
         Objects.requireNonNullElse(replication.replicaName(original, to), original.disk().name());
     Sender.Listing there;
@@ -362,9 +363,9 @@ final class DiskTransfer {
     return null;
   }
 
-  private Resolver.Found ownerOf(SnapshotRow row) {
-    return new Resolver.Found(
-        disk.site(), dependencies.context().read(tx -> Layers.requireDisk(tx, row.disk())));
+  private ResolvedDisk ownerOf(SnapshotRow row) {
+    return new ResolvedDisk(
+        disk.poolDir(), dependencies.context().read(tx -> Layers.requireDisk(tx, row.disk())));
   }
 
   private DiskAddress addressOf(SnapshotRow row) {

@@ -20,7 +20,7 @@ import io.varve.engine.internal.replication.source.SourceSnapshots;
 import io.varve.engine.internal.schedule.EngineServices;
 import io.varve.engine.internal.state.SavedVmState;
 import io.varve.engine.internal.tree.AutomaticNames;
-import io.varve.engine.internal.tree.Resolver;
+import io.varve.engine.internal.tree.ResolvedDisk;
 import io.varve.engine.model.CopyOutcome;
 import io.varve.engine.model.SnapshotView;
 import io.varve.engine.model.VmDiskView;
@@ -67,13 +67,13 @@ record GroupBackup(
           "a backup must have all disks of VM '%s'".formatted(vm.name()),
           "Back up vm:%s instead.".formatted(vm.name()));
     }
-    for (Resolver.Found disk : group.disks()) {
-      ClusterRow.requireQuorum(dependencies.context(), disk.site());
+    for (ResolvedDisk disk : group.disks()) {
+      ClusterRow.requireQuorum(dependencies.context(), disk.poolDir());
       services.disks().finish(address(disk));
     }
   }
 
-  private static DiskAddress address(Resolver.Found disk) {
+  private static DiskAddress address(ResolvedDisk disk) {
     return DiskAddress.parseDisk(disk.address());
   }
 
@@ -90,11 +90,11 @@ record GroupBackup(
     try (ReplicaReader reader =
         LocalReader.ofBackup(
             dependencies, group.disks(), states.values().stream().distinct().toList())) {
-      source = EngineCall.asOneLook(() -> source(reader, selection));
+      source = EngineCall.withCachedRows(() -> source(reader, selection));
       stored = target.store(source);
     }
     for (int i = 0; i < group.disks().size(); i++) {
-      Resolver.Found disk = group.disks().get(i);
+      ResolvedDisk disk = group.disks().get(i);
       if (source.disks().get(i).generation() < stored.generation()) {
         Context context = dependencies.context();
         GenerationRow.raise(
@@ -118,7 +118,7 @@ record GroupBackup(
     List<String> warnings = new ArrayList<>(group.leftOut());
     List<Written> written = new ArrayList<>();
     for (SourceSnapshots.Selection missed :
-        EngineCall.asOneLook(() -> snapshots.missed(selection, to))) {
+        EngineCall.withCachedRows(() -> snapshots.missed(selection, to))) {
       try {
         written.add(write(missed, target));
       } catch (DamagedException | RefusedException e) {
@@ -171,7 +171,7 @@ record GroupBackup(
     ReplicaInventory inventory = reader.list();
     Map<UUID, BackupTarget.Disk> bySnapshot = new LinkedHashMap<>();
     Set<String> names = new HashSet<>();
-    for (Resolver.Found disk : group.disks()) {
+    for (ResolvedDisk disk : group.disks()) {
       ReplicaDisk listed = inventory.disk(disk.address()).orElseThrow();
       SnapshotView view = selection.snapshots().get(disk.address());
       ReplicaSnapshot snapshot =
@@ -244,7 +244,7 @@ record GroupBackup(
             "Take a snapshot, and schedule a VM instead of its disks.");
   }
 
-  private void record(Resolver.Found found, BackupTarget.Disk disk) {
+  private void record(ResolvedDisk found, BackupTarget.Disk disk) {
     SourceHistory history = SourceHistory.of(services, address(found));
     // A backup has no history, so other branches do not count as omitted.
     List<UUID> others =

@@ -38,10 +38,12 @@ final class LocalChanges implements SnapshotChanges {
     this.context = context;
     this.snapshot =
         new OutgoingChecksums.Source(
-            to.found().site(),
+            to.found().poolDir(),
             to.address(),
             source.sides().to(),
-            to.opened().compute() == null && to.found().site().virtual() ? to.layers() : List.of(),
+            to.opened().compute() == null && to.found().poolDir().virtual()
+                ? to.layers()
+                : List.of(),
             base == null ? List.of() : base.layers(),
             writable);
     snapshot.prepare(context);

@@ -11,9 +11,10 @@ import io.varve.engine.internal.integrity.KnownDamage;
 import io.varve.engine.internal.integrity.VerifiedChain;
 import io.varve.engine.internal.open.Sources;
 import io.varve.engine.internal.pool.Context;
-import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.pool.Problems;
 import io.varve.engine.internal.space.RangeSet;
+import io.varve.engine.internal.tree.ResolvedDisk;
 import io.varve.engine.internal.tree.Resolver;
 import io.varve.engine.replica.SnapshotContent;
 import io.varve.image.chain.ChainExtent;
@@ -31,7 +32,7 @@ import java.util.function.UnaryOperator;
 final class LocalContent implements SnapshotContent {
   private final Sources.Opened opened;
   private final Context context;
-  private final PoolSite site;
+  private final PoolDirectory poolDir;
   private final VerifiedChain verified;
 
   /// The ranges with known damage when it was opened, which are not read.
@@ -39,14 +40,14 @@ final class LocalContent implements SnapshotContent {
 
   LocalContent(ReplicationDependencies dependencies, DiskAddress snapshot) {
     this.context = dependencies.context();
-    Resolver.Found disk = dependencies.resolver().disk(snapshot);
-    this.site = disk.site();
+    ResolvedDisk disk = dependencies.resolver().disk(snapshot);
+    this.poolDir = disk.poolDir();
     KnownDamage known = new KnownDamage(context);
     Optional<SnapshotRow> stored =
         context.read(tx -> tx.snapshot(disk.disk().id(), Resolver.snapshotName(snapshot)));
     this.damaged =
         stored
-            .map(row -> Problems.guard(() -> known.in(disk.site(), row.layer())))
+            .map(row -> Problems.guard(() -> known.in(disk.poolDir(), row.layer())))
             .orElse(RangeSet.NONE);
     this.opened =
         dependencies
@@ -56,7 +57,7 @@ final class LocalContent implements SnapshotContent {
                 found ->
                     dependencies.sources().open(found, snapshot, false, UnaryOperator.identity()));
     UUID layer = opened.compute() == null ? stored.map(SnapshotRow::layer).orElse(null) : null;
-    this.verified = new VerifiedChain(context, site, layer, opened.chain(), snapshot.toString());
+    this.verified = new VerifiedChain(context, poolDir, layer, opened.chain(), snapshot.toString());
   }
 
   static void requireInside(long size, long offset, long length) {
@@ -88,8 +89,8 @@ final class LocalContent implements SnapshotContent {
       throw new DamagedException(
           ProblemCode.CORRUPT_IMAGE,
           "%d bytes at %d of a snapshot in pool '%s' include a damaged block"
-              .formatted(length, offset, site.row().name()),
-          Damage.cure(site.row().name()));
+              .formatted(length, offset, poolDir.row().name()),
+          Damage.cure(poolDir.row().name()));
     }
   }
 

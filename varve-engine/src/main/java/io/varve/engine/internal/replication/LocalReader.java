@@ -16,13 +16,13 @@ import io.varve.engine.internal.lifecycle.SourceId;
 import io.varve.engine.internal.lifecycle.SuccessionRow;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.LayerFiles;
-import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.pool.Problems;
 import io.varve.engine.internal.replication.source.SourceHistory;
 import io.varve.engine.internal.state.SavedVmState;
 import io.varve.engine.internal.state.VmStates;
 import io.varve.engine.internal.tree.Layers;
-import io.varve.engine.internal.tree.Resolver;
+import io.varve.engine.internal.tree.ResolvedDisk;
 import io.varve.engine.model.SnapshotKind;
 import io.varve.engine.model.SnapshotView;
 import io.varve.engine.replica.ReplicaDisk;
@@ -59,7 +59,7 @@ final class LocalReader implements ReplicaReader {
   /// A disk to list.
   ///
   /// @param row null if it is not recorded as a replica
-  private record Source(String name, Resolver.Found found, @Nullable ReplicaRow row, Scope scope) {}
+  private record Source(String name, ResolvedDisk found, @Nullable ReplicaRow row, Scope scope) {}
 
   /// Which snapshots of a disk are listed.
   private enum Scope {
@@ -100,34 +100,35 @@ final class LocalReader implements ReplicaReader {
 
   /// @param sender only the replicas that are recorded under this name; null for all
   static LocalReader ofReplicas(
-      ReplicationDependencies dependencies, PoolSite site, @Nullable String sender)
+      ReplicationDependencies dependencies, PoolDirectory poolDir, @Nullable String sender)
       throws IOException {
-    site.requirePresent();
+    poolDir.requirePresent();
     return new LocalReader(
         dependencies,
         () -> {
           List<Source> found = new ArrayList<>();
-          for (DiskRow disk : dependencies.context().read(tx -> tx.disksOfPool(site.row().id()))) {
+          for (DiskRow disk :
+              dependencies.context().read(tx -> tx.disksOfPool(poolDir.row().id()))) {
             ReplicaRow row =
                 dependencies.context().read(tx -> ReplicaRow.of(tx, disk)).orElse(null);
             if (sender == null || (row != null && sender.equals(row.sender()))) {
               found.add(
-                  new Source(disk.name(), new Resolver.Found(site, disk), row, Scope.RECEIVED));
+                  new Source(disk.name(), new ResolvedDisk(poolDir, disk), row, Scope.RECEIVED));
             }
           }
           return found;
         });
   }
 
-  static LocalReader ofPool(ReplicationDependencies dependencies, PoolSite site)
+  static LocalReader ofPool(ReplicationDependencies dependencies, PoolDirectory poolDir)
       throws IOException {
-    site.requirePresent();
+    poolDir.requirePresent();
     return new LocalReader(
         dependencies,
         () ->
-            dependencies.context().read(tx -> tx.disksOfPool(site.row().id())).stream()
+            dependencies.context().read(tx -> tx.disksOfPool(poolDir.row().id())).stream()
                 .map(disk ->
-                    new Source(disk.name(), new Resolver.Found(site, disk), null, Scope.READABLE))
+                    new Source(disk.name(), new ResolvedDisk(poolDir, disk), null, Scope.READABLE))
                 .toList());
   }
 
@@ -143,7 +144,7 @@ final class LocalReader implements ReplicaReader {
 
   /// @param states the only VM states that it lists
   static LocalReader ofBackup(
-      ReplicationDependencies dependencies, List<Resolver.Found> disks, List<SavedVmState> states) {
+      ReplicationDependencies dependencies, List<ResolvedDisk> disks, List<SavedVmState> states) {
     return new LocalReader(
         dependencies,
         () -> states,
@@ -194,7 +195,7 @@ final class LocalReader implements ReplicaReader {
         continue;
       }
       LayerRow stored = context.read(tx -> Layers.require(tx, row.layer()));
-      try (Qcow2Layer layer = LayerFiles.openToLook(disk.found.site().file(stored))) {
+      try (Qcow2Layer layer = LayerFiles.openToInspect(disk.found.poolDir().file(stored))) {
         UUID origin = layer.identity().map(VarveIdentity::origin).orElse(null);
         if (disk.scope != Scope.RECEIVED || origin != null) {
           Instant created = Instant.ofEpochMilli(row.createdMillis());
@@ -360,13 +361,13 @@ final class LocalReader implements ReplicaReader {
     if (listed.compute != null) {
       return SourceHistory.address(listed.compute);
     }
-    Resolver.Found found = listed.disk.found;
+    ResolvedDisk found = listed.disk.found;
     SnapshotRow row =
         context.read(tx -> tx.snapshots(found.disk().id())).stream()
             .filter(each -> each.id().equals(id))
             .findFirst()
             .orElseThrow(() -> notFound(id));
-    return Replica.addressOf(context, found.site(), row);
+    return Replica.addressOf(context, found.poolDir(), row);
   }
 
   /// True for a state that this home created itself.

@@ -14,7 +14,7 @@ import io.varve.engine.internal.pool.FreeSpaceGuard;
 import io.varve.engine.internal.pool.LayerFiles;
 import io.varve.engine.internal.pool.Ownership;
 import io.varve.engine.internal.pool.PoolAccess;
-import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.replica.SnapshotChanges;
 import io.varve.image.ImageException;
 import io.varve.image.Layer;
@@ -53,7 +53,7 @@ final class PartialLayer {
   private static final long SPACE_CHECK_BYTES = 32L << 20;
 
   private final Context context;
-  private final PoolSite site;
+  private final PoolDirectory poolDir;
   private final Fence fence;
   private final Path file;
   private final Path checkpointFile;
@@ -72,13 +72,13 @@ final class PartialLayer {
 
   /// @param fence of the lock on `origin`
   /// @param key everything that must be the same for a transfer to resume
-  PartialLayer(Context context, PoolSite site, Fence fence, UUID origin, String key)
+  PartialLayer(Context context, PoolDirectory poolDir, Fence fence, UUID origin, String key)
       throws IOException {
     this.context = context;
-    this.site = site;
+    this.poolDir = poolDir;
     this.fence = fence;
     this.key = key;
-    Path folder = site.root().resolve(PoolSite.RECEIVING);
+    Path folder = poolDir.root().resolve(PoolDirectory.RECEIVING);
     Ownership.ensureSubfolder(folder);
     this.file = folder.resolve(origin + ".qcow2");
     this.checkpointFile = folder.resolve(origin + ".checkpoint");
@@ -234,7 +234,7 @@ final class PartialLayer {
       sinceSpaceCheck += length + 2L * chain.top().clusterSize();
       if (sinceSpaceCheck >= SPACE_CHECK_BYTES) {
         sinceSpaceCheck = 0;
-        FreeSpaceGuard.in(context, site.folder()).require("the replica", Math.max(1, length));
+        FreeSpaceGuard.in(context, poolDir.folder()).require("the replica", Math.max(1, length));
       }
     }
 
@@ -254,7 +254,7 @@ final class PartialLayer {
               .with("offset", offset)
               .with("bytes", dataBytes);
       fence.write(
-          checkpointFile, args.encode().getBytes(UTF_8), PoolAccess.of(fence.site())::grant);
+          checkpointFile, args.encode().getBytes(UTF_8), PoolAccess.of(fence.poolDir())::grant);
     }
 
     private void requireComplete() throws IOException {

@@ -5,7 +5,7 @@ import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.Fence;
 import io.varve.engine.internal.pool.FreeSpaceGuard;
 import io.varve.engine.internal.pool.Ownership;
-import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.image.storage.FileStorage;
 import io.varve.image.storage.LockMode;
 import java.io.IOException;
@@ -32,12 +32,12 @@ final class PartialStreams {
 
   private final Context context;
   private final Path folder;
-  private final PoolSite site;
+  private final PoolDirectory poolDir;
 
-  PartialStreams(Context context, PoolSite site) {
+  PartialStreams(Context context, PoolDirectory poolDir) {
     this.context = context;
-    this.site = site;
-    this.folder = site.root().resolve(PoolSite.RECEIVING);
+    this.poolDir = poolDir;
+    this.folder = poolDir.root().resolve(PoolDirectory.RECEIVING);
   }
 
   /// @param base null for a whole disk
@@ -97,7 +97,7 @@ final class PartialStreams {
       @Override
       public void write(byte[] bytes, int offset, int length) throws IOException {
         if (written % LOOK_EACH < length) {
-          FreeSpaceGuard.in(context, site.root()).require("the replica", length);
+          FreeSpaceGuard.in(context, poolDir.root()).require("the replica", length);
         }
         file.write(from + written, ByteBuffer.wrap(bytes, offset, length));
         written += length;
@@ -127,7 +127,7 @@ final class PartialStreams {
       for (Path file : files) {
         long age = context.now() - Files.getLastModifiedTime(file).toMillis();
         if (age > LONGEST.toMillis()) {
-          context.locks().withAnyFence(site, fence -> fence.delete(file));
+          context.locks().withAnyFence(poolDir, fence -> fence.delete(file));
         }
       }
     }

@@ -15,7 +15,7 @@ import io.varve.engine.internal.lifecycle.ReplicaRow;
 import io.varve.engine.internal.lifecycle.SourceId;
 import io.varve.engine.internal.metadata.ClusterRow;
 import io.varve.engine.internal.pool.Context;
-import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.pool.Problems;
 import io.varve.engine.internal.state.SavedVmState;
 import io.varve.engine.internal.state.StateFolder;
@@ -39,7 +39,7 @@ final class Receiver {
   private final ReplicaPool pool;
   private final ReplicationDependencies dependencies;
   private final Context context;
-  private final PoolSite site;
+  private final PoolDirectory poolDir;
   private final SnapshotIntake intake;
   private final WireProtocol wire;
   private final StateIndex stateIndex;
@@ -52,17 +52,17 @@ final class Receiver {
     this.pool = pool;
     this.dependencies = pool.parts();
     this.context = dependencies.context();
-    this.site = pool.site();
+    this.poolDir = pool.poolDir();
     // The sender shows the progress.
-    this.intake = new SnapshotIntake(dependencies, site, (_, _) -> {});
-    this.stateIndex = new StateIndex(StateFolder.of(context, site)::all);
+    this.intake = new SnapshotIntake(dependencies, poolDir, (_, _) -> {});
+    this.stateIndex = new StateIndex(StateFolder.of(context, poolDir)::all);
     this.wire = wire;
     this.succession = new Succession(pool, wire);
   }
 
   /// Serves requests until the sender closes the connection.
   void run() throws IOException {
-    ClusterRow.requireQuorum(context, site);
+    ClusterRow.requireQuorum(context, poolDir);
     intake.prepare();
     wire.request(
         WireProtocol.HELLO,
@@ -113,7 +113,7 @@ final class Receiver {
     try {
       // A connection may outlast the quorum. The rest of a refused request is not read.
       wire.setOutOfStep(true);
-      ClusterRow.requireQuorum(context, site);
+      ClusterRow.requireQuorum(context, poolDir);
       wire.setOutOfStep(false);
       handler.answer(line);
     } catch (IOException | RuntimeException e) {
@@ -186,7 +186,7 @@ final class Receiver {
 
   private RemarkRow remark(CatalogTx tx, SnapshotRow row) {
     return RemarkRow.ROWS
-        .in(tx, site.row().id())
+        .in(tx, poolDir.row().id())
         .get(row.id())
         .orElse(RemarkRow.empty(row.id(), row.disk()));
   }
@@ -236,7 +236,7 @@ final class Receiver {
     for (ReplicaState.Member member : offer.disks()) {
       members.add(ownSnapshot(pool.require(member.disk(), null), member.snapshot()));
     }
-    new StateIntake(context, site)
+    new StateIntake(context, poolDir)
         .store(
             offer,
             members,
@@ -284,14 +284,14 @@ final class Receiver {
                 ? now.withMark(
                     new RemarkRow.Mark(origin, wanted, mark.taken(), mark.sequence(), mark.vm()))
                 : now)
-            .store(tx, site.row().id());
+            .store(tx, poolDir.row().id());
       });
     }
     wire.line("done", rename ? wanted : row.name());
   }
 
   private boolean keepName(UUID owner, String name) {
-    return FormerNamesRow.add(context, site.row().id(), owner, name);
+    return FormerNamesRow.add(context, poolDir.row().id(), owner, name);
   }
 
   /// A VM state records its VM's name. A replica without one has only this label.
@@ -301,7 +301,7 @@ final class Receiver {
     String before = replica.rowOrEmpty().vm();
     if (before == null
         || before.equals(vm)
-        || StateFolder.of(context, site).all().stream()
+        || StateFolder.of(context, poolDir).all().stream()
             .filter(state -> state.record().vm().equals(before))
             .flatMap(state -> state.record().disks().stream())
             .anyMatch(member -> member.disk().equals(disk))
@@ -323,7 +323,7 @@ final class Receiver {
         "head",
         moved ? "moved" : "stays",
         replica.addressOf(target),
-        new KnownDamage(context).affects(site, target));
+        new KnownDamage(context).affects(poolDir, target));
   }
 
   /// `rename NAME SOURCE NEW`

@@ -15,11 +15,11 @@ import io.varve.engine.internal.lifecycle.SourceId;
 import io.varve.engine.internal.lifecycle.SuccessionRow;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.EngineCall;
-import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.tree.Beneath;
 import io.varve.engine.internal.tree.DiskChanges;
 import io.varve.engine.internal.tree.Layers;
-import io.varve.engine.internal.tree.Resolver;
+import io.varve.engine.internal.tree.ResolvedDisk;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -34,12 +34,12 @@ import org.jspecify.annotations.Nullable;
 /// at the source.
 final class Replica {
   private final ReplicationDependencies dependencies;
-  private final Resolver.Found found;
+  private final ResolvedDisk found;
   private final @Nullable ReplicaRow row;
   private final SequencedMap<UUID, SnapshotRow> received = new LinkedHashMap<>();
   private final boolean hasSnapshots;
 
-  private Replica(ReplicationDependencies dependencies, Resolver.Found found) throws IOException {
+  private Replica(ReplicationDependencies dependencies, ResolvedDisk found) throws IOException {
     this.dependencies = dependencies;
     this.found = found;
     Context context = dependencies.context();
@@ -48,7 +48,7 @@ final class Replica {
         new ArrayList<>(context.read(tx -> Beneath.of(tx, found.disk())).reversed());
     rows.addAll(own);
     for (SnapshotRow each : rows) {
-      UUID origin = CopyOfSnapshot.origin(context, found.site(), each);
+      UUID origin = CopyOfSnapshot.origin(context, found.poolDir(), each);
       if (origin != null) {
         received.putLast(origin, each);
       }
@@ -72,15 +72,16 @@ final class Replica {
   static Replica require(ReplicationDependencies dependencies, DiskAddress address) {
     return dependencies
         .operations()
-        .opening(address, found -> EngineCall.asOneLook(() -> new Replica(dependencies, found)));
+        .opening(
+            address, found -> EngineCall.withCachedRows(() -> new Replica(dependencies, found)));
   }
 
   /// The origin of each received snapshot of a disk, by its id.
-  static Map<UUID, UUID> origins(Context context, Resolver.Found disk) throws IOException {
-    return EngineCall.asOneLook(() -> {
+  static Map<UUID, UUID> origins(Context context, ResolvedDisk disk) throws IOException {
+    return EngineCall.withCachedRows(() -> {
       Map<UUID, UUID> origins = new HashMap<>();
       for (SnapshotRow each : context.read(tx -> tx.snapshots(disk.disk().id()))) {
-        UUID origin = CopyOfSnapshot.origin(context, disk.site(), each);
+        UUID origin = CopyOfSnapshot.origin(context, disk.poolDir(), each);
         if (origin != null) {
           origins.put(each.id(), origin);
         }
@@ -89,9 +90,9 @@ final class Replica {
     });
   }
 
-  static DiskAddress addressOf(Context context, PoolSite site, SnapshotRow snapshot) {
+  static DiskAddress addressOf(Context context, PoolDirectory poolDir, SnapshotRow snapshot) {
     String disk = context.read(tx -> Layers.requireDisk(tx, snapshot.disk())).name();
-    return new DiskAddress(site.row().name(), disk, snapshot.name());
+    return new DiskAddress(poolDir.row().name(), disk, snapshot.name());
   }
 
   /// Checks that a sender may use this disk. It is a replica if it has a [ReplicaRow], or a
@@ -167,7 +168,7 @@ final class Replica {
   }
 
   DiskAddress addressOf(SnapshotRow snapshot) {
-    return addressOf(dependencies.context(), found.site(), snapshot);
+    return addressOf(dependencies.context(), found.poolDir(), snapshot);
   }
 
   /// The snapshot on which a whole disk is stored as a new branch.
@@ -221,7 +222,7 @@ final class Replica {
               LayerRow layer =
                   dependencies.context().read(tx -> Layers.require(tx, target.layer()));
               dependencies.revert().revert(now, layer, null);
-              dependencies.reaper().collect(now.site(), now.disk().family(), false);
+              dependencies.reaper().collect(now.poolDir(), now.disk().family(), false);
               return true;
             });
   }
@@ -236,18 +237,18 @@ final class Replica {
     }
   }
 
-  private boolean hasLocalChanges(Resolver.Found now) throws IOException {
+  private boolean hasLocalChanges(ResolvedDisk now) throws IOException {
     SnapshotRow current = current(now);
     return current == null || !DiskChanges.equalsSnapshot(dependencies.context(), now, current);
   }
 
   /// The nearest received snapshot in the replica's chain.
-  private @Nullable SnapshotRow current(Resolver.Found now) throws IOException {
+  private @Nullable SnapshotRow current(ResolvedDisk now) throws IOException {
     Context context = dependencies.context();
     LayerRow active = Layers.active(context, now.disk());
     for (LayerRow layer : context.read(tx -> Layers.chain(tx, active))) {
       SnapshotRow snapshot = context.read(tx -> tx.snapshotOfLayer(layer.id())).orElse(null);
-      if (snapshot != null && CopyOfSnapshot.origin(context, now.site(), snapshot) != null) {
+      if (snapshot != null && CopyOfSnapshot.origin(context, now.poolDir(), snapshot) != null) {
         return snapshot;
       }
     }

@@ -11,7 +11,7 @@ import io.varve.engine.internal.lifecycle.SourceId;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.replication.source.ReplicationState;
 import io.varve.engine.internal.tree.Beneath;
-import io.varve.engine.internal.tree.Resolver;
+import io.varve.engine.internal.tree.ResolvedDisk;
 import java.io.IOException;
 import java.util.Comparator;
 import java.util.List;
@@ -28,7 +28,7 @@ final class ReplicaLookup {
   private final Context context;
   private final ReplicationState replication;
   private final Sender sender;
-  private final Resolver.Found disk;
+  private final ResolvedDisk disk;
   private final SourceId source;
   private final String to;
   private final SourceGeneration generation;
@@ -41,7 +41,7 @@ final class ReplicaLookup {
   ReplicaLookup(
       Context context,
       Sender sender,
-      Resolver.Found disk,
+      ResolvedDisk disk,
       String to,
       SourceGeneration generation,
       List<String> warnings) {
@@ -78,7 +78,7 @@ final class ReplicaLookup {
     }
     Sender.Listing listing = haveOrClaim(name);
     UUID other = otherSource(listing);
-    Resolver.Found owner = other == null ? null : local(other);
+    ResolvedDisk owner = other == null ? null : local(other);
     UUID vm = generation.vm();
     boolean otherVm = isCopy() || (vm != null && listing.vm() != null && !vm.equals(listing.vm()));
     if (other == null || (owner == null && !otherVm)) {
@@ -204,7 +204,7 @@ final class ReplicaLookup {
   /// Gives the replica of another disk that disk's current name, or a unique name if that is taken
   /// or the disk was deleted.
   private void vacate(String name, UUID other) throws IOException {
-    Resolver.Found owner = local(other);
+    ResolvedDisk owner = local(other);
     if (owner != null && replication.exists(owner, to + "/" + name)) {
       throw taken(name, owner);
     }
@@ -253,15 +253,15 @@ final class ReplicaLookup {
     return source.disk().equals(known) ? null : known;
   }
 
-  private Resolver.@Nullable Found local(UUID id) {
+  private @Nullable ResolvedDisk local(UUID id) {
     return context
         .read(tx -> tx.disk(id))
         .filter(row -> row.pool().equals(source.pool()))
-        .map(row -> new Resolver.Found(disk.site(), row))
+        .map(row -> new ResolvedDisk(disk.poolDir(), row))
         .orElse(null);
   }
 
-  private RefusedException taken(String name, Resolver.@Nullable Found owner) {
+  private RefusedException taken(String name, @Nullable ResolvedDisk owner) {
     return new RefusedException(
         ProblemCode.DISK_EXISTS,
         "'%s' on the receiver is the replica of %s"

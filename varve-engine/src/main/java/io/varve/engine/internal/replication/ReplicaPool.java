@@ -11,7 +11,7 @@ import io.varve.engine.internal.lifecycle.RemarkRow;
 import io.varve.engine.internal.lifecycle.ReplicaRow;
 import io.varve.engine.internal.lifecycle.SourceId;
 import io.varve.engine.internal.pool.Context;
-import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.schedule.EngineServices;
 import java.time.Instant;
 import java.util.UUID;
@@ -24,7 +24,7 @@ import org.jspecify.annotations.Nullable;
 record ReplicaPool(
     ReplicationDependencies parts,
     EngineServices services,
-    PoolSite site,
+    PoolDirectory poolDir,
     @Nullable String only,
     @Nullable String sender) {
   DiskAddress address(String name) {
@@ -34,7 +34,7 @@ record ReplicaPool(
           "only disk '" + only + "' may be received, not '" + name + "'",
           "Ask the receiver's administrator to allow it.");
     }
-    return new DiskAddress(site.row().name(), name, null);
+    return new DiskAddress(poolDir.row().name(), name, null);
   }
 
   /// Null if there is no such disk.
@@ -97,7 +97,7 @@ record ReplicaPool(
       return now;
     }
     Instant time = claimed;
-    for (RemarkRow row : context.read(tx -> RemarkRow.ROWS.in(tx, site.row().id()).list())) {
+    for (RemarkRow row : context.read(tx -> RemarkRow.ROWS.in(tx, poolDir.row().id()).list())) {
       Instant other =
           replica != null && row.disk().equals(replica.disk().id()) ? row.mark().taken() : null;
       // A time in the future was recorded while a clock was wrong.

@@ -27,7 +27,7 @@ import io.varve.engine.internal.schedule.EngineServices;
 import io.varve.engine.internal.schedule.HookRunner;
 import io.varve.engine.internal.state.VmStates;
 import io.varve.engine.internal.tree.Beneath;
-import io.varve.engine.internal.tree.Resolver;
+import io.varve.engine.internal.tree.ResolvedDisk;
 import io.varve.engine.model.CopyOutcome;
 import io.varve.engine.model.VmDiskView;
 import io.varve.engine.model.VmView;
@@ -169,12 +169,12 @@ final class ReplicationRun implements Copies.Run {
     ReplicationState state = new ReplicationState(dependencies.context());
     List<Replicas.Group> groups = new ArrayList<>();
     for (Batch batch : batches(disks, listener)) {
-      List<Resolver.Found> unsent =
+      List<ResolvedDisk> unsent =
           batch.members.stream().filter(disk -> state.base(disk, to) == null).toList();
       groups.add(
           new Replicas.Group(
               batch.group.vm(),
-              batch.members.stream().map(Resolver.Found::address).toList(),
+              batch.members.stream().map(ResolvedDisk::address).toList(),
               !unsent.isEmpty(),
               unsent.stream().flatMap(disk -> originals(disk).stream()).toList()));
     }
@@ -182,10 +182,10 @@ final class ReplicationRun implements Copies.Run {
   }
 
   private List<Batch> batches(List<String> disks, Copies.Listener listener) {
-    Map<String, Resolver.Found> left = new LinkedHashMap<>();
+    Map<String, ResolvedDisk> left = new LinkedHashMap<>();
     for (String disk : disks) {
       try {
-        Resolver.Found found = dependencies.resolver().disk(DiskAddress.parseDisk(disk));
+        ResolvedDisk found = dependencies.resolver().disk(DiskAddress.parseDisk(disk));
         left.put(found.address(), found);
       } catch (VarveException e) {
         listener.failed(disk, e);
@@ -194,11 +194,11 @@ final class ReplicationRun implements Copies.Run {
     selected.addAll(left.keySet());
     List<Batch> batches = new ArrayList<>();
     while (!left.isEmpty()) {
-      Resolver.Found first = left.values().iterator().next();
+      ResolvedDisk first = left.values().iterator().next();
       try {
         SourceGroup group = SourceGroup.of(dependencies.resolver(), first, vmOf(first), selected);
-        List<Resolver.Found> members = new ArrayList<>();
-        for (Resolver.Found disk : group.disks()) {
+        List<ResolvedDisk> members = new ArrayList<>();
+        for (ResolvedDisk disk : group.disks()) {
           if (left.remove(disk.address()) != null) {
             members.add(disk);
           }
@@ -227,7 +227,7 @@ final class ReplicationRun implements Copies.Run {
       }
     }
 
-    List<Resolver.Found> sent = batches.stream().flatMap(batch -> batch.members.stream()).toList();
+    List<ResolvedDisk> sent = batches.stream().flatMap(batch -> batch.members.stream()).toList();
     try {
       new FollowedSources(dependencies.context(), services, schedules).publishMissing(sent, to);
     } catch (IOException | VarveException e) {
@@ -259,7 +259,7 @@ final class ReplicationRun implements Copies.Run {
     return outcomes.getFirst();
   }
 
-  private synchronized @Nullable VmView vmOf(Resolver.Found disk) {
+  private synchronized @Nullable VmView vmOf(ResolvedDisk disk) {
     if (vmsByDisk == null) {
       Map<String, VmView> index = new HashMap<>();
       for (VmView vm : services.vms().list()) {
@@ -280,19 +280,19 @@ final class ReplicationRun implements Copies.Run {
       return policy;
     }
     if (dailyDisks == null) {
-      dailyDisks = Problems.guard(() -> EngineCall.asOneLook(() -> schedules.dailyDisks()));
+      dailyDisks = Problems.guard(() -> EngineCall.withCachedRows(() -> schedules.dailyDisks()));
     }
-    return dailyDisks.containsAll(group.disks().stream().map(Resolver.Found::address).toList())
+    return dailyDisks.containsAll(group.disks().stream().map(ResolvedDisk::address).toList())
         ? policy
         : Copies.Snapshotting.IF_CHANGED;
   }
 
-  private long cloneDepth(Resolver.Found disk) {
+  private long cloneDepth(ResolvedDisk disk) {
     return originals(disk).size();
   }
 
   /// The addresses of the other disks that a disk is backed by.
-  private List<String> originals(Resolver.Found disk) {
+  private List<String> originals(ResolvedDisk disk) {
     return dependencies
         .context()
         .read(tx ->
@@ -300,12 +300,12 @@ final class ReplicationRun implements Copies.Run {
                 .map(SnapshotRow::disk)
                 .distinct()
                 .flatMap(id -> tx.disk(id).stream())
-                .map(row -> new Resolver.Found(disk.site(), row).address())
+                .map(row -> new ResolvedDisk(disk.poolDir(), row).address())
                 .toList());
   }
 
   /// @param members the disks of the group that go to this destination
-  private record Batch(SourceGroup group, List<Resolver.Found> members) {}
+  private record Batch(SourceGroup group, List<ResolvedDisk> members) {}
 
   private interface Step {
     void run(String disk, DiskTransfer transfer) throws IOException;
@@ -329,7 +329,7 @@ final class ReplicationRun implements Copies.Run {
       this.group = batch.group;
       this.to = to;
       this.snapshots = new SourceSnapshots(dependencies.context(), services, group);
-      for (Resolver.Found disk : batch.members) {
+      for (ResolvedDisk disk : batch.members) {
         String name = as == null ? disk.disk().name() : as;
         transfers.put(
             disk.address(), new DiskTransfer(dependencies, services, sender, disk, name, to));
@@ -522,7 +522,7 @@ final class ReplicationRun implements Copies.Run {
     if (successor != null) {
       return new SourceGeneration(vm, own, host, false, successor);
     }
-    for (Resolver.Found each : group.disks()) {
+    for (ResolvedDisk each : group.disks()) {
       if (GenerationRow.number(context, each.disk()) < number) {
         GenerationRow.raise(
             context, each.disk(), number, GenerationRow.isCopy(context, each.disk()));

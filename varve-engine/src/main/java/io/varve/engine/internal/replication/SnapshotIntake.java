@@ -18,8 +18,8 @@ import io.varve.engine.internal.open.Sources;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.FreeSpaceGuard;
 import io.varve.engine.internal.pool.Overlays;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.pool.PoolLocks;
-import io.varve.engine.internal.pool.PoolSite;
 import io.varve.engine.internal.tree.FreeNames;
 import io.varve.engine.internal.tree.Layers;
 import io.varve.engine.internal.tree.Policy;
@@ -45,7 +45,7 @@ final class SnapshotIntake {
 
   private final ReplicationDependencies dependencies;
   private final Context context;
-  private final PoolSite site;
+  private final PoolDirectory poolDir;
   private final Progress progress;
 
   /// @param disk its name in the pool
@@ -59,29 +59,29 @@ final class SnapshotIntake {
       Instant created,
       PendingRemark remark) {}
 
-  SnapshotIntake(ReplicationDependencies dependencies, PoolSite site, Progress progress) {
+  SnapshotIntake(ReplicationDependencies dependencies, PoolDirectory poolDir, Progress progress) {
     this.progress = progress;
     this.dependencies = dependencies;
     this.context = dependencies.context();
-    this.site = site;
+    this.poolDir = poolDir;
   }
 
   /// Checks that the pool can receive snapshots, and recovers interrupted transfers.
   void prepare() throws IOException {
-    if (!site.virtual()) {
+    if (!poolDir.virtual()) {
       throw new RefusedException(
           ProblemCode.NOT_ALLOWED_HERE,
-          "pool '" + site.row().name() + "' is external storage, which cannot receive replicas",
+          "pool '" + poolDir.row().name() + "' is external storage, which cannot receive replicas",
           "Create a pool on virtual storage for them: varve pool create backup DIR.");
     }
-    site.requirePresent();
-    dependencies.journal().recoverUnborn(site);
-    new PartialStreams(context, site).sweep();
+    poolDir.requirePresent();
+    dependencies.journal().recoverUnborn(poolDir);
+    new PartialStreams(context, poolDir).sweep();
   }
 
   /// Locks the transfer of a snapshot or a VM state.
-  static PoolLocks.Held lock(Context context, PoolSite site, UUID id) throws IOException {
-    PoolLocks.Held held = context.locks().tryJob(site, id);
+  static PoolLocks.Held lock(Context context, PoolDirectory poolDir, UUID id) throws IOException {
+    PoolLocks.Held held = context.locks().tryJob(poolDir, id);
     if (held == null) {
       throw new BusyException(
           ProblemCode.BUSY,
@@ -99,13 +99,13 @@ final class SnapshotIntake {
 
   /// Changes without a base hide all content of the parent.
   DiskAddress store(Incoming incoming, SnapshotChanges changes) throws IOException {
-    context.rows().requireWritable(site);
-    Policy.require(context, site, Verb.STORAGE_SNAPSHOT);
+    context.rows().requireWritable(poolDir);
+    Policy.require(context, poolDir, Verb.STORAGE_SNAPSHOT);
     DiskAddress address =
-        new DiskAddress(site.row().name(), Names.check("disk", incoming.disk), null);
+        new DiskAddress(poolDir.row().name(), Names.check("disk", incoming.disk), null);
     SnapshotRow parent = incoming.parent;
     DiskRow disk = parent == null ? null : dependencies.resolver().disk(address).disk();
-    try (PoolLocks.Held lock = lock(context, site, incoming.origin);
+    try (PoolLocks.Held lock = lock(context, poolDir, incoming.origin);
         Sources.Opened base = parent == null ? null : open(parent)) {
       SnapshotChanges.Summary summary = changes.summary();
       if (summary.baseSize() != 0 && (base == null || base.chain().size() != summary.baseSize())) {
@@ -124,13 +124,13 @@ final class SnapshotIntake {
                   incoming.created.toEpochMilli(),
                   summary)
               .toString();
-      PartialLayer partial = new PartialLayer(context, site, lock.fence(), incoming.origin, key);
+      PartialLayer partial = new PartialLayer(context, poolDir, lock.fence(), incoming.origin, key);
       PartialLayer.Checkpoint ids = partial.checkpoint();
-      FreeSpaceGuard.in(context, site.folder())
+      FreeSpaceGuard.in(context, poolDir.folder())
           .require("the replica", Math.max(1, summary.dataBytes() - ids.dataBytes()));
       ReceiveSnapshot.Plan plan =
           new ReceiveSnapshot.Plan(
-              site,
+              poolDir,
               disk == null ? newDisk(incoming.disk, summary.size(), ids) : disk,
               below,
               ids.layer(),
@@ -138,14 +138,15 @@ final class SnapshotIntake {
               Names.check("snapshot", incoming.name),
               incoming.origin,
               base == null
-                  ? Overlays.shape(site, summary.size())
-                  : Overlays.shape(site, ((Qcow2Layer) base.chain().top()).info(), summary.size()),
+                  ? Overlays.shape(poolDir, summary.size())
+                  : Overlays.shape(
+                      poolDir, ((Qcow2Layer) base.chain().top()).info(), summary.size()),
               incoming.remark,
               plausible(context, incoming.created));
       IncomingChecksums checksums =
           new IncomingChecksums(
               context,
-              site,
+              poolDir,
               below == null ? null : below.id(),
               address.at(incoming.name).toString());
       Path filled =
@@ -165,7 +166,7 @@ final class SnapshotIntake {
 
   /// An open snapshot keeps merges away from the layers that the new one is backed by.
   private Sources.Opened open(SnapshotRow snapshot) {
-    DiskAddress address = Replica.addressOf(context, site, snapshot);
+    DiskAddress address = Replica.addressOf(context, poolDir, snapshot);
     return dependencies
         .operations()
         .opening(
@@ -175,13 +176,21 @@ final class SnapshotIntake {
 
   private DiskRow newDisk(String name, long size, PartialLayer.Checkpoint ids) {
     return new DiskRow(
-        ids.disk(), site.row().id(), ids.disk(), name, size, ids.active(), null, context.now(), 0);
+        ids.disk(),
+        poolDir.row().id(),
+        ids.disk(),
+        name,
+        size,
+        ids.active(),
+        null,
+        context.now(),
+        0);
   }
 
   private void requireFree(CatalogTx tx, ReceiveSnapshot.Plan plan) {
     DiskRow disk = plan.disk();
     if (plan.base() == null && tx.disk(disk.pool(), disk.name()).isPresent()) {
-      throw FreeNames.diskExists(site, disk.name());
+      throw FreeNames.diskExists(poolDir, disk.name());
     }
     if (tx.snapshot(disk.id(), plan.name()).isPresent()) {
       throw new AlreadyExistsException(

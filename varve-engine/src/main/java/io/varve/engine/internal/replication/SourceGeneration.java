@@ -5,7 +5,7 @@ import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
 import io.varve.engine.VarveException;
 import io.varve.engine.internal.replication.source.SourceGroup;
-import io.varve.engine.internal.tree.Resolver;
+import io.varve.engine.internal.tree.ResolvedDisk;
 import io.varve.engine.model.ScheduleSubject;
 import io.varve.engine.model.VmView;
 import io.varve.image.words.ShellWord;
@@ -34,7 +34,7 @@ record SourceGeneration(
   RefusedException refusal(
       SourceGroup group, String replica, String to, @Nullable VarveException failure) {
     VmView view = group.vm();
-    Resolver.Found first = group.disks().getFirst();
+    ResolvedDisk first = group.disks().getFirst();
     String pair =
         (view == null ? first.address() : ScheduleSubject.vm(view.name()).argument())
             + " "
@@ -53,7 +53,7 @@ record SourceGeneration(
         "To bring it back: varve vm restore %s --pool %s --failback%s. To leave it there: varve replica forget %s. To make this host's state current instead: varve replica send %s --take-over."
             .formatted(
                 ShellWord.of(pool + "/" + (view == null ? replica : view.name())),
-                first.site().row().name(),
+                first.poolDir().row().name(),
                 view == null ? " --disks-only" : "",
                 pair,
                 pair));

@@ -8,8 +8,8 @@ import io.varve.engine.internal.integrity.StateFileChecksums;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.Fence;
 import io.varve.engine.internal.pool.FreeSpaceGuard;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.pool.PoolLocks;
-import io.varve.engine.internal.pool.PoolSite;
 import io.varve.engine.internal.state.SavedVmState;
 import io.varve.engine.internal.state.StateFolder;
 import io.varve.engine.internal.state.StateRecord;
@@ -35,7 +35,7 @@ import java.util.zip.CheckedOutputStream;
 /// A stored state is replaced only by its [StateExtension].
 final class StateIntake {
   private final Context context;
-  private final PoolSite site;
+  private final PoolDirectory poolDir;
   private final StateFolder folder;
 
   /// Copies one of [ReplicaState#files].
@@ -44,10 +44,10 @@ final class StateIntake {
     void copy(String name, OutputStream out) throws IOException;
   }
 
-  StateIntake(Context context, PoolSite site) {
+  StateIntake(Context context, PoolDirectory poolDir) {
     this.context = context;
-    this.site = site;
-    this.folder = StateFolder.of(context, site);
+    this.poolDir = poolDir;
+    this.folder = StateFolder.of(context, poolDir);
   }
 
   /// The state of each snapshot. After a crash there may be two; the more complete one counts.
@@ -73,7 +73,7 @@ final class StateIntake {
   }
 
   private void locking(List<SnapshotRow> rows, PoolLocks.FencedAction action) throws IOException {
-    try (PoolLocks.Held lock = SnapshotIntake.lock(context, site, rows.getFirst().id())) {
+    try (PoolLocks.Held lock = SnapshotIntake.lock(context, poolDir, rows.getFirst().id())) {
       if (rows.size() == 1) {
         action.run(lock.fence());
       } else {
@@ -125,7 +125,7 @@ final class StateIntake {
           });
     }
     long bytes = state.files().values().stream().mapToLong(Long::longValue).sum();
-    FreeSpaceGuard.in(context, site.root()).require("the VM state", Math.max(1, bytes));
+    FreeSpaceGuard.in(context, poolDir.root()).require("the VM state", Math.max(1, bytes));
     StateRecord record = record(state, members, contents.keySet());
     folder.install(
         fence,
@@ -133,7 +133,7 @@ final class StateIntake {
         contents,
         state.missingDisks(),
         received || (previous != null && previous.isReceived()));
-    new StateFileChecksums(context, site).record(record.id(), checksums);
+    new StateFileChecksums(context, poolDir).record(record.id(), checksums);
     if (previous != null) {
       folder.discard(previous.record().id());
     }
@@ -145,7 +145,7 @@ final class StateIntake {
       SnapshotRow row = members.get(i);
       disks.add(
           new StateRecord.Member(
-              site.row().id(), row.disk(), row.id(), offer.disks().get(i).device()));
+              poolDir.row().id(), row.disk(), row.id(), offer.disks().get(i).device()));
     }
     // The original paths belong to another host, and are not transferred.
     List<VmFile> files =

@@ -39,7 +39,7 @@ final class StreamReceiver implements AutoCloseable {
   StreamReceiver(ReplicaPool pool, WireProtocol wire) {
     this.pool = pool;
     this.dependencies = pool.parts();
-    this.inbox = new PartialStreams(dependencies.context(), pool.site());
+    this.inbox = new PartialStreams(dependencies.context(), pool.poolDir());
     this.wire = wire;
   }
 
@@ -48,7 +48,7 @@ final class StreamReceiver implements AutoCloseable {
     UUID snapshot = line.id(1);
     UUID base = line.idOrNull(2);
     close();
-    lock = SnapshotIntake.lock(dependencies.context(), pool.site(), snapshot);
+    lock = SnapshotIntake.lock(dependencies.context(), pool.poolDir(), snapshot);
     locked = snapshot;
     long length = inbox.length(snapshot, base);
     wire.line("part", length, length == 0 ? WireProtocol.NONE : inbox.digest(snapshot, base));
@@ -107,7 +107,7 @@ final class StreamReceiver implements AutoCloseable {
     if (!outcome.already()) {
       // These senders have no `head` request.
       Replica now = pool.require(name, null);
-      new ChainChecksums(dependencies.context(), pool.site())
+      new ChainChecksums(dependencies.context(), pool.poolDir())
           .complete(now.snapshot(snapshot).layer());
       pool.moveHead(now, now.snapshot(snapshot), null);
     }

@@ -45,7 +45,7 @@ final class Succession {
 
   private List<Stored> replicas() {
     return context.read(tx ->
-        tx.disksOfPool(pool.site().row().id()).stream()
+        tx.disksOfPool(pool.poolDir().row().id()).stream()
             .filter(disk -> pool.only() == null || disk.name().equals(pool.only()))
             .flatMap(disk ->
                 ReplicaRow.of(tx, disk).stream()

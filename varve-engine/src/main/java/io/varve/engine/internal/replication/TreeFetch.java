@@ -10,7 +10,7 @@ import io.varve.engine.RefusedException;
 import io.varve.engine.catalog.SnapshotRow;
 import io.varve.engine.internal.lifecycle.PendingRemark;
 import io.varve.engine.internal.pool.Context;
-import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.schedule.EngineServices;
 import io.varve.engine.internal.tree.FreeNames;
 import io.varve.engine.internal.tree.Layers;
@@ -44,7 +44,7 @@ public final class TreeFetch {
   private final Context context;
   private final EngineServices services;
   private final ReplicaReader source;
-  private final PoolSite site;
+  private final PoolDirectory poolDir;
   private final SnapshotIntake intake;
 
   /// The copy of each snapshot, by its id at the source.
@@ -62,13 +62,13 @@ public final class TreeFetch {
       ReplicationDependencies dependencies,
       EngineServices services,
       ReplicaReader source,
-      PoolSite site) {
+      PoolDirectory poolDir) {
     this.dependencies = dependencies;
     this.context = dependencies.context();
     this.services = services;
     this.source = source;
-    this.site = site;
-    this.intake = new SnapshotIntake(dependencies, site, context.progress("receive"));
+    this.poolDir = poolDir;
+    this.intake = new SnapshotIntake(dependencies, poolDir, context.progress("receive"));
   }
 
   /// Orders snapshots so that each follows its parent. A cycle from a peer is cut anywhere.
@@ -170,7 +170,7 @@ public final class TreeFetch {
   /// The address of each copy, by its id at the source.
   public Map<UUID, DiskAddress> copies() {
     Map<UUID, DiskAddress> addresses = new HashMap<>();
-    copies.forEach((id, row) -> addresses.put(id, Replica.addressOf(context, site, row)));
+    copies.forEach((id, row) -> addresses.put(id, Replica.addressOf(context, poolDir, row)));
     return addresses;
   }
 
@@ -191,7 +191,8 @@ public final class TreeFetch {
                           "the source has no readable replica '" + from + "'",
                           "Check its name, and the --sender of the ssh key's command."));
           found.add(
-              new Target(disk, new DiskAddress(site.row().name(), Names.check("disk", to), null)));
+              new Target(
+                  disk, new DiskAddress(poolDir.row().name(), Names.check("disk", to), null)));
         });
     return found;
   }
@@ -225,7 +226,7 @@ public final class TreeFetch {
       related |= row != null && !own && !existing.hasSnapshots();
     }
     if (!related || existing.row() != null) {
-      throw FreeNames.diskExists(site, target.to.disk());
+      throw FreeNames.diskExists(poolDir, target.to.disk());
     }
   }
 
@@ -315,7 +316,7 @@ public final class TreeFetch {
 
   private Replica cloneOf(UUID snapshot, Target target) {
     SnapshotRow row = Objects.requireNonNull(copies.get(snapshot));
-    services.clones().fast(Replica.addressOf(context, site, row), target.to.disk());
+    services.clones().fast(Replica.addressOf(context, poolDir, row), target.to.disk());
     return Replica.require(dependencies, target.to);
   }
 
@@ -329,7 +330,7 @@ public final class TreeFetch {
     if (state.disks().isEmpty()) {
       return;
     }
-    new StateIntake(context, site)
+    new StateIntake(context, poolDir)
         .store(
             state,
             state.disks().stream()

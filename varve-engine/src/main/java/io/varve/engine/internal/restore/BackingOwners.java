@@ -23,7 +23,7 @@ record BackingOwners(Map<Path, Ownership> owners) {
     for (BootableSnapshot.Member member : snapshot.disks()) {
       UUID top = member.snapshot().layer();
       for (LayerRow layer : context.read(tx -> Layers.chain(tx, Layers.require(tx, top)))) {
-        Path file = member.disk().site().file(layer);
+        Path file = member.disk().poolDir().file(layer);
         if (Files.exists(file)) {
           owners.put(file, Ownership.of(file));
         }

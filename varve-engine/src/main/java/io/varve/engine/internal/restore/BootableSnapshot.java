@@ -9,12 +9,12 @@ import io.varve.engine.catalog.DiskRow;
 import io.varve.engine.catalog.PoolRow;
 import io.varve.engine.catalog.SnapshotRow;
 import io.varve.engine.internal.pool.Context;
-import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.state.SavedVmState;
 import io.varve.engine.internal.state.StateRecord;
 import io.varve.engine.internal.state.VmStates;
 import io.varve.engine.internal.tree.Layers;
-import io.varve.engine.internal.tree.Resolver;
+import io.varve.engine.internal.tree.ResolvedDisk;
 import io.varve.engine.recovery.Verifications;
 import java.io.IOException;
 import java.util.ArrayList;
@@ -30,10 +30,10 @@ import org.jspecify.annotations.Nullable;
 /// @param name of the snapshot on its first disk
 /// @param disks in the VM's order; never empty
 record BootableSnapshot(SavedVmState state, String name, List<Member> disks) {
-  record Member(String device, Resolver.Found disk, SnapshotRow snapshot) {}
+  record Member(String device, ResolvedDisk disk, SnapshotRow snapshot) {}
 
-  PoolSite site() {
-    return disks.getFirst().disk().site();
+  PoolDirectory poolDir() {
+    return disks.getFirst().disk().poolDir();
   }
 
   /// Whether its first disk is backed by it, as opposed to a branch that a revert abandoned.
@@ -73,8 +73,8 @@ record BootableSnapshot(SavedVmState state, String name, List<Member> disks) {
         all.add(new BootableSnapshot(state, disks.getFirst().snapshot.name(), disks));
       }
     }
-    all.removeIf(each -> spec.pool() != null && !each.site().row().name().equals(spec.pool()));
-    List<String> pools = all.stream().map(each -> each.site().row().name()).distinct().toList();
+    all.removeIf(each -> spec.pool() != null && !each.poolDir().row().name().equals(spec.pool()));
+    List<String> pools = all.stream().map(each -> each.poolDir().row().name()).distinct().toList();
     if (registered.isEmpty() && pools.size() > 1) {
       throw new InvalidRequestException(
           ProblemCode.INVALID_REQUEST,
@@ -103,9 +103,9 @@ record BootableSnapshot(SavedVmState state, String name, List<Member> disks) {
       Optional<PoolRow> pool = tx.pool(member.pool());
       Optional<DiskRow> disk = pool.flatMap(_ -> tx.disk(member.disk()));
       if (pool.isPresent() && disk.isPresent()) {
-        Resolver.Found found = new Resolver.Found(new PoolSite(pool.get()), disk.get());
+        ResolvedDisk found = new ResolvedDisk(new PoolDirectory(pool.get()), disk.get());
         tx.snapshots(member.disk()).stream()
-            .filter(row -> row.id().equals(member.snapshot()) && found.site().virtual())
+            .filter(row -> row.id().equals(member.snapshot()) && found.poolDir().virtual())
             .forEach(row -> members.add(new Member(member.device(), found, row)));
       }
     }

@@ -17,7 +17,7 @@ import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.Fence;
 import io.varve.engine.internal.pool.LayerFiles;
 import io.varve.engine.internal.pool.Ownership;
-import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.replication.ReplicationDependencies;
 import io.varve.engine.internal.replication.TreeFetch;
 import io.varve.engine.internal.schedule.EngineServices;
@@ -70,7 +70,7 @@ final class Failback {
   private final RestorePoint point;
   private final @Nullable StoredMachine machine;
   private final VmConnector connector;
-  private final PoolSite site;
+  private final PoolDirectory poolDir;
   private final TreeFetch tree;
   private final RestoreLosses losses;
 
@@ -98,8 +98,8 @@ final class Failback {
     this.reader = reader;
     this.point = point;
     this.machine = machine;
-    this.site = replication.resolver().pool(spec.pool());
-    this.tree = new TreeFetch(replication, services, reader, site);
+    this.poolDir = replication.resolver().pool(spec.pool());
+    this.tree = new TreeFetch(replication, services, reader, poolDir);
     this.losses = new RestoreLosses(context.config().progress());
   }
 
@@ -111,7 +111,7 @@ final class Failback {
     List<VmCloneChange> changes =
         address == null
             ? List.of()
-            : VmConnector.factory(address).preview(newVm(disk -> site.file(disk.name())));
+            : VmConnector.factory(address).preview(newVm(disk -> poolDir.file(disk.name())));
     Stream.concat(reader.limitations().stream(), point.warnings().stream()).forEach(this::warn);
     List<ReplicaSnapshot> missing = missing(inventory);
     if (!dryRun) {
@@ -145,7 +145,7 @@ final class Failback {
   }
 
   private DiskAddress addressOf(Restores.Disk disk) {
-    return DiskAddress.disk(site.row().name(), disk.name());
+    return DiskAddress.disk(poolDir.row().name(), disk.name());
   }
 
   private void warn(String text) {
@@ -203,7 +203,7 @@ final class Failback {
           "%d disks have snapshots of the replica '%s'".formatted(related, disk.replica()),
           "Rename the right one to '%s'.".formatted(disk.name()));
     }
-    if (context.read(tx -> tx.disk(site.row().id(), disk.name())).isPresent()) {
+    if (context.read(tx -> tx.disk(poolDir.row().id(), disk.name())).isPresent()) {
       throw new RefusedException(
           ProblemCode.NOT_THE_BASE,
           "%s has no snapshot in common with the replica '%s'"
@@ -222,7 +222,7 @@ final class Failback {
             .map(ReplicaSnapshot::origin)
             .collect(Collectors.toSet());
     Map<DiskRow, Map<UUID, SnapshotRow>> local = new LinkedHashMap<>();
-    for (DiskRow disk : context.read(tx -> tx.disksOfPool(site.row().id()))) {
+    for (DiskRow disk : context.read(tx -> tx.disksOfPool(poolDir.row().id()))) {
       List<SnapshotRow> rows = context.read(tx -> tx.snapshots(disk.id()));
       if ((GenerationRow.isCopy(context, disk)
               && rows.stream().map(SnapshotRow::id).noneMatch(origins::contains))
@@ -234,7 +234,8 @@ final class Failback {
         if (row.kind() == SnapshotKind.STORAGE) {
           snapshots.put(row.id(), row);
           snapshots.put(
-              Objects.requireNonNullElse(CopyOfSnapshot.origin(context, site, row), row.id()), row);
+              Objects.requireNonNullElse(CopyOfSnapshot.origin(context, poolDir, row), row.id()),
+              row);
         }
       }
       local.put(disk, snapshots);
@@ -392,7 +393,7 @@ final class Failback {
       if (own == null
           ? !existing.contains(target.diskOnly())
           : !disksOf(own).contains(target.diskOnly())) {
-        Ownership.of(site.folder()).giveOwnerTo(services.disks().path(target.diskOnly()));
+        Ownership.of(poolDir.folder()).giveOwnerTo(services.disks().path(target.diskOnly()));
       }
     }
     if (own != null) {

@@ -2,7 +2,7 @@
 package io.varve.engine.internal.restore;
 
 import io.varve.engine.DiskSession;
-import io.varve.engine.internal.machine.Runner;
+import io.varve.engine.internal.machine.VmSession;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.relocate.Handover;
 import io.varve.engine.vm.VmDisk;
@@ -22,7 +22,7 @@ import java.util.stream.IntStream;
 ///
 /// @param devices in the order of the overlays
 record OverlaySwitch(
-    Context context, RestoreOverlays overlays, List<String> devices, Runner runner, Host host) {
+    Context context, RestoreOverlays overlays, List<String> devices, VmSession runner, Host host) {
   /// The callbacks from the switch to its restore.
   interface Host {
     /// Gives a disk an empty active layer on its snapshot, and returns that.
@@ -59,7 +59,7 @@ record OverlaySwitch(
   private Handover handover(int disk, Path active) {
     return new Handover(
         context,
-        overlays.site(),
+        overlays.poolDir(),
         overlays.id(),
         new Handover.Device(runner.name(), devices.get(disk), overlays.file(disk), active));
   }

@@ -10,7 +10,7 @@ import io.varve.engine.internal.pool.Fence;
 import io.varve.engine.internal.pool.LayerFiles;
 import io.varve.engine.internal.pool.Overlays;
 import io.varve.engine.internal.pool.Ownership;
-import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.recovery.Restores;
 import io.varve.image.BackingReference;
 import io.varve.image.ExtentKind;
@@ -32,7 +32,7 @@ import java.util.UUID;
 
 /// The files that the guest of a live restore writes to, in `restoring/` of the pool. Each is
 /// backed by an NBD export of the replica, so that no program can take it for a complete image.
-record RestoreOverlays(PoolSite site, String vm) {
+record RestoreOverlays(PoolDirectory poolDir, String vm) {
   private static final int LONGEST_SOCKET = 107;
   private static final int PIECE = 1 << 20;
 
@@ -42,7 +42,10 @@ record RestoreOverlays(PoolSite site, String vm) {
   }
 
   Path folder() {
-    return site.root().resolve(PoolSite.RESTORING).resolve(id().toString().substring(0, 13));
+    return poolDir
+        .root()
+        .resolve(PoolDirectory.RESTORING)
+        .resolve(id().toString().substring(0, 13));
   }
 
   Path socket() {
@@ -75,7 +78,7 @@ record RestoreOverlays(PoolSite site, String vm) {
   void create(Fence fence, List<Restores.Disk> disks) throws IOException {
     for (Path folder : List.of(LayerFiles.folderOf(folder()), folder())) {
       if (!Files.isDirectory(folder)) {
-        Ownership.createFolder(folder, site.folder());
+        Ownership.createFolder(folder, poolDir.folder());
         Directories.flush(LayerFiles.folderOf(folder));
       }
     }
@@ -85,9 +88,9 @@ record RestoreOverlays(PoolSite site, String vm) {
         LayerFiles.make(
             fence,
             file(i),
-            Overlays.shape(site, disks.get(i).size())
+            Overlays.shape(poolDir, disks.get(i).size())
                 .withBacking(new BackingReference(uri, "raw")));
-        Ownership.of(site.folder()).giveOwnerTo(file(i));
+        Ownership.of(poolDir.folder()).giveOwnerTo(file(i));
       }
     }
     Directories.flush(folder());

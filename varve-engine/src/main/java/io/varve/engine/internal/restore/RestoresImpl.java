@@ -15,8 +15,8 @@ import io.varve.engine.internal.machine.VmConnector;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.Fence;
 import io.varve.engine.internal.pool.LayerFiles;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.pool.PoolLocks;
-import io.varve.engine.internal.pool.PoolSite;
 import io.varve.engine.internal.pool.Problems;
 import io.varve.engine.internal.replication.ReplicationDependencies;
 import io.varve.engine.internal.replication.TreeFetch;
@@ -68,16 +68,16 @@ public final class RestoresImpl implements Restores {
   }
 
   private PoolLocks.Held lock(String pool, String name) throws IOException {
-    PoolSite site = resolver.pool(pool);
-    if (!site.virtual()) {
+    PoolDirectory poolDir = resolver.pool(pool);
+    if (!poolDir.virtual()) {
       throw new RefusedException(
           ProblemCode.NOT_ALLOWED_HERE,
           "pool '" + pool + "' is external storage, which a VM cannot be restored to",
           "Create a pool on virtual storage: varve pool create NAME DIR.");
     }
-    site.requirePresent();
+    poolDir.requirePresent();
     PoolLocks.Held lock =
-        context.locks().tryJob(site, new RestoreOverlays(site, Names.check("VM", name)).id());
+        context.locks().tryJob(poolDir, new RestoreOverlays(poolDir, Names.check("VM", name)).id());
     if (lock == null) {
       throw new BusyException(
           ProblemCode.BUSY,
@@ -160,7 +160,7 @@ public final class RestoresImpl implements Restores {
                       ? "the VM is restored, but not its other snapshots. Copy them: varve vm"
                           + " restore --resume "
                           + spec.name()
-                      : unfinished(spec, lock.fence().site()));
+                      : unfinished(spec, lock.fence().poolDir()));
           throw e;
         }
         specs.delete(key(spec.pool(), spec.name()));
@@ -170,10 +170,10 @@ public final class RestoresImpl implements Restores {
     });
   }
 
-  private static String unfinished(Spec spec, PoolSite site) {
+  private static String unfinished(Spec spec, PoolDirectory poolDir) {
     return "the restore is unfinished%s. Continue it: varve vm restore --resume %s"
         .formatted(
-            new RestoreOverlays(site, spec.name()).exist()
+            new RestoreOverlays(poolDir, spec.name()).exist()
                 ? ", and the guest pauses when it needs the replica; its writes are safe"
                 : "",
             spec.name());
@@ -217,9 +217,9 @@ public final class RestoresImpl implements Restores {
       List<Pending> pending = new ArrayList<>();
       List<Spec> known = specs.all(context, RestoresImpl::decode);
       for (PoolRow pool : context.respondingPools()) {
-        PoolSite site = new PoolSite(pool);
+        PoolDirectory poolDir = new PoolDirectory(pool);
         for (RestoreRow row : context.read(tx -> RestoreRow.ROWS.in(tx, pool.id()).list())) {
-          RestoreOverlays overlays = new RestoreOverlays(site, row.vm());
+          RestoreOverlays overlays = new RestoreOverlays(poolDir, row.vm());
           Spec spec =
               known.stream()
                   .filter(each -> each.pool().equals(pool.name()) && each.name().equals(row.vm()))
@@ -229,7 +229,7 @@ public final class RestoresImpl implements Restores {
               new Pending(
                   pool.name(),
                   row.vm(),
-                  context.locks().isTaken(site, overlays.id()),
+                  context.locks().isTaken(poolDir, overlays.id()),
                   overlays.exist()
                       || (row.historyOnly() && spec != null && spec.mode() == Mode.LIVE),
                   spec,
@@ -251,7 +251,7 @@ public final class RestoresImpl implements Restores {
   public void abort(Pending restore) {
     Problems.guard(() -> {
       try (PoolLocks.Held lock = lock(restore.pool(), restore.name())) {
-        UUID pool = lock.fence().site().row().id();
+        UUID pool = lock.fence().poolDir().row().id();
         Optional<RestoreRow> row =
             context.read(tx -> RestoreRow.ROWS.in(tx, pool).get(restore.name()));
         if (row.isPresent() && !row.get().historyOnly()) {
@@ -273,11 +273,11 @@ public final class RestoresImpl implements Restores {
   }
 
   private void abort(RestoreRow row, @Nullable Spec spec, Fence fence) throws IOException {
-    PoolSite site = fence.site();
-    RestoreOverlays overlays = new RestoreOverlays(site, row.vm());
+    PoolDirectory poolDir = fence.poolDir();
+    RestoreOverlays overlays = new RestoreOverlays(poolDir, row.vm());
     List<DiskAddress> disks =
         row.disks().stream()
-            .map(name -> DiskAddress.disk(site.row().name(), name))
+            .map(name -> DiskAddress.disk(poolDir.row().name(), name))
             .filter(disk -> TreeFetch.isFetched(replication, disk, row.disks()))
             .toList();
     if (spec != null && spec.mode() != Mode.DISKS_ONLY) {

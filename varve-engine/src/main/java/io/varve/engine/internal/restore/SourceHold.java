@@ -7,7 +7,7 @@ import io.varve.engine.ProblemCode;
 import io.varve.engine.VarveException;
 import io.varve.engine.internal.host.LocalHost;
 import io.varve.engine.internal.pool.Context;
-import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.pool.Problems;
 import io.varve.engine.recovery.Restores;
 import io.varve.engine.replica.ReplicaReader;
@@ -17,9 +17,9 @@ import java.util.UUID;
 
 /// Keeps the snapshot that backs the [RestoreOverlays] from being deleted at its source. The hold
 /// outlasts the restore's process, because the guest's writes do.
-record SourceHold(Context context, PoolSite site, String vm) {
+record SourceHold(Context context, PoolDirectory poolDir, String vm) {
   private UUID id() {
-    return UUID.nameUUIDFromBytes((site.row().id() + "/" + vm).getBytes(UTF_8));
+    return UUID.nameUUIDFromBytes((poolDir.row().id() + "/" + vm).getBytes(UTF_8));
   }
 
   /// A source that cannot be held only gets a warning: it may be the last copy of the VM.

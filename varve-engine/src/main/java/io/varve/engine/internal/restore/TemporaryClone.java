@@ -15,8 +15,8 @@ import io.varve.engine.internal.pool.Fence;
 import io.varve.engine.internal.pool.LayerFiles;
 import io.varve.engine.internal.pool.Overlays;
 import io.varve.engine.internal.pool.Ownership;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.pool.PoolLocks;
-import io.varve.engine.internal.pool.PoolSite;
 import io.varve.engine.internal.tree.Layers;
 import io.varve.engine.recovery.Verifications;
 import io.varve.engine.vm.BootTest;
@@ -56,9 +56,9 @@ record TemporaryClone(Context context, BootableSnapshot snapshot, Verifications.
               .formatted(snapshot.disks().getFirst().disk().address(), snapshot.name()));
     }
 
-    PoolSite site = snapshot.site();
+    PoolDirectory poolDir = snapshot.poolDir();
     // The same for each test of a VM, so that the next one replaces whatever libvirt still has.
-    UUID id = UUID.nameUUIDFromBytes(("verify " + site.row().id() + spec.vm()).getBytes(UTF_8));
+    UUID id = UUID.nameUUIDFromBytes(("verify " + poolDir.row().id() + spec.vm()).getBytes(UTF_8));
     VmFactory factory =
         VmConnector.factory(
             "libvirt:%s#varve-verify-%s".formatted(libvirt, id.toString().substring(0, 8)));
@@ -77,7 +77,7 @@ record TemporaryClone(Context context, BootableSnapshot snapshot, Verifications.
           "the snapshot lacks the VM's %s; take a new one".formatted(firmware.get()),
           List.of());
     }
-    try (PoolLocks.Held lock = context.locks().tryJob(site, id)) {
+    try (PoolLocks.Held lock = context.locks().tryJob(poolDir, id)) {
       if (lock == null) {
         throw new BusyException(
             ProblemCode.BUSY,
@@ -130,19 +130,19 @@ record TemporaryClone(Context context, BootableSnapshot snapshot, Verifications.
   }
 
   private Path overlay(Fence fence, BootableSnapshot.Member member, int index) throws IOException {
-    PoolSite site = member.disk().site();
+    PoolDirectory poolDir = member.disk().poolDir();
     LayerRow row = context.read(tx -> Layers.require(tx, member.snapshot().layer()));
-    Path base = site.file(row);
+    Path base = poolDir.file(row);
     Qcow2CreateOptions options;
     try (Qcow2Layer layer = LayerFiles.openWhole(base)) {
-      options = Overlays.shape(site, layer.info(), layer.size());
+      options = Overlays.shape(poolDir, layer.info(), layer.size());
     }
     // Outside a few directories, AppArmor lets virt-aa-helper read only files with such a suffix.
-    Path name = Path.of("disk" + index + PoolSite.SUFFIX);
+    Path name = Path.of("disk" + index + PoolDirectory.SUFFIX);
     try (FileStorage file = fence.createStaged(name, LockMode.NONE)) {
       EmptyLayer.of(options.withBacking(Overlays.reference(base.toString()))).write(file, null);
       // QEMU runs as the user that has the disk's files.
-      Path active = site.file(Layers.active(context, member.disk().disk()));
+      Path active = poolDir.file(Layers.active(context, member.disk().disk()));
       Ownership.of(active).giveOwnerTo(file.path());
     }
     return fence.useInPlace(name);

@@ -11,8 +11,8 @@ import io.varve.engine.NotFoundException;
 import io.varve.engine.VarveException;
 import io.varve.engine.internal.journal.Args;
 import io.varve.engine.internal.pool.Context;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.pool.PoolLocks;
-import io.varve.engine.internal.pool.PoolSite;
 import io.varve.engine.internal.pool.Problems;
 import io.varve.engine.internal.tree.Resolver;
 import io.varve.engine.recovery.Restores;
@@ -92,10 +92,10 @@ public final class TemporaryRestores {
     }
   }
 
-  private PoolLocks.@Nullable Held tryLock(PoolSite site, Copy copy) throws IOException {
-    site.requirePresent();
+  private PoolLocks.@Nullable Held tryLock(PoolDirectory poolDir, Copy copy) throws IOException {
+    poolDir.requirePresent();
     UUID id = UUID.nameUUIDFromBytes(("verify backup " + copy.name).getBytes(UTF_8));
-    return context.locks().tryJob(site, id);
+    return context.locks().tryJob(poolDir, id);
   }
 
   /// Deletes the disks of killed tests.
@@ -118,15 +118,15 @@ public final class TemporaryRestores {
   }
 
   private void deleteIfAbandoned(Copy copy) throws IOException {
-    PoolSite site;
+    PoolDirectory poolDir;
     try {
-      site = resolver.pool(copy.pool);
+      poolDir = resolver.pool(copy.pool);
     } catch (NotFoundException _) {
       // The pool was removed from this home, with its disks.
       records.delete(copy.name);
       return;
     }
-    try (PoolLocks.Held lock = tryLock(site, copy)) {
+    try (PoolLocks.Held lock = tryLock(poolDir, copy)) {
       if (lock != null) {
         delete(copy);
       }

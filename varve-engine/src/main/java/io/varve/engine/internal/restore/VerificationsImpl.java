@@ -144,7 +144,7 @@ public final class VerificationsImpl implements Verifications {
     BootTest.Result booted =
         new TemporaryClone(context, target.snapshot, spec).boot(target.libvirt, pattern);
     BootableSnapshot.Member first = target.snapshot.disks().getFirst();
-    PoolRow pool = first.disk().site().row();
+    PoolRow pool = first.disk().poolDir().row();
     VerificationRow row =
         new VerificationRow(
             first.disk().disk().id(),
@@ -302,7 +302,7 @@ public final class VerificationsImpl implements Verifications {
       labels.requireSameVm(spec);
       Target target = spec.repository() == null ? target(spec, null) : null;
       if (pool != null
-          && !pool.equals(target == null ? spec.pool() : target.snapshot.site().row().name())) {
+          && !pool.equals(target == null ? spec.pool() : target.snapshot.poolDir().row().name())) {
         return;
       }
       Result result =

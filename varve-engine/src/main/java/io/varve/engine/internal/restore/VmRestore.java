@@ -10,13 +10,13 @@ import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
 import io.varve.engine.VarveException;
 import io.varve.engine.internal.lifecycle.RestoreRow;
-import io.varve.engine.internal.machine.Runner;
 import io.varve.engine.internal.machine.VmConnector;
+import io.varve.engine.internal.machine.VmSession;
 import io.varve.engine.internal.metadata.ClusterRow;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.Fence;
 import io.varve.engine.internal.pool.Ownership;
-import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.pool.Problems;
 import io.varve.engine.internal.pool.Waits;
 import io.varve.engine.internal.replication.ReplicationDependencies;
@@ -82,7 +82,7 @@ final class VmRestore implements OverlaySwitch.Host {
   private final Restores.Spec spec;
   private final Restores.Transport transport;
   private final Fence fence;
-  private final PoolSite site;
+  private final PoolDirectory poolDir;
   private final RestoreOverlays overlays;
   private final ReplicaReader reader;
   private final boolean resumed;
@@ -114,13 +114,13 @@ final class VmRestore implements OverlaySwitch.Host {
     this.spec = spec;
     this.transport = transport;
     this.fence = fence;
-    this.site = fence.site();
-    this.overlays = new RestoreOverlays(site, spec.name());
+    this.poolDir = fence.poolDir();
+    this.overlays = new RestoreOverlays(poolDir, spec.name());
     this.reader = reader;
     this.inventory = reader.list();
     this.losses = new RestoreLosses(context.config().progress());
     Optional<RestoreRow> earlier =
-        context.read(tx -> RestoreRow.ROWS.in(tx, site.row().id()).get(spec.name()));
+        context.read(tx -> RestoreRow.ROWS.in(tx, poolDir.row().id()).get(spec.name()));
     this.resumed = earlier.isPresent();
     this.point =
         RestorePoint.select(inventory, spec, earlier.map(RestoreRow::snapshot).orElse(null));
@@ -157,7 +157,7 @@ final class VmRestore implements OverlaySwitch.Host {
 
   /// Refuses what cannot succeed, before anything is changed.
   Restores.Plan plan() throws IOException {
-    Policy.require(context, site, Verb.STORAGE_SNAPSHOT);
+    Policy.require(context, poolDir, Verb.STORAGE_SNAPSHOT);
     if (machine == null && spec.mode() != Mode.DISKS_ONLY) {
       throw new RefusedException(
           ProblemCode.VM_REFUSED,
@@ -226,13 +226,13 @@ final class VmRestore implements OverlaySwitch.Host {
     for (String disk : row.disks()) {
       boolean taken =
           context.read(tx ->
-              tx.disk(site.row().id(), disk).isPresent()
-                  || RestoreRow.ROWS.in(tx, site.row().id()).list().stream()
+              tx.disk(poolDir.row().id(), disk).isPresent()
+                  || RestoreRow.ROWS.in(tx, poolDir.row().id()).list().stream()
                       .anyMatch(other -> other.disks().contains(disk)));
       if (taken) {
         throw new AlreadyExistsException(
             ProblemCode.DISK_EXISTS,
-            "a disk '%s/%s' already exists".formatted(site.row().name(), disk),
+            "a disk '%s/%s' already exists".formatted(poolDir.row().name(), disk),
             cure);
       }
     }
@@ -271,12 +271,12 @@ final class VmRestore implements OverlaySwitch.Host {
       }
       fetcher(reader).history();
     }
-    context.write(tx -> RestoreRow.ROWS.in(tx, site.row().id()).delete(spec.name()));
+    context.write(tx -> RestoreRow.ROWS.in(tx, poolDir.row().id()).delete(spec.name()));
     return report(plan.changes());
   }
 
   private SourceHold hold() {
-    return new SourceHold(context, site, spec.name());
+    return new SourceHold(context, poolDir, spec.name());
   }
 
   boolean lacksOnlyHistory() {
@@ -337,14 +337,14 @@ final class VmRestore implements OverlaySwitch.Host {
   }
 
   private void switchDisks() throws IOException {
-    try (Runner runner = VmConnector.hypervisor(spec.name(), address)) {
-      overlaySwitch(runner).run();
+    try (VmSession session = VmConnector.hypervisor(spec.name(), address)) {
+      overlaySwitch(session).run();
     }
   }
 
-  private OverlaySwitch overlaySwitch(Runner runner) {
+  private OverlaySwitch overlaySwitch(VmSession session) {
     List<String> devices = point.disks().stream().map(Restores.Disk::device).toList();
-    return new OverlaySwitch(context, overlays, devices, runner, this);
+    return new OverlaySwitch(context, overlays, devices, session, this);
   }
 
   @Override
@@ -403,7 +403,12 @@ final class VmRestore implements OverlaySwitch.Host {
 
   private RestoreFetch fetcher(ReplicaReader source) throws IOException {
     return new RestoreFetch(
-        context, new TreeFetch(replication, services, source, site), source, spec, point, losses);
+        context,
+        new TreeFetch(replication, services, source, poolDir),
+        source,
+        spec,
+        point,
+        losses);
   }
 
   private void fetch(ReplicaReader source) throws IOException {
@@ -422,7 +427,7 @@ final class VmRestore implements OverlaySwitch.Host {
     }
     services.snapshots().revert(snapshot, null);
     Path active = services.disks().path(snapshot.diskOnly());
-    Ownership.of(site.folder()).giveOwnerTo(active);
+    Ownership.of(poolDir.folder()).giveOwnerTo(active);
     return active;
   }
 
@@ -432,7 +437,7 @@ final class VmRestore implements OverlaySwitch.Host {
   }
 
   private DiskAddress disk(int index) {
-    return DiskAddress.disk(site.row().name(), point.disks().get(index).name());
+    return DiskAddress.disk(poolDir.row().name(), point.disks().get(index).name());
   }
 
   @Override
@@ -441,14 +446,14 @@ final class VmRestore implements OverlaySwitch.Host {
   }
 
   private void store(RestoreRow changed) {
-    context.write(tx -> RestoreRow.ROWS.in(tx, site.row().id()).put(changed));
+    context.write(tx -> RestoreRow.ROWS.in(tx, poolDir.row().id()).put(changed));
     row = changed;
   }
 
   private void resumeIfPaused() throws IOException {
     if (row.pausedGuest()) {
-      try (Runner runner = VmConnector.hypervisor(spec.name(), address)) {
-        overlaySwitch(runner).resume();
+      try (VmSession session = VmConnector.hypervisor(spec.name(), address)) {
+        overlaySwitch(session).resume();
       }
     }
   }
@@ -467,7 +472,7 @@ final class VmRestore implements OverlaySwitch.Host {
                   + spec.name());
         }
         VmDisk before = new VmDisk(point.disks().get(i).device(), overlays.file(i), true);
-        layers.add(new NewLayer(before, active, PoolSite.layerOf(active).orElseThrow()));
+        layers.add(new NewLayer(before, active, PoolDirectory.layerOf(active).orElseThrow()));
       }
       if (overlays.exist()) {
         vm.moved(layers);
@@ -485,7 +490,7 @@ final class VmRestore implements OverlaySwitch.Host {
     if (stored.identity() == null || !summarize(spec, stored.definition()).autostart()) {
       return;
     }
-    if (ClusterRow.isShared(context, site)) {
+    if (ClusterRow.isShared(context, poolDir)) {
       context
           .config()
           .progress()

@@ -5,14 +5,14 @@ import io.varve.engine.DiskAddress;
 import io.varve.engine.RefusedException;
 import io.varve.engine.Snapshots;
 import io.varve.engine.internal.machine.RegisteredVm;
-import io.varve.engine.internal.machine.Runner;
 import io.varve.engine.internal.machine.VmConnector;
 import io.varve.engine.internal.machine.VmFirmware;
+import io.varve.engine.internal.machine.VmSession;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.Problems;
 import io.varve.engine.internal.state.SavedVmState;
 import io.varve.engine.internal.state.VmStates;
-import io.varve.engine.internal.tree.Resolver;
+import io.varve.engine.internal.tree.ResolvedDisk;
 import io.varve.engine.model.SnapshotView;
 import io.varve.engine.vm.VmException;
 import io.varve.engine.vm.VmGoneException;
@@ -24,7 +24,7 @@ import org.jspecify.annotations.Nullable;
 public record DefinitionEdits(Context context, VmConnector connector, Snapshots snapshots) {
   /// True if a VM's definition, UEFI variables or TPM state differ from those in the current
   /// snapshot of one of its disks. A snapshot of the disk alone is not compared.
-  public boolean isEdited(String vm, Resolver.Found disk) {
+  public boolean isEdited(String vm, ResolvedDisk disk) {
     return Problems.guard(() -> {
       RegisteredVm entry = connector.catalog().find(vm).orElse(null);
       SavedVmState state = entry == null ? null : state(current(disk));
@@ -32,10 +32,10 @@ public record DefinitionEdits(Context context, VmConnector connector, Snapshots 
         return false;
       }
       String saved = entry.hasDefinition() ? state.bootDefinition() : null;
-      try (Runner runner = connector.hypervisor(entry)) {
+      try (VmSession session = connector.hypervisor(entry)) {
         return (saved != null
-                && (!state.record().vm().equals(vm) || runner.vm().isEditedSince(saved)))
-            || VmFirmware.of(connector.catalog(), vm, runner.vm()).differsFrom(state.files());
+                && (!state.record().vm().equals(vm) || session.vm().isEditedSince(saved)))
+            || VmFirmware.of(connector.catalog(), vm, session.vm()).differsFrom(state.files());
       } catch (VmGoneException _) {
         return VmFirmware.recorded(connector.catalog(), vm).differsFrom(state.files());
       } catch (VmException e) {
@@ -47,7 +47,7 @@ public record DefinitionEdits(Context context, VmConnector connector, Snapshots 
   }
 
   /// Why the current snapshot of a disk lacks UEFI variables or TPM state of its VM, if it does.
-  public Optional<RefusedException> incomplete(String vm, Resolver.Found disk) {
+  public Optional<RefusedException> incomplete(String vm, ResolvedDisk disk) {
     return incomplete(vm, current(disk));
   }
 
@@ -67,7 +67,7 @@ public record DefinitionEdits(Context context, VmConnector connector, Snapshots 
     });
   }
 
-  private @Nullable SnapshotView current(Resolver.Found disk) {
+  private @Nullable SnapshotView current(ResolvedDisk disk) {
     return snapshots.list(DiskAddress.parseDisk(disk.address())).stream()
         .filter(SnapshotView::current)
         .reduce((_, last) -> last)

@@ -4,9 +4,9 @@ package io.varve.engine.internal.schedule;
 import io.varve.engine.internal.lifecycle.ClockJumps;
 import io.varve.engine.internal.lifecycle.RemarkRow;
 import io.varve.engine.internal.pool.Context;
-import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.row.RowTable;
-import io.varve.engine.internal.tree.Resolver;
+import io.varve.engine.internal.tree.ResolvedDisk;
 import io.varve.engine.model.Cadence;
 import io.varve.engine.model.Keep;
 import io.varve.engine.model.Schedule;
@@ -47,14 +47,14 @@ final class Retention {
   }
 
   /// The snapshots of a disk that the unit's schedule may delete.
-  List<RetentionCandidate> managed(ScheduleTarget unit, Resolver.Found disk) {
+  List<RetentionCandidate> managed(ScheduleTarget unit, ResolvedDisk disk) {
     return RetentionCandidate.scheduled(context, services, disk).stream()
         .filter(each -> manages(unit, disk, each.remark().mark().vm()))
         .toList();
   }
 
   /// @param owner the VM that the snapshot records; empty for none
-  private boolean manages(ScheduleTarget unit, Resolver.Found disk, String owner) {
+  private boolean manages(ScheduleTarget unit, ResolvedDisk disk, String owner) {
     return switch (unit.schedule().subject().kind()) {
       case DISK -> true;
       case VM ->
@@ -73,7 +73,7 @@ final class Retention {
       return;
     }
     String vm = unit.schedule().subject().name();
-    for (Resolver.Found disk : unit.disks()) {
+    for (ResolvedDisk disk : unit.disks()) {
       List<RetentionCandidate> unclaimed =
           managed(unit, disk).stream()
               .filter(each -> !each.remark().mark().vm().equals(vm))
@@ -104,8 +104,8 @@ final class Retention {
   }
 
   boolean hasClaims(String vm) {
-    for (PoolSite site : units.sites()) {
-      if (context.read(tx -> RemarkRow.ROWS.in(tx, site.row().id()).list()).stream()
+    for (PoolDirectory poolDir : units.poolDirs()) {
+      if (context.read(tx -> RemarkRow.ROWS.in(tx, poolDir.row().id()).list()).stream()
           .anyMatch(row -> row.mark().vm().equals(vm))) {
         return true;
       }

@@ -9,7 +9,7 @@ import io.varve.engine.internal.lifecycle.ReplicationRow;
 import io.varve.engine.internal.lifecycle.SuccessionRow;
 import io.varve.engine.internal.lifecycle.TransferPin;
 import io.varve.engine.internal.pool.Context;
-import io.varve.engine.internal.tree.Resolver;
+import io.varve.engine.internal.tree.ResolvedDisk;
 import io.varve.engine.model.SnapshotKind;
 import io.varve.engine.model.SnapshotView;
 import java.time.Instant;
@@ -27,15 +27,14 @@ import java.util.stream.Stream;
 record RetentionCandidate(UUID id, String name, Instant taken, boolean needed, RemarkRow remark) {
   /// Fails if an image on external storage is unreadable: it may contain a snapshot that must also
   /// stay on the other disks of its VM.
-  static List<RetentionCandidate> of(
-      Context context, EngineServices services, Resolver.Found disk) {
+  static List<RetentionCandidate> of(Context context, EngineServices services, ResolvedDisk disk) {
     List<SnapshotView> inImage =
-        disk.site().virtual()
+        disk.poolDir().virtual()
             ? List.of()
             : services.snapshotLister().listComplete(ScheduleTarget.address(disk));
     return context.read(tx -> {
       Set<UUID> bases = replicationBases(tx, disk.disk().pool());
-      if (!disk.site().virtual()) {
+      if (!disk.poolDir().virtual()) {
         return inImage.stream()
             .map(view ->
                 new RetentionCandidate(
@@ -61,7 +60,7 @@ record RetentionCandidate(UUID id, String name, Instant taken, boolean needed, R
   /// The snapshots that a schedule took and that still have their names, in the order in which they
   /// were taken. Each has the time that the clock showed then.
   static List<RetentionCandidate> scheduled(
-      Context context, EngineServices services, Resolver.Found disk) {
+      Context context, EngineServices services, ResolvedDisk disk) {
     return of(context, services, disk).stream()
         .filter(each -> each.remark.isFrom(RemarkRow.Origin.SCHEDULE, each.name))
         .sorted(Comparator.comparingLong(each -> each.remark.mark().sequence()))
@@ -75,7 +74,7 @@ record RetentionCandidate(UUID id, String name, Instant taken, boolean needed, R
         .toList();
   }
 
-  private static RemarkRow remark(CatalogTx tx, Resolver.Found disk, UUID snapshot) {
+  private static RemarkRow remark(CatalogTx tx, ResolvedDisk disk, UUID snapshot) {
     return RemarkRow.ROWS
         .in(tx, disk.disk().pool())
         .get(snapshot)

@@ -13,9 +13,9 @@ import io.varve.engine.internal.lifecycle.ScheduleRule;
 import io.varve.engine.internal.machine.RemovedVms;
 import io.varve.engine.internal.machine.VmCatalog;
 import io.varve.engine.internal.pool.Context;
-import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.pool.Problems;
-import io.varve.engine.internal.tree.Resolver;
+import io.varve.engine.internal.tree.ResolvedDisk;
 import io.varve.engine.model.Keep;
 import io.varve.engine.model.Schedule;
 import io.varve.engine.model.ScheduleSubject;
@@ -49,11 +49,11 @@ final class ScheduleAssignments {
 
   private final Context context;
 
-  private final List<PoolSite> sites = new ArrayList<>();
+  private final List<PoolDirectory> poolDirs = new ArrayList<>();
   private final List<ScheduleTarget> units = new ArrayList<>();
   private final List<Schedule> schedules = new ArrayList<>();
   private final List<Problem> problems = new ArrayList<>();
-  private final Map<String, Resolver.Found> unassigned = new LinkedHashMap<>();
+  private final Map<String, ResolvedDisk> unassigned = new LinkedHashMap<>();
   private final Set<String> readable = new HashSet<>();
   private final Set<String> onOtherHosts = new HashSet<>();
 
@@ -81,7 +81,7 @@ final class ScheduleAssignments {
   private static ScheduleAssignments read(
       Context context, VmCatalog catalog, Supplier<List<VmView>> vms) {
     ScheduleAssignments all = new ScheduleAssignments(context);
-    context.read(CatalogTx::pools).stream().map(PoolSite::new).forEach(all::readPool);
+    context.read(CatalogTx::pools).stream().map(PoolDirectory::new).forEach(all::readPool);
     all.readVms(catalog);
     if (!all.bySubject.isEmpty()) {
       all.assignVms(vms);
@@ -93,14 +93,14 @@ final class ScheduleAssignments {
   /// The same as [#schedules], without assigning any disk.
   static List<Schedule> stored(Context context) {
     ScheduleAssignments all = new ScheduleAssignments(context);
-    context.read(CatalogTx::pools).stream().map(PoolSite::new).forEach(all::readPool);
+    context.read(CatalogTx::pools).stream().map(PoolDirectory::new).forEach(all::readPool);
     all.readVms(new VmCatalog(context));
     return all.schedules;
   }
 
   /// The pools that could be read.
-  List<PoolSite> sites() {
-    return sites;
+  List<PoolDirectory> poolDirs() {
+    return poolDirs;
   }
 
   List<ScheduleTarget> all() {
@@ -144,22 +144,22 @@ final class ScheduleAssignments {
     return rights.getOrDefault(subject, CreatorRights.UNLIMITED).covers(disk);
   }
 
-  private void readPool(PoolSite site) {
-    String pool = site.row().name();
+  private void readPool(PoolDirectory poolDir) {
+    String pool = poolDir.row().name();
     try {
-      context.requireCurrent(site);
-      UUID id = site.row().id();
+      context.requireCurrent(poolDir);
+      UUID id = poolDir.row().id();
       Map<UUID, String> rules = new HashMap<>();
       context
           .read(tx -> ScheduleRow.ROWS.in(tx, id).list())
           .forEach(row -> rules.put(row.subject(), row.rule()));
       for (DiskRow disk : context.read(tx -> tx.disksOfPool(id))) {
-        Resolver.Found found = new Resolver.Found(site, disk);
+        ResolvedDisk found = new ResolvedDisk(poolDir, disk);
         unassigned.put(found.address(), found);
         add(rules.get(disk.id()), new ScheduleSubject(Kind.DISK, found.address()), Set.of(pool));
       }
       add(rules.get(id), new ScheduleSubject(Kind.POOL, pool), Set.of(pool));
-      sites.add(site);
+      poolDirs.add(poolDir);
       readable.add(pool);
     } catch (IOException | VarveException e) {
       failed(pool, e, Set.of(pool));
@@ -267,9 +267,9 @@ final class ScheduleAssignments {
   }
 
   private void assign(@Nullable VmView vm, List<String> addresses) {
-    Map<Schedule, List<Resolver.Found>> groups = new LinkedHashMap<>();
+    Map<Schedule, List<ResolvedDisk>> groups = new LinkedHashMap<>();
     for (String address : addresses) {
-      Resolver.Found disk = unassigned.remove(address);
+      ResolvedDisk disk = unassigned.remove(address);
       Schedule schedule = nearest(address, vm);
       if (disk == null || schedule == null) {
         continue;

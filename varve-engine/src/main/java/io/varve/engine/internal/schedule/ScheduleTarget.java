@@ -2,7 +2,7 @@
 package io.varve.engine.internal.schedule;
 
 import io.varve.engine.DiskAddress;
-import io.varve.engine.internal.tree.Resolver;
+import io.varve.engine.internal.tree.ResolvedDisk;
 import io.varve.engine.model.Schedule;
 import io.varve.engine.model.ScheduleSubject;
 import io.varve.engine.model.VmDiskView;
@@ -14,7 +14,7 @@ import org.jspecify.annotations.Nullable;
 /// A single disk, or those disks of a VM that have the same schedule.
 ///
 /// @param vm null for a disk that belongs to no registered VM
-record ScheduleTarget(@Nullable VmView vm, List<Resolver.Found> disks, Schedule schedule) {
+record ScheduleTarget(@Nullable VmView vm, List<ResolvedDisk> disks, Schedule schedule) {
   /// True if its snapshots are taken through the VM.
   boolean isVm() {
     return vm != null && (is(ScheduleSubject.Kind.VM) || disks.size() > 1 || schedule.quiesce());
@@ -25,7 +25,7 @@ record ScheduleTarget(@Nullable VmView vm, List<Resolver.Found> disks, Schedule 
   }
 
   boolean isVirtual() {
-    return disks.stream().allMatch(disk -> disk.site().virtual());
+    return disks.stream().allMatch(disk -> disk.poolDir().virtual());
   }
 
   String label() {
@@ -37,7 +37,7 @@ record ScheduleTarget(@Nullable VmView vm, List<Resolver.Found> disks, Schedule 
     return vm.disks().stream().map(VmDiskView::disk).filter(Objects::nonNull).distinct().toList();
   }
 
-  static DiskAddress address(Resolver.Found disk) {
+  static DiskAddress address(ResolvedDisk disk) {
     return DiskAddress.parse(disk.address());
   }
 }

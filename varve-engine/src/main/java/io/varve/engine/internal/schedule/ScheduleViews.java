@@ -5,7 +5,7 @@ import io.varve.engine.VarveException;
 import io.varve.engine.internal.lifecycle.ScheduleRunRow;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.Problems;
-import io.varve.engine.internal.tree.Resolver;
+import io.varve.engine.internal.tree.ResolvedDisk;
 import io.varve.engine.model.Schedule;
 import io.varve.engine.model.ScheduleSubject;
 import io.varve.engine.model.ScheduleView;
@@ -37,11 +37,11 @@ record ScheduleViews(Context context, EngineServices services) {
       if (!unit.schedule().subject().equals(schedule.subject())) {
         continue;
       }
-      for (Resolver.Found disk : unit.disks()) {
+      for (ResolvedDisk disk : unit.disks()) {
         Instant ran = context.read(tx -> ScheduleRunRow.last(tx, disk.disk())).orElse(null);
         disks++;
         snapshots += countSnapshots(disk);
-        used = Math.max(used, FileSystemUsage.percent(disk.site().root()));
+        used = Math.max(used, FileSystemUsage.percent(disk.poolDir().root()));
         last = later(last, ran);
         Instant due = ScheduledSnapshots.next(unit, ran, now, context.config().zone());
         Instant sure = due == null ? now : due;
@@ -71,7 +71,7 @@ record ScheduleViews(Context context, EngineServices services) {
         : "it applies to no disk";
   }
 
-  private int countSnapshots(Resolver.Found disk) {
+  private int countSnapshots(ResolvedDisk disk) {
     try {
       return RetentionCandidate.scheduled(context, services, disk).size();
     } catch (VarveException e) {

@@ -13,9 +13,9 @@ import io.varve.engine.internal.journal.Args;
 import io.varve.engine.internal.lifecycle.PendingRemark;
 import io.varve.engine.internal.lifecycle.ScheduleRunRow;
 import io.varve.engine.internal.pool.Context;
-import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.tree.AutomaticNames;
-import io.varve.engine.internal.tree.Resolver;
+import io.varve.engine.internal.tree.ResolvedDisk;
 import io.varve.engine.model.ScheduleSubject;
 import io.varve.engine.model.SnapshotKindChoice;
 import io.varve.engine.model.UpkeepEvent.Kind;
@@ -83,7 +83,7 @@ final class ScheduledSnapshots {
   /// The earliest [#next] of the unit's disks.
   private @Nullable Instant dueSince(ScheduleTarget unit, Instant now) {
     Instant earliest = Instant.MAX;
-    for (Resolver.Found disk : unit.disks()) {
+    for (ResolvedDisk disk : unit.disks()) {
       Instant last = context.read(tx -> ScheduleRunRow.last(tx, disk.disk())).orElse(null);
       Instant next = next(unit, last, now, context.config().zone());
       if (next == null) {
@@ -95,7 +95,7 @@ final class ScheduledSnapshots {
   }
 
   /// Units that get one snapshot together.
-  private record Batch(List<ScheduleTarget> units, List<Resolver.Found> disks, String name) {
+  private record Batch(List<ScheduleTarget> units, List<ResolvedDisk> disks, String name) {
     @Nullable VmView vm() {
       return units.size() > 1 || units.getFirst().isVm() ? units.getFirst().vm() : null;
     }
@@ -103,9 +103,7 @@ final class ScheduledSnapshots {
     Schedules.Target target() {
       VmView vm = units.getFirst().vm();
       return new Schedules.Target(
-          vm == null ? null : vm.name(),
-          disks.stream().map(Resolver.Found::address).toList(),
-          name);
+          vm == null ? null : vm.name(), disks.stream().map(ResolvedDisk::address).toList(), name);
     }
 
     String label() {
@@ -115,7 +113,7 @@ final class ScheduledSnapshots {
   }
 
   void run(List<ScheduleTarget> units, Instant now) {
-    List<Resolver.Found> unchanged = new ArrayList<>();
+    List<ResolvedDisk> unchanged = new ArrayList<>();
     for (Batch batch : batches(units, now)) {
       events.attempt(
           batch.units,
@@ -137,10 +135,10 @@ final class ScheduledSnapshots {
     }
 
     unchanged.stream()
-        .collect(Collectors.groupingBy(Resolver.Found::site))
-        .forEach((site, disks) ->
+        .collect(Collectors.groupingBy(ResolvedDisk::poolDir))
+        .forEach((poolDir, disks) ->
             events.attempt(
-                site, "the run of its schedules was not recorded", () -> recordRun(disks, now)));
+                poolDir, "the run of its schedules was not recorded", () -> recordRun(disks, now)));
   }
 
   /// The disks are snapshotted even if the VM's firmware state cannot be saved.
@@ -159,9 +157,9 @@ final class ScheduledSnapshots {
     return vm != null && services.edits().isEdited(vm.name(), batch.disks.getFirst());
   }
 
-  private void recordRun(List<Resolver.Found> disks, Instant now) {
+  private void recordRun(List<ResolvedDisk> disks, Instant now) {
     context.write(tx -> {
-      for (Resolver.Found disk : disks) {
+      for (ResolvedDisk disk : disks) {
         ScheduleRunRow.ROWS
             .in(tx, disk.disk().pool())
             .put(new ScheduleRunRow(disk.disk().id(), now));
@@ -194,13 +192,13 @@ final class ScheduledSnapshots {
     }
     List<Batch> batches = new ArrayList<>();
     for (List<ScheduleTarget> group : groups.values()) {
-      List<Resolver.Found> disks = group.stream().flatMap(unit -> unit.disks().stream()).toList();
+      List<ResolvedDisk> disks = group.stream().flatMap(unit -> unit.disks().stream()).toList();
       batches.add(new Batch(group, disks, freeName(disks, now)));
     }
     return batches;
   }
 
-  private String freeName(List<Resolver.Found> disks, Instant now) {
+  private String freeName(List<ResolvedDisk> disks, Instant now) {
     return AutomaticNames.free(
         NAME.format(now.atZone(context.config().zone())),
         name ->
@@ -218,7 +216,7 @@ final class ScheduledSnapshots {
     if (vm != null && (excluded.isEmpty() || batch.units.getFirst().isVirtual())) {
       takeVm(batch, vm, excluded, remark);
     } else {
-      for (Resolver.Found disk : batch.disks) {
+      for (ResolvedDisk disk : batch.disks) {
         services
             .diskSnapshotter()
             .take(ScheduleTarget.address(disk), batch.name, SnapshotKindChoice.AUTO, remark);
@@ -292,13 +290,13 @@ final class ScheduledSnapshots {
   }
 
   /// Recovers interrupted snapshots that carry a remark, because they decide what is due.
-  void recover(PoolSite site) {
-    for (IntentRow intent : context.read(tx -> tx.intents(site.row().id()))) {
+  void recover(PoolDirectory poolDir) {
+    for (IntentRow intent : context.read(tx -> tx.intents(poolDir.row().id()))) {
       Args args = Args.decode(intent.args());
       UUID id = args.textOrNull(PendingRemark.FIELD) == null ? null : args.idOrNull("disk");
       DiskRow disk = id == null ? null : context.read(tx -> tx.disk(id)).orElse(null);
       if (disk != null) {
-        DiskAddress address = ScheduleTarget.address(new Resolver.Found(site, disk));
+        DiskAddress address = ScheduleTarget.address(new ResolvedDisk(poolDir, disk));
         events.attempt(
             address.toString(),
             "an interrupted snapshot was not recovered",

@@ -13,9 +13,10 @@ import io.varve.engine.internal.lifecycle.ScheduleRow;
 import io.varve.engine.internal.lifecycle.ScheduleRule;
 import io.varve.engine.internal.machine.VmCatalog;
 import io.varve.engine.internal.pool.Context;
-import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.pool.Problems;
 import io.varve.engine.internal.row.RowTable;
+import io.varve.engine.internal.tree.ResolvedDisk;
 import io.varve.engine.internal.tree.Resolver;
 import io.varve.engine.model.Schedule;
 import io.varve.engine.model.ScheduleSubject;
@@ -60,15 +61,15 @@ public final class SchedulesImpl implements Schedules, VmSchedules {
   }
 
   /// The pool and the key of a [ScheduleRow].
-  private record Key(PoolSite site, UUID subject) {}
+  private record Key(PoolDirectory poolDir, UUID subject) {}
 
   private Key key(ScheduleSubject subject) {
     if (subject.kind() == ScheduleSubject.Kind.POOL) {
-      PoolSite site = resolver.pool(subject.name());
-      return new Key(site, site.row().id());
+      PoolDirectory poolDir = resolver.pool(subject.name());
+      return new Key(poolDir, poolDir.row().id());
     }
-    Resolver.Found disk = resolver.disk(DiskAddress.parseDisk(subject.name()));
-    return new Key(disk.site(), disk.disk().id());
+    ResolvedDisk disk = resolver.disk(DiskAddress.parseDisk(subject.name()));
+    return new Key(disk.poolDir(), disk.disk().id());
   }
 
   private boolean exists(ScheduleSubject subject) throws IOException {
@@ -76,9 +77,9 @@ public final class SchedulesImpl implements Schedules, VmSchedules {
       return vms.hasSchedule(subject.name());
     }
     Key key = key(subject);
-    context.requireCurrent(key.site);
+    context.requireCurrent(key.poolDir);
     return context
-        .read(tx -> ScheduleRow.ROWS.in(tx, key.site.row().id()).get(key.subject))
+        .read(tx -> ScheduleRow.ROWS.in(tx, key.poolDir.row().id()).get(key.subject))
         .isPresent();
   }
 
@@ -90,9 +91,9 @@ public final class SchedulesImpl implements Schedules, VmSchedules {
     }
 
     Key key = key(subject);
-    context.requireCurrent(key.site);
+    context.requireCurrent(key.poolDir);
     context.write(tx -> {
-      RowTable<ScheduleRow> rows = ScheduleRow.ROWS.in(tx, key.site.row().id());
+      RowTable<ScheduleRow> rows = ScheduleRow.ROWS.in(tx, key.poolDir.row().id());
       if (rule == null) {
         rows.delete(key.subject);
       } else {
@@ -140,7 +141,7 @@ public final class SchedulesImpl implements Schedules, VmSchedules {
             .filter(unit ->
                 Retention.period(unit.schedule().every()).compareTo(Duration.ofDays(1)) <= 0)
             .flatMap(unit -> unit.disks().stream())
-            .map(Resolver.Found::address)
+            .map(ResolvedDisk::address)
             .collect(Collectors.toSet()));
   }
 
@@ -161,7 +162,7 @@ public final class SchedulesImpl implements Schedules, VmSchedules {
     }
     for (ScheduleTarget unit : units.all()) {
       Schedule schedule = unit.schedule();
-      for (Resolver.Found disk : unit.disks()) {
+      for (ResolvedDisk disk : unit.disks()) {
         if (schedule.subject().equals(subject)) {
           disks.add(disk.disk().id());
         } else if (untraceable && unit.is(ScheduleSubject.Kind.POOL) && !schedule.keep().isNone()) {
@@ -182,8 +183,8 @@ public final class SchedulesImpl implements Schedules, VmSchedules {
                 && (disks.contains(row.disk())
                     || snapshots.contains(row.snapshot())
                     || (vm && row.mark().vm().equals(subject.name())));
-    for (PoolSite site : units.sites()) {
-      UUID pool = site.row().id();
+    for (PoolDirectory poolDir : units.poolDirs()) {
+      UUID pool = poolDir.row().id();
       if (context.read(tx -> RemarkRow.ROWS.in(tx, pool).list()).stream().anyMatch(released)) {
         context.write(tx ->
             RemarkRow.ROWS.in(tx, pool).list().stream()
@@ -234,7 +235,7 @@ public final class SchedulesImpl implements Schedules, VmSchedules {
   @Override
   public void run(@Nullable String pool, boolean dryRun, Consumer<UpkeepEvent> heard, Hooks hooks) {
     Problems.guard(() -> {
-      PoolSite only = pool == null ? null : resolver.pool(pool);
+      PoolDirectory only = pool == null ? null : resolver.pool(pool);
 
       new UpkeepRun(context, services, vms, new UpkeepReporter(heard, hooks), dryRun).run(only);
       return true;
@@ -269,7 +270,7 @@ public final class SchedulesImpl implements Schedules, VmSchedules {
   private void change(DiskAddress snapshot, UnaryOperator<RemarkRow> change) {
     Problems.guard(() -> {
       SnapshotView view = services.snapshots().show(snapshot);
-      Resolver.Found disk = resolver.disk(DiskAddress.parseDisk(view.disk()));
+      ResolvedDisk disk = resolver.disk(DiskAddress.parseDisk(view.disk()));
       UUID pool = disk.disk().pool();
       context.write(tx ->
           change

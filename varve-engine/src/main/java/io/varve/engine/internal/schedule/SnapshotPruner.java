@@ -8,7 +8,8 @@ import io.varve.engine.internal.lifecycle.RemarkRow;
 import io.varve.engine.internal.lifecycle.StoredValues;
 import io.varve.engine.internal.machine.VmCatalog;
 import io.varve.engine.internal.pool.Context;
-import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.PoolDirectory;
+import io.varve.engine.internal.tree.ResolvedDisk;
 import io.varve.engine.internal.tree.Resolver;
 import io.varve.engine.model.Cadence;
 import io.varve.engine.model.Count;
@@ -63,17 +64,17 @@ final class SnapshotPruner {
     }
     List<Keep> rules = retention.rules(unit);
     Cadence every = unit.schedule().every();
-    Map<Resolver.Found, List<RetentionCandidate>> past = new LinkedHashMap<>();
+    Map<ResolvedDisk, List<RetentionCandidate>> past = new LinkedHashMap<>();
     Set<String> kept = new HashSet<>();
     Set<String> postponed = new TreeSet<>();
     Duration wait = Duration.ZERO;
-    for (Resolver.Found disk : unit.disks()) {
+    for (ResolvedDisk disk : unit.disks()) {
       List<RetentionCandidate> all = new ArrayList<>(retention.managed(unit, disk));
       Set<UUID> expendable = retention.expendable(all, rules, every, now);
       all.stream()
           .filter(each -> each.needed() || !expendable.contains(each.id()))
           .forEach(each -> kept.add(each.name()));
-      ClockJumps clock = Objects.requireNonNull(clocks.get(disk.site().row().id()));
+      ClockJumps clock = Objects.requireNonNull(clocks.get(disk.poolDir().row().id()));
       for (ClockJumps.Jump jump : Retention.jumps(clock, every)) {
         // Keep the snapshots that the rules retained before the jump, until the new time is
         // trusted.
@@ -105,7 +106,7 @@ final class SnapshotPruner {
     if (vm != null
         && unit.isVm()
         && unit.disks().size() == ScheduleTarget.disksOf(vm).size()
-        && unit.disks().stream().noneMatch(disk -> disk.site().virtual())) {
+        && unit.disks().stream().noneMatch(disk -> disk.poolDir().virtual())) {
       deleteOnAll(vm.name(), List.copyOf(past.values()), Kind.DELETED, why);
     }
     past.forEach((disk, each) -> delete(ScheduleTarget.address(disk), each, Kind.DELETED, why));
@@ -138,18 +139,18 @@ final class SnapshotPruner {
     }
   }
 
-  void expired(PoolSite site, ClockJumps clock, VmCatalog catalog) {
+  void expired(PoolDirectory poolDir, ClockJumps clock, VmCatalog catalog) {
     Instant now = Objects.requireNonNull(clock.last());
     Map<UUID, Instant> expired = new HashMap<>();
     Set<UUID> disks = new HashSet<>();
-    for (RemarkRow row : context.read(tx -> RemarkRow.ROWS.in(tx, site.row().id()).list())) {
+    for (RemarkRow row : context.read(tx -> RemarkRow.ROWS.in(tx, poolDir.row().id()).list())) {
       Instant expires = row.expiry();
       if (expires != null && !expires.isAfter(now)) {
         expired.put(row.snapshot(), expires);
         disks.add(row.disk());
       } else if (expires == null && row.expires() != null) {
         events.failed(
-            site.row().name(),
+            poolDir.row().name(),
             "snapshot %s has an invalid expiry time: %s"
                 .formatted(row.snapshot(), StoredValues.printable(row.expires())),
             "Set it again: varve snapshot set DISK@NAME --expires TIME");
@@ -159,12 +160,12 @@ final class SnapshotPruner {
       return;
     }
     Map<String, List<RetentionCandidate>> past = new LinkedHashMap<>();
-    for (DiskRow disk : context.read(tx -> tx.disksOfPool(site.row().id()))) {
-      Resolver.Found found = new Resolver.Found(site, disk);
+    for (DiskRow disk : context.read(tx -> tx.disksOfPool(poolDir.row().id()))) {
+      ResolvedDisk found = new ResolvedDisk(poolDir, disk);
       List<RetentionCandidate> due = new ArrayList<>();
       List<String> postponed = new ArrayList<>();
       // An image is opened only if it has an expired snapshot.
-      if (site.virtual() || disks.contains(disk.id())) {
+      if (poolDir.virtual() || disks.contains(disk.id())) {
         events.attempt(
             found.address(),
             "expired snapshots were not deleted",
@@ -202,7 +203,7 @@ final class SnapshotPruner {
           () -> spareNeeded(vm, ofVm, catalog))) {
         ofVm.forEach(List::clear);
       }
-      if (!site.virtual() && ofVm.size() > 1) {
+      if (!poolDir.virtual() && ofVm.size() > 1) {
         deleteOnAll(vm.name(), ofVm, Kind.EXPIRED, "expired");
       }
     }
@@ -216,7 +217,7 @@ final class SnapshotPruner {
     // A disk in a pool that is not available may need it.
     catalog.requirePools(vm.name());
     for (String address : ScheduleTarget.disksOf(vm)) {
-      Resolver.Found disk = new Resolver(context).disk(DiskAddress.parseDisk(address));
+      ResolvedDisk disk = new Resolver(context).disk(DiskAddress.parseDisk(address));
 
       for (RetentionCandidate each : RetentionCandidate.of(context, services, disk)) {
         if (each.needed() && each.remark().expiry() != null) {

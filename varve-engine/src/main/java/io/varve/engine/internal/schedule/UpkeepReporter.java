@@ -4,7 +4,7 @@ package io.varve.engine.internal.schedule;
 import io.varve.engine.CancelledException;
 import io.varve.engine.Schedules;
 import io.varve.engine.VarveException;
-import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.pool.Problems;
 import io.varve.engine.model.DeleteOutcome;
 import io.varve.engine.model.ScheduleSubject;
@@ -98,16 +98,16 @@ final class UpkeepReporter {
     pools =
         units.stream()
             .flatMap(unit -> unit.disks().stream())
-            .map(disk -> disk.site().row().name())
+            .map(disk -> disk.poolDir().row().name())
             .distinct()
             .toList();
     return attemptWithOrigin(subject, consequence, step);
   }
 
   /// Like [#attempt(String, String, Step)], for a step in one pool.
-  boolean attempt(PoolSite site, String consequence, Step step) {
-    pools = List.of(site.row().name());
-    return attemptWithOrigin(site.row().name(), consequence, step);
+  boolean attempt(PoolDirectory poolDir, String consequence, Step step) {
+    pools = List.of(poolDir.row().name());
+    return attemptWithOrigin(poolDir.row().name(), consequence, step);
   }
 
   private boolean attemptWithOrigin(String subject, String consequence, Step step) {

@@ -14,10 +14,10 @@ import io.varve.engine.internal.machine.VmCatalog;
 import io.varve.engine.internal.metadata.ClusterRow;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.EngineCall;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.pool.PoolLocks;
-import io.varve.engine.internal.pool.PoolSite;
 import io.varve.engine.internal.pool.Waits;
-import io.varve.engine.internal.tree.Resolver;
+import io.varve.engine.internal.tree.ResolvedDisk;
 import io.varve.engine.model.ScheduleSubject;
 import io.varve.engine.model.UpkeepEvent.Kind;
 import io.varve.engine.model.VmStatus;
@@ -77,7 +77,7 @@ final class UpkeepRun {
 
   /// @param only the pool to work on, or null for all. A VM that has a disk in it is handled with
   ///   its disks in other pools.
-  void run(@Nullable PoolSite only) throws IOException {
+  void run(@Nullable PoolDirectory only) throws IOException {
     // A long upkeep runs the schedules repeatedly.
     context.cache().clear();
     if (!dryRun) {
@@ -97,9 +97,9 @@ final class UpkeepRun {
 
     List<ScheduleTarget> selected =
         units.all().stream()
-            .filter(unit -> unit.disks().stream().anyMatch(disk -> isIn(disk.site(), only)))
+            .filter(unit -> unit.disks().stream().anyMatch(disk -> isIn(disk.poolDir(), only)))
             .toList();
-    run(units, selected, units.sites().stream().filter(site -> isIn(site, only)).toList());
+    run(units, selected, units.poolDirs().stream().filter(poolDir -> isIn(poolDir, only)).toList());
   }
 
   void runFor(String vm) throws IOException {
@@ -117,17 +117,18 @@ final class UpkeepRun {
   }
 
   /// @param own the pools in which snapshots expire
-  private void run(ScheduleAssignments units, List<ScheduleTarget> selected, List<PoolSite> own)
+  private void run(
+      ScheduleAssignments units, List<ScheduleTarget> selected, List<PoolDirectory> own)
       throws IOException {
     Set<UUID> needed = new HashSet<>();
-    own.forEach(site -> needed.add(site.row().id()));
-    selected.forEach(unit -> unit.disks().forEach(disk -> needed.add(disk.site().row().id())));
+    own.forEach(poolDir -> needed.add(poolDir.row().id()));
+    selected.forEach(unit -> unit.disks().forEach(disk -> needed.add(disk.poolDir().row().id())));
     try {
       // All runs lock in the same order.
-      units.sites().stream()
-          .filter(site -> needed.contains(site.row().id()))
-          .sorted(Comparator.comparing(site -> site.row().id()))
-          .forEach(site -> events.attempt(site, "upkeep did not run", () -> open(site)));
+      units.poolDirs().stream()
+          .filter(poolDir -> needed.contains(poolDir.row().id()))
+          .sorted(Comparator.comparing(poolDir -> poolDir.row().id()))
+          .forEach(poolDir -> events.attempt(poolDir, "upkeep did not run", () -> open(poolDir)));
       runIn(
           own,
           withoutSavedVms(ofThisHome(withOpenPools(selected), units)),
@@ -139,29 +140,30 @@ final class UpkeepRun {
     }
   }
 
-  private static boolean isIn(PoolSite site, @Nullable PoolSite only) {
-    return only == null || site.row().id().equals(only.row().id());
+  private static boolean isIn(PoolDirectory poolDir, @Nullable PoolDirectory only) {
+    return only == null || poolDir.row().id().equals(only.row().id());
   }
 
-  private void open(PoolSite site) throws IOException {
+  private void open(PoolDirectory poolDir) throws IOException {
     if (!dryRun) {
-      ClusterRow.requireQuorum(context, site);
+      ClusterRow.requireQuorum(context, poolDir);
     }
-    if (!dryRun && !lock(site)) {
-      if (ClusterRow.isShared(context, site)) {
+    if (!dryRun && !lock(poolDir)) {
+      if (ClusterRow.isShared(context, poolDir)) {
         // The timers of all hosts fire together, and one run serves them all.
-        events.add(Kind.NOTE, site.row().name(), List.of(), "left to the upkeep that is running");
-        leftToOthers.add(site.row().id());
+        events.add(
+            Kind.NOTE, poolDir.row().name(), List.of(), "left to the upkeep that is running");
+        leftToOthers.add(poolDir.row().id());
         return;
       }
       events.failed(
-          site.row().name(),
+          poolDir.row().name(),
           "upkeep did not run: another upkeep has held the pool for %d seconds"
               .formatted(LOCK_POLL.multipliedBy(LOCK_ATTEMPTS).toSeconds()),
           "Wait for it, or stop it if it hangs. Then run: varve upkeep");
       return;
     }
-    UUID pool = site.row().id();
+    UUID pool = poolDir.row().id();
     Instant now = Instant.ofEpochMilli(context.now());
     ClockJumps clock =
         context.read(tx -> {
@@ -177,18 +179,18 @@ final class UpkeepRun {
     if (context.read(tx -> dependsOnClock(tx, pool))) {
       // On a full file system this fails, and the deletes below must still run.
       events.attempt(
-          site.row().name(),
+          poolDir.row().name(),
           "the time of this run was not recorded",
           () -> context.write(tx -> ClockRow.of(tx, pool).withUpkeep(clock).store(tx, pool)));
     }
-    take.recover(site);
-    reportUnrecovered(site);
+    take.recover(poolDir);
+    reportUnrecovered(poolDir);
   }
 
   /// The guest of such a VM may be paused or frozen, whether or not it has a schedule.
-  private void reportUnrecovered(PoolSite site) throws IOException {
+  private void reportUnrecovered(PoolDirectory poolDir) throws IOException {
     Set<String> reported = new HashSet<>();
-    for (IntentRow row : context.read(tx -> tx.intents(site.row().id()))) {
+    for (IntentRow row : context.read(tx -> tx.intents(poolDir.row().id()))) {
       String vm = Args.decode(row.args()).textOrNull("vm");
       String why = vm == null ? null : EngineCall.unfinished(vm);
       if (vm != null && why != null && vms.find(vm).isPresent() && reported.add(vm)) {
@@ -203,9 +205,9 @@ final class UpkeepRun {
         || !RemarkRow.ROWS.in(tx, pool).list().isEmpty();
   }
 
-  private boolean lock(PoolSite site) throws IOException {
+  private boolean lock(PoolDirectory poolDir) throws IOException {
     for (int i = 0; i < LOCK_ATTEMPTS; i++) {
-      PoolLocks.Held lock = context.locks().tryJob(site, LOCK);
+      PoolLocks.Held lock = context.locks().tryJob(poolDir, LOCK);
       if (lock != null) {
         return locks.add(lock);
       }
@@ -236,11 +238,11 @@ final class UpkeepRun {
   private List<ScheduleTarget> withOpenPools(List<ScheduleTarget> units) {
     List<ScheduleTarget> open = new ArrayList<>();
     for (ScheduleTarget unit : units) {
-      if (unit.disks().stream().allMatch(disk -> clocks.containsKey(disk.site().row().id()))) {
+      if (unit.disks().stream().allMatch(disk -> clocks.containsKey(disk.poolDir().row().id()))) {
         open.add(unit);
       } else if (unit.isVm()
           && unit.disks().stream()
-              .noneMatch(disk -> leftToOthers.contains(disk.site().row().id()))) {
+              .noneMatch(disk -> leftToOthers.contains(disk.poolDir().row().id()))) {
         events.failed(unit.label(), "skipped: upkeep did not run in one of its pools", "");
       }
     }
@@ -303,7 +305,8 @@ final class UpkeepRun {
     return others;
   }
 
-  private void runIn(List<PoolSite> sites, List<ScheduleTarget> units, Retention retention) {
+  private void runIn(
+      List<PoolDirectory> poolDirs, List<ScheduleTarget> units, Retention retention) {
     takeDue(units, Instant.ofEpochMilli(context.now()));
     // The snapshots of this run count too.
     Instant after = context.config().clock().instant();
@@ -319,11 +322,13 @@ final class UpkeepRun {
             delete.ofSchedule(unit, retention, clocks, after);
           });
     }
-    for (PoolSite site : sites) {
-      ClockJumps clock = clocks.get(site.row().id());
+    for (PoolDirectory poolDir : poolDirs) {
+      ClockJumps clock = clocks.get(poolDir.row().id());
       if (clock != null) {
         events.attempt(
-            site, "expired snapshots were not deleted", () -> delete.expired(site, clock, vms));
+            poolDir,
+            "expired snapshots were not deleted",
+            () -> delete.expired(poolDir, clock, vms));
       }
     }
   }
@@ -351,15 +356,15 @@ final class UpkeepRun {
 
   /// Reports a pool that is too full.
   private boolean hasSpace(ScheduleTarget unit, Map<UUID, Integer> used) {
-    for (Resolver.Found disk : unit.disks()) {
-      PoolSite site = disk.site();
+    for (ResolvedDisk disk : unit.disks()) {
+      PoolDirectory poolDir = disk.poolDir();
       int percent =
-          used.computeIfAbsent(site.row().id(), _ -> FileSystemUsage.percent(site.root()));
+          used.computeIfAbsent(poolDir.row().id(), _ -> FileSystemUsage.percent(poolDir.root()));
       if (unit.schedule().stopAt() < 100 && percent >= unit.schedule().stopAt()) {
         events.full(
             unit.label(),
             "no snapshot: pool %s is %d%% full, and its schedule stops at %d%%"
-                .formatted(site.row().name(), percent, unit.schedule().stopAt()),
+                .formatted(poolDir.row().name(), percent, unit.schedule().stopAt()),
             "Free some space ('varve snapshot find --by space' lists the largest snapshots), or"
                 + " raise the limit: varve schedule set %s --stop-at 100%%"
                     .formatted(unit.schedule().subject().argument()));

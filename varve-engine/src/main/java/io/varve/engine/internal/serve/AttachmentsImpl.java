@@ -10,6 +10,7 @@ import io.varve.engine.internal.machine.VmCatalog;
 import io.varve.engine.internal.machine.VmConnector;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.Problems;
+import io.varve.engine.internal.tree.ResolvedDisk;
 import io.varve.engine.internal.tree.Resolver;
 import io.varve.engine.serve.Attachment;
 import io.varve.engine.serve.Attachments;
@@ -48,8 +49,8 @@ final class AttachmentsImpl implements Attachments {
   @Override
   public List<Attachment> list(DiskAddress disk) {
     return Problems.guard(() -> {
-      Resolver.Found found = resolver.disk(disk);
-      return context.read(tx -> rows.ofDisk(tx, found.site().row().id(), found.disk().id()));
+      ResolvedDisk found = resolver.disk(disk);
+      return context.read(tx -> rows.ofDisk(tx, found.poolDir().row().id(), found.disk().id()));
     });
   }
 
@@ -115,8 +116,8 @@ final class AttachmentsImpl implements Attachments {
   public @Nullable Attachment revoke(DiskAddress disk) {
     return Problems.guard(
             () -> {
-              Resolver.Found found = resolver.disk(disk);
-              found.site().requirePresent();
+              ResolvedDisk found = resolver.disk(disk);
+              found.poolDir().requirePresent();
               return Optional.ofNullable(store.revoke(found));
             })
         .orElse(null);

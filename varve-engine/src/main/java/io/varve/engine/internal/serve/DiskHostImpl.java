@@ -16,9 +16,10 @@ import io.varve.engine.internal.open.Sources;
 import io.varve.engine.internal.pool.ChainIndexes;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.EngineCall;
-import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.pool.Problems;
 import io.varve.engine.internal.tree.Layers;
+import io.varve.engine.internal.tree.ResolvedDisk;
 import io.varve.engine.internal.tree.Resolver;
 import io.varve.engine.serve.Attachments;
 import io.varve.engine.serve.DiskHost;
@@ -79,13 +80,15 @@ public final class DiskHostImpl implements DiskHost {
   @Override
   public Known find(DiskAddress source) {
     return Problems.guard(() -> {
-      Resolver.Found found = resolver.disk(source);
+      ResolvedDisk found = resolver.disk(source);
       String snapshot = source.snapshot();
       DiskAddress address =
-          new DiskAddress(found.site().row().name(), found.disk().name(), snapshot);
+          new DiskAddress(found.poolDir().row().name(), found.disk().name(), snapshot);
       UUID id = found.disk().id();
       return new Known(
-          address, snapshot == null ? id.toString() : id + "@" + snapshot, found.site().row().id());
+          address,
+          snapshot == null ? id.toString() : id + "@" + snapshot,
+          found.poolDir().row().id());
     });
   }
 
@@ -105,12 +108,12 @@ public final class DiskHostImpl implements DiskHost {
   @Override
   public List<Path> files(List<DiskAddress> disks) {
     return Problems.guard(
-        () -> EngineCall.asOneLook(() -> disks.stream().map(this::file).toList()));
+        () -> EngineCall.withCachedRows(() -> disks.stream().map(this::file).toList()));
   }
 
   private Path file(DiskAddress disk) {
-    Resolver.Found found = resolver.disk(disk);
-    return found.site().file(Layers.active(context, found.disk()));
+    ResolvedDisk found = resolver.disk(disk);
+    return found.poolDir().file(Layers.active(context, found.disk()));
   }
 
   @Override
@@ -119,8 +122,8 @@ public final class DiskHostImpl implements DiskHost {
     UUID unmapped = disk.opened().unmapped();
     if (unmapped != null) {
       // Build the chain index, to speed up the next open.
-      Resolver.Found found = disk.found();
-      new ChainIndexes(context).catchUp(found.site(), found.disk().family(), unmapped);
+      ResolvedDisk found = disk.found();
+      new ChainIndexes(context).catchUp(found.poolDir(), found.disk().family(), unmapped);
     }
     return disk;
   }
@@ -143,7 +146,7 @@ public final class DiskHostImpl implements DiskHost {
     }
   }
 
-  private HeldDiskImpl attach(Resolver.Found found, Claim claim) throws IOException {
+  private HeldDiskImpl attach(ResolvedDisk found, Claim claim) throws IOException {
     AttachmentStore.Claimed claimed = store.claim(found, claim);
     try {
       Sources.Opened opened = sources(found).openToGrow(found);
@@ -157,17 +160,17 @@ public final class DiskHostImpl implements DiskHost {
     }
   }
 
-  private HeldDiskImpl openSnapshot(Resolver.Found found, DiskAddress source) throws IOException {
+  private HeldDiskImpl openSnapshot(ResolvedDisk found, DiskAddress source) throws IOException {
     Sources.Opened opened = sources(found).open(found, source, false, UnaryOperator.identity());
     return new HeldDiskImpl(
         context, found, opened, null, () -> jobs.clientLeft(found.disk().family()));
   }
 
   /// ceph-fuse may discard buffered writes, and the redo log would then map clusters without data.
-  private Sources sources(Resolver.Found found) throws IOException {
-    IoMode.Setting mode = IoModeRow.of(context, found.site().row().id(), found.disk().id());
+  private Sources sources(ResolvedDisk found) throws IOException {
+    IoMode.Setting mode = IoModeRow.of(context, found.poolDir().row().id(), found.disk().id());
     return sources.withDirectIo(
-        mode.effective() == IoMode.DIRECT || CephMount.usesFuse(found.site().root()));
+        mode.effective() == IoMode.DIRECT || CephMount.usesFuse(found.poolDir().root()));
   }
 
   @Override
@@ -179,9 +182,9 @@ public final class DiskHostImpl implements DiskHost {
   @Override
   public void setIoMode(String pool, @Nullable String disk, IoMode mode) {
     Problems.guard(() -> {
-      PoolSite site = resolver.pool(pool);
-      context.requireCurrent(site);
-      IoModeRow.set(context, site.row().id(), idOf(pool, disk), mode);
+      PoolDirectory poolDir = resolver.pool(pool);
+      context.requireCurrent(poolDir);
+      IoModeRow.set(context, poolDir.row().id(), idOf(pool, disk), mode);
       return true;
     });
   }
@@ -206,9 +209,9 @@ public final class DiskHostImpl implements DiskHost {
   @Override
   public void changeSettings(DiskAddress disk, UnaryOperator<DiskSettings> change) {
     Problems.guard(() -> {
-      Resolver.Found found = resolver.disk(DiskAddress.parseDisk(disk.toString()));
-      context.requireCurrent(found.site());
-      DiskSettingsRow.change(context, found.site().row().id(), found.disk().id(), change);
+      ResolvedDisk found = resolver.disk(DiskAddress.parseDisk(disk.toString()));
+      context.requireCurrent(found.poolDir());
+      DiskSettingsRow.change(context, found.poolDir().row().id(), found.disk().id(), change);
       return true;
     });
   }

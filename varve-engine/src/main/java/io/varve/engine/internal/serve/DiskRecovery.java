@@ -4,7 +4,7 @@ package io.varve.engine.internal.serve;
 import io.varve.engine.internal.attach.AwaitedLayerRow;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.Problems;
-import io.varve.engine.internal.tree.Resolver;
+import io.varve.engine.internal.tree.ResolvedDisk;
 import io.varve.engine.serve.HeldDisk.Recovery;
 import io.varve.image.chain.Chain;
 import io.varve.image.qcow2.Qcow2Layer;
@@ -16,7 +16,7 @@ import java.util.List;
 
 /// Whether a disk that the server opens still has the content that its last clients saw.
 record DiskRecovery(Recovery outcome, List<String> notes) {
-  static DiskRecovery of(Context context, Resolver.Found found, Chain chain) throws IOException {
+  static DiskRecovery of(Context context, ResolvedDisk found, Chain chain) throws IOException {
     if (!chain.writable()) {
       return new DiskRecovery(Recovery.NONE, List.of());
     }
@@ -49,7 +49,7 @@ record DiskRecovery(Recovery outcome, List<String> notes) {
     return new DiskRecovery(outcome, List.copyOf(notes));
   }
 
-  void acknowledge(Context context, Resolver.Found found) {
+  void acknowledge(Context context, ResolvedDisk found) {
     if (outcome == Recovery.LOST) {
       Problems.guard(() -> {
         RedoLogs.local().forgetLostWrites(found.disk().id());

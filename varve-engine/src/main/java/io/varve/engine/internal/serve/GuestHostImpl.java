@@ -6,9 +6,9 @@ import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
 import io.varve.engine.internal.job.OperationRunner;
 import io.varve.engine.internal.machine.GuestMarker;
-import io.varve.engine.internal.machine.Runner;
 import io.varve.engine.internal.machine.ServedGuests;
 import io.varve.engine.internal.machine.VmConnector;
+import io.varve.engine.internal.machine.VmSession;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.Problems;
 import io.varve.engine.internal.space.SnapshotViews;
@@ -48,8 +48,8 @@ public record GuestHostImpl(
 
     private <T> T ask(Question<T> question) {
       return Problems.guard(() -> {
-        try (Runner runner = VmConnector.hypervisor(address, address)) {
-          return question.of(runner.vm());
+        try (VmSession session = VmConnector.hypervisor(address, address)) {
+          return question.of(session.vm());
         }
       });
     }
@@ -68,8 +68,8 @@ public record GuestHostImpl(
 
     @Override
     public boolean isGone() {
-      try (Runner runner = VmConnector.hypervisor(address, address)) {
-        return runner.vm().state() == VmState.OFF;
+      try (VmSession session = VmConnector.hypervisor(address, address)) {
+        return session.vm().state() == VmState.OFF;
       } catch (VmException e) {
         return e instanceof VmGoneException;
       }
@@ -157,7 +157,7 @@ public record GuestHostImpl(
         addresses(disks),
         found ->
             found.stream()
-                .map(disk -> disk.site().file(Layers.active(context, disk.disk())))
+                .map(disk -> disk.poolDir().file(Layers.active(context, disk.disk())))
                 .toList());
   }
 }

@@ -8,7 +8,7 @@ import io.varve.engine.internal.open.Sources;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.Problems;
 import io.varve.engine.internal.tree.Layers;
-import io.varve.engine.internal.tree.Resolver;
+import io.varve.engine.internal.tree.ResolvedDisk;
 import io.varve.engine.serve.Attachment;
 import io.varve.engine.serve.HeldDisk;
 import io.varve.engine.serve.IoMode;
@@ -28,7 +28,7 @@ import org.jspecify.annotations.Nullable;
 final class HeldDiskImpl implements HeldDisk {
   private final Context context;
 
-  private final Resolver.Found found;
+  private final ResolvedDisk found;
   private final Sources.Opened opened;
   private final AttachmentStore.@Nullable Claimed claimed;
   private final Runnable closed;
@@ -42,7 +42,7 @@ final class HeldDiskImpl implements HeldDisk {
   /// @param closed called once the files are closed
   HeldDiskImpl(
       Context context,
-      Resolver.Found found,
+      ResolvedDisk found,
       Sources.Opened opened,
       AttachmentStore.@Nullable Claimed claimed,
       Runnable closed) {
@@ -66,7 +66,7 @@ final class HeldDiskImpl implements HeldDisk {
     }
   }
 
-  Resolver.Found found() {
+  ResolvedDisk found() {
     return found;
   }
 
@@ -79,7 +79,7 @@ final class HeldDiskImpl implements HeldDisk {
         tx.layer(top)
             .map(row ->
                 Layers.chain(tx, row).stream()
-                    .map(each -> new Held(each.id(), found.site().file(each)))
+                    .map(each -> new Held(each.id(), found.poolDir().file(each)))
                     .toList())
             .orElse(List.of()));
   }
@@ -107,7 +107,7 @@ final class HeldDiskImpl implements HeldDisk {
   @Override
   public boolean lacksDirectIo() {
     return !chain().directIo()
-        && IoModeRow.of(context, found.site().row().id(), disk()).effective() == IoMode.DIRECT;
+        && IoModeRow.of(context, found.poolDir().row().id(), disk()).effective() == IoMode.DIRECT;
   }
 
   @Override

@@ -7,7 +7,7 @@ import io.varve.engine.internal.merge.FlattenJob;
 import io.varve.engine.internal.merge.JobLayers;
 import io.varve.engine.internal.open.OpenRun;
 import io.varve.engine.internal.pool.Context;
-import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.tree.MergeRange;
 import io.varve.engine.model.JobState;
 import java.io.IOException;
@@ -40,25 +40,26 @@ final class JobBacklog {
       if (!job.state().ended()) {
         context
             .read(tx -> tx.pool(job.pool()))
-            .ifPresent(pool -> bytes.merge(pool.name(), left(new PoolSite(pool), job), Long::sum));
+            .ifPresent(
+                pool -> bytes.merge(pool.name(), left(new PoolDirectory(pool), job), Long::sum));
       }
     }
     return bytes;
   }
 
-  private long left(PoolSite site, JobRow job) {
+  private long left(PoolDirectory poolDir, JobRow job) {
     long counted = job.totalBytes() - job.doneBytes();
     if (counted > 0 || (job.state() == JobState.RUNNING && job.totalBytes() > 0)) {
       return Math.max(0, counted);
     }
-    return estimates.computeIfAbsent(job.id(), _ -> estimate(site, job)).bytes;
+    return estimates.computeIfAbsent(job.id(), _ -> estimate(poolDir, job)).bytes;
   }
 
-  private Estimate estimate(PoolSite site, JobRow job) {
+  private Estimate estimate(PoolDirectory poolDir, JobRow job) {
     boolean up = job.kind().equals(FlattenJob.NAME);
     long bytes = 0;
     for (MergeRange run : context.read(tx -> JobLayers.of(tx, job))) {
-      try (OpenRun open = up ? OpenRun.lookUp(site, run) : OpenRun.look(site, run)) {
+      try (OpenRun open = up ? OpenRun.lookUp(poolDir, run) : OpenRun.look(poolDir, run)) {
         bytes += open.merge().cost(0).movedBytes();
       } catch (IOException | VarveException _) {
         // The layers are changing, or cannot be read: the job reports that.

@@ -8,11 +8,12 @@ import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
 import io.varve.engine.internal.guard.NextStartGuard;
 import io.varve.engine.internal.machine.LayerLimits;
-import io.varve.engine.internal.machine.Runner;
 import io.varve.engine.internal.machine.VmConnector;
+import io.varve.engine.internal.machine.VmSession;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.Ownership;
 import io.varve.engine.internal.tree.OwnFiles;
+import io.varve.engine.internal.tree.ResolvedDisk;
 import io.varve.engine.internal.tree.Resolver;
 import io.varve.engine.serve.DiskHost;
 import io.varve.engine.serve.SocketGroup;
@@ -33,21 +34,21 @@ import org.jspecify.annotations.Nullable;
 record VmServing(Context context, VmConnector connector) {
   /// See [DiskHost#nextStart].
   DiskHost.NextStart nextStart(String vm) throws IOException {
-    try (Runner runner = connect(vm)) {
-      stored(runner);
+    try (VmSession session = connect(vm)) {
+      stored(session);
       List<String> files = new ArrayList<>();
-      for (DiskReference reference : runner.vm().references()) {
-        Resolver.Found disk = new OwnFiles(context).disk(reference.disk().file());
+      for (DiskReference reference : session.vm().references()) {
+        ResolvedDisk disk = new OwnFiles(context).disk(reference.disk().file());
         if (!reference.saved()
             && reference.disk().writable()
             && disk != null
-            && disk.site().virtual()) {
+            && disk.poolDir().virtual()) {
           files.add(disk.address());
         }
       }
-      boolean guest = runner.vm().state() != VmState.OFF || runner.vm().managedSave() != null;
+      boolean guest = session.vm().state() != VmState.OFF || session.vm().managedSave() != null;
       List<String> served = new ArrayList<>();
-      for (ServedDisk export : runner.vm().storedDevices().served()) {
+      for (ServedDisk export : session.vm().storedDevices().served()) {
         try {
           DiskAddress address = DiskAddress.parse(export.name());
           if (address.snapshot() == null) {
@@ -57,11 +58,11 @@ record VmServing(Context context, VmConnector connector) {
           // It is an export of another server.
         }
       }
-      guest |= NextStartGuard.isSavedToFile(runner.vm());
+      guest |= NextStartGuard.isSavedToFile(session.vm());
       return new DiskHost.NextStart(
           files,
-          new LayerLimits(context.config()).of(runner.vm()),
-          guest && !runner.vm().served().isEmpty(),
+          new LayerLimits(context.config()).of(session.vm()),
+          guest && !session.vm().served().isEmpty(),
           served);
     }
   }
@@ -71,8 +72,8 @@ record VmServing(Context context, VmConnector connector) {
   /// `--group`.
   @Nullable String admit(String vm, Path socket) throws IOException {
     String needed;
-    try (Runner runner = connect(vm)) {
-      needed = stored(runner).groupFor(Ownership.of(socket).user());
+    try (VmSession session = connect(vm)) {
+      needed = stored(session).groupFor(Ownership.of(socket).user());
     }
     if (needed == null) {
       return null;
@@ -89,7 +90,7 @@ record VmServing(Context context, VmConnector connector) {
     return needed;
   }
 
-  private Runner connect(String vm) throws IOException {
+  private VmSession connect(String vm) throws IOException {
     connector.catalog().requireListed(vm);
     if (!connector.catalog().require(vm).hasDefinition()) {
       throw undefined(vm);
@@ -97,10 +98,10 @@ record VmServing(Context context, VmConnector connector) {
     return connector.hypervisor(vm);
   }
 
-  private static StoredVm stored(Runner runner) throws IOException {
-    StoredVm stored = runner.vm().stored();
+  private static StoredVm stored(VmSession session) throws IOException {
+    StoredVm stored = session.vm().stored();
     if (stored == null) {
-      throw undefined(runner.name());
+      throw undefined(session.name());
     }
     return stored;
   }

@@ -8,7 +8,7 @@ import io.varve.engine.internal.machine.VmMembership;
 import io.varve.engine.internal.merge.ActiveLayerSwitch;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.LayerFiles;
-import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.tree.Family;
 import io.varve.engine.internal.tree.MergeRange;
 import io.varve.engine.model.NodeRole;
@@ -33,9 +33,9 @@ final class DeleteNotes {
 
   /// For a layer whose file is deleted. An adopted layer may contain QEMU's internal snapshots,
   /// which a merge does not preserve.
-  static void ofGone(PoolSite site, LayerRow row, String displayName, List<String> notes)
+  static void ofGone(PoolDirectory poolDir, LayerRow row, String displayName, List<String> notes)
       throws IOException {
-    int inside = row.role() == NodeRole.ACTIVE ? 0 : inside(site, row);
+    int inside = row.role() == NodeRole.ACTIVE ? 0 : inside(poolDir, row);
     if (inside > 0) {
       notes.add(
           "the file of %s also contains compute snapshots (%d), which are deleted with it"
@@ -45,15 +45,15 @@ final class DeleteNotes {
 
   /// For the top layer of a merge.
   static void ofReader(
-      Context context, PoolSite site, LayerRow row, String displayName, List<String> notes)
+      Context context, PoolDirectory poolDir, LayerRow row, String displayName, List<String> notes)
       throws IOException {
-    if (inside(site, row) > 0) {
+    if (inside(poolDir, row) > 0) {
       notes.add(
           "nothing is merged or freed while the file of %s contains compute snapshots"
               .formatted(displayName));
-    } else if (row.role() == NodeRole.ACTIVE && isWritten(site.file(row))) {
+    } else if (row.role() == NodeRole.ACTIVE && isWritten(poolDir.file(row))) {
       String note =
-          new AttachmentRows(context).isWritten(site, row)
+          new AttachmentRows(context).isWritten(poolDir, row)
               ? "varve serve is writing to %s: the disk continues in a new layer, and the merged"
                   + " layer remains as its backing file. The figures exclude writes that the"
                   + " client has not flushed"
@@ -65,7 +65,11 @@ final class DeleteNotes {
 
   /// For the disks that read a merged layer while a hypervisor has them open.
   static void ofRunningDisks(
-      Context context, PoolSite site, Family family, List<MergeRange> ranges, List<String> notes)
+      Context context,
+      PoolDirectory poolDir,
+      Family family,
+      List<MergeRange> ranges,
+      List<String> notes)
       throws IOException {
     Set<UUID> above = new HashSet<>();
     ranges.forEach(range -> above.addAll(family.branch(range.top().id())));
@@ -74,9 +78,9 @@ final class DeleteNotes {
       if (disk != null
           && row.role() == NodeRole.ACTIVE
           && above.contains(row.id())
-          && isWritten(site.file(row))
-          && !new AttachmentRows(context).isWritten(site, row)) {
-        long copy = Math.min(Files.size(site.file(row)), ActiveLayerSwitch.LARGEST_COPY);
+          && isWritten(poolDir.file(row))
+          && !new AttachmentRows(context).isWritten(poolDir, row)) {
+        long copy = Math.min(Files.size(poolDir.file(row)), ActiveLayerSwitch.LARGEST_COPY);
         List<String> vms = new VmMembership(context).vmsOf(disk.id());
         String user = vms.isEmpty() ? "" : " by VM '" + String.join("' or '", vms) + "'";
         notes.add(
@@ -98,8 +102,8 @@ final class DeleteNotes {
     }
   }
 
-  private static int inside(PoolSite site, LayerRow row) throws IOException {
-    try (Qcow2Layer layer = LayerFiles.openToLook(site.file(row))) {
+  private static int inside(PoolDirectory poolDir, LayerRow row) throws IOException {
+    try (Qcow2Layer layer = LayerFiles.openToInspect(poolDir.file(row))) {
       return layer.info().snapshots();
     } catch (ImageException | NoSuchFileException _) {
       // An unreadable layer can still be deleted.

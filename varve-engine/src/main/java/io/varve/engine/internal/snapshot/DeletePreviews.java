@@ -6,7 +6,7 @@ import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.catalog.SnapshotRow;
 import io.varve.engine.internal.open.OpenRun;
 import io.varve.engine.internal.pool.Context;
-import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.tree.Family;
 import io.varve.engine.internal.tree.MergeRange;
 import io.varve.engine.internal.tree.Plan;
@@ -30,7 +30,7 @@ import java.util.Set;
 import java.util.UUID;
 
 /// Previews the [Plan] of a delete, with the bytes that each step moves and frees.
-public record DeletePreviews(Context context, PoolSite site, Family family) {
+public record DeletePreviews(Context context, PoolDirectory poolDir, Family family) {
 
   /// Previews the deletion of storage snapshots.
   DeletePreview ofSnapshots(List<SnapshotRow> rows) throws IOException {
@@ -53,16 +53,16 @@ public record DeletePreviews(Context context, PoolSite site, Family family) {
     List<String> notes = new ArrayList<>();
     for (LayerRow row : plan.removed()) {
       steps.add(new Step(Action.REMOVE, List.of(displayName(row)), null, null, 0, allocated(row)));
-      DeleteNotes.ofGone(site, row, displayName(row), notes);
+      DeleteNotes.ofGone(poolDir, row, displayName(row), notes);
     }
     for (MergeRange range : plan.runs()) {
       steps.add(merge(range));
-      DeleteNotes.ofReader(context, site, range.top(), displayName(range.top()), notes);
+      DeleteNotes.ofReader(context, poolDir, range.top(), displayName(range.top()), notes);
       for (LayerRow row : range.gone()) {
-        DeleteNotes.ofGone(site, row, displayName(row), notes);
+        DeleteNotes.ofGone(poolDir, row, displayName(row), notes);
       }
     }
-    DeleteNotes.ofRunningDisks(context, site, family, plan.runs(), notes);
+    DeleteNotes.ofRunningDisks(context, poolDir, family, plan.runs(), notes);
     for (LayerRow row : plan.kept()) {
       steps.add(new Step(Action.KEEP, List.of(displayName(row)), null, null, 0, 0));
     }
@@ -78,7 +78,8 @@ public record DeletePreviews(Context context, PoolSite site, Family family) {
   }
 
   private long allocated(LayerRow row) throws IOException {
-    try (FileStorage open = FileStorage.open(site.file(row), FileAccess.READ_ONLY, LockMode.NONE)) {
+    try (FileStorage open =
+        FileStorage.open(poolDir.file(row), FileAccess.READ_ONLY, LockMode.NONE)) {
       return open.allocatedBytes();
     } catch (NoSuchFileException _) {
       return 0;
@@ -86,7 +87,7 @@ public record DeletePreviews(Context context, PoolSite site, Family family) {
   }
 
   private Step merge(MergeRange range) throws IOException {
-    try (OpenRun open = OpenRun.look(site, range)) {
+    try (OpenRun open = OpenRun.look(poolDir, range)) {
       MergeCost cost = open.merge().cost(0);
       Direction direction =
           open.keeper() == 0

@@ -18,6 +18,7 @@ import io.varve.engine.internal.pool.Problems;
 import io.varve.engine.internal.snapshot.storage.DiskSnapshots;
 import io.varve.engine.internal.tree.Layers;
 import io.varve.engine.internal.tree.Policy;
+import io.varve.engine.internal.tree.ResolvedDisk;
 import io.varve.engine.internal.tree.Resolver;
 import io.varve.engine.model.VmSnapshotSpec;
 import io.varve.engine.policy.Verb;
@@ -50,7 +51,7 @@ public record DiskMoments(
     if (source.snapshot() != null || !operations.opening(source, this::isWritten)) {
       return new Unchanged(source);
     }
-    Resolver.Found disk = resolver.disk(source);
+    ResolvedDisk disk = resolver.disk(source);
     OtherHosts.Order request =
         new OtherHosts.Order(
             DiskAddress.parseDisk(disk.address()),
@@ -73,22 +74,23 @@ public record DiskMoments(
   }
 
   /// Returns the snapshot's name. The caller holds the family's lock.
-  public String takeTemporary(Resolver.Found found) throws IOException {
-    Policy.require(context, found.site(), Verb.STORAGE_SNAPSHOT);
+  public String takeTemporary(ResolvedDisk found) throws IOException {
+    Policy.require(context, found.poolDir(), Verb.STORAGE_SNAPSHOT);
     return diskSnapshots.takeToRead(found);
   }
 
-  private DiskMoment reading(DiskAddress source, Resolver.Found found, String name)
+  private DiskMoment reading(DiskAddress source, ResolvedDisk found, String name)
       throws IOException {
     SnapshotRow row = resolver.storageSnapshot(found.disk(), source.at(name));
-    return new Taken(source.at(name), found, row, context.locks().reading(found.site(), row.id()));
+    return new Taken(
+        source.at(name), found, row, context.locks().reading(found.poolDir(), row.id()));
   }
 
   /// False on external storage, where not even a snapshot can be read while a VM has the image
   /// open.
-  private boolean isWritten(Resolver.Found found) throws IOException {
-    Path file = found.site().file(Layers.active(context, found.disk()));
-    return found.site().virtual() && Files.exists(file) && ImageUse.of(file).written();
+  private boolean isWritten(ResolvedDisk found) throws IOException {
+    Path file = found.poolDir().file(Layers.active(context, found.disk()));
+    return found.poolDir().virtual() && Files.exists(file) && ImageUse.of(file).written();
   }
 
   private record Unchanged(DiskAddress address) implements DiskMoment {
@@ -98,12 +100,12 @@ public record DiskMoments(
 
   private final class Taken implements DiskMoment {
     private final DiskAddress address;
-    private final Resolver.Found disk;
+    private final ResolvedDisk disk;
     private final SnapshotRow snapshot;
     private final PoolLocks.Held reading;
 
     private Taken(
-        DiskAddress address, Resolver.Found disk, SnapshotRow snapshot, PoolLocks.Held reading) {
+        DiskAddress address, ResolvedDisk disk, SnapshotRow snapshot, PoolLocks.Held reading) {
       this.address = address;
       this.disk = disk;
       this.snapshot = snapshot;
@@ -120,7 +122,7 @@ public record DiskMoments(
       try (reading) {
         Optional<DiskRow> now = context.read(tx -> tx.disk(disk.disk().id()));
         if (now.isPresent()) {
-          DiskAddress named = DiskAddress.disk(disk.site().row().name(), now.get().name());
+          DiskAddress named = DiskAddress.disk(disk.poolDir().row().name(), now.get().name());
           List<UUID> jobs = operations.onSnapshots(named, this::delete);
           // Merge now, or a nightly backup would add one layer to the chain each night.
           Problems.guard(() -> jobRunner.runAll(job -> jobs.contains(job.id())));
@@ -132,14 +134,14 @@ public record DiskMoments(
     }
 
     /// Returns the jobs that merge its layer.
-    private List<UUID> delete(Resolver.Found found) throws IOException {
+    private List<UUID> delete(ResolvedDisk found) throws IOException {
       Optional<SnapshotRow> row = context.read(tx -> TakenSnapshot.unneeded(tx, snapshot.layer()));
       if (row.isEmpty()) {
         return List.of();
       }
       String shown = found.disk().name() + "@" + row.get().name();
       return reaper
-          .delete(found.site(), found.disk().family(), List.of(row.get()), List.of(shown))
+          .delete(found.poolDir(), found.disk().family(), List.of(row.get()), List.of(shown))
           .jobs();
     }
   }

@@ -9,9 +9,9 @@ import io.varve.engine.internal.lifecycle.ReplicationRow;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.HiddenPools;
 import io.varve.engine.internal.pool.LayerFiles;
-import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.pool.Problems;
-import io.varve.engine.internal.tree.Resolver;
+import io.varve.engine.internal.tree.ResolvedDisk;
 import io.varve.engine.model.HoldView;
 import io.varve.image.words.ShellWord;
 import java.io.IOException;
@@ -35,11 +35,11 @@ public final class Holds {
 
   /// The hold on a snapshot. The layer's header counts too, because the log may have lost its last
   /// transactions.
-  public static Optional<HoldRow> find(Context context, PoolSite site, SnapshotRow row) {
+  public static Optional<HoldRow> find(Context context, PoolDirectory poolDir, SnapshotRow row) {
     return context
         .read(tx -> tx.hold(row.id()))
         .or(() ->
-            LayerFiles.isHeld(site, row)
+            LayerFiles.isHeld(poolDir, row)
                 ? Optional.of(
                     new HoldRow(
                         row.id(),
@@ -50,14 +50,14 @@ public final class Holds {
   }
 
   /// Refuses if a user or a replica holds one of them.
-  public static void requireFree(Context context, Resolver.Found disk, List<SnapshotRow> rows) {
+  public static void requireFree(Context context, ResolvedDisk disk, List<SnapshotRow> rows) {
     for (SnapshotRow row : rows) {
-      HoldRow hold = find(context, disk.site(), row).orElse(null);
+      HoldRow hold = find(context, disk.poolDir(), row).orElse(null);
       if (hold != null) {
         String snapshot = disk.address() + "@" + row.name();
         List<String> forget =
             hold.holder().startsWith(REPLICA)
-                ? Problems.guard(() -> forgetCommands(context, disk.site(), rows))
+                ? Problems.guard(() -> forgetCommands(context, disk.poolDir(), rows))
                 : List.of();
         if (hold.holder().startsWith(RESTORE)) {
           throw held(
@@ -79,7 +79,7 @@ public final class Holds {
 
   /// Like [#requireFree], for a caller that ends the replication of this disk first.
   public static void requireFreeWithoutReplicas(
-      Context context, Resolver.Found disk, List<SnapshotRow> rows) {
+      Context context, ResolvedDisk disk, List<SnapshotRow> rows) {
     List<ReplicationRow> staying =
         context.read(tx -> ReplicationRow.ofPool(tx, disk.disk().pool())).stream()
             .filter(replica ->
@@ -88,7 +88,7 @@ public final class Holds {
             .toList();
     Predicate<SnapshotRow> released =
         row ->
-            find(context, disk.site(), row)
+            find(context, disk.poolDir(), row)
                     .filter(hold -> hold.holder().startsWith(REPLICA))
                     .isPresent()
                 && staying.stream().noneMatch(replica -> row.id().equals(replica.base()));
@@ -96,14 +96,15 @@ public final class Holds {
   }
 
   /// The commands that end every replication which is based on one of these snapshots.
-  private static List<String> forgetCommands(Context context, PoolSite site, List<SnapshotRow> rows)
-      throws IOException {
+  private static List<String> forgetCommands(
+      Context context, PoolDirectory poolDir, List<SnapshotRow> rows) throws IOException {
     List<String> commands = new ArrayList<>();
-    for (ReplicationRow replica : context.read(tx -> ReplicationRow.ofPool(tx, site.row().id()))) {
+    for (ReplicationRow replica :
+        context.read(tx -> ReplicationRow.ofPool(tx, poolDir.row().id()))) {
       if (rows.stream().anyMatch(row -> row.id().equals(replica.base()))) {
         context
             .read(tx -> tx.disk(replica.disk()))
-            .map(disk -> new Resolver.Found(site, disk).address())
+            .map(disk -> new ResolvedDisk(poolDir, disk).address())
             .ifPresent(disk ->
                 commands.add(
                     HiddenPools.hides(context, replica.destination())

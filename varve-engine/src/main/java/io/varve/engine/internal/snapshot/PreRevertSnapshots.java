@@ -10,7 +10,7 @@ import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.LayerFiles;
 import io.varve.engine.internal.tree.DiskChanges;
 import io.varve.engine.internal.tree.FreeNames;
-import io.varve.engine.internal.tree.Resolver;
+import io.varve.engine.internal.tree.ResolvedDisk;
 import io.varve.image.CorruptImageException;
 import io.varve.image.WrongFormatException;
 import io.varve.image.qcow2.Qcow2Layer;
@@ -39,8 +39,8 @@ public final class PreRevertSnapshots {
 
   /// A temporary snapshot name for the disks' current state. Null if that state could not be
   /// undeleted, or if nothing was written since the last snapshots.
-  public @Nullable String name(List<Resolver.Found> disks) throws IOException {
-    boolean kept = disks.stream().allMatch(disk -> disk.site().row().undeleteMillis() > 0);
+  public @Nullable String name(List<ResolvedDisk> disks) throws IOException {
+    boolean kept = disks.stream().allMatch(disk -> disk.poolDir().row().undeleteMillis() > 0);
     if (!kept || !anyChanged(disks)) {
       return null;
     }
@@ -54,13 +54,13 @@ public final class PreRevertSnapshots {
 
   /// A disk is skipped only if it is provably damaged. Any other error may be transient, and makes
   /// the revert fail.
-  private boolean anyChanged(List<Resolver.Found> disks) throws IOException {
-    for (Resolver.Found disk : disks) {
+  private boolean anyChanged(List<ResolvedDisk> disks) throws IOException {
+    for (ResolvedDisk disk : disks) {
       if (!hasReadableActiveLayer(disk)) {
         return false;
       }
     }
-    for (Resolver.Found disk : disks) {
+    for (ResolvedDisk disk : disks) {
       try {
         if (!DiskChanges.isUnchanged(context, disk)) {
           return true;
@@ -73,22 +73,22 @@ public final class PreRevertSnapshots {
   }
 
   /// A revert is the repair for a damaged active layer, which cannot be frozen as a snapshot.
-  private boolean hasReadableActiveLayer(Resolver.Found disk) throws IOException {
+  private boolean hasReadableActiveLayer(ResolvedDisk disk) throws IOException {
     LayerRow active = context.read(tx -> tx.layer(disk.disk().activeLayer())).orElse(null);
     if (active == null) {
       return false;
     }
-    try (Qcow2Layer _ = LayerFiles.openToLook(disk.site().file(active))) {
+    try (Qcow2Layer _ = LayerFiles.openToInspect(disk.poolDir().file(active))) {
       return true;
     } catch (NoSuchFileException | CorruptImageException | WrongFormatException _) {
       return false;
     }
   }
 
-  private boolean isFree(List<Resolver.Found> disks, String name) throws IOException {
-    for (Resolver.Found disk : disks) {
+  private boolean isFree(List<ResolvedDisk> disks, String name) throws IOException {
+    for (ResolvedDisk disk : disks) {
       Set<String> deleted =
-          context.read(tx -> tx.deletedSnapshots(disk.site().row().id())).stream()
+          context.read(tx -> tx.deletedSnapshots(disk.poolDir().row().id())).stream()
               .map(DeletedRow::name)
               .collect(Collectors.toSet());
       if (deleted.contains(name)) {
@@ -105,16 +105,17 @@ public final class PreRevertSnapshots {
 
   /// Deletes the snapshots that the revert took under that name. They can be undeleted during each
   /// pool's grace period.
-  public void endUnder(@Nullable String name, List<Resolver.Found> disks) throws IOException {
+  public void endUnder(@Nullable String name, List<ResolvedDisk> disks) throws IOException {
     if (name == null) {
       return;
     }
-    for (Resolver.Found disk : disks) {
+    for (ResolvedDisk disk : disks) {
       SnapshotRow row = context.read(tx -> tx.snapshot(disk.disk().id(), name)).orElse(null);
       if (row != null) {
-        long until = context.now() + disk.site().row().undeleteMillis();
+        long until = context.now() + disk.poolDir().row().undeleteMillis();
         String shown = disk.disk().name() + "@" + name;
-        reaper.deleteUntil(disk.site(), disk.disk().family(), List.of(row), List.of(shown), until);
+        reaper.deleteUntil(
+            disk.poolDir(), disk.disk().family(), List.of(row), List.of(shown), until);
       }
     }
   }

@@ -13,7 +13,7 @@ import io.varve.engine.internal.lifecycle.ReplicationRow;
 import io.varve.engine.internal.lifecycle.RestoreHoldRow;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.snapshot.storage.LabelSnapshot;
-import io.varve.engine.internal.tree.Resolver;
+import io.varve.engine.internal.tree.ResolvedDisk;
 import io.varve.engine.model.SnapshotKind;
 import java.io.IOException;
 import java.util.ArrayList;
@@ -35,7 +35,7 @@ public record ReplicaHolds(Context context, OperationRunner operations, LabelSna
     operations.onSnapshots(disk, this::update);
   }
 
-  private boolean update(Resolver.Found found) throws IOException {
+  private boolean update(ResolvedDisk found) throws IOException {
     List<ReplicationRow> records = records(found);
     List<RestoreHoldRow> restores = restores(found);
     // A promotion moves snapshots to another disk of the family.
@@ -87,7 +87,7 @@ public record ReplicaHolds(Context context, OperationRunner operations, LabelSna
   }
 
   /// True if a replica holds a snapshot in this disk's family.
-  public boolean holdsAny(Resolver.Found disk) {
+  public boolean holdsAny(ResolvedDisk disk) {
     return context.read(tx ->
         tx.snapshotsOfFamily(disk.disk().family()).stream()
             .flatMap(row -> tx.hold(row.id()).stream())
@@ -106,7 +106,7 @@ public record ReplicaHolds(Context context, OperationRunner operations, LabelSna
 
   /// Releases a snapshot from the holder that its hold names, under the family's lock. A replica or
   /// a live restore that needs it takes over the hold.
-  public void release(Resolver.Found found, SnapshotRow row) throws IOException {
+  public void release(ResolvedDisk found, SnapshotRow row) throws IOException {
     String holder = context.read(tx -> tx.hold(row.id())).map(HoldRow::holder).orElse("");
     if (holder.startsWith(Holds.RESTORE)) {
       UUID pool = found.disk().pool();
@@ -122,11 +122,11 @@ public record ReplicaHolds(Context context, OperationRunner operations, LabelSna
     return holder.startsWith(Holds.REPLICA) || holder.startsWith(Holds.RESTORE);
   }
 
-  private List<ReplicationRow> records(Resolver.Found found) {
-    return context.read(tx -> ReplicationRow.ofPool(tx, found.site().row().id()));
+  private List<ReplicationRow> records(ResolvedDisk found) {
+    return context.read(tx -> ReplicationRow.ofPool(tx, found.poolDir().row().id()));
   }
 
-  private List<RestoreHoldRow> restores(Resolver.Found found) {
+  private List<RestoreHoldRow> restores(ResolvedDisk found) {
     return context.read(tx -> RestoreHoldRow.ROWS.in(tx, found.disk().pool()).list());
   }
 
@@ -153,7 +153,7 @@ public record ReplicaHolds(Context context, OperationRunner operations, LabelSna
     return holder.substring(0, Math.min(holder.length(), MAX_HOLDER));
   }
 
-  private void label(Resolver.Found found, SnapshotRow row, @Nullable String holder)
+  private void label(ResolvedDisk found, SnapshotRow row, @Nullable String holder)
       throws IOException {
     String reason =
         holder == null
@@ -161,6 +161,6 @@ public record ReplicaHolds(Context context, OperationRunner operations, LabelSna
             : holder.startsWith(Holds.RESTORE)
                 ? "the restored guest's writes are based on it"
                 : "it is the base of the next replication";
-    label.hold(found.site(), found.disk().family(), row, holder, reason);
+    label.hold(found.poolDir(), found.disk().family(), row, holder, reason);
   }
 }

@@ -11,11 +11,12 @@ import io.varve.engine.internal.merge.Reaper;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.Fence;
 import io.varve.engine.internal.pool.LayerFiles;
-import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.snapshot.compute.ComputeService;
 import io.varve.engine.internal.snapshot.compute.OfflineComputeSnapshot;
 import io.varve.engine.internal.tree.Family;
 import io.varve.engine.internal.tree.Layers;
+import io.varve.engine.internal.tree.ResolvedDisk;
 import io.varve.engine.internal.tree.Resolver;
 import io.varve.engine.model.DeleteOutcome;
 import io.varve.engine.model.DeletePreview;
@@ -50,14 +51,14 @@ public record SnapshotDeletes(
 
   /// The selected snapshots of one disk.
   private record Selected(
-      Resolver.Found found, List<SnapshotRow> storage, List<DiskAddress> compute) {}
+      ResolvedDisk found, List<SnapshotRow> storage, List<DiskAddress> compute) {}
 
   /// See [Snapshots#related].
   List<List<DiskAddress>> related(List<DiskAddress> snapshots) {
-    Map<DiskAddress, Resolver.Found> disks = new LinkedHashMap<>();
+    Map<DiskAddress, ResolvedDisk> disks = new LinkedHashMap<>();
     Map<UUID, List<DiskAddress>> families = new LinkedHashMap<>();
     for (DiskAddress snapshot : snapshots) {
-      Resolver.Found found = disks.computeIfAbsent(snapshot.diskOnly(), resolver::disk);
+      ResolvedDisk found = disks.computeIfAbsent(snapshot.diskOnly(), resolver::disk);
       families
           .computeIfAbsent(found.disk().family(), _ -> new ArrayList<>())
           .add(DiskAddress.parseDisk(found.address()).at(Resolver.snapshotName(snapshot)));
@@ -79,7 +80,7 @@ public record SnapshotDeletes(
 
   /// Refuses if a snapshot is missing or held, or cannot be recovered as requested.
   public void requireDeletable(
-      Resolver.Found found, List<DiskAddress> snapshots, @Nullable Duration grace)
+      ResolvedDisk found, List<DiskAddress> snapshots, @Nullable Duration grace)
       throws IOException {
     select(found, snapshots, grace);
   }
@@ -88,7 +89,7 @@ public record SnapshotDeletes(
   ///
   /// @param found the disk of the first snapshot
   public DeleteOutcome delete(
-      Resolver.Found found, List<DiskAddress> snapshots, @Nullable Duration grace)
+      ResolvedDisk found, List<DiskAddress> snapshots, @Nullable Duration grace)
       throws IOException {
     DeleteOutcome all = null;
     List<SnapshotRow> rows = new ArrayList<>();
@@ -104,13 +105,13 @@ public record SnapshotDeletes(
     if (rows.isEmpty()) {
       return Objects.requireNonNull(all);
     }
-    PoolSite site = found.site();
+    PoolDirectory poolDir = found.poolDir();
     UUID family = found.disk().family();
-    long millis = grace == null ? site.row().undeleteMillis() : grace.toMillis();
+    long millis = grace == null ? poolDir.row().undeleteMillis() : grace.toMillis();
     DeleteOutcome storage =
         millis == 0
-            ? reaper.delete(site, family, rows, names)
-            : reaper.deleteUntil(site, family, rows, names, context.now() + millis);
+            ? reaper.delete(poolDir, family, rows, names)
+            : reaper.deleteUntil(poolDir, family, rows, names, context.now() + millis);
     return all == null ? storage : storage.plus(all);
   }
 
@@ -119,14 +120,14 @@ public record SnapshotDeletes(
     return operations.previewing(firstDisk(snapshots), found -> preview(found, snapshots));
   }
 
-  private DeletePreview preview(Resolver.Found found, List<DiskAddress> snapshots)
+  private DeletePreview preview(ResolvedDisk found, List<DiskAddress> snapshots)
       throws IOException {
     List<Selected> disks = select(found, snapshots, null);
     List<SnapshotRow> rows = disks.stream().flatMap(disk -> disk.storage().stream()).toList();
     Family family = context.read(tx -> Family.read(tx, found.disk().family()));
-    DeletePreview preview = new DeletePreviews(context, found.site(), family).ofSnapshots(rows);
+    DeletePreview preview = new DeletePreviews(context, found.poolDir(), family).ofSnapshots(rows);
     if (!rows.isEmpty()) {
-      preview = SnapshotTrash.noted(preview, found.site(), "snapshots");
+      preview = SnapshotTrash.noted(preview, found.poolDir(), "snapshots");
     }
     for (Selected disk : disks) {
       if (!disk.compute().isEmpty()) {
@@ -140,7 +141,7 @@ public record SnapshotDeletes(
     Path image = image(disk.found());
     List<InternalSnapshot> inside = new ArrayList<>();
     long bytes;
-    try (Qcow2Layer layer = LayerFiles.openToLook(image)) {
+    try (Qcow2Layer layer = LayerFiles.openToInspect(image)) {
       for (DiskAddress snapshot : disk.compute()) {
         inside.add(OfflineComputeSnapshot.named(layer, snapshot));
       }
@@ -163,7 +164,7 @@ public record SnapshotDeletes(
 
   /// Resolves and checks all snapshots before anything is deleted.
   private List<Selected> select(
-      Resolver.Found first, List<DiskAddress> snapshots, @Nullable Duration grace)
+      ResolvedDisk first, List<DiskAddress> snapshots, @Nullable Duration grace)
       throws IOException {
     Map<DiskAddress, List<DiskAddress>> byDisk = new LinkedHashMap<>();
     snapshots.forEach(
@@ -171,7 +172,7 @@ public record SnapshotDeletes(
     List<Selected> selected = new ArrayList<>();
     Set<UUID> seen = new HashSet<>();
     for (Map.Entry<DiskAddress, List<DiskAddress>> disk : byDisk.entrySet()) {
-      Resolver.Found found = selected.isEmpty() ? first : resolver.disk(disk.getKey());
+      ResolvedDisk found = selected.isEmpty() ? first : resolver.disk(disk.getKey());
       if (!found.disk().family().equals(first.disk().family())) {
         throw invalid("the snapshots are of " + byDisk.size() + " disks that share no layers");
       }
@@ -183,8 +184,7 @@ public record SnapshotDeletes(
     return selected;
   }
 
-  private Selected ofDisk(
-      Resolver.Found found, List<DiskAddress> snapshots, @Nullable Duration grace)
+  private Selected ofDisk(ResolvedDisk found, List<DiskAddress> snapshots, @Nullable Duration grace)
       throws IOException {
     Map<String, SnapshotRow> known =
         context.read(tx -> tx.snapshots(found.disk().id())).stream()
@@ -210,14 +210,14 @@ public record SnapshotDeletes(
   }
 
   /// Finds a compute snapshot in the disk's image.
-  public InternalSnapshot internal(Resolver.Found found, DiskAddress snapshot) throws IOException {
-    try (Qcow2Layer layer = LayerFiles.openToLook(image(found))) {
+  public InternalSnapshot internal(ResolvedDisk found, DiskAddress snapshot) throws IOException {
+    try (Qcow2Layer layer = LayerFiles.openToInspect(image(found))) {
       return OfflineComputeSnapshot.named(layer, snapshot);
     }
   }
 
-  private Path image(Resolver.Found found) {
-    return found.site().file(Layers.active(context, found.disk()));
+  private Path image(ResolvedDisk found) {
+    return found.poolDir().file(Layers.active(context, found.disk()));
   }
 
   private static DiskAddress firstDisk(List<DiskAddress> snapshots) {

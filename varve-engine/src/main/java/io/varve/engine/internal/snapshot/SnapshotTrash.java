@@ -15,13 +15,13 @@ import io.varve.engine.catalog.PoolRow;
 import io.varve.engine.internal.journal.Journal;
 import io.varve.engine.internal.merge.Reaper;
 import io.varve.engine.internal.pool.Context;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.pool.PoolLocks;
-import io.varve.engine.internal.pool.PoolSite;
 import io.varve.engine.internal.pool.Problems;
 import io.varve.engine.internal.snapshot.storage.UndeleteSnapshot;
 import io.varve.engine.internal.space.SnapshotViews;
 import io.varve.engine.internal.tree.Layers;
-import io.varve.engine.internal.tree.Resolver;
+import io.varve.engine.internal.tree.ResolvedDisk;
 import io.varve.engine.model.DeletePreview;
 import io.varve.engine.model.DeletedView;
 import io.varve.engine.model.SnapshotView;
@@ -74,46 +74,49 @@ public record SnapshotTrash(
   /// Adds a note to a preview if the pool's grace period delays the freeing of space.
   ///
   /// @param what the kind of deleted object, in the plural
-  public static DeletePreview noted(DeletePreview preview, PoolSite site, String what) {
-    long grace = site.row().undeleteMillis();
+  public static DeletePreview noted(DeletePreview preview, PoolDirectory poolDir, String what) {
+    long grace = poolDir.row().undeleteMillis();
     return grace == 0
         ? preview
         : preview.withNote(
             "pool '%s' keeps deleted %s for %s, unless --grace overrides that"
-                .formatted(site.row().name(), what, TimeSpan.text(Duration.ofMillis(grace))));
+                .formatted(poolDir.row().name(), what, TimeSpan.text(Duration.ofMillis(grace))));
   }
 
   /// Lists the deleted snapshots of one disk, or of all disks if it is null.
-  List<DeletedView> list(Resolver.@Nullable Found only) {
+  List<DeletedView> list(@Nullable ResolvedDisk only) {
     List<DeletedView> views = new ArrayList<>();
-    List<PoolRow> pools = only == null ? context.respondingPools() : List.of(only.site().row());
+    List<PoolRow> pools = only == null ? context.respondingPools() : List.of(only.poolDir().row());
     for (PoolRow pool : pools) {
-      PoolSite site = new PoolSite(pool);
+      PoolDirectory poolDir = new PoolDirectory(pool);
       for (DeletedRow row : context.read(tx -> tx.deletedSnapshots(pool.id()))) {
         LayerRow layer = context.read(tx -> Layers.require(tx, row.layer()));
         DiskRow disk = context.read(tx -> tx.disk(layer.disk())).orElse(null);
         if (disk != null && (only == null || only.disk().id().equals(disk.id()))) {
-          views.add(view(site, disk, layer, row));
+          views.add(view(poolDir, disk, layer, row));
         }
       }
     }
     return views;
   }
 
-  private static DeletedView view(PoolSite site, DiskRow disk, LayerRow layer, DeletedRow row) {
+  private static DeletedView view(
+      PoolDirectory poolDir, DiskRow disk, LayerRow layer, DeletedRow row) {
     return new DeletedView(
-        site.row().name() + "/" + disk.name(),
+        poolDir.row().name() + "/" + disk.name(),
         row.name(),
         Instant.ofEpochMilli(layer.frozenMillis()),
         Instant.ofEpochMilli(row.untilMillis()),
-        allocated(site, layer.id()));
+        allocated(poolDir, layer.id()));
   }
 
   /// The allocated bytes of a layer's file.
-  public static long allocated(PoolSite site, UUID layer) {
+  public static long allocated(PoolDirectory poolDir, UUID layer) {
     try (FileStorage file =
         FileStorage.open(
-            site.file(PoolSite.fileName(layer)), FileAccess.READ_ONLY, LockMode.FORCE_SHARE)) {
+            poolDir.file(PoolDirectory.fileName(layer)),
+            FileAccess.READ_ONLY,
+            LockMode.FORCE_SHARE)) {
       return Qcow2Space.allocatedBytes(file);
     } catch (IOException _) {
       // A missing file uses no space. Undeleting it reports the error.
@@ -122,10 +125,10 @@ public record SnapshotTrash(
   }
 
   /// The deleted snapshot of this name that has the most time left.
-  DeletedRow require(Resolver.Found found, String name) {
+  DeletedRow require(ResolvedDisk found, String name) {
     return context
         .read(tx ->
-            tx.deletedSnapshots(found.site().row().id()).stream()
+            tx.deletedSnapshots(found.poolDir().row().id()).stream()
                 .filter(row -> row.name().equals(name))
                 .filter(row -> found.disk().id().equals(diskOf(tx, row)))
                 .max(Comparator.comparingLong(DeletedRow::untilMillis)))
@@ -141,10 +144,10 @@ public record SnapshotTrash(
   }
 
   /// Undeletes a snapshot under an unused name. The caller holds the family's lock.
-  SnapshotView undelete(Resolver.Found found, DeletedRow row, String name) throws IOException {
-    undelete.undelete(found.site(), found.disk().family(), row, name);
+  SnapshotView undelete(ResolvedDisk found, DeletedRow row, String name) throws IOException {
+    undelete.undelete(found.poolDir(), found.disk().family(), row, name);
     return snapshotViews.show(
-        found, DiskAddress.disk(found.site().row().name(), found.disk().name()).at(name));
+        found, DiskAddress.disk(found.poolDir().row().name(), found.disk().name()).at(name));
   }
 
   /// Collects the expired snapshots of one pool or of all, so that their layers can be merged. A
@@ -154,12 +157,12 @@ public record SnapshotTrash(
         only == null
             ? context.respondingPools()
             : context.read(tx -> tx.pool(only)).stream().toList()) {
-      PoolSite site = new PoolSite(pool);
-      if (Files.exists(site.root())) {
+      PoolDirectory poolDir = new PoolDirectory(pool);
+      if (Files.exists(poolDir.root())) {
         for (UUID family : due(pool.id())) {
-          try (PoolLocks.Held _ = context.locks().exclusive(site, family)) {
-            journal.recover(site, family);
-            reaper.collect(site, family, false);
+          try (PoolLocks.Held _ = context.locks().exclusive(poolDir, family)) {
+            journal.recover(poolDir, family);
+            reaper.collect(poolDir, family, false);
           } catch (IOException | VarveException e) {
             failed.accept(
                 "deleted snapshots in pool %s were not collected".formatted(pool.name()),

@@ -19,7 +19,7 @@ import io.varve.engine.internal.merge.Reaper;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.EngineCall;
 import io.varve.engine.internal.pool.FreeSpaceGuard;
-import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.pool.Problems;
 import io.varve.engine.internal.snapshot.compute.ComputeService;
 import io.varve.engine.internal.snapshot.storage.DiskSnapshots;
@@ -32,6 +32,7 @@ import io.varve.engine.internal.tree.Family;
 import io.varve.engine.internal.tree.FreeNames;
 import io.varve.engine.internal.tree.Layers;
 import io.varve.engine.internal.tree.Policy;
+import io.varve.engine.internal.tree.ResolvedDisk;
 import io.varve.engine.internal.tree.Resolver;
 import io.varve.engine.model.DeleteOutcome;
 import io.varve.engine.model.DeletePreview;
@@ -127,13 +128,13 @@ public final class SnapshotsImpl implements Snapshots {
         disk.diskOnly(),
         found -> {
           RestoreRow.requireComplete(context, found.disk());
-          SnapshotKind kind = kind(found.site(), choice);
+          SnapshotKind kind = kind(found.poolDir(), choice);
           Policy.require(
               context,
-              found.site(),
+              found.poolDir(),
               kind == SnapshotKind.STORAGE ? Verb.STORAGE_SNAPSHOT : Verb.COMPUTE_SNAPSHOT);
           names.require(found, name);
-          FreeSpaceGuard.requireForLayer(context, found.site());
+          FreeSpaceGuard.requireForLayer(context, found.poolDir());
           if (kind == SnapshotKind.STORAGE) {
             diskSnapshots.take(found, name, remark);
           } else {
@@ -143,15 +144,15 @@ public final class SnapshotsImpl implements Snapshots {
         });
   }
 
-  private static SnapshotKind kind(PoolSite site, SnapshotKindChoice choice) {
+  private static SnapshotKind kind(PoolDirectory poolDir, SnapshotKindChoice choice) {
     return switch (choice) {
       case STORAGE -> SnapshotKind.STORAGE;
       case COMPUTE -> SnapshotKind.COMPUTE;
-      case AUTO -> site.virtual() ? SnapshotKind.STORAGE : SnapshotKind.COMPUTE;
+      case AUTO -> poolDir.virtual() ? SnapshotKind.STORAGE : SnapshotKind.COMPUTE;
     };
   }
 
-  private Resolver.Found again(Resolver.Found found, DiskAddress address) {
+  private ResolvedDisk again(ResolvedDisk found, DiskAddress address) {
     return resolver.again(found.disk().id(), address);
   }
 
@@ -163,13 +164,13 @@ public final class SnapshotsImpl implements Snapshots {
   @Override
   public List<SnapshotView> list(DiskAddress disk) {
     return Problems.guard(
-        () -> EngineCall.asOneLook(() -> snapshotViews.list(operations.look(disk))));
+        () -> EngineCall.withCachedRows(() -> snapshotViews.list(operations.look(disk))));
   }
 
   /// Like [#list], but fails instead of leaving out the compute snapshots of an unreadable image.
   public List<SnapshotView> listComplete(DiskAddress disk) {
     return Problems.guard(
-        () -> EngineCall.asOneLook(() -> snapshotViews.listComplete(operations.look(disk))));
+        () -> EngineCall.withCachedRows(() -> snapshotViews.listComplete(operations.look(disk))));
   }
 
   @Override
@@ -190,15 +191,15 @@ public final class SnapshotsImpl implements Snapshots {
           usedDisks.requireNoGuest(found, name);
           if (keepAs != null) {
             names.require(found, keepAs);
-            FreeSpaceGuard.requireForLayer(context, found.site());
+            FreeSpaceGuard.requireForLayer(context, found.poolDir());
           }
           Optional<SnapshotRow> row = storageRow(found, name);
           if (row.isPresent()) {
-            List<Resolver.Found> disks = List.of(found);
+            List<ResolvedDisk> disks = List.of(found);
             String preRevertName = keepAs == null ? preRevert.name(disks) : null;
             revertStorage(found, row.get(), keepAs == null ? preRevertName : keepAs);
             preRevert.endUnder(preRevertName, disks);
-            reaper.collect(found.site(), found.disk().family(), false);
+            reaper.collect(found.poolDir(), found.disk().family(), false);
           } else {
             compute.revert(found, internal(found, snapshot), keepAs);
           }
@@ -206,16 +207,16 @@ public final class SnapshotsImpl implements Snapshots {
         });
   }
 
-  private void requireUnmodified(Resolver.Found found, String name) {
+  private void requireUnmodified(ResolvedDisk found, String name) {
     storageRow(found, name)
         .ifPresent(row ->
             Problems.guard(() -> {
-              new OutsideChanges(context, found.site()).requireNone(row.layer());
+              new OutsideChanges(context, found.poolDir()).requireNone(row.layer());
               return true;
             }));
   }
 
-  private void revertStorage(Resolver.Found found, SnapshotRow row, @Nullable String keepAs)
+  private void revertStorage(ResolvedDisk found, SnapshotRow row, @Nullable String keepAs)
       throws IOException {
     LayerRow target = context.read(tx -> Layers.require(tx, row.layer()));
     try {
@@ -225,13 +226,13 @@ public final class SnapshotsImpl implements Snapshots {
     }
   }
 
-  private Optional<SnapshotRow> storageRow(Resolver.Found found, String name) {
+  private Optional<SnapshotRow> storageRow(ResolvedDisk found, String name) {
     return context
         .read(tx -> tx.snapshot(found.disk().id(), name))
         .filter(row -> row.kind() == SnapshotKind.STORAGE);
   }
 
-  InternalSnapshot internal(Resolver.Found found, DiskAddress snapshot) throws IOException {
+  InternalSnapshot internal(ResolvedDisk found, DiskAddress snapshot) throws IOException {
     return deletes.internal(found, snapshot);
   }
 
@@ -306,7 +307,7 @@ public final class SnapshotsImpl implements Snapshots {
         found -> {
           SnapshotRow row = requireStorage(found, snapshot);
           Holds.requireFree(context, found, List.of(row));
-          label.hold(found.site(), found.disk().family(), row, holder, reason);
+          label.hold(found.poolDir(), found.disk().family(), row, holder, reason);
           HoldRow made = context.read(tx -> tx.hold(row.id())).orElseThrow();
           return Holds.view(context, found.address() + "@" + row.name(), made);
         });
@@ -326,7 +327,7 @@ public final class SnapshotsImpl implements Snapshots {
   @Override
   public List<HoldView> holds(DiskAddress disk) {
     return Problems.guard(() -> {
-      Resolver.Found found = operations.look(disk);
+      ResolvedDisk found = operations.look(disk);
       List<HoldView> views = new ArrayList<>();
       for (SnapshotRow row : context.read(tx -> tx.snapshots(found.disk().id()))) {
         // A view needs a transaction of its own to hide other pools.
@@ -347,14 +348,13 @@ public final class SnapshotsImpl implements Snapshots {
         found -> {
           SnapshotRow row = requireStorage(found, snapshot);
           names.require(found, newName);
-          boolean held = Holds.find(context, found.site(), row).isPresent();
-          label.rename(found.site(), found.disk().family(), row, newName, held);
+          boolean held = Holds.find(context, found.poolDir(), row).isPresent();
+          label.rename(found.poolDir(), found.disk().family(), row, newName, held);
           return snapshotViews.show(found, snapshot.diskOnly().at(newName));
         });
   }
 
-  private SnapshotRow requireStorage(Resolver.Found found, DiskAddress snapshot)
-      throws IOException {
+  private SnapshotRow requireStorage(ResolvedDisk found, DiskAddress snapshot) throws IOException {
     Optional<SnapshotRow> row = storageRow(found, Resolver.snapshotName(snapshot));
     if (row.isEmpty()) {
       internal(found, snapshot);

@@ -6,13 +6,13 @@ import io.varve.engine.RefusedException;
 import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.internal.job.OperationRunner;
 import io.varve.engine.internal.machine.RegisteredVm;
-import io.varve.engine.internal.machine.Runner;
 import io.varve.engine.internal.machine.ServedGuests;
 import io.varve.engine.internal.machine.VmConnector;
+import io.varve.engine.internal.machine.VmSession;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.Fence;
 import io.varve.engine.internal.tree.Layers;
-import io.varve.engine.internal.tree.Resolver;
+import io.varve.engine.internal.tree.ResolvedDisk;
 import io.varve.image.ImageInUseException;
 import io.varve.image.storage.FileStorage;
 import io.varve.image.storage.LockMode;
@@ -27,9 +27,9 @@ public record UsedDisks(
     Context context, OperationRunner operations, VmConnector connector, ServedGuests servedGuests) {
 
   /// @param target the snapshot that the caller wants to revert the disk to, or null
-  public void requireUnused(Resolver.Found found, @Nullable String target) throws IOException {
+  public void requireUnused(ResolvedDisk found, @Nullable String target) throws IOException {
     LayerRow active = context.read(tx -> tx.layer(found.disk().activeLayer())).orElse(null);
-    Path file = active == null ? null : found.site().file(active);
+    Path file = active == null ? null : found.poolDir().file(active);
     if (file == null || !Files.isRegularFile(file)) {
       return;
     }
@@ -43,7 +43,7 @@ public record UsedDisks(
   /// Like [OperationRunner#requireNoGuest], but the error suggests commands that free the disk.
   ///
   /// @param target the snapshot that the caller wants to revert the disk to, or null
-  public void requireNoGuest(Resolver.Found found, @Nullable String target) throws IOException {
+  public void requireNoGuest(ResolvedDisk found, @Nullable String target) throws IOException {
     try {
       operations.requireNoGuest(List.of(found));
     } catch (ImageInUseException e) {
@@ -53,7 +53,7 @@ public record UsedDisks(
 
   /// @param target the snapshot that the caller wants to revert the disk to, or null
   private RefusedException served(
-      Resolver.Found found, @Nullable String target, ImageInUseException e) throws IOException {
+      ResolvedDisk found, @Nullable String target, ImageInUseException e) throws IOException {
     String address = found.address();
     return new RefusedException(
         ProblemCode.VM_RUNS,
@@ -83,24 +83,24 @@ public record UsedDisks(
   }
 
   /// @throws ImageInUseException `e`, if no registered VM has the disk open
-  RefusedException refusal(Resolver.Found found, @Nullable String target, ImageInUseException e)
+  RefusedException refusal(ResolvedDisk found, @Nullable String target, ImageInUseException e)
       throws IOException {
-    Path file = found.site().file(Layers.active(context, found.disk()));
-    try (Runner runner = connector.search().holding(file, e)) {
-      if (runner.isServer()) {
+    Path file = found.poolDir().file(Layers.active(context, found.disk()));
+    try (VmSession session = connector.search().holding(file, e)) {
+      if (session.isServer()) {
         return served(found, target, e);
       }
       String restart =
           target != null
               ? ", or revert all its disks and reboot it: varve vm revert "
-                  + runner.name()
+                  + session.name()
                   + "@"
                   + target
                   + " --restart"
               : "";
       return new RefusedException(
           ProblemCode.VM_RUNS,
-          "VM '" + runner.name() + "' is running on disk '" + found.address() + "'",
+          "VM '" + session.name() + "' is running on disk '" + found.address() + "'",
           "Shut it down first" + restart + ".",
           e);
     }

@@ -8,6 +8,7 @@ import io.varve.engine.catalog.DiskRow;
 import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.catalog.SnapshotRow;
 import io.varve.engine.internal.tree.Family;
+import io.varve.engine.internal.tree.ResolvedDisk;
 import io.varve.engine.internal.tree.Resolver;
 import io.varve.engine.model.AddressMap;
 import io.varve.engine.model.Buckets;
@@ -28,11 +29,11 @@ public final class AddressMaps {
   private record Layer(
       UUID id, String name, NodeRole role, long size, LayerRuns runs, SpaceView space) {}
 
-  private final Resolver.Found found;
+  private final ResolvedDisk found;
   private final Family family;
   private final LayerSpaces spaces;
 
-  public AddressMaps(Resolver.Found found, Family family, LayerSpaces spaces) {
+  public AddressMaps(ResolvedDisk found, Family family, LayerSpaces spaces) {
     this.found = found;
     this.family = family;
     this.spaces = spaces;
@@ -95,13 +96,13 @@ public final class AddressMaps {
   }
 
   private Layer layer(LayerRow row) throws IOException {
-    LayerSpaces.LayerSpace read = spaces.of(found.site().file(row));
+    LayerSpaces.LayerSpace read = spaces.of(found.poolDir().file(row));
     SnapshotRow snapshot = family.name(row.id());
     DiskRow owner = family.disk(row.disk());
     String name =
         owner == null || (snapshot == null && row.role() != NodeRole.ACTIVE)
             ? ""
-            : found.site().row().name()
+            : found.poolDir().row().name()
                 + "/"
                 + owner.name()
                 + (snapshot == null ? "" : "@" + snapshot.name());
@@ -110,7 +111,7 @@ public final class AddressMaps {
 
   private Layer computeSnapshot(LayerRow image, SnapshotView snapshot) throws IOException {
     LayerSpaces.Inside inside =
-        spaces.of(found.site().file(image)).inside().stream()
+        spaces.of(found.poolDir().file(image)).inside().stream()
             .filter(each -> each.name().equals(snapshot.name()))
             .findFirst()
             .orElseThrow(() -> Resolver.noSnapshot(address(snapshot)));

@@ -4,7 +4,7 @@ package io.varve.engine.internal.space;
 import io.varve.engine.catalog.DiskRow;
 import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.internal.pool.ChainIndexes;
-import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.pool.Problems;
 import io.varve.engine.internal.tree.Family;
 import io.varve.image.ImageInUseException;
@@ -25,13 +25,13 @@ import org.jspecify.annotations.Nullable;
 ///
 /// Thread-safe.
 public final class ChainHealth {
-  private final PoolSite site;
+  private final PoolDirectory poolDir;
   private final Family family;
   private final LayerSpaces spaces;
   private final Map<UUID, Optional<String>> known = new ConcurrentHashMap<>();
 
-  public ChainHealth(PoolSite site, Family family, LayerSpaces spaces) {
-    this.site = site;
+  public ChainHealth(PoolDirectory poolDir, Family family, LayerSpaces spaces) {
+    this.poolDir = poolDir;
     this.family = family;
     this.spaces = spaces;
   }
@@ -56,7 +56,7 @@ public final class ChainHealth {
     List<LayerRow> chain = family.chain(parent);
     // The chain index is read whole, which costs more than a short chain if it has many clones.
     if ((chain.size() < ChainIndexes.LEAST_DEPTH && chain.stream().allMatch(this::isCached))
-        || ChainIndexes.isUnchanged(site, familyId, parent)) {
+        || ChainIndexes.isUnchanged(poolDir, familyId, parent)) {
       return null;
     }
     for (LayerRow layer : chain) {
@@ -69,12 +69,12 @@ public final class ChainHealth {
   }
 
   private boolean isCached(LayerRow layer) {
-    LayerSpaces.LayerSpace cached = spaces.cached(site.file(layer));
+    LayerSpaces.LayerSpace cached = spaces.cached(poolDir.file(layer));
     return cached != null && layer.id().equals(cached.id());
   }
 
   private @Nullable String problem(LayerRow layer) {
-    Path file = site.file(layer);
+    Path file = poolDir.file(layer);
     if (!Files.exists(file)) {
       return "its layer " + file + " is missing";
     }

@@ -91,7 +91,7 @@ public final class DeadData {
   private static List<Long> clusters(SpaceTree tree, LayerRow row, RangeSet unread)
       throws IOException {
     List<Long> found = new ArrayList<>();
-    try (Qcow2Layer layer = LayerFiles.openToLook(tree.site().file(row))) {
+    try (Qcow2Layer layer = LayerFiles.openToInspect(tree.poolDir().file(row))) {
       if (!layer.snapshots().list().isEmpty() || layer.mappedStorage() != layer.storage()) {
         return found;
       }

@@ -9,13 +9,13 @@ import io.varve.engine.internal.lifecycle.RestoreRow;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.EngineCall;
 import io.varve.engine.internal.pool.LayerFiles;
-import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.pool.Problems;
 import io.varve.engine.internal.pool.RefusedLayers;
 import io.varve.engine.internal.tree.DiskChanges;
 import io.varve.engine.internal.tree.Family;
 import io.varve.engine.internal.tree.Layers;
-import io.varve.engine.internal.tree.Resolver;
+import io.varve.engine.internal.tree.ResolvedDisk;
 import io.varve.engine.model.DiskView;
 import io.varve.engine.model.SpaceView;
 import io.varve.image.LayerFormat;
@@ -31,19 +31,19 @@ import org.jspecify.annotations.Nullable;
 /// Builds disk views. An unreadable file is reported as the view's problem.
 public record DiskViews(Context context, LayerSpaces spaces) {
 
-  public DiskView of(Resolver.Found found) {
+  public DiskView of(ResolvedDisk found) {
     return of(found, context.read(tx -> Family.read(tx, found.disk().family())));
   }
 
   /// Views of new fast clones of one snapshot. They are identical, so only one clone is inspected.
-  public List<DiskView> ofNew(PoolSite site, List<UUID> disks) {
+  public List<DiskView> ofNew(PoolDirectory poolDir, List<UUID> disks) {
     List<DiskRow> rows =
         context.read(tx -> disks.stream().map(id -> Layers.requireDisk(tx, id)).toList());
     DiskRow one = rows.getFirst();
     Family near = context.read(tx -> Family.near(tx, one, one.activeLayer()));
     List<LayerRow> chain =
         context.read(tx -> Layers.chain(tx, Layers.require(tx, one.activeLayer())));
-    DiskView first = of(new Resolver.Found(site, one), near, chain);
+    DiskView first = of(new ResolvedDisk(poolDir, one), near, chain);
     return rows.stream()
         .map(disk ->
             new DiskView(
@@ -53,7 +53,7 @@ public record DiskViews(Context context, LayerSpaces spaces) {
                 first.poolKind(),
                 first.format(),
                 first.size(),
-                site.file(PoolSite.fileName(disk.activeLayer())),
+                poolDir.file(PoolDirectory.fileName(disk.activeLayer())),
                 chain.size(),
                 0,
                 first.parent(),
@@ -71,29 +71,29 @@ public record DiskViews(Context context, LayerSpaces spaces) {
     return unfinished == null ? disk : disk.withProblem(unfinished);
   }
 
-  public DiskView of(Resolver.Found found, Family family) {
+  public DiskView of(ResolvedDisk found, Family family) {
     return of(found, family, family.chain(found.disk().activeLayer()));
   }
 
   /// @param chain the disk's complete chain, even if `family` is only partly loaded
-  private DiskView of(Resolver.Found found, Family family, List<LayerRow> chain) {
+  private DiskView of(ResolvedDisk found, Family family, List<LayerRow> chain) {
     DiskRow disk = found.disk();
     LayerRow active = family.layer(disk.activeLayer());
     if (active == null) {
       return view(
           found, family, Path.of(""), List.of(), ActiveInfo.NOTHING, "the active layer is missing");
     }
-    Path file = found.site().file(active);
+    Path file = found.poolDir().file(active);
     try {
-      if (RefusedLayers.has(found.site(), active.id())) {
+      if (RefusedLayers.has(found.poolDir(), active.id())) {
         String why =
-            "a rescan has refused its files: varve pool rescan " + found.site().row().name();
+            "a rescan has refused its files: varve pool rescan " + found.poolDir().row().name();
         return view(found, family, file, List.of(), ActiveInfo.NOTHING, why);
       }
       LayerSpaces.LayerSpace usage = spaces.of(file);
       List<InternalSnapshot> inside = List.of();
       if (!usage.inside().isEmpty()) {
-        try (Qcow2Layer layer = LayerFiles.openToLook(file)) {
+        try (Qcow2Layer layer = LayerFiles.openToInspect(file)) {
           inside = layer.snapshots().list();
         }
       }
@@ -103,19 +103,19 @@ public record DiskViews(Context context, LayerSpaces spaces) {
       String problem =
           usage.frozen()
               ? "it has a newer active layer than the pool's metadata lists: varve pool rescan "
-                  + found.site().row().name()
+                  + found.poolDir().row().name()
               : missingBase(chain.getLast());
       String restore = RestoreRow.problem(context, found.disk());
       return view(found, family, file, inside, info, problem == null ? restore : problem);
     } catch (IOException e) {
-      return view(found, family, file, List.of(), ActiveInfo.NOTHING, problem(found.site(), e));
+      return view(found, family, file, List.of(), ActiveInfo.NOTHING, problem(found.poolDir(), e));
     }
   }
 
   /// If the pool is unavailable, reports that instead of the file's error.
-  private static @Nullable String problem(PoolSite site, IOException e) {
+  private static @Nullable String problem(PoolDirectory poolDir, IOException e) {
     try {
-      site.requirePresent();
+      poolDir.requirePresent();
       return Problems.of(e).getMessage();
     } catch (IOException | VarveException gone) {
       return Problems.of(gone).getMessage();
@@ -125,7 +125,7 @@ public record DiskViews(Context context, LayerSpaces spaces) {
   private static @Nullable String missingBase(LayerRow lowest) {
     return lowest.parent() == null
         ? null
-        : "its backing file " + PoolSite.fileName(lowest.parent()) + " is missing";
+        : "its backing file " + PoolDirectory.fileName(lowest.parent()) + " is missing";
   }
 
   /// The properties read from an active layer.
@@ -135,7 +135,7 @@ public record DiskViews(Context context, LayerSpaces spaces) {
     static final ActiveInfo NOTHING = new ActiveInfo(-1, true, SpaceView.NONE);
   }
 
-  private boolean isUnchanged(Resolver.Found found) {
+  private boolean isUnchanged(ResolvedDisk found) {
     try {
       return DiskChanges.isUnchanged(context, found);
     } catch (IOException _) {
@@ -153,7 +153,7 @@ public record DiskViews(Context context, LayerSpaces spaces) {
   }
 
   private static DiskView view(
-      Resolver.Found found,
+      ResolvedDisk found,
       Family family,
       Path file,
       List<InternalSnapshot> inside,
@@ -166,9 +166,9 @@ public record DiskViews(Context context, LayerSpaces spaces) {
     String parent = current != null ? current.name() : family.nameSeenFrom(disk.id(), beneath);
     return new DiskView(
         disk.id(),
-        found.site().row().name(),
+        found.poolDir().row().name(),
         disk.name(),
-        found.site().row().kind(),
+        found.poolDir().row().kind(),
         LayerFormat.QCOW2,
         info.size < 0 ? disk.size() : info.size,
         file,

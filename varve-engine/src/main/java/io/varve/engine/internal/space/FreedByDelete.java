@@ -72,7 +72,7 @@ public final class FreedByDelete {
   }
 
   private long estimate(MergeRange run) throws IOException {
-    try (OpenRun open = OpenRun.look(tree.site(), run)) {
+    try (OpenRun open = OpenRun.look(tree.poolDir(), run)) {
       return open.freed(open.merge().cost(0));
     }
   }

@@ -6,7 +6,7 @@ import io.varve.engine.catalog.DiskRow;
 import io.varve.engine.catalog.JobRow;
 import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.internal.pool.Context;
-import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.readers.HeldSpace;
 import io.varve.engine.model.HeldOpen;
 import io.varve.ffi.FileStat;
@@ -28,7 +28,7 @@ import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /// Attributes [HeldSpace] to a pool or to its jobs. Each call scans `/proc` at most once.
-public record HeldAccounts(Context context, PoolSite site) {
+public record HeldAccounts(Context context, PoolDirectory poolDir) {
   private static final HeldOpen UNKNOWN = new HeldOpen(0, false, List.of(), Map.of());
 
   /// @param byDisk the processes that have each written disk open; none if the writer is hidden
@@ -47,26 +47,27 @@ public record HeldAccounts(Context context, PoolSite site) {
         .map(JobRow::pool)
         .distinct()
         .flatMap(pool -> context.read(tx -> tx.pool(pool)).stream())
-        .forEach(pool -> held.putAll(new HeldAccounts(context, new PoolSite(pool)).ofJobs(ids)));
+        .forEach(
+            pool -> held.putAll(new HeldAccounts(context, new PoolDirectory(pool)).ofJobs(ids)));
     return held;
   }
 
   public HeldOpen ofPool() {
-    if (!site.virtual()) {
+    if (!poolDir.virtual()) {
       return HeldOpen.NONE;
     }
     HeldSpace scan = scan();
     return scan == null
         ? UNKNOWN
         : account(
-            scan, writers(scan, context.read(tx -> tx.disksOfPool(site.row().id()))), _ -> true);
+            scan, writers(scan, context.read(tx -> tx.disksOfPool(poolDir.row().id()))), _ -> true);
   }
 
   /// Omits the jobs that merged nothing under readers, and does not scan if that is all of them.
   public Map<UUID, HeldOpen> ofJobs(Collection<UUID> ids) {
     List<JobRow> all =
         context.read(tx -> tx.jobs()).stream()
-            .filter(job -> job.pool().equals(site.row().id()))
+            .filter(job -> job.pool().equals(poolDir.row().id()))
             .toList();
     Map<Long, UUID> lastJobs = MergedFiles.lastJobs(all);
     List<JobRow> jobs =
@@ -95,9 +96,9 @@ public record HeldAccounts(Context context, PoolSite site) {
   /// succeeded.
   private @Nullable HeldSpace scan() {
     try {
-      context.rows().requireResponding(site);
-      site.requirePresent();
-      return HeldSpace.scanHost(site);
+      context.rows().requireResponding(poolDir);
+      poolDir.requirePresent();
+      return HeldSpace.scanHost(poolDir);
     } catch (IOException | VarveException _) {
       return null;
     }
@@ -114,7 +115,7 @@ public record HeldAccounts(Context context, PoolSite site) {
         });
     Map<String, Set<Long>> byDisk = new HashMap<>();
     active.forEach((disk, layer) -> {
-      Path file = site.file(layer);
+      Path file = poolDir.file(layer);
       try {
         if (ImageUse.of(file).written()) {
           byDisk.put(disk, scan.processes(FileStat.of(file).inode()));

@@ -4,7 +4,7 @@ package io.varve.engine.internal.space;
 import io.varve.engine.catalog.JobRow;
 import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.internal.journal.Args;
-import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.ffi.FileStat;
 import io.varve.image.storage.OtherReaders;
 import java.io.IOException;
@@ -26,12 +26,12 @@ public final class MergedFiles {
   private MergedFiles() {}
 
   /// Returns the arguments to save, or nothing if no other process reads these layers.
-  public static Optional<Args> record(Args args, PoolSite site, List<LayerRow> layers)
+  public static Optional<Args> record(Args args, PoolDirectory poolDir, List<LayerRow> layers)
       throws IOException {
     List<Long> inodes = new ArrayList<>(inodes(args));
     int before = inodes.size();
     for (LayerRow layer : layers) {
-      Path file = site.file(layer);
+      Path file = poolDir.file(layer);
       if (Files.exists(file) && OtherReaders.any(file)) {
         inodes.add(FileStat.of(file).inode());
       }

@@ -8,10 +8,11 @@ import io.varve.engine.catalog.SnapshotRow;
 import io.varve.engine.internal.pool.ConcurrentReadRetry;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.LayerFiles;
-import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.tree.ComputeSnapshots;
 import io.varve.engine.internal.tree.Family;
 import io.varve.engine.internal.tree.FileFacts;
+import io.varve.engine.internal.tree.ResolvedDisk;
 import io.varve.engine.internal.tree.Resolver;
 import io.varve.engine.model.SnapshotKind;
 import io.varve.engine.model.SnapshotView;
@@ -37,16 +38,16 @@ public record SnapshotViews(Context context, LayerSpaces spaces) {
 
   /// All snapshots of a disk, oldest first. If its image is unreadable, the compute snapshots are
   /// left out with a warning.
-  public List<SnapshotView> list(Resolver.Found found) throws IOException {
+  public List<SnapshotView> list(ResolvedDisk found) throws IOException {
     return list(found, false);
   }
 
-  /// Like [#list(Resolver.Found)], but fails if the image is unreadable.
-  public List<SnapshotView> listComplete(Resolver.Found found) throws IOException {
+  /// Like [#list(ResolvedDisk)], but fails if the image is unreadable.
+  public List<SnapshotView> listComplete(ResolvedDisk found) throws IOException {
     return list(found, true);
   }
 
-  private List<SnapshotView> list(Resolver.Found found, boolean complete) throws IOException {
+  private List<SnapshotView> list(ResolvedDisk found, boolean complete) throws IOException {
     DiskRow disk = found.disk();
     Family family = context.read(tx -> Family.nearSnapshots(tx, disk));
     List<SnapshotView> views = new ArrayList<>();
@@ -55,7 +56,7 @@ public record SnapshotViews(Context context, LayerSpaces spaces) {
     }
     LayerRow active = family.layer(disk.activeLayer());
     if (active != null) {
-      Path file = found.site().file(active);
+      Path file = found.poolDir().file(active);
       views.addAll(complete ? compute(found, family, file) : computeOrWarn(found, family, file));
     }
     views.sort(Comparator.comparing(SnapshotView::created));
@@ -63,26 +64,26 @@ public record SnapshotViews(Context context, LayerSpaces spaces) {
   }
 
   /// One snapshot, without opening the files of the others.
-  public SnapshotView show(Resolver.Found found, DiskAddress address) throws IOException {
+  public SnapshotView show(ResolvedDisk found, DiskAddress address) throws IOException {
     return loader(found, address, false).get();
   }
 
   /// Like [#show], in a time that does not depend on the size of a storage snapshot.
-  public SnapshotView created(Resolver.Found found, DiskAddress address) throws IOException {
+  public SnapshotView created(ResolvedDisk found, DiskAddress address) throws IOException {
     return loader(found, address, true).get();
   }
 
   /// Each disk's new snapshot with this name. Storage snapshots are read in parallel.
-  public List<SnapshotView> created(List<Resolver.Found> disks, String name) throws IOException {
+  public List<SnapshotView> created(List<ResolvedDisk> disks, String name) throws IOException {
     List<Supplier<SnapshotView>> loaders = new ArrayList<>();
-    for (Resolver.Found disk : disks) {
+    for (ResolvedDisk disk : disks) {
       loaders.add(loader(disk, DiskAddress.parse(disk.address()).at(name), true));
     }
     return Together.map(loaders, Supplier::get);
   }
 
   /// Reads the metadata now. The returned supplier reads at most a storage snapshot's file.
-  private Supplier<SnapshotView> loader(Resolver.Found found, DiskAddress address, boolean created)
+  private Supplier<SnapshotView> loader(ResolvedDisk found, DiskAddress address, boolean created)
       throws IOException {
     String name = Resolver.snapshotName(address);
     DiskRow disk = found.disk();
@@ -95,7 +96,7 @@ public record SnapshotViews(Context context, LayerSpaces spaces) {
     Family family = context.read(tx -> Family.read(tx, disk.family()));
     LayerRow active = family.layer(disk.activeLayer());
     List<SnapshotView> inside =
-        active == null ? List.of() : computeOrWarn(found, family, found.site().file(active));
+        active == null ? List.of() : computeOrWarn(found, family, found.poolDir().file(active));
     SnapshotView view =
         inside.stream()
             .filter(s -> s.name().equals(name))
@@ -109,12 +110,12 @@ public record SnapshotViews(Context context, LayerSpaces spaces) {
   }
 
   private SnapshotView storage(
-      Resolver.Found found, Family family, SnapshotRow row, boolean created) {
+      ResolvedDisk found, Family family, SnapshotRow row, boolean created) {
     DiskRow disk = found.disk();
     LayerRow layer = family.layer(row.layer());
     LayerRow active = family.layer(disk.activeLayer());
     SnapshotRow current = active == null ? null : family.namedBeneath(active.parent());
-    Path file = found.site().file(PoolSite.fileName(row.layer()));
+    Path file = found.poolDir().file(PoolDirectory.fileName(row.layer()));
     long size = disk.size();
     SpaceView space = SpaceView.NONE;
     try {
@@ -129,7 +130,7 @@ public record SnapshotViews(Context context, LayerSpaces spaces) {
         layer == null
             ? List.of()
             : family.clonesOf(layer).stream()
-                .map(clone -> found.site().row().name() + "/" + clone.name())
+                .map(clone -> found.poolDir().row().name() + "/" + clone.name())
                 .toList();
     return new SnapshotView(
         row.id(),
@@ -167,7 +168,7 @@ public record SnapshotViews(Context context, LayerSpaces spaces) {
     }
   }
 
-  private List<SnapshotView> computeOrWarn(Resolver.Found found, Family family, Path file) {
+  private List<SnapshotView> computeOrWarn(ResolvedDisk found, Family family, Path file) {
     try {
       return compute(found, family, file);
     } catch (IOException e) {
@@ -176,7 +177,7 @@ public record SnapshotViews(Context context, LayerSpaces spaces) {
     }
   }
 
-  private List<SnapshotView> compute(Resolver.Found found, Family family, Path file)
+  private List<SnapshotView> compute(ResolvedDisk found, Family family, Path file)
       throws IOException {
     LayerSpaces.LayerSpace cached = spaces.cached(file);
     return cached != null && cached.inside().isEmpty()
@@ -184,11 +185,11 @@ public record SnapshotViews(Context context, LayerSpaces spaces) {
         : ConcurrentReadRetry.steady(() -> inside(found, family, file));
   }
 
-  private List<SnapshotView> inside(Resolver.Found found, Family family, Path file)
+  private List<SnapshotView> inside(ResolvedDisk found, Family family, Path file)
       throws IOException {
     List<SnapshotView> views = new ArrayList<>();
     DiskRow disk = found.disk();
-    try (Qcow2Layer layer = LayerFiles.openToLook(file)) {
+    try (Qcow2Layer layer = LayerFiles.openToInspect(file)) {
       List<InternalSnapshot> inside = layer.snapshots().list();
       List<SnapshotRow> rows = ComputeSnapshots.rows(inside, family.computeRows(disk.id()), disk);
       for (int i = 0; i < rows.size(); i++) {

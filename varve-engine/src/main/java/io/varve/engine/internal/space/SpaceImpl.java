@@ -8,10 +8,11 @@ import io.varve.engine.Space;
 import io.varve.engine.catalog.DiskRow;
 import io.varve.engine.internal.job.OperationRunner;
 import io.varve.engine.internal.pool.Context;
-import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.pool.Problems;
 import io.varve.engine.internal.state.StateFolder;
 import io.varve.engine.internal.tree.Family;
+import io.varve.engine.internal.tree.ResolvedDisk;
 import io.varve.engine.internal.tree.Resolver;
 import io.varve.engine.model.AddressMap;
 import io.varve.engine.model.HeldOpen;
@@ -50,8 +51,8 @@ public record SpaceImpl(
   @Override
   public List<SpaceAccount> family(DiskAddress disk) {
     return Problems.guard(() -> {
-      Resolver.Found found = resolver.disk(disk.diskOnly());
-      SpaceTree tree = tree(found.site(), found.disk().family());
+      ResolvedDisk found = resolver.disk(disk.diskOnly());
+      SpaceTree tree = tree(found.poolDir(), found.disk().family());
       return accounts(tree, tree.sweep(-1), _ -> true);
     });
   }
@@ -73,8 +74,8 @@ public record SpaceImpl(
   @Override
   public SpaceAccount show(DiskAddress address) {
     return Problems.guard(() -> {
-      Resolver.Found found = resolver.disk(address.diskOnly());
-      SpaceTree tree = tree(found.site(), found.disk().family());
+      ResolvedDisk found = resolver.disk(address.diskOnly());
+      SpaceTree tree = tree(found.poolDir(), found.disk().family());
       String name = address.snapshot();
       String full = name == null ? found.address() : found.address() + "@" + name;
       int node = tree.find(full);
@@ -107,16 +108,16 @@ public record SpaceImpl(
   /// @param wanted selects the nodes to report individually
   private PoolSpace pool(String name, Predicate<SpaceTree.Node> wanted) {
     return Problems.guard(() -> {
-      PoolSite site = resolver.pool(name);
+      PoolDirectory poolDir = resolver.pool(name);
       Set<UUID> families = new LinkedHashSet<>();
-      List<DiskRow> disks = context.read(tx -> tx.disksOfPool(site.row().id()));
+      List<DiskRow> disks = context.read(tx -> tx.disksOfPool(poolDir.row().id()));
       disks.forEach(disk -> families.add(disk.family()));
       context
-          .read(tx -> tx.layersOfPool(site.row().id()))
+          .read(tx -> tx.layersOfPool(poolDir.row().id()))
           .forEach(layer -> families.add(layer.family()));
       Totals totals = new Totals();
       for (UUID family : families) {
-        SpaceTree tree = tree(site, family);
+        SpaceTree tree = tree(poolDir, family);
         SpaceSweep sweep = tree.sweep(-1);
         totals.add(tree, sweep, accounts(tree, sweep, wanted));
       }
@@ -128,15 +129,15 @@ public record SpaceImpl(
   @Override
   public Map<String, Long> heldBySnapshots(String pool) {
     return Problems.guard(() -> {
-      PoolSite site = resolver.pool(pool);
-      List<DiskRow> disks = context.read(tx -> tx.disksOfPool(site.row().id()));
+      PoolDirectory poolDir = resolver.pool(pool);
+      List<DiskRow> disks = context.read(tx -> tx.disksOfPool(poolDir.row().id()));
       Map<UUID, Long> held = new HashMap<>();
       for (UUID id : disks.stream().map(DiskRow::family).distinct().toList()) {
         Family family = context.read(tx -> Family.read(tx, id));
-        if (site.virtual() && family.layers().size() == 1) {
+        if (poolDir.virtual() && family.layers().size() == 1) {
           held.put(family.layers().iterator().next().disk(), 0L);
         } else {
-          held.putAll(SpaceTree.of(site, family, spaces).heldBySnapshots());
+          held.putAll(SpaceTree.of(poolDir, family, spaces).heldBySnapshots());
         }
       }
       return disks.stream()
@@ -150,8 +151,8 @@ public record SpaceImpl(
   @Override
   public long ofVmStates(String pool) {
     return Problems.guard(() -> {
-      PoolSite site = resolver.pool(pool);
-      return site.virtual() ? StateFolder.of(context, site).allocatedBytes() : 0;
+      PoolDirectory poolDir = resolver.pool(pool);
+      return poolDir.virtual() ? StateFolder.of(context, poolDir).allocatedBytes() : 0;
     });
   }
 
@@ -170,9 +171,9 @@ public record SpaceImpl(
         });
   }
 
-  private SpaceTree tree(PoolSite site, UUID id) {
+  private SpaceTree tree(PoolDirectory poolDir, UUID id) {
     Family family = context.read(tx -> Family.read(tx, id));
-    return SpaceTree.of(site, family, spaces);
+    return SpaceTree.of(poolDir, family, spaces);
   }
 
   private static List<SpaceAccount> accounts(

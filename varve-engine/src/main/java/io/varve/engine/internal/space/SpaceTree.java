@@ -6,7 +6,7 @@ import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.catalog.SnapshotRow;
 import io.varve.engine.internal.pool.ConcurrentReadRetry;
 import io.varve.engine.internal.pool.LayerFiles;
-import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.tree.Family;
 import io.varve.engine.model.NodeRole;
 import io.varve.engine.model.SpaceView;
@@ -52,7 +52,7 @@ public final class SpaceTree {
   private static final int MANY = 64;
 
   private final Map<UUID, Optional<LayerSpaces.LayerSpace>> ahead = new ConcurrentHashMap<>();
-  private final PoolSite site;
+  private final PoolDirectory poolDir;
   private final Family family;
   private final LayerSpaces spaces;
   private final List<Node> nodes = new ArrayList<>();
@@ -63,14 +63,14 @@ public final class SpaceTree {
 
   private int unread;
 
-  private SpaceTree(PoolSite site, Family family, LayerSpaces spaces) {
-    this.site = site;
+  private SpaceTree(PoolDirectory poolDir, Family family, LayerSpaces spaces) {
+    this.poolDir = poolDir;
     this.family = family;
     this.spaces = spaces;
   }
 
-  public static SpaceTree of(PoolSite site, Family family, LayerSpaces spaces) {
-    SpaceTree tree = new SpaceTree(site, family, spaces);
+  public static SpaceTree of(PoolDirectory poolDir, Family family, LayerSpaces spaces) {
+    SpaceTree tree = new SpaceTree(poolDir, family, spaces);
     if (family.layers().size() >= MANY) {
       family.layers().parallelStream()
           .forEach(layer -> tree.ahead.put(layer.id(), tree.read(layer)));
@@ -101,7 +101,7 @@ public final class SpaceTree {
   /// The layer's usage, or empty if its file is unreadable.
   private Optional<LayerSpaces.LayerSpace> read(LayerRow layer) {
     try {
-      return Optional.of(spaces.of(site.file(layer)));
+      return Optional.of(spaces.of(poolDir.file(layer)));
     } catch (IOException _) {
       // The disk's view reports the error.
       return Optional.empty();
@@ -131,21 +131,21 @@ public final class SpaceTree {
 
   private String diskOf(LayerRow layer) {
     DiskRow owner = family.disk(layer.disk());
-    return site.row().name() + "/" + (owner == null ? "?" : owner.name());
+    return poolDir.row().name() + "/" + (owner == null ? "?" : owner.name());
   }
 
   private @Nullable String addressOf(LayerRow layer) {
     SnapshotRow name = family.name(layer.id());
     if (name != null) {
       DiskRow owner = family.disk(name.disk());
-      return site.row().name() + "/" + (owner == null ? "?" : owner.name()) + "@" + name.name();
+      return poolDir.row().name() + "/" + (owner == null ? "?" : owner.name()) + "@" + name.name();
     }
     DiskRow owner = family.disk(layer.disk());
     return owner != null && owner.activeLayer().equals(layer.id()) ? diskOf(layer) : null;
   }
 
-  public PoolSite site() {
-    return site;
+  public PoolDirectory poolDir() {
+    return poolDir;
   }
 
   LayerSpaces spaces() {
@@ -224,7 +224,7 @@ public final class SpaceTree {
       return 0;
     }
     return ConcurrentReadRetry.steady(() -> {
-      try (Qcow2Layer layer = LayerFiles.openToLook(site.file(node.layer()))) {
+      try (Qcow2Layer layer = LayerFiles.openToInspect(poolDir.file(node.layer()))) {
         return layer.snapshots().freedByDeleting(layer.snapshots().list());
       }
     });

@@ -11,7 +11,7 @@ import io.varve.engine.internal.pool.LayerFiles;
 import io.varve.engine.internal.tree.ComputeSnapshots;
 import io.varve.engine.internal.tree.Family;
 import io.varve.engine.internal.tree.FileFacts;
-import io.varve.engine.internal.tree.Resolver;
+import io.varve.engine.internal.tree.ResolvedDisk;
 import io.varve.engine.model.DiskView;
 import io.varve.engine.model.NodeRole;
 import io.varve.engine.model.SnapshotKind;
@@ -38,11 +38,11 @@ import org.jspecify.annotations.Nullable;
 public record TreeViews(Context context, LayerSpaces spaces, DiskViews diskViews) {
 
   /// The disk's own layers, their ancestors, and the first layer of each clone.
-  public SnapshotTree tree(Resolver.Found found, boolean withSpace) throws IOException {
+  public SnapshotTree tree(ResolvedDisk found, boolean withSpace) throws IOException {
     return ConcurrentReadRetry.steady(() -> treeNow(found, withSpace));
   }
 
-  private SnapshotTree treeNow(Resolver.Found found, boolean withSpace) throws IOException {
+  private SnapshotTree treeNow(ResolvedDisk found, boolean withSpace) throws IOException {
     DiskRow disk = found.disk();
     Family family = context.read(tx -> Family.read(tx, disk.family()));
     DiskView view = DiskViews.marked(diskViews.of(found, family));
@@ -78,7 +78,7 @@ public record TreeViews(Context context, LayerSpaces spaces, DiskViews diskViews
 
   /// Adds a subtree, with an explicit stack because it may be deep.
   private void addNode(
-      Resolver.Found found,
+      ResolvedDisk found,
       Family family,
       LayerRow root,
       Set<UUID> ancestry,
@@ -88,7 +88,7 @@ public record TreeViews(Context context, LayerSpaces spaces, DiskViews diskViews
     List<LayerRow> work = new ArrayList<>(List.of(root));
     Map<UUID, DeletedRow> deleted = new HashMap<>();
     context
-        .read(tx -> tx.deletedSnapshots(found.site().row().id()))
+        .read(tx -> tx.deletedSnapshots(found.poolDir().row().id()))
         .forEach(row -> deleted.put(row.layer(), row));
     while (!work.isEmpty()) {
       LayerRow layer = work.removeLast();
@@ -103,14 +103,14 @@ public record TreeViews(Context context, LayerSpaces spaces, DiskViews diskViews
   }
 
   private TreeNode node(
-      Resolver.Found found,
+      ResolvedDisk found,
       Family family,
       LayerRow layer,
       @Nullable DeletedRow deleted,
       boolean withSpace) {
     SnapshotRow name = family.name(layer.id());
     DiskRow owner = family.disk(layer.disk());
-    Path file = found.site().file(layer);
+    Path file = found.poolDir().file(layer);
     boolean active = layer.role() == NodeRole.ACTIVE;
     LayerSpaces.LayerSpace read = withSpace ? read(file) : null;
     return new TreeNode(
@@ -120,7 +120,7 @@ public record TreeViews(Context context, LayerSpaces spaces, DiskViews diskViews
         layer.role(),
         layer.role() == NodeRole.SNAPSHOT ? SnapshotKind.STORAGE : null,
         name == null ? "" : name.name(),
-        owner == null ? "" : found.site().row().name() + "/" + owner.name(),
+        owner == null ? "" : found.poolDir().row().name() + "/" + owner.name(),
         active && layer.id().equals(found.disk().activeLayer()),
         name != null && name.automatic(),
         family.children(layer.id()).size(),
@@ -155,12 +155,12 @@ public record TreeViews(Context context, LayerSpaces spaces, DiskViews diskViews
 
   /// Inserts the compute snapshots between the active layer and its parent.
   private void addCompute(
-      Resolver.Found found, Family family, LayerRow active, boolean withSpace, List<TreeNode> nodes)
+      ResolvedDisk found, Family family, LayerRow active, boolean withSpace, List<TreeNode> nodes)
       throws IOException {
-    Path file = found.site().file(active);
+    Path file = found.poolDir().file(active);
     List<SnapshotRow> rows;
     List<TreeNode> added = new ArrayList<>();
-    try (Qcow2Layer layer = LayerFiles.openToLook(file)) {
+    try (Qcow2Layer layer = LayerFiles.openToInspect(file)) {
       List<InternalSnapshot> inside = layer.snapshots().list();
       rows = ComputeSnapshots.rows(inside, family.computeRows(found.disk().id()), found.disk());
       for (int i = 0; i < rows.size(); i++) {
@@ -187,7 +187,7 @@ public record TreeViews(Context context, LayerSpaces spaces, DiskViews diskViews
   }
 
   private static TreeNode computeNode(
-      Resolver.Found found,
+      ResolvedDisk found,
       List<SnapshotRow> rows,
       SnapshotRow row,
       LayerRow active,

@@ -5,8 +5,8 @@ import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.Fence;
 import io.varve.engine.internal.pool.LayerFiles;
 import io.varve.engine.internal.pool.Ownership;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.pool.PoolLocks;
-import io.varve.engine.internal.pool.PoolSite;
 import io.varve.engine.internal.pool.Problems;
 import io.varve.engine.model.Consistency;
 import io.varve.engine.replica.ReplicaState;
@@ -40,31 +40,32 @@ import org.jspecify.annotations.Nullable;
 /// Thread-safe. A state is changed under the locks of its disks' families.
 ///
 /// @param like the folder whose ownership `root` inherits
-/// @param site the pool of the first disk
+/// @param poolDir the pool of the first disk
 /// @param staged see [#stagedIn]; null otherwise
 public record StateFolder(
-    Path root, Path like, PoolSite site, PoolLocks locks, @Nullable Fence staged) {
+    Path root, Path like, PoolDirectory poolDir, PoolLocks locks, @Nullable Fence staged) {
   public static final String NAME = "states";
   private static final int MAX_COPY_RETRIES = 5;
 
   /// The folder for VMs whose first disk is in this pool.
-  public static StateFolder of(Context context, PoolSite site) {
+  public static StateFolder of(Context context, PoolDirectory poolDir) {
     Path home = context.config().home();
-    return site.virtual()
-        ? new StateFolder(site.root().resolve(NAME), site.folder(), site, context.locks(), null)
-        : new StateFolder(home.resolve(NAME), home, site, context.locks(), null);
+    return poolDir.virtual()
+        ? new StateFolder(
+            poolDir.root().resolve(NAME), poolDir.folder(), poolDir, context.locks(), null)
+        : new StateFolder(home.resolve(NAME), home, poolDir, context.locks(), null);
   }
 
   /// For a state without a journal entry, which no recovery would complete or discard. It is built
   /// in the fence's work folder.
   public StateFolder stagedIn(Fence fence) {
-    return new StateFolder(root, like, site, locks, fence);
+    return new StateFolder(root, like, poolDir, locks, fence);
   }
 
   private Path unfinished(UUID id) {
     Fence fence = staged;
     return fence == null
-        ? root.resolve(id + PoolSite.UNFINISHED)
+        ? root.resolve(id + PoolDirectory.UNFINISHED)
         : Problems.guard(() -> fence.staged(completed(id)));
   }
 
@@ -84,7 +85,7 @@ public record StateFolder(
     createRoot();
     Path folder = unfinished(state.id());
     if (staged == null) {
-      locks.withAnyFence(site, fence -> fence.createPrivateFolder(folder));
+      locks.withAnyFence(poolDir, fence -> fence.createPrivateFolder(folder));
     } else {
       Files.createDirectory(
           folder, PosixFilePermissions.asFileAttribute(Ownership.permissions(0700)));
@@ -255,7 +256,8 @@ public record StateFolder(
     if (state != null) {
       String text = state.record().withSnapshots(snapshotsByDisk, takenMillis).encode();
       Path file = state.folder().resolve(SavedVmState.RECORD);
-      locks.withAnyFence(site, fence -> fence.write(file, text.getBytes(StandardCharsets.UTF_8)));
+      locks.withAnyFence(
+          poolDir, fence -> fence.write(file, text.getBytes(StandardCharsets.UTF_8)));
     }
   }
 
@@ -264,7 +266,7 @@ public record StateFolder(
   public void update(StateRecord state) throws IOException {
     Path file = completed(state.id()).resolve(SavedVmState.RECORD);
     byte[] text = state.encode().getBytes(StandardCharsets.UTF_8);
-    locks.withAnyFence(site, fence -> fence.write(file, text));
+    locks.withAnyFence(poolDir, fence -> fence.write(file, text));
     StateListing.invalidate(root);
   }
 
@@ -281,7 +283,7 @@ public record StateFolder(
   public void discard(UUID id) throws IOException {
     for (Path folder : List.of(unfinished(id), completed(id))) {
       if (Files.isDirectory(folder)) {
-        locks.withAnyFence(site, fence -> fence.deleteFolder(folder));
+        locks.withAnyFence(poolDir, fence -> fence.deleteFolder(folder));
       }
     }
   }
@@ -295,7 +297,7 @@ public record StateFolder(
       state.files().forEach(file -> contents.add(file.file()));
     }
     for (Path file : contents) {
-      locks.withAnyFence(site, fence -> fence.delete(file));
+      locks.withAnyFence(poolDir, fence -> fence.delete(file));
     }
   }
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.state;
 
-import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.PoolDirectory;
 import java.io.IOException;
 import java.nio.file.DirectoryIteratorException;
 import java.nio.file.DirectoryStream;
@@ -51,7 +51,7 @@ record StateListing(
     for (String name : names) {
       if (!before.byName.containsKey(name)) {
         SavedVmState state =
-            name.endsWith(PoolSite.UNFINISHED) ? null : StateFolder.read(root.resolve(name));
+            name.endsWith(PoolDirectory.UNFINISHED) ? null : StateFolder.read(root.resolve(name));
         if (state == null) {
           others.add(root.resolve(name));
         } else {
@@ -109,6 +109,6 @@ record StateListing(
   }
 
   private static boolean isUnfinished(Path folder) {
-    return folder.toString().endsWith(PoolSite.UNFINISHED);
+    return folder.toString().endsWith(PoolDirectory.UNFINISHED);
   }
 }

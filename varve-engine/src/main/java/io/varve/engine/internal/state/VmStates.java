@@ -6,7 +6,7 @@ import io.varve.engine.catalog.DeletedRow;
 import io.varve.engine.catalog.DiskRow;
 import io.varve.engine.catalog.SnapshotRow;
 import io.varve.engine.internal.pool.Context;
-import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.pool.UnknownReaders;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -31,7 +31,7 @@ public record VmStates(Context context) {
     // All external pools share the folder in the home.
     Set<Path> seen = new HashSet<>();
     return context.respondingPools().stream()
-        .map(row -> StateFolder.of(context, new PoolSite(row)))
+        .map(row -> StateFolder.of(context, new PoolDirectory(row)))
         .filter(folder -> seen.add(folder.root()))
         .toList();
   }
@@ -175,7 +175,8 @@ public record VmStates(Context context) {
 
   /// Checks the files that the metadata does not list, because it may be older than the pool.
   private boolean isInUnknownFile(StateRecord.Member member) throws IOException {
-    PoolSite site = new PoolSite(context.read(tx -> tx.pool(member.pool())).orElseThrow());
-    return site.virtual() && UnknownReaders.of(context, site).hasSnapshot(member.snapshot());
+    PoolDirectory poolDir =
+        new PoolDirectory(context.read(tx -> tx.pool(member.pool())).orElseThrow());
+    return poolDir.virtual() && UnknownReaders.of(context, poolDir).hasSnapshot(member.snapshot());
   }
 }

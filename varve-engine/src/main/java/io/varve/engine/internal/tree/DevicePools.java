@@ -11,8 +11,8 @@ import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.catalog.PoolRow;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.LayerFiles;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.pool.PoolLocks;
-import io.varve.engine.internal.pool.PoolSite;
 import io.varve.engine.internal.row.RowType;
 import io.varve.image.CorruptImageException;
 import io.varve.image.EncryptionException;
@@ -60,67 +60,68 @@ public final class DevicePools {
     context.write(tx -> GIVEN_NAME.in(tx, pool.id()).put(pool.path()));
   }
 
-  public static boolean isUnconfirmed(Context context, PoolSite site) throws IOException {
-    return !site.virtual()
-        && isDevice(site.root())
-        && !Files.isSymbolicLink(site.root())
+  public static boolean isUnconfirmed(Context context, PoolDirectory poolDir) throws IOException {
+    return !poolDir.virtual()
+        && isDevice(poolDir.root())
+        && !Files.isSymbolicLink(poolDir.root())
         && context
-            .read(tx -> GIVEN_NAME.in(tx, site.row().id()).get(KEY))
-            .filter(site.row().path()::equals)
+            .read(tx -> GIVEN_NAME.in(tx, poolDir.row().id()).get(KEY))
+            .filter(poolDir.row().path()::equals)
             .isEmpty();
   }
 
   /// Refuses to overwrite a device that may not be the one that the administrator meant.
-  public static void requireConfirmed(Context context, PoolSite site) throws IOException {
-    if (isUnconfirmed(context, site)) {
+  public static void requireConfirmed(Context context, PoolDirectory poolDir) throws IOException {
+    if (isUnconfirmed(context, poolDir)) {
       throw new RefusedException(
-          ProblemCode.NOT_ALLOWED_HERE, unconfirmed(site), cure(context, site));
+          ProblemCode.NOT_ALLOWED_HERE, unconfirmed(poolDir), cure(context, poolDir));
     }
   }
 
-  public static String unconfirmed(PoolSite site) {
+  public static String unconfirmed(PoolDirectory poolDir) {
     return "pool '%s' has the kernel name %s, which may be another volume after a reboot"
-        .formatted(site.row().name(), site.root());
+        .formatted(poolDir.row().name(), poolDir.root());
   }
 
-  public static String cure(Context context, PoolSite site) {
-    String pool = site.row().name();
-    return layers(context, site).isEmpty()
+  public static String cure(Context context, PoolDirectory poolDir) {
+    String pool = poolDir.row().name();
+    return layers(context, poolDir).isEmpty()
         ? "Remove the empty pool: varve pool forget %1$s. Then give the device's stable name: varve pool create %1$s DEVICE --kind external."
             .formatted(pool)
         : "Give the device's stable name, such as /dev/vg0/db: varve pool rescan DEVICE. If the disk no longer exists: varve pool forget %s --with-disks."
             .formatted(pool);
   }
 
-  private static List<LayerRow> layers(Context context, PoolSite site) {
-    return context.read(tx -> tx.layersOfPool(site.row().id()));
+  private static List<LayerRow> layers(Context context, PoolDirectory poolDir) {
+    return context.read(tx -> tx.layersOfPool(poolDir.row().id()));
   }
 
   /// Refuses a pool whose device does not hold its disk.
-  public static void requireOwnVolume(Context context, PoolSite site) throws IOException {
-    if (isOtherVolume(context, site)) {
-      throw new DamagedException(ProblemCode.FOREIGN_FILE, otherVolume(site), cure(context, site));
+  public static void requireOwnVolume(Context context, PoolDirectory poolDir) throws IOException {
+    if (isOtherVolume(context, poolDir)) {
+      throw new DamagedException(
+          ProblemCode.FOREIGN_FILE, otherVolume(poolDir), cure(context, poolDir));
     }
   }
 
-  public static String otherVolume(PoolSite site) {
-    return "%s does not hold the disk of pool '%s'".formatted(site.root(), site.row().name());
+  public static String otherVolume(PoolDirectory poolDir) {
+    return "%s does not hold the disk of pool '%s'".formatted(poolDir.root(), poolDir.row().name());
   }
 
   /// A device without an image is not another volume if an interrupted delete may have wiped it.
-  public static boolean isOtherVolume(Context context, PoolSite site) throws IOException {
-    if (site.virtual() || !isDevice(site.root())) {
+  public static boolean isOtherVolume(Context context, PoolDirectory poolDir) throws IOException {
+    if (poolDir.virtual() || !isDevice(poolDir.root())) {
       return false;
     }
-    List<LayerRow> layers = layers(context, site);
+    List<LayerRow> layers = layers(context, poolDir);
     if (layers.isEmpty()) {
       return false;
     }
     try {
-      return layerOn(site.root())
+      return layerOn(poolDir.root())
           .map(id -> !id.equals(layers.getFirst().id()))
           .orElseGet(() ->
-              context.read(tx -> tx.intents(site.row().id())).stream()
+              context.read(tx -> tx.intents(poolDir.row().id())).stream()
                   .noneMatch(intent -> intent.verb().equals("disk-delete")));
     } catch (CorruptImageException _) {
       // Whatever opens the image reports that, and a repair needs its path.
@@ -138,42 +139,43 @@ public final class DevicePools {
 
   /// Finds the pool whose disk is on this device, and stores the device's name. Writes nothing to
   /// the device.
-  public static PoolSite reconnect(Context context, Path given) throws IOException {
+  public static PoolDirectory reconnect(Context context, Path given) throws IOException {
     Path device = storedName(given);
-    PoolSite site = poolOn(context, device);
-    try (PoolLocks.Held _ = context.locks().wholePool(site)) {
-      if (isDevice(site.root())
-          && !isSame(site.root(), device)
-          && layerOn(site.root()).equals(layerOn(device))) {
+    PoolDirectory poolDir = poolOn(context, device);
+    try (PoolLocks.Held _ = context.locks().wholePool(poolDir)) {
+      if (isDevice(poolDir.root())
+          && !isSame(poolDir.root(), device)
+          && layerOn(poolDir.root()).equals(layerOn(device))) {
         throw new AlreadyExistsException(
             ProblemCode.POOL_EXISTS,
             "both %s and %s hold the disk of pool '%s'"
-                .formatted(device, site.root(), site.row().name()),
+                .formatted(device, poolDir.root(), poolDir.row().name()),
             "Detach the copy, or remove the pool and create it on the right device: varve pool forget %s --with-disks."
-                .formatted(site.row().name()));
+                .formatted(poolDir.row().name()));
       }
-      context.write(tx -> rename(tx, site.row().id(), device.toString()));
+      context.write(tx -> rename(tx, poolDir.row().id(), device.toString()));
     }
-    PoolRow renamed = context.read(tx -> tx.pool(site.row().id())).orElseThrow();
+    PoolRow renamed = context.read(tx -> tx.pool(poolDir.row().id())).orElseThrow();
     confirm(context, renamed);
-    if (!device.equals(site.root())) {
+    if (!device.equals(poolDir.root())) {
       context
           .config()
           .progress()
           .warning(
-              "in each VM that uses this disk, replace %s with %s".formatted(site.root(), device));
+              "in each VM that uses this disk, replace %s with %s"
+                  .formatted(poolDir.root(), device));
     }
-    return new PoolSite(renamed);
+    return new PoolDirectory(renamed);
   }
 
-  private static PoolSite poolOn(Context context, Path device) throws IOException {
+  private static PoolDirectory poolOn(Context context, Path device) throws IOException {
     Optional<UUID> id = layerOn(device);
     return context
         .read(tx ->
             id.flatMap(tx::layer)
                 .flatMap(layer ->
                     tx.pool(layer.pool()).filter(pool -> pool.path().equals(layer.file()))))
-        .map(PoolSite::new)
+        .map(PoolDirectory::new)
         .orElseThrow(() ->
             new InvalidRequestException(
                 ProblemCode.INVALID_REQUEST,

@@ -6,7 +6,7 @@ import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.catalog.SnapshotRow;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.LayerFiles;
-import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.image.qcow2.InternalSnapshot;
 import io.varve.image.qcow2.Qcow2Layer;
 import io.varve.image.qcow2.format.VarveIdentity;
@@ -33,19 +33,20 @@ public final class DiskChanges {
 
   /// True if the disk equals the nearest snapshot in its chain, which for a fast clone may belong
   /// to another disk. A disk without any snapshot is unchanged while it is empty.
-  public static boolean isUnchanged(Context context, Resolver.Found found) throws IOException {
+  public static boolean isUnchanged(Context context, ResolvedDisk found) throws IOException {
     DiskRow disk = found.disk();
     Family near = context.read(tx -> Family.near(tx, disk, disk.activeLayer()));
-    return isUnchanged(found.site(), disk, chain(context, disk), layer -> near.name(layer) != null);
+    return isUnchanged(
+        found.poolDir(), disk, chain(context, disk), layer -> near.name(layer) != null);
   }
 
   /// True if the disk equals this storage snapshot, also if newer snapshots without any change are
   /// between the two.
-  public static boolean equalsSnapshot(Context context, Resolver.Found found, SnapshotRow snapshot)
+  public static boolean equalsSnapshot(Context context, ResolvedDisk found, SnapshotRow snapshot)
       throws IOException {
     List<LayerRow> chain = chain(context, found.disk());
     return chain.stream().anyMatch(layer -> layer.id().equals(snapshot.layer()))
-        && isUnchanged(found.site(), found.disk(), chain, snapshot.layer()::equals);
+        && isUnchanged(found.poolDir(), found.disk(), chain, snapshot.layer()::equals);
   }
 
   private static List<LayerRow> chain(Context context, DiskRow disk) {
@@ -56,9 +57,9 @@ public final class DiskChanges {
   /// @param chain the active layer first
   /// @param isSnapshot selects the layer to compare with
   private static boolean isUnchanged(
-      PoolSite site, DiskRow disk, List<LayerRow> chain, Predicate<UUID> isSnapshot)
+      PoolDirectory poolDir, DiskRow disk, List<LayerRow> chain, Predicate<UUID> isSnapshot)
       throws IOException {
-    Path active = site.file(chain.getFirst());
+    Path active = poolDir.file(chain.getFirst());
     // The lock is checked first: a writer that has closed the file has written its metadata.
     if (ImageUse.of(active).written()) {
       return false;
@@ -80,7 +81,7 @@ public final class DiskChanges {
       size = layer.size();
     }
     for (LayerRow row : chain.subList(1, chain.size())) {
-      try (Qcow2Layer layer = LayerFiles.openWhole(site.file(row))) {
+      try (Qcow2Layer layer = LayerFiles.openWhole(poolDir.file(row))) {
         if (layer.size() != size) {
           return false;
         }

@@ -20,7 +20,7 @@ public final class FileFacts {
 
   /// The space used by a layer file, or [SpaceView#NONE] if it is unreadable.
   public static SpaceView space(Path file) {
-    try (Qcow2Layer layer = LayerFiles.openToLook(file)) {
+    try (Qcow2Layer layer = LayerFiles.openToInspect(file)) {
       return space(layer);
     } catch (IOException _) {
       return SpaceView.NONE;

@@ -11,7 +11,7 @@ import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.catalog.SnapshotRow;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.LayerFiles;
-import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.pool.Problems;
 import io.varve.engine.model.SnapshotKind;
 import io.varve.image.CorruptImageException;
@@ -29,20 +29,20 @@ public record FreeNames(Context context) {
   private static final int MANY = 32;
 
   /// Refuses if a storage or compute snapshot of the disk has this name.
-  public void require(Resolver.Found found, String name) throws IOException {
+  public void require(ResolvedDisk found, String name) throws IOException {
     require(found, name, "Choose another name, or delete it first.");
   }
 
-  public void require(Resolver.Found found, String name, String cure) throws IOException {
+  public void require(ResolvedDisk found, String name, String cure) throws IOException {
     DiskRow disk = found.disk();
     Optional<SnapshotRow> row = context.read(tx -> tx.snapshot(disk.id(), name));
     boolean taken = row.isPresent() && row.get().kind() == SnapshotKind.STORAGE;
     if (!taken) {
       LayerRow active = Layers.active(context, disk);
-      try (Qcow2Layer layer = LayerFiles.openToLook(found.site().file(active))) {
+      try (Qcow2Layer layer = LayerFiles.openToInspect(found.poolDir().file(active))) {
         taken = layer.snapshots().list().stream().anyMatch(s -> s.name().equals(name));
       } catch (CorruptImageException | WrongFormatException e) {
-        if (!found.site().virtual()) {
+        if (!found.poolDir().virtual()) {
           throw e;
         }
         VarveException damage = Problems.of(e);
@@ -78,20 +78,20 @@ public record FreeNames(Context context) {
   }
 
   /// @throws AlreadyExistsException if one of the names is taken, or two are the same
-  public void requireForDisks(PoolSite site, List<String> names) {
+  public void requireForDisks(PoolDirectory poolDir, List<String> names) {
     Set<String> taken = new HashSet<>();
     context.write(tx -> {
       if (names.size() < MANY) {
         names.stream()
-            .filter(name -> tx.disk(site.row().id(), name).isPresent())
+            .filter(name -> tx.disk(poolDir.row().id(), name).isPresent())
             .forEach(taken::add);
       } else {
-        tx.disksOfPool(site.row().id()).forEach(disk -> taken.add(disk.name()));
+        tx.disksOfPool(poolDir.row().id()).forEach(disk -> taken.add(disk.name()));
       }
     });
     for (String name : names) {
       if (taken.contains(name)) {
-        throw diskExists(site, name);
+        throw diskExists(poolDir, name);
       }
     }
     if (names.stream().distinct().count() < names.size()) {
@@ -100,10 +100,10 @@ public record FreeNames(Context context) {
     }
   }
 
-  public static AlreadyExistsException diskExists(PoolSite site, String name) {
+  public static AlreadyExistsException diskExists(PoolDirectory poolDir, String name) {
     return new AlreadyExistsException(
         ProblemCode.DISK_EXISTS,
-        "a disk '" + site.row().name() + "/" + name + "' already exists",
+        "a disk '" + poolDir.row().name() + "/" + name + "' already exists",
         "Choose another name.");
   }
 }

@@ -8,7 +8,7 @@ import io.varve.engine.catalog.DiskRow;
 import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.catalog.SnapshotRow;
 import io.varve.engine.internal.pool.Context;
-import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.model.NodeRole;
 import io.varve.engine.model.SnapshotKind;
 import java.util.ArrayList;
@@ -25,9 +25,9 @@ public final class Layers {
 
   /// Detects an unmounted external pool. It has no pool file, so the only evidence is that all its
   /// images are missing.
-  public static void requireAny(Context context, PoolSite site) {
-    if (!site.virtual()) {
-      site.requireAny(context.read(tx -> tx.layersOfPool(site.row().id())));
+  public static void requireAny(Context context, PoolDirectory poolDir) {
+    if (!poolDir.virtual()) {
+      poolDir.requireAny(context.read(tx -> tx.layersOfPool(poolDir.row().id())));
     }
   }
 
@@ -111,7 +111,7 @@ public final class Layers {
         disk.id(),
         parent,
         NodeRole.ACTIVE,
-        PoolSite.fileName(layer),
+        PoolDirectory.fileName(layer),
         created,
         0,
         0);

@@ -9,7 +9,7 @@ import io.varve.engine.internal.lifecycle.ReplicaRow;
 import io.varve.engine.internal.lifecycle.ReplicationRow;
 import io.varve.engine.internal.lifecycle.SourceId;
 import io.varve.engine.internal.pool.Context;
-import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.PoolDirectory;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
@@ -21,9 +21,9 @@ final class Originals {
   private Originals() {}
 
   /// The disks in `named` that are not replicas of another one in it.
-  static List<Resolver.Found> of(Context context, List<Resolver.Found> named) {
+  static List<ResolvedDisk> of(Context context, List<ResolvedDisk> named) {
     Set<String> replicas = new HashSet<>();
-    for (Resolver.Found each : named) {
+    for (ResolvedDisk each : named) {
       for (ReplicationRow replication : replicationsOf(context, each)) {
         String to = replication.destination();
         replicas.add(to.contains("/") ? to : to + "/" + each.disk().name());
@@ -34,7 +34,7 @@ final class Originals {
 
   /// If a disk is the replica of one in this home that has been deleted or renamed since, the name
   /// of the original's pool. Otherwise null, as for every replica from another host.
-  static @Nullable String formerPool(Context context, Resolver.Found disk) {
+  static @Nullable String formerPool(Context context, ResolvedDisk disk) {
     List<PoolRow> pools = context.read(CatalogTx::pools);
     if (pools.size() < 2) {
       return null;
@@ -46,7 +46,7 @@ final class Originals {
         DiskRow original = context.read(tx -> tx.disk(source.disk())).orElse(null);
         boolean gone =
             original == null
-                || isRenamed(context, new Resolver.Found(new PoolSite(pool), original), disk);
+                || isRenamed(context, new ResolvedDisk(new PoolDirectory(pool), original), disk);
         return gone ? pool.name() : null;
       }
     }
@@ -54,16 +54,16 @@ final class Originals {
   }
 
   /// True if the replica has the name that the original had, and not one that a user chose.
-  private static boolean isRenamed(
-      Context context, Resolver.Found original, Resolver.Found replica) {
+  private static boolean isRenamed(Context context, ResolvedDisk original, ResolvedDisk replica) {
     String name = replica.disk().name();
     return !original.disk().name().equals(name)
         && replicationsOf(context, original).stream()
             .anyMatch(row ->
-                row.destination().equals(replica.site().row().name()) && row.name().equals(name));
+                row.destination().equals(replica.poolDir().row().name())
+                    && row.name().equals(name));
   }
 
-  private static List<ReplicationRow> replicationsOf(Context context, Resolver.Found disk) {
+  private static List<ReplicationRow> replicationsOf(Context context, ResolvedDisk disk) {
     try {
       return context.read(tx -> ReplicationRow.ofPool(tx, disk.disk().pool())).stream()
           .filter(row -> row.disk().equals(disk.disk().id()))

@@ -7,7 +7,7 @@ import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.catalog.PoolRow;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.LayerFiles;
-import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.image.qcow2.format.VarveIdentity;
 import io.varve.image.storage.FileKey;
 import java.io.IOException;
@@ -23,13 +23,13 @@ import org.jspecify.annotations.Nullable;
 public record OwnFiles(Context context) {
 
   /// The disk whose active layer is this file; null if no pool has it.
-  public Resolver.@Nullable Found disk(Path file) throws IOException {
+  public @Nullable ResolvedDisk disk(Path file) throws IOException {
     if (!Files.exists(file)) {
       return null;
     }
     FileKey key = FileKey.of(file);
     boolean named = Files.isRegularFile(file) && !Files.isSymbolicLink(file);
-    Resolver.Found found = named ? first(key, context.read(tx -> layer(tx, file))) : null;
+    ResolvedDisk found = named ? first(key, context.read(tx -> layer(tx, file))) : null;
     return found != null
         ? found
         : first(key, context.read(tx -> disks(tx, named ? file.getFileName() : null)));
@@ -38,43 +38,44 @@ public record OwnFiles(Context context) {
   /// The layer that a file is, active or frozen. A layer of a virtual pool is recognized by its
   /// name if the file is missing.
   public @Nullable LayerRow layer(Path file) throws IOException {
-    Resolver.Found active = disk(file);
+    ResolvedDisk active = disk(file);
     if (active != null) {
       return context.read(tx -> tx.layer(active.disk().activeLayer())).orElse(null);
     }
     boolean exists = Files.exists(file);
     Path real = exists ? file.toRealPath() : file;
-    LayerRow row = context.read(tx -> PoolSite.layerOf(real).flatMap(tx::layer)).orElse(null);
+    LayerRow row = context.read(tx -> PoolDirectory.layerOf(real).flatMap(tx::layer)).orElse(null);
     PoolRow pool = row == null ? null : context.read(tx -> tx.pool(row.pool())).orElse(null);
     if (row == null || pool == null) {
       return null;
     }
-    Path own = new PoolSite(pool).file(row);
+    Path own = new PoolDirectory(pool).file(row);
     return !exists || (Files.exists(own) && Files.isSameFile(own, real)) ? row : null;
   }
 
   /// The disk that a layer belongs to, even if it is not the active one. During a snapshot, a VM
   /// writes to an overlay that has no row yet, and the file that it has reported may be frozen a
   /// moment later.
-  public Resolver.@Nullable Found diskOfLayer(Path file) throws IOException {
+  public @Nullable ResolvedDisk diskOfLayer(Path file) throws IOException {
     LayerRow layer = layer(file);
     Optional<UUID> id = layer != null ? Optional.of(layer.disk()) : diskInHeader(file);
     return context
         .read(tx ->
             id.flatMap(tx::disk)
                 .flatMap(disk ->
-                    tx.pool(disk.pool()).map(pool -> new Resolver.Found(new PoolSite(pool), disk))))
-        .filter(disk -> file.startsWith(disk.site().folder()))
+                    tx.pool(disk.pool())
+                        .map(pool -> new ResolvedDisk(new PoolDirectory(pool), disk))))
+        .filter(disk -> file.startsWith(disk.poolDir().folder()))
         .orElse(null);
   }
 
   private static Optional<UUID> diskInHeader(Path file) throws IOException {
-    return PoolSite.layerOf(file).isPresent() && Files.exists(file)
+    return PoolDirectory.layerOf(file).isPresent() && Files.exists(file)
         ? LayerFiles.identity(file).map(VarveIdentity::diskId)
         : Optional.empty();
   }
 
-  private static Resolver.@Nullable Found first(FileKey key, List<Own> among) throws IOException {
+  private static @Nullable ResolvedDisk first(FileKey key, List<Own> among) throws IOException {
     for (Own own : among) {
       if (Files.exists(own.file) && FileKey.of(own.file).equals(key)) {
         return own.found;
@@ -85,7 +86,7 @@ public record OwnFiles(Context context) {
 
   /// The disk that owns the layer that the file is named after, with its active layer.
   private static List<Own> layer(CatalogTx tx, Path file) {
-    return PoolSite.layerOf(file)
+    return PoolDirectory.layerOf(file)
         .flatMap(tx::layer)
         .flatMap(layer -> tx.disk(layer.disk()))
         .flatMap(disk ->
@@ -96,11 +97,11 @@ public record OwnFiles(Context context) {
   }
 
   private static Own own(PoolRow pool, DiskRow disk, LayerRow active) {
-    PoolSite site = new PoolSite(pool);
-    return new Own(new Resolver.Found(site, disk), site.file(active));
+    PoolDirectory poolDir = new PoolDirectory(pool);
+    return new Own(new ResolvedDisk(poolDir, disk), poolDir.file(active));
   }
 
-  private record Own(Resolver.Found found, Path file) {}
+  private record Own(ResolvedDisk found, Path file) {}
 
   /// The disks whose active layer has this file name, or all if it is null. Filtering by name
   /// avoids checking thousands of files.

@@ -8,7 +8,7 @@ import io.varve.engine.catalog.MemberRow;
 import io.varve.engine.catalog.PoolRow;
 import io.varve.engine.internal.metadata.ClusterRow;
 import io.varve.engine.internal.pool.Context;
-import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.policy.CapabilityPolicy;
 import io.varve.engine.policy.Verb;
 import io.varve.engine.policy.Verdict;
@@ -33,14 +33,14 @@ public final class Policy {
   }
 
   /// @throws RefusedException with the policy's reason and fix
-  public static void require(Context context, PoolSite site, Verb operation) {
+  public static void require(Context context, PoolDirectory poolDir, Verb operation) {
     Verdict verdict =
-        context.<Map<Verb, Verdict>>read(tx -> verdicts(tx, site.row())).get(operation);
+        context.<Map<Verb, Verdict>>read(tx -> verdicts(tx, poolDir.row())).get(operation);
     if (verdict == null || !verdict.allowed()) {
       String reason = verdict == null ? "there is no such operation" : verdict.reason();
       throw new RefusedException(
           ProblemCode.NOT_ALLOWED_HERE,
-          "no " + operation.words() + " in pool '" + site.row().name() + "': " + reason,
+          "no " + operation.words() + " in pool '" + poolDir.row().name() + "': " + reason,
           verdict == null ? "" : verdict.cure());
     }
   }

@@ -7,7 +7,7 @@ import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.catalog.MemberRow;
 import io.varve.engine.catalog.PoolRow;
 import io.varve.engine.internal.pool.Context;
-import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.pool.Problems;
 import io.varve.engine.internal.state.StateFolder;
 import io.varve.engine.model.PoolView;
@@ -40,24 +40,24 @@ public record PoolViews(Context context) {
   }
 
   private PoolView view(PoolRow row, boolean probe, boolean space) {
-    PoolSite site = new PoolSite(row);
+    PoolDirectory poolDir = new PoolDirectory(row);
     String problem = null;
     StoreView store = null;
     boolean extended = false;
     boolean responds = false;
     try {
-      context.rows().requireResponding(site);
+      context.rows().requireResponding(poolDir);
       responds = true;
-      site.requirePresent();
-      extended = site.extendedL2();
-      store = probe ? probe(site) : null;
+      poolDir.requirePresent();
+      extended = poolDir.extendedL2();
+      store = probe ? probe(poolDir) : null;
     } catch (IOException | VarveException e) {
       problem = Problems.of(e).getMessage();
     }
     String found = problem;
     StoreView facts = store;
     List<LayerRow> layers = context.read(tx -> tx.layersOfPool(row.id()));
-    long allocated = responds && space ? allocated(site, layers) : 0;
+    long allocated = responds && space ? allocated(poolDir, layers) : 0;
     boolean parted = extended;
     return context.read(tx -> view(tx, row, layers.size(), allocated, parted, facts, found));
   }
@@ -95,11 +95,11 @@ public record PoolViews(Context context) {
     return members.stream().filter(m -> m.role() == role).map(MemberRow::name).toList();
   }
 
-  private long allocated(PoolSite site, List<LayerRow> layers) {
+  private long allocated(PoolDirectory poolDir, List<LayerRow> layers) {
     long sum = 0;
     for (LayerRow layer : layers) {
       try (FileStorage file =
-          FileStorage.open(site.file(layer), FileAccess.READ_ONLY, LockMode.NONE)) {
+          FileStorage.open(poolDir.file(layer), FileAccess.READ_ONLY, LockMode.NONE)) {
         sum += Qcow2Space.allocatedBytes(file);
       } catch (IOException _) {
         // A missing file uses no space, and its disk's view reports it.
@@ -107,7 +107,7 @@ public record PoolViews(Context context) {
       }
     }
     try {
-      sum += site.virtual() ? StateFolder.of(context, site).allocatedBytes() : 0;
+      sum += poolDir.virtual() ? StateFolder.of(context, poolDir).allocatedBytes() : 0;
     } catch (IOException _) {
       // A VM state was deleted concurrently, or this user cannot read it.
       sum += 0;
@@ -115,11 +115,11 @@ public record PoolViews(Context context) {
     return sum;
   }
 
-  private static StoreView probe(PoolSite site) throws IOException {
-    if (!Files.isDirectory(site.folder())) {
-      return device(site.root());
+  private static StoreView probe(PoolDirectory poolDir) throws IOException {
+    if (!Files.isDirectory(poolDir.folder())) {
+      return device(poolDir.root());
     }
-    StoreFacts facts = StoreProbe.probe(site.folder());
+    StoreFacts facts = StoreProbe.probe(poolDir.folder());
     return new StoreView(
         facts.fileSystem(),
         facts.punch(),

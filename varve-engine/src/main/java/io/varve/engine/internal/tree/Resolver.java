@@ -10,7 +10,7 @@ import io.varve.engine.catalog.DiskRow;
 import io.varve.engine.catalog.PoolRow;
 import io.varve.engine.catalog.SnapshotRow;
 import io.varve.engine.internal.pool.Context;
-import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.PoolDirectory;
 import java.util.List;
 import java.util.Optional;
 import java.util.UUID;
@@ -19,15 +19,11 @@ import java.util.stream.Collectors;
 /// Resolves addresses to pools, disks and snapshots.
 public record Resolver(Context context) {
 
-  /// A disk and its pool.
-  public record Found(PoolSite site, DiskRow disk) {
-    public String address() {
-      return site.row().name() + "/" + disk.name();
-    }
-  }
-
-  public PoolSite pool(String name) {
-    return context.read(tx -> tx.pool(name)).map(PoolSite::new).orElseThrow(() -> noPool(name));
+  public PoolDirectory pool(String name) {
+    return context
+        .read(tx -> tx.pool(name))
+        .map(PoolDirectory::new)
+        .orElseThrow(() -> noPool(name));
   }
 
   public static NotFoundException noPool(String name) {
@@ -40,15 +36,15 @@ public record Resolver(Context context) {
 
   /// A short name that matches a disk and its replicas means the original. It does not pass to a
   /// replica when the original is deleted or renamed, because a start script would then boot that.
-  public Found disk(DiskAddress address) {
+  public ResolvedDisk disk(DiskAddress address) {
     String pool = address.pool();
-    List<Found> named =
+    List<ResolvedDisk> named =
         pool == null
             ? context.read(tx -> disksNamed(tx, address))
             : List.of(diskIn(pool(pool), address));
-    List<Found> originals = named.size() > 1 ? Originals.of(context, named) : named;
+    List<ResolvedDisk> originals = named.size() > 1 ? Originals.of(context, named) : named;
     if (originals.size() == 1) {
-      Found found = originals.getFirst();
+      ResolvedDisk found = originals.getFirst();
       String former = address.pool() == null ? Originals.formerPool(context, found) : null;
       if (former == null) {
         return found;
@@ -66,7 +62,7 @@ public record Resolver(Context context) {
         ProblemCode.AMBIGUOUS_DISK,
         "a disk '" + address.disk() + "' is in " + named.size() + " pools",
         "Specify one: "
-            + named.stream().map(Found::address).collect(Collectors.joining(" or "))
+            + named.stream().map(ResolvedDisk::address).collect(Collectors.joining(" or "))
             + ".");
   }
 
@@ -79,22 +75,24 @@ public record Resolver(Context context) {
     }
   }
 
-  private Found diskIn(PoolSite site, DiskAddress address) {
-    UUID pool = site.row().id();
+  private ResolvedDisk diskIn(PoolDirectory poolDir, DiskAddress address) {
+    UUID pool = poolDir.row().id();
     return context
         .rows()
         .find(pool, tx -> tx.disk(pool, address.disk()))
-        .map(disk -> new Found(site, disk))
+        .map(disk -> new ResolvedDisk(poolDir, disk))
         .orElseThrow(() -> noDisk(address));
   }
 
   /// The disks of that name in all pools; at least one.
-  private static List<Found> disksNamed(CatalogTx tx, DiskAddress address) {
+  private static List<ResolvedDisk> disksNamed(CatalogTx tx, DiskAddress address) {
     List<DiskRow> named = tx.disksNamed(address.disk());
     if (named.isEmpty()) {
       throw noDisk(address);
     }
-    return named.stream().map(disk -> new Found(new PoolSite(poolOf(tx, disk)), disk)).toList();
+    return named.stream()
+        .map(disk -> new ResolvedDisk(new PoolDirectory(poolOf(tx, disk)), disk))
+        .toList();
   }
 
   private static PoolRow poolOf(CatalogTx tx, DiskRow disk) {
@@ -102,10 +100,10 @@ public record Resolver(Context context) {
   }
 
   /// Rereads a disk after locking and journal recovery.
-  public Found again(UUID disk, DiskAddress address) {
+  public ResolvedDisk again(UUID disk, DiskAddress address) {
     return context.read(tx -> {
       DiskRow row = tx.disk(disk).orElseThrow(() -> noDisk(address));
-      return new Found(new PoolSite(poolOf(tx, row)), row);
+      return new ResolvedDisk(new PoolDirectory(poolOf(tx, row)), row);
     });
   }
 

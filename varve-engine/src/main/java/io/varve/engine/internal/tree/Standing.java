@@ -6,7 +6,7 @@ import io.varve.engine.ProblemCode;
 import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.internal.pool.ChainIndexes;
 import io.varve.engine.internal.pool.Context;
-import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.pool.RefusedLayers;
 import io.varve.engine.internal.pool.StateMismatch;
 import io.varve.image.chain.side.ChainLook;
@@ -22,48 +22,49 @@ import org.jspecify.annotations.Nullable;
 /// Not thread-safe.
 public final class Standing {
   private final Context context;
-  private final PoolSite site;
+  private final PoolDirectory poolDir;
   private final LayerRow top;
   private final @Nullable ChainLook backingCheck;
 
-  private Standing(Context context, PoolSite site, LayerRow top) {
+  private Standing(Context context, PoolDirectory poolDir, LayerRow top) {
     this.context = context;
-    this.site = site;
+    this.poolDir = poolDir;
     this.top = top;
     UUID parent = top.parent();
-    this.backingCheck = parent == null ? null : ChainIndexes.look(site, top.family(), parent);
+    this.backingCheck = parent == null ? null : ChainIndexes.look(poolDir, top.family(), parent);
   }
 
   /// Starts the check.
   ///
   /// @throws DamagedException if a rescan has refused the layer
-  public static Standing of(Context context, PoolSite site, LayerRow top) {
-    RefusedLayers.requireNone(site, top.id());
-    return new Standing(context, site, top);
+  public static Standing of(Context context, PoolDirectory poolDir, LayerRow top) {
+    RefusedLayers.requireNone(poolDir, top.id());
+    return new Standing(context, poolDir, top);
   }
 
   /// Runs the check and waits for its result. If `top` is a snapshot, its file must still be one.
-  public static void require(Context context, PoolSite site, LayerRow top) throws IOException {
-    StateMismatch.requireSnapshot(site, top);
-    of(context, site, top).require();
+  public static void require(Context context, PoolDirectory poolDir, LayerRow top)
+      throws IOException {
+    StateMismatch.requireSnapshot(poolDir, top);
+    of(context, poolDir, top).require();
   }
 
   /// Waits for the result.
   ///
   /// @throws DamagedException if a file is missing
   public void require() {
-    if (backingCheck != null && Files.exists(site.file(top)) && backingCheck.stands()) {
+    if (backingCheck != null && Files.exists(poolDir.file(top)) && backingCheck.stands()) {
       return;
     }
     for (LayerRow layer : context.read(tx -> Layers.chain(tx, top))) {
-      if (!Files.exists(site.file(layer))) {
+      if (!Files.exists(poolDir.file(layer))) {
         throw new DamagedException(
             ProblemCode.LAYER_MISSING,
             "the layer file "
-                + site.file(layer)
+                + poolDir.file(layer)
                 + " is missing, and the disk cannot be read"
                 + " without it",
-            "Restore the file. If it is lost, run: varve doctor " + site.row().name() + ".");
+            "Restore the file. If it is lost, run: varve doctor " + poolDir.row().name() + ".");
       }
     }
   }

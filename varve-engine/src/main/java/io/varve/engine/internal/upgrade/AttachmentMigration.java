@@ -11,8 +11,8 @@ import io.varve.engine.internal.machine.ServerAddress;
 import io.varve.engine.internal.machine.VmConnector;
 import io.varve.engine.internal.metadata.MigrationStep;
 import io.varve.engine.internal.pool.Context;
-import io.varve.engine.internal.pool.PoolSite;
-import io.varve.engine.internal.tree.Resolver;
+import io.varve.engine.internal.pool.PoolDirectory;
+import io.varve.engine.internal.tree.ResolvedDisk;
 import io.varve.engine.serve.Attachment;
 import io.varve.engine.serve.ClientProcess;
 import io.varve.engine.serve.DiskHost;
@@ -49,15 +49,15 @@ public final class AttachmentMigration implements MigrationStep {
   }
 
   @Override
-  public void migrateHome(Context context, PoolSite site) throws IOException {
+  public void migrateHome(Context context, PoolDirectory poolDir) throws IOException {
     DiskWriters writers = new DiskWriters(context);
     String server = writers.homeServer();
     if (server != null && Files.isDirectory(ServerAddress.socket(server).resolveSibling("."))) {
-      new Run(context, writers.rows(), site, server).run();
+      new Run(context, writers.rows(), poolDir, server).run();
     }
   }
 
-  private record Run(Context context, AttachmentRows rows, PoolSite site, String server) {
+  private record Run(Context context, AttachmentRows rows, PoolDirectory poolDir, String server) {
     private Path file(String name) {
       return ServerAddress.socket(server).resolveSibling(name);
     }
@@ -70,8 +70,8 @@ public final class AttachmentMigration implements MigrationStep {
         }
       }
       List<String> lost = Objects.requireNonNullElse(read(file("lost-disks")), List.of());
-      for (DiskRow row : context.read(tx -> tx.disksOfPool(site.row().id()))) {
-        Resolver.Found disk = new Resolver.Found(site, row);
+      for (DiskRow row : context.read(tx -> tx.disksOfPool(poolDir.row().id()))) {
+        ResolvedDisk disk = new ResolvedDisk(poolDir, row);
         Path about = file(row.id() + ".about");
         List<String> layers = read(about);
         List<Attachment> found = new ArrayList<>();
@@ -100,7 +100,7 @@ public final class AttachmentMigration implements MigrationStep {
         }
       }
       List<String> others =
-          lost.stream().filter(line -> !line.contains("\t" + site.row().name() + "/")).toList();
+          lost.stream().filter(line -> !line.contains("\t" + poolDir.row().name() + "/")).toList();
       if (others.isEmpty()) {
         Files.deleteIfExists(file("lost-disks"));
       } else {
@@ -109,13 +109,13 @@ public final class AttachmentMigration implements MigrationStep {
     }
 
     /// A step that runs again finds its rows.
-    private void store(CatalogTx tx, Resolver.Found disk, List<Attachment> found) {
-      if (rows.ofDisk(tx, site.row().id(), disk.disk().id()).isEmpty()) {
-        found.forEach(AttachmentRows.in(tx, site.row().id())::put);
+    private void store(CatalogTx tx, ResolvedDisk disk, List<Attachment> found) {
+      if (rows.ofDisk(tx, poolDir.row().id(), disk.disk().id()).isEmpty()) {
+        found.forEach(AttachmentRows.in(tx, poolDir.row().id())::put);
       }
     }
 
-    private Attachment awaited(Resolver.Found disk, boolean writesLost, List<List<String>> resets)
+    private Attachment awaited(ResolvedDisk disk, boolean writesLost, List<List<String>> resets)
         throws IOException {
       Attachment row = rows.create(disk, server, PROTOCOL, guests(disk.address()));
       if (writesLost) {
@@ -133,8 +133,7 @@ public final class AttachmentMigration implements MigrationStep {
     }
 
     /// The old evidence was a time stamp, so these disks count as changed.
-    private Optional<Attachment> evicted(Resolver.Found disk, List<String> lost)
-        throws IOException {
+    private Optional<Attachment> evicted(ResolvedDisk disk, List<String> lost) throws IOException {
       Set<ClientProcess> alive = new HashSet<>();
       for (String line : lost) {
         String[] fields = line.split("\t", 4);

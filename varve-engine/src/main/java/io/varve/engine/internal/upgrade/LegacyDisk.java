@@ -8,7 +8,7 @@ import io.varve.engine.file.AtomicFile;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.Fence;
 import io.varve.engine.internal.pool.LayerFiles;
-import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.tree.FileFacts;
 import io.varve.engine.internal.tree.Layers;
 import io.varve.engine.internal.upgrade.LegacyLog.Write;
@@ -50,7 +50,7 @@ import java.util.UUID;
 /// These files cannot prove that a layer is unchanged since the crash. Its index shows some
 /// changes, and only its modification time shows the others. Either sign refuses the migration.
 /// Neither ever discards a write: that is the user's decision.
-record LegacyDisk(Context context, PoolSite site, DiskRow disk, Path socket) {
+record LegacyDisk(Context context, PoolDirectory poolDir, DiskRow disk, Path socket) {
   private static final Path BOOT = Path.of("/proc/sys/kernel/random/boot_id");
   private static final String FROM = "from ";
 
@@ -132,7 +132,7 @@ record LegacyDisk(Context context, PoolSite site, DiskRow disk, Path socket) {
 
   /// That server wrote into the active layer, which an interrupted snapshot may have added.
   private void finishOldReplay(Path copy, Path last) throws IOException {
-    Path active = site.file(Layers.active(context, disk));
+    Path active = poolDir.file(Layers.active(context, disk));
     UUID id = identity(last).layerId();
     VarveIdentity top = identity(active);
     if (!id.equals(top.layerId()) && !(id.equals(top.parentId()) && isEmpty(active))) {
@@ -145,14 +145,14 @@ record LegacyDisk(Context context, PoolSite site, DiskRow disk, Path socket) {
   }
 
   private static boolean isEmpty(Path layer) throws IOException {
-    try (Qcow2Layer image = LayerFiles.openToLook(layer)) {
+    try (Qcow2Layer image = LayerFiles.openToInspect(layer)) {
       return !FileFacts.holdsAnything(image);
     }
   }
 
   private void write(Path layer, Path copy, int start) throws IOException {
     ChainOptions options =
-        ChainOptions.readWrite(site.gate())
+        ChainOptions.readWrite(poolDir.gate())
             .withMaxDepth(Layers.MAX_DEPTH)
             .withOpenLayers(Layers.MAX_DEPTH)
             .withWrap(Fence::confirmOpened);
@@ -211,7 +211,7 @@ record LegacyDisk(Context context, PoolSite site, DiskRow disk, Path socket) {
     return new RefusedException(
         ProblemCode.CONFLICT,
         "the previous varve serve crashed with unflushed writes to %s/%s, which cannot be replayed: %s"
-            .formatted(site.row().name(), disk.name(), why),
+            .formatted(poolDir.row().name(), disk.name(), why),
         otherFix
             + "To discard these writes, stop the VM and run: rm "
             + ShellWord.of(beside(".about")));

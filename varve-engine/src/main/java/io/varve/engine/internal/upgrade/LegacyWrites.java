@@ -4,8 +4,8 @@ package io.varve.engine.internal.upgrade;
 import io.varve.engine.catalog.DiskRow;
 import io.varve.engine.internal.metadata.MigrationStep;
 import io.varve.engine.internal.pool.Context;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.pool.PoolLocks;
-import io.varve.engine.internal.pool.PoolSite;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -21,17 +21,17 @@ public final class LegacyWrites implements MigrationStep {
   }
 
   @Override
-  public void migrateHome(Context context, PoolSite site) throws IOException {
+  public void migrateHome(Context context, PoolDirectory poolDir) throws IOException {
     Path announced = context.config().home().resolve("server");
     String address = Files.exists(announced) ? Files.readString(announced).strip() : "";
     if (!address.startsWith(SCHEME)) {
       return;
     }
     Path socket = Path.of(address.substring(SCHEME.length()));
-    for (DiskRow disk : context.read(tx -> tx.disksOfPool(site.row().id()))) {
-      LegacyDisk files = new LegacyDisk(context, site, disk, socket);
+    for (DiskRow disk : context.read(tx -> tx.disksOfPool(poolDir.row().id()))) {
+      LegacyDisk files = new LegacyDisk(context, poolDir, disk, socket);
       if (files.isPending()) {
-        try (PoolLocks.Held _ = context.locks().exclusive(site, disk.family())) {
+        try (PoolLocks.Held _ = context.locks().exclusive(poolDir, disk.family())) {
           files.replay();
         }
       }

@@ -6,7 +6,7 @@ import io.varve.engine.file.AtomicFile;
 import io.varve.engine.internal.machine.VmCatalog;
 import io.varve.engine.internal.metadata.MigrationStep;
 import io.varve.engine.internal.pool.Context;
-import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.pool.SetAside;
 import io.varve.engine.internal.replication.source.FollowFiles;
 import io.varve.engine.model.Count;
@@ -36,40 +36,40 @@ public final class UpkeepFileMigration implements MigrationStep {
   }
 
   @Override
-  public void migratePool(Context context, PoolSite site) throws IOException {
-    Path file = site.root().resolve(POOL_FILE);
-    if (!site.virtual() || Files.notExists(file)) {
+  public void migratePool(Context context, PoolDirectory poolDir) throws IOException {
+    Path file = poolDir.root().resolve(POOL_FILE);
+    if (!poolDir.virtual() || Files.notExists(file)) {
       return;
     }
 
-    String problem = convert(context, file, lines -> toRows(context, site, lines));
+    String problem = convert(context, file, lines -> toRows(context, poolDir, lines));
     context
         .locks()
         .withAnyFence(
-            site,
+            poolDir,
             fence -> {
               if (problem != null) {
-                new SetAside(site).take(file);
-                report(context, file, problem, site.root().resolve(SetAside.FOLDER));
+                new SetAside(poolDir).take(file);
+                report(context, file, problem, poolDir.root().resolve(SetAside.FOLDER));
               }
               fence.delete(file);
-              fence.delete(site.root().resolve(POOL_FILE + PoolSite.UNFINISHED));
+              fence.delete(poolDir.root().resolve(POOL_FILE + PoolDirectory.UNFINISHED));
             });
     // If the file came back after a power failure, it would be converted over newer rows.
-    Directories.flush(site.root());
+    Directories.flush(poolDir.root());
   }
 
   @Override
-  public void migrateHome(Context context, PoolSite site) throws IOException {
+  public void migrateHome(Context context, PoolDirectory poolDir) throws IOException {
     Path folder = context.config().home().resolve(HOME_FOLDER);
-    if (!site.virtual()) {
+    if (!poolDir.virtual()) {
       migrateHomeFile(
           context,
-          folder.resolve(site.row().id().toString()),
-          lines -> toRows(context, site, lines));
+          folder.resolve(poolDir.row().id().toString()),
+          lines -> toRows(context, poolDir, lines));
     }
     migrateHomeFile(context, folder.resolve(HOME_FILE.toString()), lines -> toHome(context, lines));
-    new VmCatalog(context).publisher().converge(site.row().name());
+    new VmCatalog(context).publisher().converge(poolDir.row().name());
   }
 
   /// Stores the lines, and returns those that it does not understand.
@@ -123,8 +123,8 @@ public final class UpkeepFileMigration implements MigrationStep {
   }
 
   private static List<UpkeepFile.Line> toRows(
-      Context context, PoolSite site, List<UpkeepFile.Line> lines) {
-    return context.rows().change(tx -> UpkeepRows.convert(tx, site.row().id(), lines));
+      Context context, PoolDirectory poolDir, List<UpkeepFile.Line> lines) {
+    return context.rows().change(tx -> UpkeepRows.convert(tx, poolDir.row().id(), lines));
   }
 
   private static List<UpkeepFile.Line> toHome(Context context, List<UpkeepFile.Line> lines)

@@ -16,18 +16,18 @@ import io.varve.engine.internal.journal.StepListOperation;
 import io.varve.engine.internal.journal.Steps;
 import io.varve.engine.internal.machine.CloneDiskNames;
 import io.varve.engine.internal.machine.RegisteredVm;
-import io.varve.engine.internal.machine.Runner;
 import io.varve.engine.internal.machine.VmCatalog;
 import io.varve.engine.internal.machine.VmConnector;
+import io.varve.engine.internal.machine.VmSession;
 import io.varve.engine.internal.open.LayerUse;
 import io.varve.engine.internal.pool.Context;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.pool.PoolLocks;
-import io.varve.engine.internal.pool.PoolSite;
 import io.varve.engine.internal.pool.Problems;
 import io.varve.engine.internal.state.SavedVmState;
 import io.varve.engine.internal.tree.Layers;
 import io.varve.engine.internal.tree.OwnFiles;
-import io.varve.engine.internal.tree.Resolver;
+import io.varve.engine.internal.tree.ResolvedDisk;
 import io.varve.engine.vm.VariablesFile;
 import io.varve.engine.vm.VmDisk;
 import io.varve.engine.vm.VmFile;
@@ -67,8 +67,8 @@ public final class CloneVm extends StepListOperation<CloneVm.Batch> {
 
   /// A disk of the original.
   record Source(UUID pool, UUID disk, String name) {
-    static Source of(Resolver.Found found) {
-      return new Source(found.site().row().id(), found.disk().id(), found.disk().name());
+    static Source of(ResolvedDisk found) {
+      return new Source(found.poolDir().row().id(), found.disk().id(), found.disk().name());
     }
   }
 
@@ -156,12 +156,12 @@ public final class CloneVm extends StepListOperation<CloneVm.Batch> {
   }
 
   /// Journals the batch in one of its pools, and runs the work that creates it.
-  void run(PoolSite site, Batch batch, Steps.Work work) throws IOException {
-    site.requirePresent();
-    context.rows().requireWritable(site);
+  void run(PoolDirectory poolDir, Batch batch, Steps.Work work) throws IOException {
+    poolDir.requirePresent();
+    context.rows().requireWritable(poolDir);
     UUID family = context.newId();
-    try (PoolLocks.Held _ = context.locks().exclusive(site, family)) {
-      run(site, family, batch, steps -> steps.step(null, work));
+    try (PoolLocks.Held _ = context.locks().exclusive(poolDir, family)) {
+      run(poolDir, family, batch, steps -> steps.step(null, work));
     }
   }
 
@@ -220,9 +220,9 @@ public final class CloneVm extends StepListOperation<CloneVm.Batch> {
   /// Reports any failure as busy: every command that creates a disk recovers this operation, and
   /// must be able to continue if recovery fails.
   @Override
-  public void recover(PoolSite site, Intent intent, boolean crashed) throws IOException {
+  public void recover(PoolDirectory poolDir, Intent intent, boolean crashed) throws IOException {
     try {
-      super.recover(site, intent, crashed);
+      super.recover(poolDir, intent, crashed);
     } catch (IOException | VarveException e) {
       VarveException why = Problems.of(e);
       throw new BusyException(
@@ -256,9 +256,9 @@ public final class CloneVm extends StepListOperation<CloneVm.Batch> {
     for (UUID id : batch.sources.stream().map(Source::pool).distinct().toList()) {
       Optional<PoolRow> pool = context.read(tx -> tx.pool(id));
       if (pool.isPresent()) {
-        PoolSite site = new PoolSite(pool.get());
-        site.requirePresent();
-        journal.recoverUnborn(site);
+        PoolDirectory poolDir = new PoolDirectory(pool.get());
+        poolDir.requirePresent();
+        journal.recoverUnborn(poolDir);
       } else if (context.rows().isRestricted()) {
         throw new BusyException(
             ProblemCode.BUSY,
@@ -266,7 +266,7 @@ public final class CloneVm extends StepListOperation<CloneVm.Batch> {
             "Use a token that includes all pools of the VM.");
       }
     }
-    for (Resolver.Found disk : find(batch.covered)) {
+    for (ResolvedDisk disk : find(batch.covered)) {
       disks.finish(address(disk));
     }
   }
@@ -275,7 +275,7 @@ public final class CloneVm extends StepListOperation<CloneVm.Batch> {
   /// so a clone without disks has nothing else either.
   private boolean recoverClone(
       Batch batch, String clone, @Nullable SavedVmState state, boolean crashed) throws IOException {
-    List<Resolver.Found> own = find(batch.disksOf(clone));
+    List<ResolvedDisk> own = find(batch.disksOf(clone));
     if (own.isEmpty()) {
       return false;
     }
@@ -297,7 +297,7 @@ public final class CloneVm extends StepListOperation<CloneVm.Batch> {
     if (own.size() == batch.sources.size()) {
       deleteCopies(firmware(batch.vm, clone, state));
     }
-    for (Resolver.Found disk : own.reversed()) {
+    for (ResolvedDisk disk : own.reversed()) {
       step("delete-disk");
       disks.delete(address(disk), false, Duration.ZERO);
     }
@@ -308,7 +308,7 @@ public final class CloneVm extends StepListOperation<CloneVm.Batch> {
   ///
   /// @param definition the address of the clone's definition; null if it has none
   private boolean keep(
-      Batch batch, String clone, List<Resolver.Found> own, @Nullable String definition)
+      Batch batch, String clone, List<ResolvedDisk> own, @Nullable String definition)
       throws IOException {
     VmCatalog catalog = connector.catalog();
     if (catalog.all().stream().anyMatch(vm -> hasAny(vm, own))) {
@@ -319,7 +319,7 @@ public final class CloneVm extends StepListOperation<CloneVm.Batch> {
         catalog.add(new RegisteredVm(clone, definition));
       }
       if (isRecordOf(clone, definition, own)) {
-        recordDisks(clone, own.stream().map(Resolver.Found::address).toList(), true);
+        recordDisks(clone, own.stream().map(ResolvedDisk::address).toList(), true);
       } else {
         warn(
             "the clone %s is not registered, because another VM has its name"
@@ -327,7 +327,7 @@ public final class CloneVm extends StepListOperation<CloneVm.Batch> {
       }
       return true;
     }
-    for (Resolver.Found disk : own) {
+    for (ResolvedDisk disk : own) {
       if (mayBeUsed(batch, clone, disk)) {
         warn(
             "the disks of the unfinished clone '%s' are kept, because '%s' may have been used"
@@ -338,12 +338,12 @@ public final class CloneVm extends StepListOperation<CloneVm.Batch> {
     return false;
   }
 
-  private boolean hasAny(RegisteredVm vm, List<Resolver.Found> own) {
+  private boolean hasAny(RegisteredVm vm, List<ResolvedDisk> own) {
     return own.stream().anyMatch(disk -> connector.catalog().had(vm, disk.disk().id()));
   }
 
   /// True if the record of this name is the one that the operation added.
-  private boolean isRecordOf(String clone, String address, List<Resolver.Found> own)
+  private boolean isRecordOf(String clone, String address, List<ResolvedDisk> own)
       throws IOException {
     return connector
         .catalog()
@@ -354,12 +354,12 @@ public final class CloneVm extends StepListOperation<CloneVm.Batch> {
   }
 
   /// True if the VM at this address has one of the new disks.
-  private boolean isDefined(String clone, String address, List<Resolver.Found> own)
+  private boolean isDefined(String clone, String address, List<ResolvedDisk> own)
       throws IOException {
     OwnFiles files = new OwnFiles(context);
-    try (Runner runner = VmConnector.hypervisor(clone, address)) {
-      for (VmDisk device : runner.vm().disks()) {
-        Resolver.Found found = files.disk(device.file());
+    try (VmSession session = VmConnector.hypervisor(clone, address)) {
+      for (VmDisk device : session.vm().disks()) {
+        ResolvedDisk found = files.disk(device.file());
         if (found != null
             && own.stream().anyMatch(disk -> disk.address().equals(found.address()))) {
           return true;
@@ -372,7 +372,7 @@ public final class CloneVm extends StepListOperation<CloneVm.Batch> {
   }
 
   /// False only if the disk is provably unchanged since the operation created it.
-  private boolean mayBeUsed(Batch batch, String clone, Resolver.Found disk) throws IOException {
+  private boolean mayBeUsed(Batch batch, String clone, ResolvedDisk disk) throws IOException {
     UUID id = disk.disk().id();
     int index = batch.disksOf(clone).indexOf(id);
     long layers =
@@ -385,11 +385,11 @@ public final class CloneVm extends StepListOperation<CloneVm.Batch> {
       return true;
     }
     if (!batch.full) {
-      return LayerUse.of(disk.site(), disk.disk().activeLayer());
+      return LayerUse.of(disk.poolDir(), disk.disk().activeLayer());
     }
 
-    List<Resolver.Found> source = find(List.of(batch.sources.get(index).disk));
-    return ImageUse.of(disk.site().file(Layers.active(context, disk.disk()))).read()
+    List<ResolvedDisk> source = find(List.of(batch.sources.get(index).disk));
+    return ImageUse.of(disk.poolDir().file(Layers.active(context, disk.disk()))).read()
         || source.isEmpty()
         || !snapshots.has(source.getFirst(), batch.snapshot)
         || !clones.hasSameContent(address(source.getFirst()).at(batch.snapshot), address(disk));
@@ -414,7 +414,7 @@ public final class CloneVm extends StepListOperation<CloneVm.Batch> {
   }
 
   private boolean hasSnapshot(Batch batch) throws IOException {
-    for (Resolver.Found disk : find(batch.covered)) {
+    for (ResolvedDisk disk : find(batch.covered)) {
       if (snapshots.has(disk, batch.snapshot)) {
         return true;
       }
@@ -439,20 +439,20 @@ public final class CloneVm extends StepListOperation<CloneVm.Batch> {
   }
 
   /// Resolves disk IDs, omitting the disks that do not exist.
-  private List<Resolver.Found> find(List<UUID> ids) {
+  private List<ResolvedDisk> find(List<UUID> ids) {
     return context.read(tx -> {
-      List<Resolver.Found> found = new ArrayList<>();
+      List<ResolvedDisk> found = new ArrayList<>();
       for (UUID id : ids) {
         tx.disk(id)
             .flatMap(disk ->
-                tx.pool(disk.pool()).map(pool -> new Resolver.Found(new PoolSite(pool), disk)))
+                tx.pool(disk.pool()).map(pool -> new ResolvedDisk(new PoolDirectory(pool), disk)))
             .ifPresent(found::add);
       }
       return found;
     });
   }
 
-  private static DiskAddress address(Resolver.Found disk) {
+  private static DiskAddress address(ResolvedDisk disk) {
     return DiskAddress.parse(disk.address());
   }
 }

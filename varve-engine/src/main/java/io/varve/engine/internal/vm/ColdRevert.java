@@ -19,19 +19,19 @@ import io.varve.engine.internal.journal.StepListOperation;
 import io.varve.engine.internal.journal.Steps;
 import io.varve.engine.internal.machine.GivenDisks;
 import io.varve.engine.internal.machine.Machine;
-import io.varve.engine.internal.machine.Runner;
 import io.varve.engine.internal.machine.VmConnector;
 import io.varve.engine.internal.machine.VmDisks;
+import io.varve.engine.internal.machine.VmSession;
 import io.varve.engine.internal.metadata.ClusterRow;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.EngineCall;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.pool.PoolLocks;
-import io.varve.engine.internal.pool.PoolSite;
 import io.varve.engine.internal.pool.Problems;
 import io.varve.engine.internal.state.SavedVmState;
 import io.varve.engine.internal.state.StateRecord;
 import io.varve.engine.internal.tree.Layers;
-import io.varve.engine.internal.tree.Resolver;
+import io.varve.engine.internal.tree.ResolvedDisk;
 import io.varve.engine.internal.vm.RevertPlan.Step;
 import io.varve.engine.internal.vm.VmSnapshots.Coverage;
 import io.varve.engine.model.VmCloneChange;
@@ -142,8 +142,9 @@ public final class ColdRevert extends StepListOperation<ColdRevert.Reverting> {
     }
     Coverage coverage = snapshots.coverage(machine.name(), machine.found(), snapshot);
     SavedVmState state = state(machine.name(), coverage, snapshot);
-    for (PoolSite site : coverage.disks().stream().map(Resolver.Found::site).distinct().toList()) {
-      for (Damage damage : new KnownDamage(context).all(site)) {
+    for (PoolDirectory poolDir :
+        coverage.disks().stream().map(ResolvedDisk::poolDir).distinct().toList()) {
+      for (Damage damage : new KnownDamage(context).all(poolDir)) {
         if (damage.file().startsWith(state.folder())) {
           throw new DamagedException(
               ProblemCode.CORRUPT_IMAGE,
@@ -152,9 +153,9 @@ public final class ColdRevert extends StepListOperation<ColdRevert.Reverting> {
         }
       }
     }
-    for (Resolver.Found disk : spec.resume() ? coverage.disks() : List.<Resolver.Found>of()) {
+    for (ResolvedDisk disk : spec.resume() ? coverage.disks() : List.<ResolvedDisk>of()) {
       SnapshotRow row = context.read(tx -> tx.snapshot(disk.disk().id(), snapshot)).orElseThrow();
-      new OutsideChanges(context, disk.site()).requireResumable(row.layer());
+      new OutsideChanges(context, disk.poolDir()).requireResumable(row.layer());
     }
     VmFactory factory = VmConnector.factory(machine.guestAddress());
     NewVm restored = spec.definition() ? newVm(state, coverage, spec.trusted(), List.of()) : null;
@@ -193,7 +194,7 @@ public final class ColdRevert extends StepListOperation<ColdRevert.Reverting> {
       Consumer<List<VmCloneChange>> changes)
       throws IOException {
     String vm = machine.name();
-    Resolver.Found first = plan.machine().found().getFirst();
+    ResolvedDisk first = plan.machine().found().getFirst();
     boolean keeps = plan.steps().contains(Step.KEEP);
     Reverting it =
         new Reverting(
@@ -235,10 +236,10 @@ public final class ColdRevert extends StepListOperation<ColdRevert.Reverting> {
           }
         };
     UUID lock = UUID.nameUUIDFromBytes(("vm " + vm).getBytes(StandardCharsets.UTF_8));
-    try (PoolLocks.Held _ = context.locks().exclusive(first.site(), lock)) {
-      journal.recover(first.site(), lock);
+    try (PoolLocks.Held _ = context.locks().exclusive(first.poolDir(), lock)) {
+      journal.recover(first.poolDir(), lock);
       disks.requireUnchanged(machine);
-      run(first.site(), lock, it, planned);
+      run(first.poolDir(), lock, it, planned);
       return warnings;
     } catch (IOException | VarveException e) {
       VarveException why = Problems.of(e);
@@ -257,7 +258,7 @@ public final class ColdRevert extends StepListOperation<ColdRevert.Reverting> {
   /// The guest is paused first, so that the snapshot has every write.
   private void keep(Reverting it, VmSnapshotter snapshotter) throws IOException {
     if (it.pauses) {
-      try (Runner guest = connector.hypervisor(it.vm)) {
+      try (VmSession guest = connector.hypervisor(it.vm)) {
         guest.vm().pause();
       }
     }
@@ -266,7 +267,7 @@ public final class ColdRevert extends StepListOperation<ColdRevert.Reverting> {
 
   /// Also waits until the server has closed the disks. If it keeps one, the revert refuses.
   private void powerOff(Machine machine, List<Step> done) throws IOException {
-    try (Runner guest = connector.hypervisor(machine.name())) {
+    try (VmSession guest = connector.hypervisor(machine.name())) {
       guest.vm().powerOff();
     }
     done.add(Step.POWER_OFF);
@@ -300,7 +301,7 @@ public final class ColdRevert extends StepListOperation<ColdRevert.Reverting> {
     served(machine).forEach(each -> sockets.put(each.disk, each.socket));
     List<VmCloneChange> changes =
         factory(it.vm).define(newVm(state, coverage, it.trusted, state.files()));
-    for (Resolver.Found disk : coverage.disks()) {
+    for (ResolvedDisk disk : coverage.disks()) {
       Path socket = sockets.get(disk.address());
       if (socket != null) {
         givenDisks.define(it.vm, DiskAddress.parse(disk.address()), socket, true);
@@ -326,20 +327,21 @@ public final class ColdRevert extends StepListOperation<ColdRevert.Reverting> {
       throws IOException {
     Map<String, Path> layers = new HashMap<>();
     for (StateRecord.Member member : state.record().disks()) {
-      for (Resolver.Found disk : coverage.disks()) {
+      for (ResolvedDisk disk : coverage.disks()) {
         if (disk.disk().id().equals(member.disk())) {
-          layers.put(member.device(), disk.site().file(Layers.active(context, disk.disk())));
+          layers.put(member.device(), disk.poolDir().file(Layers.active(context, disk.disk())));
         }
       }
     }
     boolean local =
-        !state.isReceived() && coverage.disks().stream().noneMatch(disk -> isShared(disk.site()));
+        !state.isReceived()
+            && coverage.disks().stream().noneMatch(disk -> isShared(disk.poolDir()));
     return new NewVm(
         Objects.requireNonNull(state.definition()), layers, files, local || trusted, true);
   }
 
-  private boolean isShared(PoolSite site) {
-    UUID pool = site.row().id();
+  private boolean isShared(PoolDirectory poolDir) {
+    UUID pool = poolDir.row().id();
     return context.read(tx -> ClusterRow.of(tx, pool).isPresent() || tx.members(pool).size() > 1);
   }
 
@@ -353,7 +355,7 @@ public final class ColdRevert extends StepListOperation<ColdRevert.Reverting> {
 
   /// After a failure that the caller sees, a VM that was powered off stays off.
   private void recover(Reverting it, boolean crashed) throws IOException {
-    try (Runner guest = connector.hypervisor(it.vm)) {
+    try (VmSession guest = connector.hypervisor(it.vm)) {
       VmState state = guest.vm().state();
       if (state == VmState.PAUSED && it.pauses) {
         guest.vm().resume();
@@ -404,8 +406,8 @@ public final class ColdRevert extends StepListOperation<ColdRevert.Reverting> {
     }
   }
 
-  private Progress progress(Reverting it, List<Resolver.Found> all) throws IOException {
-    List<Resolver.Found> covered = snapshots.coverage(it.vm, all, it.snapshot).disks();
+  private Progress progress(Reverting it, List<ResolvedDisk> all) throws IOException {
+    List<ResolvedDisk> covered = snapshots.coverage(it.vm, all, it.snapshot).disks();
     if (covered.stream().anyMatch(disk -> disk.disk().activeLayer().equals(it.layer))
         || (it.keep != null && areAt(covered, it.keep))) {
       return Progress.NOT_REVERTED;
@@ -413,8 +415,8 @@ public final class ColdRevert extends StepListOperation<ColdRevert.Reverting> {
     return areAt(covered, it.snapshot) ? Progress.REVERTED : Progress.USED_SINCE;
   }
 
-  private boolean areAt(List<Resolver.Found> covered, String snapshot) throws IOException {
-    for (Resolver.Found disk : covered) {
+  private boolean areAt(List<ResolvedDisk> covered, String snapshot) throws IOException {
+    for (ResolvedDisk disk : covered) {
       if (!snapshot.equals(storage.unchangedSince(disk))) {
         return false;
       }

@@ -6,8 +6,8 @@ import io.varve.engine.RefusedException;
 import io.varve.engine.internal.lifecycle.PendingRemark;
 import io.varve.engine.internal.machine.LiveDisk;
 import io.varve.engine.internal.machine.Machine;
-import io.varve.engine.internal.machine.Runner;
 import io.varve.engine.internal.machine.VmConnector;
+import io.varve.engine.internal.machine.VmSession;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.snapshot.compute.LoadInside;
 import io.varve.engine.internal.snapshot.compute.RestartInside;
@@ -17,7 +17,7 @@ import io.varve.engine.internal.state.ReturnFiles;
 import io.varve.engine.internal.state.SavedVmState;
 import io.varve.engine.internal.tree.FreeNames;
 import io.varve.engine.internal.tree.Policy;
-import io.varve.engine.internal.tree.Resolver;
+import io.varve.engine.internal.tree.ResolvedDisk;
 import io.varve.engine.model.Consistency;
 import io.varve.engine.model.VmRevertSpec;
 import io.varve.engine.model.VmSnapshotSpec;
@@ -46,7 +46,7 @@ public record ComputeVmSnapshots(
   /// True if these disks use compute snapshots, false if they use storage snapshots.
   ///
   /// @throws RefusedException if the VM has disks of both kinds
-  static boolean isFor(String vm, List<Resolver.Found> disks) {
+  static boolean isFor(String vm, List<ResolvedDisk> disks) {
     List<String> inside = addresses(disks, false);
     List<String> layers = addresses(disks, true);
     if (!inside.isEmpty() && !layers.isEmpty()) {
@@ -61,10 +61,10 @@ public record ComputeVmSnapshots(
     return layers.isEmpty();
   }
 
-  private static List<String> addresses(List<Resolver.Found> disks, boolean virtual) {
+  private static List<String> addresses(List<ResolvedDisk> disks, boolean virtual) {
     return disks.stream()
-        .filter(disk -> disk.site().virtual() == virtual)
-        .map(Resolver.Found::address)
+        .filter(disk -> disk.poolDir().virtual() == virtual)
+        .map(ResolvedDisk::address)
         .toList();
   }
 
@@ -72,7 +72,7 @@ public record ComputeVmSnapshots(
   /// is saved, that the VM writes to no other disk.
   SwitchOutcome take(
       String vm,
-      List<Resolver.Found> disks,
+      List<ResolvedDisk> disks,
       String name,
       VmSnapshotSpec spec,
       Machine machine,
@@ -86,26 +86,30 @@ public record ComputeVmSnapshots(
             "Omit --quiesce: the saved memory includes the guest's unwritten data.");
       }
     }
-    for (Resolver.Found disk : disks) {
-      Policy.require(context, disk.site(), Verb.COMPUTE_SNAPSHOT);
+    for (ResolvedDisk disk : disks) {
+      Policy.require(context, disk.poolDir(), Verb.COMPUTE_SNAPSHOT);
     }
     if (!machine.runs()) {
       return takeOffline(vm, disks, name, machine.atRest(), remark);
     }
-    try (Runner runner = connector.writer(vm)) {
-      return take(runner, live(runner, disks), name, spec, remark);
+    try (VmSession session = connector.writer(vm)) {
+      return take(session, live(session, disks), name, spec, remark);
     }
   }
 
   private SwitchOutcome take(
-      Runner runner, List<LiveDisk> disks, String name, VmSnapshotSpec spec, PendingRemark remark)
+      VmSession session,
+      List<LiveDisk> disks,
+      String name,
+      VmSnapshotSpec spec,
+      PendingRemark remark)
       throws IOException {
-    connector.catalog().paths().recordFiles(runner.name(), runner.vm().files());
-    List<Resolver.Found> found = disks.stream().map(LiveDisk::found).toList();
-    VmStateCapture.Draft state = stateCapture.ofRunning(runner, found, name, spec.asked());
+    connector.catalog().paths().recordFiles(session.name(), session.vm().files());
+    List<ResolvedDisk> found = disks.stream().map(LiveDisk::found).toList();
+    VmStateCapture.Draft state = stateCapture.ofRunning(session, found, name, spec.asked());
     SwitchOutcome outcome =
         takeInside.take(
-            runner,
+            session,
             disks,
             name,
             spec.quiesce(),
@@ -120,17 +124,17 @@ public record ComputeVmSnapshots(
   }
 
   private SwitchOutcome takeOffline(
-      String vm, List<Resolver.Found> disks, String name, Consistency reached, PendingRemark remark)
+      String vm, List<ResolvedDisk> disks, String name, Consistency reached, PendingRemark remark)
       throws IOException {
     VmStateCapture.Draft state = stateCapture.ofOff(vm, disks, name, reached);
     takeInside.takeAtRest(disks, name, remark, state);
     return new SwitchOutcome(0, false, Duration.ZERO, state.troubles());
   }
 
-  private List<LiveDisk> live(Runner runner, List<Resolver.Found> disks) throws IOException {
+  private List<LiveDisk> live(VmSession session, List<ResolvedDisk> disks) throws IOException {
     List<LiveDisk> live = new ArrayList<>();
-    for (Resolver.Found disk : disks) {
-      live.add(LiveDisk.of(context, runner, disk));
+    for (ResolvedDisk disk : disks) {
+      live.add(LiveDisk.of(context, session, disk));
     }
     return live;
   }
@@ -139,7 +143,7 @@ public record ComputeVmSnapshots(
   /// snapshot's memory, or is restarted on request. Returns warnings.
   List<String> revert(
       String vm,
-      List<Resolver.Found> disks,
+      List<ResolvedDisk> disks,
       String name,
       VmRevertSpec spec,
       boolean runs,
@@ -149,7 +153,7 @@ public record ComputeVmSnapshots(
     List<String> warnings = new ArrayList<>();
     SavedVmState state = snapshots.state(disks, name).orElse(null);
     if (spec.keepAs() != null) {
-      for (Resolver.Found disk : disks) {
+      for (ResolvedDisk disk : disks) {
         new FreeNames(context).require(disk, spec.keepAs());
       }
     }
@@ -171,15 +175,15 @@ public record ComputeVmSnapshots(
       // The snapshot was replaced after the revert had been planned.
       throw RevertPlan.noMemoryToLoad(vm, name);
     }
-    try (Runner runner = connector.writer(vm)) {
+    try (VmSession session = connector.writer(vm)) {
       if (spec.restart()) {
-        VmFileRestore.requireSame(runner.vm(), vm, name, state);
+        VmFileRestore.requireSame(session.vm(), vm, name, state);
       }
-      List<LiveDisk> live = live(runner, saved.disks());
+      List<LiveDisk> live = live(session, saved.disks());
       if (spec.keepAs() != null) {
         warnings.addAll(
             take(
-                    runner,
+                    session,
                     live,
                     spec.keepAs(),
                     new VmSnapshotSpec(false, !spec.restart()),
@@ -187,9 +191,9 @@ public record ComputeVmSnapshots(
                 .troubles());
       }
       if (spec.restart()) {
-        restartInside.revert(runner, live, name);
+        restartInside.revert(session, live, name);
       } else {
-        warnings.addAll(loadInside.load(runner, live, name).troubles());
+        warnings.addAll(loadInside.load(session, live, name).troubles());
       }
       return warnings;
     }
@@ -197,8 +201,8 @@ public record ComputeVmSnapshots(
 
   /// How much memory is written to the first disk's image while the guest is paused.
   long memoryBytes(String vm) throws IOException {
-    try (Runner runner = connector.writer(vm)) {
-      return runner.vm().inside().memoryBytes();
+    try (VmSession session = connector.writer(vm)) {
+      return session.vm().inside().memoryBytes();
     }
   }
 

@@ -6,9 +6,9 @@ import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
 import io.varve.engine.internal.machine.LayerLimits;
 import io.varve.engine.internal.machine.RegisteredVm;
-import io.varve.engine.internal.machine.Runner;
 import io.varve.engine.internal.machine.VmConnector;
 import io.varve.engine.internal.machine.VmDisks;
+import io.varve.engine.internal.machine.VmSession;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.Problems;
 import io.varve.engine.internal.pool.Waits;
@@ -74,8 +74,8 @@ public record HypervisorsImpl(Context context, VmConnector connector, VmDisks di
   @Override
   public int safeLayers(String address) {
     return Problems.guard(() -> {
-      try (Runner runner = VmConnector.hypervisor(address, address)) {
-        return new LayerLimits(context.config()).of(runner.vm());
+      try (VmSession session = VmConnector.hypervisor(address, address)) {
+        return new LayerLimits(context.config()).of(session.vm());
       }
     });
   }
@@ -103,7 +103,7 @@ public record HypervisorsImpl(Context context, VmConnector connector, VmDisks di
   public void shutDown(String vm, Duration timeout) {
     Problems.guard(() -> {
       requireDefined(vm);
-      try (Runner guest = connector.hypervisor(vm)) {
+      try (VmSession guest = connector.hypervisor(vm)) {
         if (guest.vm().state() != VmState.OFF) {
           guest.vm().requestShutdown();
         }
@@ -127,7 +127,7 @@ public record HypervisorsImpl(Context context, VmConnector connector, VmDisks di
   public void powerOff(String vm) {
     Problems.guard(() -> {
       requireDefined(vm);
-      try (Runner guest = connector.hypervisor(vm)) {
+      try (VmSession guest = connector.hypervisor(vm)) {
         if (guest.vm().state() != VmState.OFF) {
           guest.vm().powerOff();
         }
@@ -137,7 +137,7 @@ public record HypervisorsImpl(Context context, VmConnector connector, VmDisks di
   }
 
   private VmState state(String vm) throws IOException {
-    try (Runner guest = connector.hypervisor(vm)) {
+    try (VmSession guest = connector.hypervisor(vm)) {
       return guest.vm().state();
     } catch (VmGoneException _) {
       // A transient domain disappears when it stops.

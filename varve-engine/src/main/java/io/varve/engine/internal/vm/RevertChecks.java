@@ -15,8 +15,8 @@ import io.varve.engine.internal.job.OperationRunner;
 import io.varve.engine.internal.machine.LiveDisk;
 import io.varve.engine.internal.machine.Machine;
 import io.varve.engine.internal.machine.MachineDisk;
-import io.varve.engine.internal.machine.Runner;
 import io.varve.engine.internal.machine.VmConnector;
+import io.varve.engine.internal.machine.VmSession;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.FreeSpaceGuard;
 import io.varve.engine.internal.pool.LayerFiles;
@@ -27,6 +27,7 @@ import io.varve.engine.internal.tree.ComputeSnapshots;
 import io.varve.engine.internal.tree.FreeNames;
 import io.varve.engine.internal.tree.Layers;
 import io.varve.engine.internal.tree.OwnFiles;
+import io.varve.engine.internal.tree.ResolvedDisk;
 import io.varve.engine.internal.tree.Resolver;
 import io.varve.engine.internal.tree.Standing;
 import io.varve.engine.internal.vm.RevertPlan.Step;
@@ -58,23 +59,23 @@ record RevertChecks(
   /// @return the warnings that the revert will have about the VM's files
   List<String> require(Machine machine, RevertPlan plan, String snapshot, Spec spec)
       throws IOException {
-    List<Resolver.Found> disks = plan.machine().found();
+    List<ResolvedDisk> disks = plan.machine().found();
     List<Step> steps = plan.steps();
-    for (Resolver.Found disk : steps.contains(Step.KEEP) ? machine.found() : disks) {
+    for (ResolvedDisk disk : steps.contains(Step.KEEP) ? machine.found() : disks) {
       requireChangeable(disk, spec.keepAs());
     }
     new MigrationGuard(context, connector).requireNotMigrating(disks);
     if (steps.contains(Step.SWITCH) || steps.contains(Step.SERVER_RESET)) {
       storage.requireSameFiles(machine.name(), disks, snapshot);
     }
-    for (Resolver.Found disk : disks) {
+    for (ResolvedDisk disk : disks) {
       requireNoOtherUser(machine, disk);
-      if (disk.site().virtual()) {
-        Standing.require(context, disk.site(), layer(disk, snapshot));
-        new OutsideChanges(context, disk.site()).requireNone(layer(disk, snapshot).id());
+      if (disk.poolDir().virtual()) {
+        Standing.require(context, disk.poolDir(), layer(disk, snapshot));
+        new OutsideChanges(context, disk.poolDir()).requireNone(layer(disk, snapshot).id());
         RevertDisk.requireNoComputeSnapshots(file(disk), disk.address());
       } else if (!steps.contains(Step.LOAD)) {
-        UnknownReaders.requireNoneOn(context, disk.site(), Layers.active(context, disk.disk()));
+        UnknownReaders.requireNoneOn(context, disk.poolDir(), Layers.active(context, disk.disk()));
       }
       if (steps.contains(Step.SERVER_RESET)) {
         requireSameSize(disk, snapshot);
@@ -102,22 +103,22 @@ record RevertChecks(
     return spec.definition() ? List.of() : warnings;
   }
 
-  private void requireChangeable(Resolver.Found disk, @Nullable String keepAs) throws IOException {
-    disk.site().requirePresent();
-    VarveException readOnly = context.rows().hostRefusal(disk.site());
+  private void requireChangeable(ResolvedDisk disk, @Nullable String keepAs) throws IOException {
+    disk.poolDir().requirePresent();
+    VarveException readOnly = context.rows().hostRefusal(disk.poolDir());
     if (readOnly != null) {
       throw readOnly;
     }
     new AttachmentGuard(context, connector.writers()).requireThisHost(disk);
     if (keepAs != null) {
       new FreeNames(context).require(disk, keepAs);
-      if (disk.site().virtual()) {
-        FreeSpaceGuard.requireForLayer(context, disk.site());
+      if (disk.poolDir().virtual()) {
+        FreeSpaceGuard.requireForLayer(context, disk.poolDir());
       }
     }
   }
 
-  private void requireNoOtherUser(Machine machine, Resolver.Found disk) {
+  private void requireNoOtherUser(Machine machine, ResolvedDisk disk) {
     if (!machine.runs()) {
       operations.previewing(
           DiskAddress.parse(disk.address()),
@@ -140,11 +141,11 @@ record RevertChecks(
     }
   }
 
-  private void requireSwitchable(String vm, List<Resolver.Found> disks, String snapshot)
+  private void requireSwitchable(String vm, List<ResolvedDisk> disks, String snapshot)
       throws IOException {
-    try (Runner guest = connector.hypervisor(connector.catalog().require(vm))) {
+    try (VmSession guest = connector.hypervisor(connector.catalog().require(vm))) {
       List<VmDisk> open = new ArrayList<>();
-      for (Resolver.Found disk : disks) {
+      for (ResolvedDisk disk : disks) {
         open.add(LiveDisk.of(context, guest, disk).open());
         if (!guest.vm().rereadsSize(open.getLast())) {
           requireSameSize(disk, snapshot);
@@ -154,32 +155,32 @@ record RevertChecks(
     }
   }
 
-  private void requireSameSize(Resolver.Found disk, String snapshot) throws IOException {
-    try (Qcow2Layer now = LayerFiles.openToLook(file(disk))) {
+  private void requireSameSize(ResolvedDisk disk, String snapshot) throws IOException {
+    try (Qcow2Layer now = LayerFiles.openToInspect(file(disk))) {
       RevertLive.requireSameSize(disk, now.size(), size(disk, now, snapshot));
     }
   }
 
-  private long size(Resolver.Found disk, Qcow2Layer active, String snapshot) throws IOException {
-    if (!disk.site().virtual()) {
+  private long size(ResolvedDisk disk, Qcow2Layer active, String snapshot) throws IOException {
+    if (!disk.poolDir().virtual()) {
       return ComputeSnapshots.find(active, snapshot, at(disk, snapshot)).diskSize();
     }
-    try (Qcow2Layer frozen = LayerFiles.openToLook(disk.site().file(layer(disk, snapshot)))) {
+    try (Qcow2Layer frozen = LayerFiles.openToInspect(disk.poolDir().file(layer(disk, snapshot)))) {
       return frozen.size();
     }
   }
 
-  private LayerRow layer(Resolver.Found disk, String snapshot) {
+  private LayerRow layer(ResolvedDisk disk, String snapshot) {
     UUID id = new Resolver(context).storageSnapshot(disk.disk(), at(disk, snapshot)).layer();
     return context.read(tx -> Layers.require(tx, id));
   }
 
-  private static DiskAddress at(Resolver.Found disk, String snapshot) {
+  private static DiskAddress at(ResolvedDisk disk, String snapshot) {
     return DiskAddress.parse(disk.address()).at(snapshot);
   }
 
-  private Path file(Resolver.Found disk) {
-    return disk.site().file(Layers.active(context, disk.disk()));
+  private Path file(ResolvedDisk disk) {
+    return disk.poolDir().file(Layers.active(context, disk.disk()));
   }
 
   /// The disks with the devices that the stored definition gives them.
@@ -187,7 +188,7 @@ record RevertChecks(
   /// @throws RefusedException if it lacks one, which the VM would lose when it is powered off
   private List<MachineDisk> atNextStart(Machine machine) throws IOException {
     List<MachineDisk> next = new ArrayList<>();
-    try (Runner guest = connector.hypervisor(connector.catalog().require(machine.name()))) {
+    try (VmSession guest = connector.hypervisor(connector.catalog().require(machine.name()))) {
       for (MachineDisk disk : machine.disks()) {
         List<String> devices = storedDevices(guest.vm(), disk);
         if (devices.isEmpty()) {

@@ -7,7 +7,7 @@ import io.varve.engine.RefusedException;
 import io.varve.engine.VarveException;
 import io.varve.engine.internal.machine.Machine;
 import io.varve.engine.internal.machine.MachineDisk;
-import io.varve.engine.internal.tree.Resolver;
+import io.varve.engine.internal.tree.ResolvedDisk;
 import io.varve.engine.model.ExcludedDisk;
 import io.varve.engine.vm.VmRollbacks.Effect;
 import io.varve.engine.vm.VmRollbacks.Spec;
@@ -60,21 +60,21 @@ record RevertPlan(Machine machine, List<Step> steps, @Nullable VarveException re
   /// @param hasFirmware it or the VM has UEFI variables or TPM state
   record Target(
       String name,
-      List<Resolver.Found> disks,
-      List<Resolver.Found> others,
-      List<Resolver.Found> othersInDefinition,
+      List<ResolvedDisk> disks,
+      List<ResolvedDisk> others,
+      List<ResolvedDisk> othersInDefinition,
       List<String> detached,
       boolean hasMemory,
       boolean hasDefinition,
       boolean hasFirmware) {
     boolean isExternal() {
-      return disks.stream().noneMatch(disk -> disk.site().virtual());
+      return disks.stream().noneMatch(disk -> disk.poolDir().virtual());
     }
   }
 
   static RevertPlan of(Machine machine, Target target, Spec request) {
     List<ExcludedDisk> omitted = new ArrayList<>();
-    for (Resolver.Found disk : target.others) {
+    for (ResolvedDisk disk : target.others) {
       omitted.add(
           new ExcludedDisk("", disk.address() + ", which is not part of the snapshot", true));
     }
@@ -218,7 +218,7 @@ record RevertPlan(Machine machine, List<Step> steps, @Nullable VarveException re
               .formatted(vm, String.join(", ", target.detached), target.name),
           "Attach it again, or revert without --resume and --restore-definition.");
     }
-    for (Resolver.Found disk : target.others) {
+    for (ResolvedDisk disk : target.others) {
       boolean hadIt = target.othersInDefinition.contains(disk);
       if (hadIt || !request.definition()) {
         throw refusal(

@@ -6,7 +6,7 @@ import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.LayerFiles;
 import io.varve.engine.internal.tree.ComputeSnapshots;
 import io.varve.engine.internal.tree.Layers;
-import io.varve.engine.internal.tree.Resolver;
+import io.varve.engine.internal.tree.ResolvedDisk;
 import io.varve.image.qcow2.InternalSnapshot;
 import io.varve.image.qcow2.Qcow2Layer;
 import java.io.IOException;
@@ -21,17 +21,16 @@ import java.util.Set;
 /// @param disks the one whose image has the memory comes first
 /// @param memoryBytes 0 if no memory was saved, or the disks' snapshots were taken at different
 ///   times
-record SavedInside(String name, List<Resolver.Found> disks, long memoryBytes) {
+record SavedInside(String name, List<ResolvedDisk> disks, long memoryBytes) {
   /// @throws io.varve.engine.NotFoundException if a disk lacks it
-  static SavedInside of(Context context, List<Resolver.Found> disks, String name)
-      throws IOException {
-    List<Resolver.Found> ordered = new ArrayList<>();
+  static SavedInside of(Context context, List<ResolvedDisk> disks, String name) throws IOException {
+    List<ResolvedDisk> ordered = new ArrayList<>();
     Set<Instant> instants = new HashSet<>();
     long memory = 0;
-    for (Resolver.Found disk : disks) {
+    for (ResolvedDisk disk : disks) {
       DiskAddress address = DiskAddress.parse(disk.address()).at(name);
       try (Qcow2Layer layer =
-          LayerFiles.openToLook(disk.site().file(Layers.active(context, disk.disk())))) {
+          LayerFiles.openToInspect(disk.poolDir().file(Layers.active(context, disk.disk())))) {
         InternalSnapshot entry = ComputeSnapshots.find(layer, name, address);
         instants.add(entry.takenAt());
         memory += entry.vmStateSize();

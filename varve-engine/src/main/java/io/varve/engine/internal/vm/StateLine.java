@@ -5,7 +5,7 @@ import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.catalog.SnapshotRow;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.space.SnapshotViews;
-import io.varve.engine.internal.tree.Resolver;
+import io.varve.engine.internal.tree.ResolvedDisk;
 import io.varve.engine.model.SnapshotView;
 import java.io.IOException;
 import java.util.ArrayList;
@@ -24,12 +24,12 @@ import org.jspecify.annotations.Nullable;
 /// @param beneath the parent of each snapshot, by name; a root has no entry
 /// @param here the parent snapshot of the disk's current state, or null
 record StateLine(Map<String, String> beneath, @Nullable String here) {
-  static StateLine of(Context context, SnapshotViews snapshotViews, Resolver.Found disk)
+  static StateLine of(Context context, SnapshotViews snapshotViews, ResolvedDisk disk)
       throws IOException {
-    return disk.site().virtual() ? ofLayers(context, disk) : ofImage(snapshotViews, disk);
+    return disk.poolDir().virtual() ? ofLayers(context, disk) : ofImage(snapshotViews, disk);
   }
 
-  private static StateLine ofLayers(Context context, Resolver.Found disk) {
+  private static StateLine ofLayers(Context context, ResolvedDisk disk) {
     Map<UUID, LayerRow> layers = new HashMap<>();
     Map<UUID, String> names = new HashMap<>();
     context
@@ -60,7 +60,7 @@ record StateLine(Map<String, String> beneath, @Nullable String here) {
     return null;
   }
 
-  private static StateLine ofImage(SnapshotViews snapshotViews, Resolver.Found disk)
+  private static StateLine ofImage(SnapshotViews snapshotViews, ResolvedDisk disk)
       throws IOException {
     Map<String, String> beneath = new HashMap<>();
     String here = null;

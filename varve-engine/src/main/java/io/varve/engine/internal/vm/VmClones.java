@@ -12,11 +12,11 @@ import io.varve.engine.catalog.DiskRow;
 import io.varve.engine.internal.clone.ClonesImpl;
 import io.varve.engine.internal.machine.CloneDiskNames;
 import io.varve.engine.internal.machine.RegisteredVm;
-import io.varve.engine.internal.machine.Runner;
 import io.varve.engine.internal.machine.ServedFiles;
 import io.varve.engine.internal.machine.VmConnector;
 import io.varve.engine.internal.machine.VmDisks;
 import io.varve.engine.internal.machine.VmFirmware;
+import io.varve.engine.internal.machine.VmSession;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.Ownership;
 import io.varve.engine.internal.pool.PoolAccess;
@@ -25,7 +25,7 @@ import io.varve.engine.internal.state.StateFileCopy;
 import io.varve.engine.internal.tree.AutomaticNames;
 import io.varve.engine.internal.tree.Layers;
 import io.varve.engine.internal.tree.Policy;
-import io.varve.engine.internal.tree.Resolver;
+import io.varve.engine.internal.tree.ResolvedDisk;
 import io.varve.engine.model.CloneOutcome;
 import io.varve.engine.model.VmCloneChange;
 import io.varve.engine.model.VmCloneOutcome;
@@ -76,11 +76,11 @@ public record VmClones(
   /// @param served the protocol of those `devices` that come from the server
   private record Original(
       RegisteredVm entry,
-      Map<String, Resolver.Found> devices,
-      List<Resolver.Found> inPools,
+      Map<String, ResolvedDisk> devices,
+      List<ResolvedDisk> inPools,
       Set<String> left,
       Map<String, String> served) {
-    List<Resolver.Found> disks() {
+    List<ResolvedDisk> disks() {
       return List.copyOf(devices.values());
     }
   }
@@ -91,8 +91,8 @@ public record VmClones(
     disks.settle(vm);
     Original original = original(vm);
     requireFree(names);
-    for (Resolver.Found disk : original.disks()) {
-      Policy.require(context, disk.site(), full ? Verb.FULL_CLONE : Verb.FAST_CLONE);
+    for (ResolvedDisk disk : original.disks()) {
+      Policy.require(context, disk.poolDir(), full ? Verb.FULL_CLONE : Verb.FAST_CLONE);
       names.forEach(name -> Names.check("disk", CloneDiskNames.of(vm, disk.disk().name(), name)));
     }
     // Refuses a definition that cannot be cloned before anything is created.
@@ -125,19 +125,19 @@ public record VmClones(
                 .toList());
     List<VmCloneOutcome> made = new ArrayList<>();
     operation.run(
-        original.disks().getFirst().site(), batch, () -> made.addAll(make(original, batch)));
+        original.disks().getFirst().poolDir(), batch, () -> made.addAll(make(original, batch)));
     return made;
   }
 
   private Original original(String name) throws IOException {
-    Map<String, Resolver.Found> devices = new LinkedHashMap<>();
-    List<Resolver.Found> inPools = new ArrayList<>();
+    Map<String, ResolvedDisk> devices = new LinkedHashMap<>();
+    List<ResolvedDisk> inPools = new ArrayList<>();
     Set<String> left = new LinkedHashSet<>();
     Map<String, String> served = new LinkedHashMap<>();
-    try (Runner runner = connector.hypervisor(name)) {
-      RunningVm vm = runner.vm();
+    try (VmSession session = connector.hypervisor(name)) {
+      RunningVm vm = session.vm();
       for (VmDisk disk : servedFiles.withLocal(vm)) {
-        Resolver.Found found = disks.disk(disk);
+        ResolvedDisk found = disks.disk(disk);
         if (found != null) {
           inPools.add(found);
         }
@@ -191,7 +191,7 @@ public record VmClones(
   }
 
   private void requireState(Original original, String snapshot) throws IOException {
-    for (Resolver.Found disk : original.disks()) {
+    for (ResolvedDisk disk : original.disks()) {
       if (!states.has(disk, snapshot)) {
         throw new NotFoundException(
             ProblemCode.SNAPSHOT_NOT_FOUND,
@@ -204,7 +204,7 @@ public record VmClones(
 
   private String freeName(Original original, String clone) throws IOException {
     Set<String> taken = new LinkedHashSet<>();
-    for (Resolver.Found disk : original.inPools) {
+    for (ResolvedDisk disk : original.inPools) {
       taken.addAll(states.names(disk));
     }
     return AutomaticNames.forClone(clone, context.config().clock().instant(), taken::contains);
@@ -228,7 +228,7 @@ public record VmClones(
     }
 
     Map<String, List<CloneOutcome>> made = new LinkedHashMap<>();
-    for (Map.Entry<String, Resolver.Found> disk : original.devices.entrySet()) {
+    for (Map.Entry<String, ResolvedDisk> disk : original.devices.entrySet()) {
       made.put(disk.getKey(), cloneDisk(batch, made.size(), disk.getValue()));
     }
 
@@ -257,7 +257,7 @@ public record VmClones(
   /// Clones one disk for each new VM.
   ///
   /// @param index of the disk in [CloneVm.Batch#sources]
-  private List<CloneOutcome> cloneDisk(CloneVm.Batch batch, int index, Resolver.Found disk)
+  private List<CloneOutcome> cloneDisk(CloneVm.Batch batch, int index, ResolvedDisk disk)
       throws IOException {
     DiskAddress source = DiskAddress.parse(disk.address()).at(batch.snapshot());
     List<String> names = batch.names().stream().map(name -> batch.diskName(name, index)).toList();
@@ -276,7 +276,7 @@ public record VmClones(
     // QEMU runs the clones as the same user as the original.
     DiskRow now = context.read(tx -> tx.disk(disk.disk().id())).orElseThrow();
     Ownership owner =
-        PoolAccess.of(disk.site()).successorOf(disk.site().file(Layers.active(context, now)));
+        PoolAccess.of(disk.poolDir()).successorOf(disk.poolDir().file(Layers.active(context, now)));
     for (CloneOutcome clone : made) {
       owner.giveTo(clone.disk().file());
     }
@@ -396,8 +396,8 @@ public record VmClones(
   /// @param none the result for plain QEMU and for transient domains
   private <T> T withDefinition(Original original, T none, DefinitionCall<T> call)
       throws IOException {
-    try (Runner runner = connector.hypervisor(original.entry.name())) {
-      StoredVm stored = runner.vm().stored();
+    try (VmSession session = connector.hypervisor(original.entry.name())) {
+      StoredVm stored = session.vm().stored();
       return stored == null ? none : call.run(stored);
     } catch (VmGoneException _) {
       return none;

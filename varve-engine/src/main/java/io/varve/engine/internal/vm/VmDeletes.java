@@ -13,18 +13,19 @@ import io.varve.engine.internal.job.OperationRunner;
 import io.varve.engine.internal.machine.LiveDisk;
 import io.varve.engine.internal.machine.Machine;
 import io.varve.engine.internal.machine.RegisteredVm;
-import io.varve.engine.internal.machine.Runner;
 import io.varve.engine.internal.machine.ServedFiles;
 import io.varve.engine.internal.machine.VmCatalog;
 import io.varve.engine.internal.machine.VmConnector;
 import io.varve.engine.internal.machine.VmDisks;
 import io.varve.engine.internal.machine.VmProtection;
+import io.varve.engine.internal.machine.VmSession;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.snapshot.SnapshotDeletes;
 import io.varve.engine.internal.snapshot.SnapshotTrash;
 import io.varve.engine.internal.snapshot.compute.DeleteInside;
 import io.varve.engine.internal.state.VmStates;
 import io.varve.engine.internal.tree.Layers;
+import io.varve.engine.internal.tree.ResolvedDisk;
 import io.varve.engine.internal.tree.Resolver;
 import io.varve.engine.model.DeleteOutcome;
 import io.varve.engine.model.DeletePreview;
@@ -80,8 +81,8 @@ public record VmDeletes(
     return operations.onDisks(
         disks.of(vm).addresses(),
         all -> {
-          Map<DiskAddress, Resolver.Found> having = new LinkedHashMap<>();
-          for (Resolver.Found disk : all) {
+          Map<DiskAddress, ResolvedDisk> having = new LinkedHashMap<>();
+          for (ResolvedDisk disk : all) {
             if (states.has(disk, snapshot)) {
               DiskAddress address = DiskAddress.parse(disk.address());
               snapshotDeletes.requireDeletable(disk, List.of(address.at(snapshot)), grace);
@@ -93,7 +94,7 @@ public record VmDeletes(
           if (!outcomes.isEmpty()) {
             return outcomes;
           }
-          for (Map.Entry<DiskAddress, Resolver.Found> disk : having.entrySet()) {
+          for (Map.Entry<DiskAddress, ResolvedDisk> disk : having.entrySet()) {
             List<DiskAddress> one = List.of(disk.getKey().at(snapshot));
             outcomes.put(disk.getKey(), snapshotDeletes.delete(disk.getValue(), one, grace));
           }
@@ -104,22 +105,22 @@ public record VmDeletes(
   /// Asks a running VM to delete the snapshot, if its hypervisor can only delete it from all images
   /// at once. An empty result means that nothing was done.
   private Map<DiskAddress, DeleteOutcome> deleteFromAllImages(
-      String vm, Map<DiskAddress, Resolver.Found> disks, String snapshot) throws IOException {
+      String vm, Map<DiskAddress, ResolvedDisk> disks, String snapshot) throws IOException {
     Map<DiskAddress, DeleteOutcome> outcomes = new LinkedHashMap<>();
-    if (disks.values().stream().anyMatch(disk -> disk.site().virtual())) {
+    if (disks.values().stream().anyMatch(disk -> disk.poolDir().virtual())) {
       return outcomes;
     }
-    try (Runner runner = connector.writer(vm)) {
-      if (runner.vm().state() == VmState.OFF || !runner.vm().inside().deletesFromAll()) {
+    try (VmSession session = connector.writer(vm)) {
+      if (session.vm().state() == VmState.OFF || !session.vm().inside().deletesFromAll()) {
         return outcomes;
       }
       List<LiveDisk> live = new ArrayList<>();
       List<InternalSnapshot> snapshots = new ArrayList<>();
-      for (Map.Entry<DiskAddress, Resolver.Found> disk : disks.entrySet()) {
-        live.add(LiveDisk.of(context, runner, disk.getValue()));
+      for (Map.Entry<DiskAddress, ResolvedDisk> disk : disks.entrySet()) {
+        live.add(LiveDisk.of(context, session, disk.getValue()));
         snapshots.add(snapshotDeletes.internal(disk.getValue(), disk.getKey().at(snapshot)));
       }
-      List<DeleteOutcome> deleted = deleteInside.delete(runner, live, snapshots);
+      List<DeleteOutcome> deleted = deleteInside.delete(session, live, snapshots);
       for (LiveDisk disk : live) {
         new VmStates(context).sweep(disk.found().disk().family());
       }
@@ -145,7 +146,7 @@ public record VmDeletes(
   Map<DiskAddress, DeletePreview> preview(String vm) throws IOException {
     connector.catalog().requireListed(vm);
     Map<DiskAddress, DeletePreview> previews = new LinkedHashMap<>();
-    for (Resolver.Found disk : disksOfStoppedVm(connector.catalog().require(vm))) {
+    for (ResolvedDisk disk : disksOfStoppedVm(connector.catalog().require(vm))) {
       DiskAddress address = DiskAddress.parse(disk.address());
       previews.put(address, preview(address));
     }
@@ -172,8 +173,8 @@ public record VmDeletes(
     RegisteredVm entry = connector.catalog().require(vm);
     disks.settle(vm);
     disks.recordedDisks(entry).forEach(this::recover);
-    List<Resolver.Found> own = disksOfStoppedVm(entry);
-    for (Resolver.Found disk : own) {
+    List<ResolvedDisk> own = disksOfStoppedVm(entry);
+    for (ResolvedDisk disk : own) {
       requireUnused(vm, disk);
       requireNotShared(vm, disk);
       diskOperations.requireDeletableWithVm(disk);
@@ -185,7 +186,7 @@ public record VmDeletes(
     }
     protection.end(vm, own);
     Map<DiskAddress, DeleteOutcome> outcomes = new LinkedHashMap<>();
-    for (Resolver.Found disk : own) {
+    for (ResolvedDisk disk : own) {
       DiskAddress address = DiskAddress.parse(disk.address());
       outcomes.put(address, diskOperations.delete(address, true, spec.grace()));
     }
@@ -203,7 +204,7 @@ public record VmDeletes(
 
   /// Completes an interrupted delete of the disk, whose files the VM's definition may no longer
   /// find.
-  private void recover(Resolver.Found found) {
+  private void recover(ResolvedDisk found) {
     DiskRow disk = found.disk();
     if (context.read(tx -> tx.intents(disk.pool(), disk.family())).isEmpty()) {
       return;
@@ -220,8 +221,8 @@ public record VmDeletes(
 
   /// @param now false to only check that it is possible
   private void undefine(String vm, boolean now) throws IOException {
-    try (Runner runner = connector.hypervisor(vm)) {
-      StoredVm stored = runner.vm().stored();
+    try (VmSession session = connector.hypervisor(vm)) {
+      StoredVm stored = session.vm().stored();
       if (stored == null) {
         throw noDefinition(vm);
       }
@@ -243,19 +244,19 @@ public record VmDeletes(
   }
 
   /// Returns the writable pool disks of a VM. Refuses a VM that is running or has a managed save.
-  private List<Resolver.Found> disksOfStoppedVm(RegisteredVm entry) throws IOException {
-    List<Resolver.Found> own = new ArrayList<>();
-    try (Runner runner = connector.hypervisor(entry.name())) {
-      if (runner.vm().state() != VmState.OFF) {
+  private List<ResolvedDisk> disksOfStoppedVm(RegisteredVm entry) throws IOException {
+    List<ResolvedDisk> own = new ArrayList<>();
+    try (VmSession session = connector.hypervisor(entry.name())) {
+      if (session.vm().state() != VmState.OFF) {
         throw new RefusedException(
             ProblemCode.VM_RUNS, "VM '" + entry.name() + "' is running", "Shut it down first.");
       }
-      ManagedSave saved = runner.vm().managedSave();
+      ManagedSave saved = session.vm().managedSave();
       if (saved != null) {
         throw Machine.savedRefusal(entry.name(), saved, "the contents of its disks");
       }
-      for (VmDisk disk : servedFiles.withLocal(runner.vm())) {
-        Resolver.Found found = disk.writable() ? disks.disk(disk) : null;
+      for (VmDisk disk : servedFiles.withLocal(session.vm())) {
+        ResolvedDisk found = disk.writable() ? disks.disk(disk) : null;
         if (found != null) {
           own.add(found);
           continue;
@@ -275,7 +276,7 @@ public record VmDeletes(
   }
 
   /// A clone that an earlier version defined may have a disk of its original.
-  private void requireNotShared(String vm, Resolver.Found disk) throws IOException {
+  private void requireNotShared(String vm, ResolvedDisk disk) throws IOException {
     VmCatalog catalog = connector.catalog();
     for (RegisteredVm other : catalog.all()) {
       if (!other.name().equals(vm) && catalog.had(other, disk.disk().id()) && has(other, disk)) {
@@ -287,10 +288,10 @@ public record VmDeletes(
     }
   }
 
-  private boolean has(RegisteredVm vm, Resolver.Found disk) throws IOException {
-    try (Runner runner = connector.hypervisor(vm.name())) {
-      for (VmDisk each : servedFiles.withLocal(runner.vm())) {
-        Resolver.Found found = disks.disk(each);
+  private boolean has(RegisteredVm vm, ResolvedDisk disk) throws IOException {
+    try (VmSession session = connector.hypervisor(vm.name())) {
+      for (VmDisk each : servedFiles.withLocal(session.vm())) {
+        ResolvedDisk found = disks.disk(each);
         if (found != null && found.disk().id().equals(disk.disk().id())) {
           return true;
         }
@@ -302,8 +303,8 @@ public record VmDeletes(
     }
   }
 
-  private void requireUnused(String vm, Resolver.Found disk) throws IOException {
-    Path file = disk.site().file(Layers.active(context, disk.disk()));
+  private void requireUnused(String vm, ResolvedDisk disk) throws IOException {
+    Path file = disk.poolDir().file(Layers.active(context, disk.disk()));
     if (Files.exists(file) && ImageUse.of(file).read()) {
       throw new BusyException(
           ProblemCode.BUSY,

@@ -3,9 +3,9 @@ package io.varve.engine.internal.vm;
 
 import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
-import io.varve.engine.internal.machine.Runner;
 import io.varve.engine.internal.machine.VmConnector;
 import io.varve.engine.internal.machine.VmFirmware;
+import io.varve.engine.internal.machine.VmSession;
 import io.varve.engine.internal.state.ReturnFiles;
 import io.varve.engine.internal.state.SavedVmState;
 import io.varve.engine.vm.FirmwareStore.Kind;
@@ -114,8 +114,8 @@ public final class VmFileRestore {
   /// The paths of the VM's files, including those that it has lost, or the recorded ones if it has
   /// no stored definition. A recorded path whose folder is gone is of no use to the VM.
   List<VmFile> places(String vm, SavedVmState state) throws IOException {
-    try (Runner runner = connector.hypervisor(vm)) {
-      return VmFirmware.of(connector.catalog(), vm, runner.vm()).placesFor(state.files());
+    try (VmSession session = connector.hypervisor(vm)) {
+      return VmFirmware.of(connector.catalog(), vm, session.vm()).placesFor(state.files());
     } catch (VmGoneException _) {
       List<VmFile> destinations = new ArrayList<>();
       for (VmFile saved : state.files()) {

@@ -6,11 +6,11 @@ import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.internal.machine.HostView;
 import io.varve.engine.internal.machine.LayerLimits;
 import io.varve.engine.internal.machine.RegisteredVm;
-import io.varve.engine.internal.machine.Runner;
 import io.varve.engine.internal.machine.VmConnector;
+import io.varve.engine.internal.machine.VmSession;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.tree.Layers;
-import io.varve.engine.internal.tree.Resolver;
+import io.varve.engine.internal.tree.ResolvedDisk;
 import io.varve.engine.model.VmLayerCount;
 import io.varve.engine.vm.VmDisk;
 import io.varve.engine.vm.VmException;
@@ -41,9 +41,9 @@ public record VmLayerCounts(Context context, VmConnector connector) {
   private List<VmLayerCount> of(RegisteredVm vm) throws IOException {
     HostView.Observation seen = connector.view().of(vm);
     List<VmLayerCount> counts = new ArrayList<>();
-    for (Map.Entry<VmDisk, Resolver.Found> each : seen.disks().entrySet()) {
-      Resolver.Found found = each.getValue();
-      if (found.site().virtual()) {
+    for (Map.Entry<VmDisk, ResolvedDisk> each : seen.disks().entrySet()) {
+      ResolvedDisk found = each.getValue();
+      if (found.poolDir().virtual()) {
         LayerRow active = Layers.active(context, found.disk());
         int depth = context.read(tx -> Layers.chain(tx, active)).size();
         int counted = Math.max(depth, seen.description().countedLayers(each.getKey()));
@@ -59,7 +59,7 @@ public record VmLayerCounts(Context context, VmConnector connector) {
     if (seen.safeLayers() == seen.mostLayers()) {
       return seen.safeLayers();
     }
-    try (Runner guest = connector.hypervisor(vm)) {
+    try (VmSession guest = connector.hypervisor(vm)) {
       return new LayerLimits(context.config()).of(guest.vm());
     }
   }

@@ -12,9 +12,9 @@ import io.varve.engine.internal.job.OperationRunner;
 import io.varve.engine.internal.machine.LiveDisk;
 import io.varve.engine.internal.machine.Machine;
 import io.varve.engine.internal.machine.MachineDisk;
-import io.varve.engine.internal.machine.Runner;
 import io.varve.engine.internal.machine.VmConnector;
 import io.varve.engine.internal.machine.VmDisks;
+import io.varve.engine.internal.machine.VmSession;
 import io.varve.engine.internal.merge.Reaper;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.LayerFiles;
@@ -27,6 +27,7 @@ import io.varve.engine.internal.state.StateRecord;
 import io.varve.engine.internal.tree.FileFacts;
 import io.varve.engine.internal.tree.FreeNames;
 import io.varve.engine.internal.tree.Layers;
+import io.varve.engine.internal.tree.ResolvedDisk;
 import io.varve.engine.internal.tree.Resolver;
 import io.varve.engine.model.Consistency;
 import io.varve.engine.model.VmRevertSpec;
@@ -96,14 +97,14 @@ public final class VmRevert {
   /// @return warnings about what was not reverted or saved
   List<String> revert(
       String vm,
-      List<Resolver.Found> disks,
+      List<ResolvedDisk> disks,
       String snapshot,
       VmRevertSpec spec,
       boolean runs,
       Consistency atRest)
       throws IOException {
     List<LayerRow> targets = new ArrayList<>();
-    for (Resolver.Found disk : disks) {
+    for (ResolvedDisk disk : disks) {
       SnapshotRow row =
           resolver.storageSnapshot(disk.disk(), DiskAddress.parse(disk.address()).at(snapshot));
       targets.add(context.read(tx -> Layers.require(tx, row.layer())));
@@ -116,17 +117,17 @@ public final class VmRevert {
     String keepAs = spec.keepAs() == null ? preRevertName : spec.keepAs();
     List<String> warnings = new ArrayList<>();
     if (runs) {
-      try (Runner runner = connector.writer(vm)) {
-        VmFileRestore.requireSame(runner.vm(), vm, snapshot, state);
+      try (VmSession session = connector.writer(vm)) {
+        VmFileRestore.requireSame(session.vm(), vm, snapshot, state);
         List<LiveDisk> live = new ArrayList<>();
-        for (Resolver.Found disk : disks) {
-          live.add(LiveDisk.of(context, runner, disk));
+        for (ResolvedDisk disk : disks) {
+          live.add(LiveDisk.of(context, session, disk));
         }
         VmStateCapture.Draft kept =
             keepAs == null
                 ? null
-                : stateCapture.ofRunning(runner, disks, keepAs, Consistency.CRASH);
-        revertLive.revert(runner, live, targets, keepAs, kept);
+                : stateCapture.ofRunning(session, disks, keepAs, Consistency.CRASH);
+        revertLive.revert(session, live, targets, keepAs, kept);
         if (kept != null) {
           warnings.addAll(kept.troubles());
         }
@@ -146,14 +147,14 @@ public final class VmRevert {
       revert.revertAll(disks, targets, keepAs, files);
     }
     preRevertSnapshots.endUnder(preRevertName, disks);
-    for (Resolver.Found disk : disks) {
-      reaper.collect(disk.site(), disk.disk().family(), false);
+    for (ResolvedDisk disk : disks) {
+      reaper.collect(disk.poolDir(), disk.disk().family(), false);
     }
     return warnings;
   }
 
   /// Refuses a reset if the VM's state files have changed since the snapshot.
-  void requireSameFiles(String vm, List<Resolver.Found> disks, String snapshot) throws IOException {
+  void requireSameFiles(String vm, List<ResolvedDisk> disks, String snapshot) throws IOException {
     SavedVmState state = snapshots.state(disks, snapshot).orElse(null);
     if (state != null && !state.files().isEmpty()) {
       VmFileRestore.requireSame(fileRestore.places(vm, state), vm, snapshot, state);
@@ -162,8 +163,7 @@ public final class VmRevert {
 
   /// Refuses if the snapshot's state files are damaged or this user cannot put them in place, and
   /// returns a warning for each that has no place. The VM may be running.
-  List<String> checkFiles(String vm, List<Resolver.Found> disks, String snapshot)
-      throws IOException {
+  List<String> checkFiles(String vm, List<ResolvedDisk> disks, String snapshot) throws IOException {
     SavedVmState state = snapshots.state(disks, snapshot).orElse(null);
     if (state == null) {
       return List.of();
@@ -189,10 +189,10 @@ public final class VmRevert {
           "To revert it to a snapshot, see 'varve vm revert --help'.");
     }
     machine.requireForMemory("Start the VM normally: the guest boots from the snapshot.");
-    for (Resolver.Found disk : machine.found()) {
+    for (ResolvedDisk disk : machine.found()) {
       UUID snapshot = Layers.active(context, disk.disk()).parent();
       if (snapshot != null) {
-        new OutsideChanges(context, disk.site()).requireResumable(snapshot);
+        new OutsideChanges(context, disk.poolDir()).requireResumable(snapshot);
       }
     }
     // The server needs the locks to open the disks for a new QEMU.
@@ -217,7 +217,7 @@ public final class VmRevert {
   /// A resumed guest continues at the time of its snapshot. Warns if its agent cannot correct that.
   void setClock(String vm) throws IOException {
     String reason = "the VM is paused";
-    try (Runner guest = connector.hypervisor(vm)) {
+    try (VmSession guest = connector.hypervisor(vm)) {
       if (guest.vm().state() == VmState.RUNNING) {
         guest.vm().setClock(context.config().clock());
         return;
@@ -235,8 +235,8 @@ public final class VmRevert {
   }
 
   private boolean startsServed(String vm) throws IOException {
-    try (Runner runner = connector.hypervisor(vm)) {
-      return runner.vm().state() == VmState.OFF && !runner.vm().served().isEmpty();
+    try (VmSession session = connector.hypervisor(vm)) {
+      return session.vm().state() == VmState.OFF && !session.vm().served().isEmpty();
     } catch (VmGoneException _) {
       // The error is reported when the memory is loaded.
       return false;
@@ -244,12 +244,11 @@ public final class VmRevert {
   }
 
   /// The state of the snapshot that all disks equal.
-  private SavedVmState currentState(Machine machine, List<Resolver.Found> disks)
-      throws IOException {
+  private SavedVmState currentState(Machine machine, List<ResolvedDisk> disks) throws IOException {
     String vm = machine.name();
     String snapshot = null;
     VmSnapshots.Coverage coverage = null;
-    for (Resolver.Found disk : disks) {
+    for (ResolvedDisk disk : disks) {
       String own = unchangedSince(disk);
       if (snapshot == null && own != null) {
         snapshot = own;
@@ -264,7 +263,7 @@ public final class VmRevert {
               .formatted(vm, snapshot),
           "Give the VM the disks that it had then, or start it normally.");
     }
-    for (Resolver.Found disk : disks) {
+    for (ResolvedDisk disk : disks) {
       if (snapshot == null || !snapshot.equals(unchangedSince(disk))) {
         throw new RefusedException(
             ProblemCode.VM_REFUSED,
@@ -327,8 +326,8 @@ public final class VmRevert {
   }
 
   private void load(String vm, SavedMemory memory) throws IOException {
-    try (Runner runner = connector.hypervisor(vm)) {
-      runner.vm().goOn(memory);
+    try (VmSession session = connector.hypervisor(vm)) {
+      session.vm().loadMemory(memory);
     } catch (VmGoneException e) {
       throw new RefusedException(
           ProblemCode.VM_REFUSED,
@@ -339,15 +338,15 @@ public final class VmRevert {
   }
 
   /// The snapshot that backs a disk; null if the disk has changed since.
-  @Nullable String unchangedSince(Resolver.Found disk) throws IOException {
+  @Nullable String unchangedSince(ResolvedDisk disk) throws IOException {
     LayerRow active = Layers.active(context, disk.disk());
     UUID parent = active.parent();
     if (parent == null) {
       return null;
     }
     LayerRow frozen = context.read(tx -> Layers.require(tx, parent));
-    try (Qcow2Layer layer = LayerFiles.openToLook(disk.site().file(active));
-        Qcow2Layer snapshot = LayerFiles.openToLook(disk.site().file(frozen))) {
+    try (Qcow2Layer layer = LayerFiles.openToInspect(disk.poolDir().file(active));
+        Qcow2Layer snapshot = LayerFiles.openToInspect(disk.poolDir().file(frozen))) {
       if (layer.size() != snapshot.size() || FileFacts.holdsAnything(layer)) {
         return null;
       }

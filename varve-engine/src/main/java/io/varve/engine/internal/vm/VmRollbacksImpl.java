@@ -5,14 +5,14 @@ import io.varve.engine.DiskAddress;
 import io.varve.engine.Names;
 import io.varve.engine.internal.job.OperationRunner;
 import io.varve.engine.internal.machine.Machine;
-import io.varve.engine.internal.machine.Runner;
 import io.varve.engine.internal.machine.VmConnector;
 import io.varve.engine.internal.machine.VmDisks;
+import io.varve.engine.internal.machine.VmSession;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.EngineCall;
 import io.varve.engine.internal.pool.Problems;
 import io.varve.engine.internal.state.SavedVmState;
-import io.varve.engine.internal.tree.Resolver;
+import io.varve.engine.internal.tree.ResolvedDisk;
 import io.varve.engine.internal.vm.RevertPlan.Step;
 import io.varve.engine.internal.vm.VmSnapshots.Coverage;
 import io.varve.engine.model.Consistency;
@@ -122,12 +122,12 @@ public record VmRollbacksImpl(
     if (!machine.defined()) {
       return false;
     }
-    try (Runner guest = connector.hypervisor(connector.catalog().require(machine.name()))) {
+    try (VmSession guest = connector.hypervisor(connector.catalog().require(machine.name()))) {
       return !guest.vm().firmware().isEmpty();
     }
   }
 
-  private boolean names(String definition, Resolver.Found disk) {
+  private boolean names(String definition, ResolvedDisk disk) {
     return context.read(tx -> tx.layersOfFamily(disk.disk().family())).stream()
         .anyMatch(
             layer -> layer.disk().equals(disk.disk().id()) && definition.contains(layer.file()));
@@ -183,7 +183,7 @@ public record VmRollbacksImpl(
       throws IOException {
     String vm = machine.name();
     if (plan.steps().contains(Step.SERVER_RESET)) {
-      try (Runner server = connector.writer(vm)) {
+      try (VmSession server = connector.writer(vm)) {
         if (server.vm().revert(vm, snapshot, spec.keepAs())) {
           return List.of();
         }
@@ -212,7 +212,7 @@ public record VmRollbacksImpl(
 
   private List<String> revertLocked(
       String vm,
-      List<Resolver.Found> found,
+      List<ResolvedDisk> found,
       String snapshot,
       VmRevertSpec spec,
       boolean runs,

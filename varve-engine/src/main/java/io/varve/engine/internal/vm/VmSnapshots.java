@@ -9,11 +9,12 @@ import io.varve.engine.catalog.DiskRow;
 import io.varve.engine.catalog.PoolRow;
 import io.varve.engine.catalog.SnapshotRow;
 import io.varve.engine.internal.pool.Context;
-import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.space.SnapshotViews;
 import io.varve.engine.internal.state.SavedVmState;
 import io.varve.engine.internal.state.StateRecord;
 import io.varve.engine.internal.state.VmStates;
+import io.varve.engine.internal.tree.ResolvedDisk;
 import io.varve.engine.internal.tree.Resolver;
 import io.varve.engine.model.Consistency;
 import io.varve.engine.model.SnapshotView;
@@ -58,7 +59,7 @@ public final class VmSnapshots {
   /// not cover some current disks, and VM snapshots that were deleted from some of their disks.
   ///
   /// @param byMember the result of [#byMember], which can be reused for all VMs of a list
-  List<VmSnapshotView> of(List<Resolver.Found> disks, Map<UUID, SavedVmState> byMember)
+  List<VmSnapshotView> of(List<ResolvedDisk> disks, Map<UUID, SavedVmState> byMember)
       throws IOException {
     if (disks.isEmpty()) {
       return List.of();
@@ -78,7 +79,7 @@ public final class VmSnapshots {
         views.add(
             view(state, named.name, null, memoryInside(coverage.disks, named.name))
                 .withDisks(
-                    coverage.excluded.stream().map(Resolver.Found::address).toList(),
+                    coverage.excluded.stream().map(ResolvedDisk::address).toList(),
                     coverage.detached));
       }
     }
@@ -103,12 +104,12 @@ public final class VmSnapshots {
   /// @param detached disks that are part of it, and that the VM no longer has
   record Coverage(
       @Nullable SavedVmState state,
-      List<Resolver.Found> disks,
-      List<Resolver.Found> excluded,
+      List<ResolvedDisk> disks,
+      List<ResolvedDisk> excluded,
       List<String> detached) {}
 
   /// @throws NotFoundException if the VM has no such snapshot
-  Coverage coverage(String vm, List<Resolver.Found> disks, String name) throws IOException {
+  Coverage coverage(String vm, List<ResolvedDisk> disks, String name) throws IOException {
     List<Map<String, Named>> own = named(disks);
     Coverage coverage = coverage(disks, own, byMember(), name);
     if (coverage != null) {
@@ -132,7 +133,7 @@ public final class VmSnapshots {
 
   /// Null if some disks lack the snapshot, and no record shows that it was taken without them.
   private @Nullable Coverage coverage(
-      List<Resolver.Found> disks,
+      List<ResolvedDisk> disks,
       List<Map<String, Named>> own,
       Map<UUID, SavedVmState> byMember,
       String name)
@@ -155,8 +156,8 @@ public final class VmSnapshots {
     if (state == null || !matches || (!everywhere && !state.isOfWholeVm())) {
       return everywhere ? new Coverage(null, disks, List.of(), List.of()) : null;
     }
-    List<Resolver.Found> with = new ArrayList<>();
-    List<Resolver.Found> without = new ArrayList<>();
+    List<ResolvedDisk> with = new ArrayList<>();
+    List<ResolvedDisk> without = new ArrayList<>();
     for (int i = 0; i < disks.size(); i++) {
       (own.get(i).containsKey(name) ? with : without).add(disks.get(i));
     }
@@ -172,19 +173,19 @@ public final class VmSnapshots {
     return byMember;
   }
 
-  private List<Map<String, Named>> named(List<Resolver.Found> disks) throws IOException {
+  private List<Map<String, Named>> named(List<ResolvedDisk> disks) throws IOException {
     List<Map<String, Named>> own = new ArrayList<>();
-    for (Resolver.Found disk : disks) {
+    for (ResolvedDisk disk : disks) {
       own.add(named(disk));
     }
     return own;
   }
 
   /// A snapshot's place in the tree is decided by the disks that are part of it.
-  private List<VmSnapshotView> inTree(List<Resolver.Found> disks, List<VmSnapshotView> views)
+  private List<VmSnapshotView> inTree(List<ResolvedDisk> disks, List<VmSnapshotView> views)
       throws IOException {
     Map<String, StateLine> lines = new LinkedHashMap<>();
-    for (Resolver.Found disk : disks) {
+    for (ResolvedDisk disk : disks) {
       lines.put(disk.address(), StateLine.of(context, snapshotViews, disk));
     }
     Map<String, List<String>> excluded = new HashMap<>();
@@ -198,17 +199,17 @@ public final class VmSnapshots {
   }
 
   /// True if this disk has a snapshot of that name.
-  boolean has(Resolver.Found disk, String name) throws IOException {
+  boolean has(ResolvedDisk disk, String name) throws IOException {
     return named(disk).containsKey(name);
   }
 
-  Set<String> names(Resolver.Found disk) throws IOException {
+  Set<String> names(ResolvedDisk disk) throws IOException {
     return named(disk).keySet();
   }
 
-  private Map<String, Named> named(Resolver.Found disk) throws IOException {
+  private Map<String, Named> named(ResolvedDisk disk) throws IOException {
     Map<String, Named> named = new LinkedHashMap<>();
-    if (disk.site().virtual()) {
+    if (disk.poolDir().virtual()) {
       for (SnapshotRow row : context.read(tx -> tx.snapshots(disk.disk().id()))) {
         named.put(row.name(), new Named(row.id(), row.name(), row.createdMillis()));
       }
@@ -256,13 +257,13 @@ public final class VmSnapshots {
     DiskRow disk = context.read(tx -> tx.disk(member.disk())).orElse(null);
     PoolRow pool = disk == null ? null : context.read(tx -> tx.pool(disk.pool())).orElse(null);
     if (disk != null && pool != null) {
-      return new Resolver.Found(new PoolSite(pool), disk).address();
+      return new ResolvedDisk(new PoolDirectory(pool), disk).address();
     }
     return member.device().isEmpty() ? "a disk that was deleted" : member.device();
   }
 
-  private long memoryInside(List<Resolver.Found> disks, String name) throws IOException {
-    if (disks.stream().anyMatch(disk -> disk.site().virtual())) {
+  private long memoryInside(List<ResolvedDisk> disks, String name) throws IOException {
+    if (disks.stream().anyMatch(disk -> disk.poolDir().virtual())) {
       return 0;
     }
     try {
@@ -273,7 +274,7 @@ public final class VmSnapshots {
     }
   }
 
-  private VmSnapshotView plain(List<Resolver.Found> disks, Named named) throws IOException {
+  private VmSnapshotView plain(List<ResolvedDisk> disks, Named named) throws IOException {
     Instant created = Instant.ofEpochMilli(named.when);
     long memory = memoryInside(disks, named.name);
     Consistency reached = memory > 0 ? Consistency.MEMORY : null;
@@ -307,7 +308,7 @@ public final class VmSnapshots {
   }
 
   /// The saved VM state of a snapshot, which need not cover all these disks; empty if it has none.
-  Optional<SavedVmState> state(List<Resolver.Found> disks, String name) throws IOException {
+  Optional<SavedVmState> state(List<ResolvedDisk> disks, String name) throws IOException {
     return Optional.ofNullable(coverage(disks, named(disks), byMember(), name))
         .map(Coverage::state);
   }
@@ -321,12 +322,12 @@ public final class VmSnapshots {
       return Optional.empty();
     }
     StateRecord record = state.get().record();
-    List<Resolver.Found> disks = new ArrayList<>();
+    List<ResolvedDisk> disks = new ArrayList<>();
     for (StateRecord.Member member : record.disks()) {
       DiskRow disk = context.read(tx -> tx.disk(member.disk())).orElse(null);
       PoolRow pool = disk == null ? null : context.read(tx -> tx.pool(disk.pool())).orElse(null);
       if (disk != null && pool != null) {
-        disks.add(new Resolver.Found(new PoolSite(pool), disk));
+        disks.add(new ResolvedDisk(new PoolDirectory(pool), disk));
       }
     }
     return Optional.of(view(state.get(), record.name(), null, memoryInside(disks, record.name())));

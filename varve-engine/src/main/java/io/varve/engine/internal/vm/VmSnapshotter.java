@@ -13,13 +13,13 @@ import io.varve.engine.internal.lifecycle.PendingRemark;
 import io.varve.engine.internal.machine.LiveDisk;
 import io.varve.engine.internal.machine.Machine;
 import io.varve.engine.internal.machine.MachineDisk;
-import io.varve.engine.internal.machine.Runner;
 import io.varve.engine.internal.machine.VmConnector;
 import io.varve.engine.internal.machine.VmDisks;
+import io.varve.engine.internal.machine.VmSession;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.EngineCall;
 import io.varve.engine.internal.pool.FreeSpaceGuard;
-import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.pool.Problems;
 import io.varve.engine.internal.snapshot.storage.TakeLiveSnapshot;
 import io.varve.engine.internal.snapshot.storage.TakeSnapshot;
@@ -28,6 +28,7 @@ import io.varve.engine.internal.state.VmStateWriter;
 import io.varve.engine.internal.tree.FreeNames;
 import io.varve.engine.internal.tree.Policy;
 /// Takes an atomic snapshot of the disks of a VM, with its definition and firmware state.
+import io.varve.engine.internal.tree.ResolvedDisk;
 import io.varve.engine.internal.tree.Resolver;
 import io.varve.engine.model.Consistency;
 import io.varve.engine.model.ExcludedDisk;
@@ -67,7 +68,7 @@ public record VmSnapshotter(
       PendingRemark remark) {
     Names.check("snapshot", snapshot);
     return Problems.guard(() ->
-        EngineCall.asOneLook(() -> {
+        EngineCall.withCachedRows(() -> {
           Machine machine = disks.of(name);
           VmSnapshotOutcome outcome =
               new FirmwareGuard(context, connector, name)
@@ -80,10 +81,10 @@ public record VmSnapshotter(
   }
 
   private void watchLayers(Machine machine, String snapshot) throws IOException {
-    for (Resolver.Found disk : machine.found()) {
+    for (ResolvedDisk disk : machine.found()) {
       SnapshotRow row = context.read(tx -> tx.snapshot(disk.disk().id(), snapshot)).orElse(null);
-      if (row != null && disk.site().virtual()) {
-        new OutsideChanges(context, disk.site()).watch(row.layer());
+      if (row != null && disk.poolDir().virtual()) {
+        new OutsideChanges(context, disk.poolDir()).watch(row.layer());
       }
     }
   }
@@ -130,20 +131,21 @@ public record VmSnapshotter(
         found -> {
           disks.requireUnchanged(machine);
           boolean external = ComputeVmSnapshots.isFor(name, found);
-          for (Resolver.Found disk : found) {
+          for (ResolvedDisk disk : found) {
             new FreeNames(context).require(disk, snapshot);
           }
           if (!spec.force()) {
             new NextStartGuard(context, connector).requireForSnapshot(found, remark.isUnattended());
           }
-          List<PoolSite> sites = found.stream().map(Resolver.Found::site).distinct().toList();
-          sites.forEach(site -> FreeSpaceGuard.requireForLayer(context, site));
+          List<PoolDirectory> poolDirs =
+              found.stream().map(ResolvedDisk::poolDir).distinct().toList();
+          poolDirs.forEach(poolDir -> FreeSpaceGuard.requireForLayer(context, poolDir));
           if (external) {
             SwitchOutcome outcome =
                 computeSnapshots.take(name, found, snapshot, spec, machine, remark);
             return outcome(name, found, snapshot, machine, outcome);
           }
-          sites.forEach(site -> Policy.require(context, site, Verb.STORAGE_SNAPSHOT));
+          poolDirs.forEach(poolDir -> Policy.require(context, poolDir, Verb.STORAGE_SNAPSHOT));
           SwitchOutcome outcome =
               machine.runs()
                   ? takeRunning(machine, found, snapshot, spec, remark)
@@ -155,24 +157,24 @@ public record VmSnapshotter(
   /// Groups the disks by writer. A VM's address leads to the server only if that writes them all.
   private SwitchOutcome takeRunning(
       Machine machine,
-      List<Resolver.Found> found,
+      List<ResolvedDisk> found,
       String snapshot,
       VmSnapshotSpec spec,
       PendingRemark remark)
       throws IOException {
-    List<Resolver.Found> served = machine.writtenBy(MachineDisk.Writer.SERVER, found);
+    List<ResolvedDisk> served = machine.writtenBy(MachineDisk.Writer.SERVER, found);
     String name = machine.name();
     if (served.isEmpty() || !connector.catalog().require(name).hasHypervisor()) {
-      try (Runner writer = connector.writer(name)) {
+      try (VmSession writer = connector.writer(name)) {
         connector.catalog().paths().recordFiles(name, writer.vm().files());
         return takeLive.take(writer, live(machine, writer, found), snapshot, spec, true, remark);
       }
     }
-    try (Runner server =
+    try (VmSession server =
             machine.isServed()
                 ? connector.writer(name)
                 : connector.serverOf(name, served.getFirst());
-        Runner guest = connector.hypervisor(name)) {
+        VmSession guest = connector.hypervisor(name)) {
       connector.catalog().paths().recordFiles(name, guest.vm().files());
       List<LiveDisk> files =
           live(machine, guest, machine.writtenBy(MachineDisk.Writer.HYPERVISOR, found));
@@ -181,10 +183,10 @@ public record VmSnapshotter(
     }
   }
 
-  private List<LiveDisk> live(Machine machine, Runner writer, List<Resolver.Found> found)
+  private List<LiveDisk> live(Machine machine, VmSession writer, List<ResolvedDisk> found)
       throws IOException {
     List<LiveDisk> live = new ArrayList<>();
-    for (Resolver.Found disk : found) {
+    for (ResolvedDisk disk : found) {
       String device = machine.disk(disk).orElseThrow().device();
       live.add(new LiveDisk(disk, LiveDisk.of(context, writer, disk).open(), device));
     }
@@ -193,7 +195,7 @@ public record VmSnapshotter(
 
   private SwitchOutcome takeOffline(
       String name,
-      List<Resolver.Found> found,
+      List<ResolvedDisk> found,
       String snapshot,
       Consistency reached,
       PendingRemark remark)
@@ -205,12 +207,12 @@ public record VmSnapshotter(
 
   private VmSnapshotOutcome outcome(
       String name,
-      List<Resolver.Found> found,
+      List<ResolvedDisk> found,
       String snapshot,
       Machine machine,
       SwitchOutcome outcome)
       throws IOException {
-    List<Resolver.Found> now =
+    List<ResolvedDisk> now =
         found.stream()
             .map(disk -> resolver.again(disk.disk().id(), DiskAddress.parse(disk.address())))
             .toList();

@@ -2,18 +2,18 @@
 package io.varve.engine.internal.vm;
 
 import io.varve.engine.internal.journal.Args;
-import io.varve.engine.internal.machine.Runner;
 import io.varve.engine.internal.machine.ServedFiles;
 import io.varve.engine.internal.machine.VmConnector;
 import io.varve.engine.internal.machine.VmFirmware;
+import io.varve.engine.internal.machine.VmSession;
 import io.varve.engine.internal.pool.Context;
-import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.state.StateFolder;
 import io.varve.engine.internal.state.StateRecord;
 import io.varve.engine.internal.state.StateSource;
 import io.varve.engine.internal.state.VmStateWriter;
 import io.varve.engine.internal.tree.Layers;
-import io.varve.engine.internal.tree.Resolver;
+import io.varve.engine.internal.tree.ResolvedDisk;
 import io.varve.engine.model.Consistency;
 import io.varve.engine.vm.RunningVm;
 import io.varve.engine.vm.VmDisk;
@@ -33,24 +33,24 @@ import org.jspecify.annotations.Nullable;
 public record VmStateCapture(Context context, VmConnector connector, ServedFiles servedFiles) {
 
   /// The state of a VM that is off.
-  Draft ofOff(String vm, List<Resolver.Found> disks, String snapshot, Consistency reached) {
+  Draft ofOff(String vm, List<ResolvedDisk> disks, String snapshot, Consistency reached) {
     return new Draft(vm, disks, snapshot, null, reached);
   }
 
-  Draft ofRunning(Runner runner, List<Resolver.Found> disks, String snapshot, Consistency asked) {
-    return new Draft(runner.name(), disks, snapshot, runner.vm(), asked);
+  Draft ofRunning(VmSession session, List<ResolvedDisk> disks, String snapshot, Consistency asked) {
+    return new Draft(session.name(), disks, snapshot, session.vm(), asked);
   }
 
   /// Null for a VM that is off and has no stored definition.
-  private @Nullable Runner connectOrNull(String vm) throws IOException {
-    Runner runner = null;
+  private @Nullable VmSession connectOrNull(String vm) throws IOException {
+    VmSession session = null;
     try {
-      runner = connector.hypervisor(vm);
-      connector.catalog().paths().addFiles(vm, runner.vm().files());
-      return runner;
+      session = connector.hypervisor(vm);
+      connector.catalog().paths().addFiles(vm, session.vm().files());
+      return session;
     } catch (IOException | RuntimeException e) {
-      if (runner != null) {
-        runner.close();
+      if (session != null) {
+        session.close();
       }
       if (e instanceof VmGoneException) {
         return null;
@@ -62,7 +62,7 @@ public record VmStateCapture(Context context, VmConnector connector, ServedFiles
   /// A state that is saved during its snapshot. A failure does not stop the snapshot of the disks.
   final class Draft implements StateSource {
     private final String vm;
-    private final List<Resolver.Found> disks;
+    private final List<ResolvedDisk> disks;
     private final String name;
     private final @Nullable RunningVm running;
     private final Consistency asked;
@@ -71,7 +71,7 @@ public record VmStateCapture(Context context, VmConnector connector, ServedFiles
 
     private Draft(
         String vm,
-        List<Resolver.Found> disks,
+        List<ResolvedDisk> disks,
         String name,
         @Nullable RunningVm running,
         Consistency asked) {
@@ -84,7 +84,7 @@ public record VmStateCapture(Context context, VmConnector connector, ServedFiles
 
     @Override
     public void begin(UUID id, List<UUID> snapshots, long when) {
-      try (Runner off = running == null ? connectOrNull(vm) : null) {
+      try (VmSession off = running == null ? connectOrNull(vm) : null) {
         RunningVm known = off == null ? running : off.vm();
         StateRecord record = record(id, vm, name, when, asked, known, disks, snapshots);
         VmStateWriter begun = VmStateCapture.this.begin(record, disks, known);
@@ -125,13 +125,13 @@ public record VmStateCapture(Context context, VmConnector connector, ServedFiles
   void beforeRevert(
       UUID id,
       String vm,
-      List<Resolver.Found> disks,
+      List<ResolvedDisk> disks,
       List<Args> journalArgs,
       List<VmFile> files,
       Consistency atRest)
       throws IOException {
-    try (Runner runner = connectOrNull(vm)) {
-      RunningVm known = runner == null ? null : runner.vm();
+    try (VmSession session = connectOrNull(vm)) {
+      RunningVm known = session == null ? null : session.vm();
       Args first = journalArgs.getFirst();
       List<UUID> snapshots = journalArgs.stream().map(each -> each.id("snapshot")).toList();
       long when = first.number("when");
@@ -151,15 +151,15 @@ public record VmStateCapture(Context context, VmConnector connector, ServedFiles
       long when,
       Consistency asked,
       @Nullable RunningVm known,
-      List<Resolver.Found> disks,
+      List<ResolvedDisk> disks,
       List<UUID> snapshots)
       throws IOException {
     List<StateRecord.Member> members = new ArrayList<>();
     for (int i = 0; i < disks.size(); i++) {
-      Resolver.Found disk = disks.get(i);
+      ResolvedDisk disk = disks.get(i);
       members.add(
           new StateRecord.Member(
-              disk.site().row().id(), disk.disk().id(), snapshots.get(i), device(known, disk)));
+              disk.poolDir().row().id(), disk.disk().id(), snapshots.get(i), device(known, disk)));
     }
     String program = known == null ? null : known.program();
     return new StateRecord(id, vm, name, when, asked, null, program, members, List.of())
@@ -167,21 +167,20 @@ public record VmStateCapture(Context context, VmConnector connector, ServedFiles
   }
 
   private VmStateWriter begin(
-      StateRecord record, List<Resolver.Found> disks, @Nullable RunningVm known)
-      throws IOException {
-    Resolver.Found first = disks.getFirst();
+      StateRecord record, List<ResolvedDisk> disks, @Nullable RunningVm known) throws IOException {
+    ResolvedDisk first = disks.getFirst();
     return VmStateWriter.begin(
-        StateFolder.of(context, first.site()), record, known, true, file(first));
+        StateFolder.of(context, first.poolDir()), record, known, true, file(first));
   }
 
   /// The disk's active layer before the snapshot, which the definition names.
-  private Path file(Resolver.Found disk) {
-    return disk.site().virtual()
-        ? disk.site().file(PoolSite.fileName(disk.disk().activeLayer()))
-        : disk.site().file(Layers.active(context, disk.disk()));
+  private Path file(ResolvedDisk disk) {
+    return disk.poolDir().virtual()
+        ? disk.poolDir().file(PoolDirectory.fileName(disk.disk().activeLayer()))
+        : disk.poolDir().file(Layers.active(context, disk.disk()));
   }
 
-  private String device(@Nullable RunningVm known, Resolver.Found disk) throws IOException {
+  private String device(@Nullable RunningVm known, ResolvedDisk disk) throws IOException {
     if (known != null) {
       String served = servedFiles.devices(known).get(disk.disk().id());
       if (served != null) {

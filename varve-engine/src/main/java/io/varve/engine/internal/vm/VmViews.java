@@ -15,7 +15,7 @@ import io.varve.engine.internal.pool.EngineCall;
 import io.varve.engine.internal.pool.Problems;
 import io.varve.engine.internal.state.SavedVmState;
 import io.varve.engine.internal.tree.Layers;
-import io.varve.engine.internal.tree.Resolver;
+import io.varve.engine.internal.tree.ResolvedDisk;
 import io.varve.engine.model.VmDiskView;
 import io.varve.engine.model.VmStatus;
 import io.varve.engine.model.VmView;
@@ -128,12 +128,12 @@ public record VmViews(
   private VmView unreachable(
       RegisteredVm entry, VarveException problem, boolean gone, Map<UUID, SavedVmState> states)
       throws IOException {
-    List<Resolver.Found> last = disks.recordedDisks(entry);
+    List<ResolvedDisk> last = disks.recordedDisks(entry);
     List<VmDiskView> views = new ArrayList<>();
     VarveException unavailable = connector.catalog().unavailable(entry.name());
     boolean off = gone && !last.isEmpty() && unavailable == null;
-    for (Resolver.Found disk : last) {
-      Path file = disk.site().file(Layers.active(context, disk.disk()));
+    for (ResolvedDisk disk : last) {
+      Path file = disk.poolDir().file(Layers.active(context, disk.disk()));
       views.add(new VmDiskView("", file, disk.address()));
       off &= Files.exists(file) && !ImageUse.of(file).written();
     }

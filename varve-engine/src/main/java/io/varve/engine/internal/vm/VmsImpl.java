@@ -19,7 +19,7 @@ import io.varve.engine.internal.pool.EngineCall;
 import io.varve.engine.internal.pool.Problems;
 import io.varve.engine.internal.snapshot.DiskMoments;
 import io.varve.engine.internal.tree.OwnFiles;
-import io.varve.engine.internal.tree.Resolver;
+import io.varve.engine.internal.tree.ResolvedDisk;
 import io.varve.engine.model.DeleteOutcome;
 import io.varve.engine.model.DeletePreview;
 import io.varve.engine.model.SnapshotRemark;
@@ -102,7 +102,7 @@ public record VmsImpl(
         vm.excluded().stream()
             .anyMatch(each -> each.writable() && each.device().equals(disk.device()));
     boolean running = vm.status() == VmStatus.RUNNING || vm.status() == VmStatus.PAUSED;
-    Resolver.Found found =
+    ResolvedDisk found =
         running && written && disks.isLayer(disk.file())
             ? new OwnFiles(context).diskOfLayer(disk.file())
             : null;
@@ -117,7 +117,7 @@ public record VmsImpl(
   public void recover() {
     Problems.guard(() -> {
       disks.settleAll();
-      return EngineCall.asOneLook(() -> {
+      return EngineCall.withCachedRows(() -> {
         catalog().publisher().converge(null);
         return true;
       });
@@ -141,7 +141,7 @@ public record VmsImpl(
   public List<VmView> list() {
     return Problems.guard(() -> {
       disks.settle(null);
-      return EngineCall.asOneLook(() -> views.views(connector.catalog().listed()));
+      return EngineCall.withCachedRows(() -> views.views(connector.catalog().listed()));
     });
   }
 
@@ -229,7 +229,8 @@ public record VmsImpl(
 
   @Override
   public List<VmLayerCount> layerCounts() {
-    return Problems.guard(() -> EngineCall.asOneLook(new VmLayerCounts(context, connector)::all));
+    return Problems.guard(
+        () -> EngineCall.withCachedRows(new VmLayerCounts(context, connector)::all));
   }
 
   @Override
@@ -249,7 +250,7 @@ public record VmsImpl(
   public long standstillBytes(String name) {
     return Problems.guard(() -> {
       Machine machine = disks.look(name);
-      boolean external = machine.found().stream().noneMatch(disk -> disk.site().virtual());
+      boolean external = machine.found().stream().noneMatch(disk -> disk.poolDir().virtual());
       return external && machine.runs() ? snapshotter.computeSnapshots().memoryBytes(name) : 0;
     });
   }

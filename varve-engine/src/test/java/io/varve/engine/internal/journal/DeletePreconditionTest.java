@@ -12,7 +12,7 @@ import io.varve.engine.catalog.MemoryCatalog;
 import io.varve.engine.internal.metadata.MetadataLogs;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.JobWaitException;
-import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.model.DiskSpec;
 import io.varve.engine.model.PoolSpec;
 import io.varve.engine.model.SnapshotKindChoice;
@@ -42,7 +42,7 @@ class DeletePreconditionTest {
 
   private Varve varve;
   private Context context;
-  private PoolSite site;
+  private PoolDirectory poolDir;
   private LayerRow active;
   private LayerRow frozen;
 
@@ -55,7 +55,7 @@ class DeletePreconditionTest {
     varve.disks().create("p", "a", DiskSpec.of(1 << 20));
     varve.snapshots().create(DiskAddress.parse("a"), "s", SnapshotKindChoice.AUTO);
     context = MetadataLogs.context(config);
-    site = new PoolSite(context.read(tx -> tx.pool("p")).orElseThrow());
+    poolDir = new PoolDirectory(context.read(tx -> tx.pool("p")).orElseThrow());
     active =
         context.read(tx -> tx.layer(tx.disksNamed("a").getFirst().activeLayer())).orElseThrow();
     frozen = context.read(tx -> tx.layer(active.parent())).orElseThrow();
@@ -67,16 +67,16 @@ class DeletePreconditionTest {
   }
 
   private DeletePrecondition check(boolean late) {
-    return new DeletePrecondition(context, site, late);
+    return new DeletePrecondition(context, poolDir, late);
   }
 
   private void punch(LayerRow layer) throws IOException {
-    DeletePrecondition.requirePunchable(context, site, List.of(frozen, active), layer);
+    DeletePrecondition.requirePunchable(context, poolDir, List.of(frozen, active), layer);
   }
 
   private void damageHeader(LayerRow layer) throws IOException {
     try (FileStorage file =
-        FileStorage.open(site.file(layer), FileAccess.READ_WRITE, LockMode.NONE)) {
+        FileStorage.open(poolDir.file(layer), FileAccess.READ_WRITE, LockMode.NONE)) {
       file.write(CLUSTER_BITS_FIELD, ByteBuffer.allocate(Integer.BYTES));
     }
   }
@@ -88,12 +88,12 @@ class DeletePreconditionTest {
 
   @Test
   void aFileMustBeTheExpectedLayerInTheExpectedRole() throws IOException {
-    Path file = site.file(frozen);
+    Path file = poolDir.file(frozen);
 
     assertThat(check(true).mayDelete(file, frozen.id(), false)).isTrue();
     assertThat(check(true).mayDelete(file, frozen.id(), true)).isFalse();
     assertThat(check(true).mayDelete(file, active.id(), false)).isFalse();
-    assertThat(check(true).mayDelete(site.file(active), active.id(), true)).isTrue();
+    assertThat(check(true).mayDelete(poolDir.file(active), active.id(), true)).isTrue();
     assertThat(DeletePrecondition.isLayer(file, frozen.id())).isTrue();
     assertThat(DeletePrecondition.isLayer(file, active.id())).isFalse();
     punch(frozen);
@@ -107,10 +107,10 @@ class DeletePreconditionTest {
     assertThat(DeletePrecondition.isLayer(foreign, frozen.id())).isFalse();
 
     damageHeader(active);
-    assertThat(check(false).mayDelete(site.file(active), active.id(), true)).isTrue();
+    assertThat(check(false).mayDelete(poolDir.file(active), active.id(), true)).isTrue();
 
-    Files.delete(site.file(frozen));
-    assertThat(check(false).mayDelete(site.file(frozen), frozen.id(), false)).isTrue();
+    Files.delete(poolDir.file(frozen));
+    assertThat(check(false).mayDelete(poolDir.file(frozen), frozen.id(), false)).isTrue();
     assertNotPunched(frozen);
   }
 
@@ -120,7 +120,7 @@ class DeletePreconditionTest {
   void aDamagedLayerThatIsNotARegularFileMayNotBeDeleted() throws IOException {
     damageHeader(active);
     try (FileSystem zip = FileSystems.newFileSystem(root.resolve("zip"), Map.of("create", true))) {
-      Path device = Files.createDirectories(zip.getPath(site.file(active).toString()));
+      Path device = Files.createDirectories(zip.getPath(poolDir.file(active).toString()));
 
       assertThat(check(false).mayDelete(device, active.id(), true)).isFalse();
     }
@@ -128,16 +128,16 @@ class DeletePreconditionTest {
 
   @Test
   void aLayerThatAnUnlistedOverlayReadsIsNeitherPunchedNorDeletedLate() throws IOException {
-    Files.copy(site.file(active), site.file("unlisted.qcow2"));
+    Files.copy(poolDir.file(active), poolDir.file("unlisted.qcow2"));
 
     assertNotPunched(frozen);
-    assertThat(check(true).mayDelete(site.file(frozen), frozen.id(), false)).isFalse();
-    assertThat(check(false).isUsed(site.file(frozen), frozen.id())).isTrue();
+    assertThat(check(true).mayDelete(poolDir.file(frozen), frozen.id(), false)).isFalse();
+    assertThat(check(false).isUsed(poolDir.file(frozen), frozen.id())).isTrue();
   }
 
   @Test
   void aLayerWithAWriterIsInUse() throws IOException {
-    Path file = site.file(active);
+    Path file = poolDir.file(active);
     try (FileStorage _ = FileStorage.open(file, FileAccess.READ_WRITE, LockMode.WRITER)) {
       assertThat(check(false).isUsed(file, active.id())).isTrue();
     }

@@ -16,8 +16,8 @@ import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.EngineCall;
 import io.varve.engine.internal.pool.Fence;
 import io.varve.engine.internal.pool.LocalIntents;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.pool.PoolLocks;
-import io.varve.engine.internal.pool.PoolSite;
 import io.varve.engine.internal.pool.Problems;
 import io.varve.engine.model.PoolSpec;
 import io.varve.image.CorruptImageException;
@@ -82,7 +82,7 @@ class JournalTest {
     }
 
     @Override
-    public void recover(PoolSite pool, Intent intent, boolean crashed) throws IOException {
+    public void recover(PoolDirectory pool, Intent intent, boolean crashed) throws IOException {
       beforeRecovery.run();
       recovered.add(new Recovery(intent, crashed));
       context.write(tx -> tx.deleteIntent(intent.id()));
@@ -100,7 +100,7 @@ class JournalTest {
   private Fence.Action beforeRecovery = () -> {};
   private Varve varve;
   private Context context;
-  private PoolSite site;
+  private PoolDirectory poolDir;
   private Journal journal;
 
   @BeforeEach
@@ -110,7 +110,7 @@ class JournalTest {
     varve = Varve.open(config);
     varve.pools().create(PoolSpec.virtual("p", root.resolve("pool")));
     context = MetadataLogs.context(config);
-    site = new PoolSite(context.read(tx -> tx.pool("p")).orElseThrow());
+    poolDir = new PoolDirectory(context.read(tx -> tx.pool("p")).orElseThrow());
     journal = new Journal(context);
     journal.register(operation);
   }
@@ -121,7 +121,7 @@ class JournalTest {
   }
 
   private Journal.Part part(UUID disk, Args args) {
-    return new Journal.Part(site, disk, args.with("disk", disk));
+    return new Journal.Part(poolDir, disk, args.with("disk", disk));
   }
 
   private void interrupt(UUID disk, Args args) throws IOException {
@@ -133,7 +133,7 @@ class JournalTest {
   }
 
   private List<IntentRow> intents() {
-    return context.read(tx -> tx.intents(site.row().id()));
+    return context.read(tx -> tx.intents(poolDir.row().id()));
   }
 
   private List<UUID> pending() {
@@ -198,14 +198,14 @@ class JournalTest {
 
     assertThatThrownBy(() -> runAndFail(() -> {})).hasSuppressedException(cause);
     assertThat(pending()).containsExactlyInAnyOrder(A, B);
-    assertThat(journal.hasIntents(site, A)).isTrue();
-    assertThat(journal.hasIntents(site, new UUID(0, 0))).isFalse();
+    assertThat(journal.hasIntents(poolDir, A)).isTrue();
+    assertThat(journal.hasIntents(poolDir, new UUID(0, 0))).isFalse();
   }
 
   @Test
   void aProcessThatLostItsLockRecoversNothing() throws IOException {
     AtomicBoolean held = new AtomicBoolean(true);
-    try (Fence _ = context.locks().fenceLog(site, held::get)) {
+    try (Fence _ = context.locks().fenceLog(poolDir, held::get)) {
       assertFails(ProblemCode.LOCK_LOST, () -> runAndFail(() -> held.set(false)));
     }
 
@@ -217,9 +217,9 @@ class JournalTest {
   void anEntryIsRecoveredOnceAndNotInPlaceOfAnother() throws IOException {
     interrupt(A, new Args());
     IntentRow first = intents().getFirst();
-    journal.recover(site, first);
+    journal.recover(poolDir, first);
     interrupt(A, new Args());
-    journal.recover(site, first);
+    journal.recover(poolDir, first);
 
     assertThat(recovered).singleElement().matches(Recovery::crashed);
     assertThat(pending()).containsExactly(A);
@@ -235,7 +235,7 @@ class JournalTest {
       tx.insert(row.withArgs(new Args().with("file", "forged").encode()));
     });
 
-    journal.recover(site, A);
+    journal.recover(poolDir, A);
 
     assertThat(recovered.getFirst().intent().args().text("file")).isEqualTo("mine");
     assertThat(home().args(row.id())).isNull();
@@ -247,8 +247,8 @@ class JournalTest {
     interrupt(A, new Args());
     home().forget(intents().getFirst().id());
 
-    assertFails(ProblemCode.BUSY, () -> journal.recover(site, A));
-    assertThat(unfinishedAfter(() -> journal.recoverAll(site))).containsExactly(A);
+    assertFails(ProblemCode.BUSY, () -> journal.recover(poolDir, A));
+    assertThat(unfinishedAfter(() -> journal.recoverAll(poolDir))).containsExactly(A);
     assertThat(recovered).isEmpty();
   }
 
@@ -258,8 +258,8 @@ class JournalTest {
     home().forget(intents().getFirst().id());
     interrupt(A, onVm("shop"));
 
-    journal.recover(site, A);
-    journal.recover(site, B);
+    journal.recover(poolDir, A);
+    journal.recover(poolDir, B);
 
     assertThat(recovered)
         .extracting(each -> each.intent().args().text("vm").equals("shop"))
@@ -269,10 +269,10 @@ class JournalTest {
   @Test
   void anUnknownOrInvalidEntryStays() throws IOException {
     interrupt(A, new Args());
-    assertFails(ProblemCode.CATALOG, () -> new Journal(context).recover(site, A));
+    assertFails(ProblemCode.CATALOG, () -> new Journal(context).recover(poolDir, A));
 
     beforeRecovery = () -> new Args().text("missing");
-    assertFails(ProblemCode.CATALOG, () -> journal.recover(site, A));
+    assertFails(ProblemCode.CATALOG, () -> journal.recover(poolDir, A));
     assertThat(pending()).containsExactly(A);
   }
 
@@ -280,30 +280,30 @@ class JournalTest {
   void aRunningOperationIsNeitherRecoveredNorReported() throws IOException {
     traits.add(Trait.MAKES_FAMILY);
     interrupt(A, onVm("shop"));
-    try (PoolLocks.Held _ = context.locks().exclusive(site, A)) {
-      journal.recoverUnborn(site);
-      journal.recoverAll(site);
-      assertThat(unfinishedAfter(() -> journal.settle(site, "shop", Set.of()))).isEmpty();
+    try (PoolLocks.Held _ = context.locks().exclusive(poolDir, A)) {
+      journal.recoverUnborn(poolDir);
+      journal.recoverAll(poolDir);
+      assertThat(unfinishedAfter(() -> journal.settle(poolDir, "shop", Set.of()))).isEmpty();
     }
-    assertThat(unfinishedAfter(() -> journal.mark(site))).containsExactly(A, "shop");
+    assertThat(unfinishedAfter(() -> journal.mark(poolDir))).containsExactly(A, "shop");
     assertThat(recovered).isEmpty();
 
-    journal.recoverUnborn(site);
+    journal.recoverUnborn(poolDir);
     assertThat(pending()).isEmpty();
   }
 
   @Test
   void aDamagedFileBlocksOnlyItsOwnRecovery() throws IOException {
     interrupt(A, new Args());
-    journal.recoverUnborn(site);
+    journal.recoverUnborn(poolDir);
     beforeRecovery =
         () -> {
           throw new CorruptImageException("damaged");
         };
-    assertThat(unfinishedAfter(() -> journal.recoverAll(site))).containsExactly(A);
+    assertThat(unfinishedAfter(() -> journal.recoverAll(poolDir))).containsExactly(A);
 
     beforeRecovery = () -> {};
-    journal.recoverAll(site);
+    journal.recoverAll(poolDir);
     assertThat(pending()).isEmpty();
   }
 
@@ -313,10 +313,10 @@ class JournalTest {
     interrupt(A, onVm("shop"));
     interrupt(B, onVm("web").with("layer", layer));
 
-    assertThat(unfinishedAfter(() -> journal.settle(site, "shop", Set.of(new UUID(4, 4)))))
+    assertThat(unfinishedAfter(() -> journal.settle(poolDir, "shop", Set.of(new UUID(4, 4)))))
         .contains(B);
     assertThat(pending()).containsExactly(B);
-    journal.settle(site, "shop", Set.of(layer));
+    journal.settle(poolDir, "shop", Set.of(layer));
     assertThat(pending()).isEmpty();
   }
 
@@ -325,9 +325,9 @@ class JournalTest {
     traits.add(Trait.WAITS);
     for (Object subject : List.of(A, "shop")) {
       interrupt(A, onVm("shop"));
-      journal.recover(site, A, Set.of(B, "web"));
+      journal.recover(poolDir, A, Set.of(B, "web"));
       assertThat(pending()).containsExactly(A);
-      journal.recover(site, A, Set.of(subject));
+      journal.recover(poolDir, A, Set.of(subject));
       assertThat(pending()).isEmpty();
     }
   }
@@ -338,11 +338,11 @@ class JournalTest {
     assertThat(journal.locksOtherFamilies(intents().getFirst())).isFalse();
     traits.add(Trait.LOCKS_OTHERS);
     assertThat(journal.locksOtherFamilies(intents().getFirst())).isTrue();
-    try (PoolLocks.Held _ = context.locks().wholePool(site)) {
-      assertFails(ProblemCode.BUSY, () -> journal.recover(site, A));
+    try (PoolLocks.Held _ = context.locks().wholePool(poolDir)) {
+      assertFails(ProblemCode.BUSY, () -> journal.recover(poolDir, A));
     }
 
-    journal.recover(site, A);
+    journal.recover(poolDir, A);
     assertThat(pending()).isEmpty();
   }
 
@@ -354,8 +354,8 @@ class JournalTest {
     for (UUID disk : List.of(A, B, locked, unrelated)) {
       interrupt(disk, new Args().with("group", disk.equals(unrelated) ? "other" : "one"));
     }
-    try (PoolLocks.Held _ = context.locks().exclusive(site, locked)) {
-      journal.recover(site, A);
+    try (PoolLocks.Held _ = context.locks().exclusive(poolDir, locked)) {
+      journal.recover(poolDir, A);
     }
 
     assertThat(pending()).containsExactlyInAnyOrder(locked, unrelated);
@@ -366,14 +366,14 @@ class JournalTest {
     traits.add(Trait.ALL_DISKS);
     Path mount = Files.createDirectory(root.resolve("mount"));
     varve.pools().create(PoolSpec.external("x", mount));
-    PoolSite external = new PoolSite(context.read(tx -> tx.pool("x")).orElseThrow());
+    PoolDirectory external = new PoolDirectory(context.read(tx -> tx.pool("x")).orElseThrow());
     interrupt(A, new Args().with("group", "one"));
     journal.leave(operation, new Journal.Part(external, B, new Args().with("group", "one")));
     IntentGroup group = new IntentGroup(context, Intent.of(intents().getFirst()));
     Files.delete(mount);
 
     assertFails(ProblemCode.POOL_GONE, () -> group.goesForward(_ -> false));
-    journal.recover(site, A);
+    journal.recover(poolDir, A);
     assertThat(journal.hasIntents(external, B)).isTrue();
 
     Files.createDirectory(mount);
@@ -390,9 +390,9 @@ class JournalTest {
       assertThat(group.other("two").left()).isEmpty();
 
       assertThat(group.goesForward(_ -> forward)).isEqualTo(forward);
-      journal.recover(site, A);
+      journal.recover(poolDir, A);
       assertThat(group.goesForward(_ -> !forward)).isEqualTo(forward);
-      journal.recover(site, B);
+      journal.recover(poolDir, B);
     }
   }
 
@@ -406,7 +406,7 @@ class JournalTest {
         .decide(
             true,
             left -> {
-              journal.recover(site, first);
+              journal.recover(poolDir, first);
               return left.args();
             });
 

@@ -78,7 +78,7 @@ class LogFencingTest {
   /// Stands for a family lock that this thread holds.
   private Fence outerLock(Fence.Lock lock) throws IOException {
     return mine.locks.fenceLog(
-        TestLog.create(root.resolve("outer"), new UUID(2, 2)).log.site(), lock);
+        TestLog.create(root.resolve("outer"), new UUID(2, 2)).log.poolDir(), lock);
   }
 
   @Test
@@ -123,7 +123,7 @@ class LogFencingTest {
   void aStaleCompactionDoesNotReplaceTheLog() throws IOException {
     // It believes that it still has the lock.
     try (LogFile file = LogFile.open(mine.path(), true);
-        Fence fence = mine.locks.fenceLog(mine.log.site(), () -> true)) {
+        Fence fence = mine.locks.fenceLog(mine.log.poolDir(), () -> true)) {
       LogWriter stale = new LogWriter(mine.log, file, fence);
       LogState state = stale.read();
       suspension.at("publish", () -> add(theirs, "theirs"));

@@ -11,9 +11,9 @@ import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.catalog.MemoryCatalog;
 import io.varve.engine.catalog.PoolRow;
 import io.varve.engine.internal.pool.Context;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.pool.PoolFile;
 import io.varve.engine.internal.pool.PoolLocks;
-import io.varve.engine.internal.pool.PoolSite;
 import io.varve.engine.internal.pool.TestPools;
 import io.varve.engine.model.NodeRole;
 import io.varve.engine.model.PoolKind;
@@ -57,7 +57,7 @@ class PoolV1MigrationTest {
     });
     Context context = MetadataLogs.context(EngineConfig.of(home, catalog).withSteps(steps));
     assertThat(context.read(CatalogTx::disks)).as("readable, migrated or not").hasSize(1);
-    return context.rows().isMigrated(new PoolSite(row));
+    return context.rows().isMigrated(new PoolDirectory(row));
   }
 
   private boolean takeOver(String user) throws IOException {
@@ -104,7 +104,7 @@ class PoolV1MigrationTest {
   @Test
   void waitsForAVerbOfAnOlderProgram() throws IOException {
     PoolLocks locks = new PoolLocks(EngineConfig.of(root, new MemoryCatalog()));
-    try (PoolLocks.Held _ = locks.exclusive(new PoolSite(row), new UUID(5, 5))) {
+    try (PoolLocks.Held _ = locks.exclusive(new PoolDirectory(row), new UUID(5, 5))) {
       assertThat(takeOver("ann")).isFalse();
     }
     assertThat(PoolFile.read(folder).hasBooks()).isFalse();

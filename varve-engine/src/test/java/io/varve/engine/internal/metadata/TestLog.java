@@ -7,9 +7,9 @@ import io.varve.engine.EngineConfig;
 import io.varve.engine.StepHook;
 import io.varve.engine.catalog.MemoryCatalog;
 import io.varve.engine.catalog.PoolRow;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.pool.PoolFile;
 import io.varve.engine.internal.pool.PoolLocks;
-import io.varve.engine.internal.pool.PoolSite;
 import io.varve.engine.internal.pool.TestPools;
 import io.varve.engine.model.PoolKind;
 import io.varve.engine.model.QuorumProfile;
@@ -38,16 +38,16 @@ final class TestLog {
     PoolRow row =
         new PoolRow(pool, "p", folder.toString(), PoolKind.VIRTUAL, QuorumProfile.QUORUM, 0);
     this.locks = new PoolLocks(config);
-    this.log = new PoolLog(new PoolSite(row), config, locks);
+    this.log = new PoolLog(new PoolDirectory(row), config, locks);
   }
 
   static TestLog create(Path folder, UUID pool) throws IOException {
-    Files.createDirectories(folder.resolve(PoolSite.LAYERS));
+    Files.createDirectories(folder.resolve(PoolDirectory.LAYERS));
     TestPools.write(new PoolFile(pool, "p", true), folder);
     PoolLocks.prepare(folder);
     TestLog created = new TestLog(folder, pool);
     created.locks.withAnyFence(
-        created.log.site(), fence -> created.log.create(fence, new Tables(), 1));
+        created.log.poolDir(), fence -> created.log.create(fence, new Tables(), 1));
     return created;
   }
 

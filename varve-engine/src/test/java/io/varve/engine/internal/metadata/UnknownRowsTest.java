@@ -54,7 +54,7 @@ class UnknownRowsTest {
     config
         .catalog()
         .inTransaction(tx -> {
-          tx.insert(log.log.site().row());
+          tx.insert(log.log.poolDir().row());
           return true;
         });
   }

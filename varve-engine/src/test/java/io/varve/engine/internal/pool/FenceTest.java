@@ -61,19 +61,19 @@ class FenceTest {
   private final List<String> positions = new ArrayList<>();
   private final List<Fence> entered = new ArrayList<>();
   private boolean held = true;
-  private PoolSite site;
+  private PoolDirectory poolDir;
   private Path file;
   private Path other;
   private Path absent;
 
   @BeforeEach
   void createPool() throws IOException {
-    site = TestPools.site(root);
-    Files.createDirectory(site.folder());
-    TestPools.write(new PoolFile(site.row().id(), "p", true), root);
-    file = Files.writeString(site.file("file.qcow2"), "file");
-    other = Files.writeString(site.file("other.qcow2"), "other");
-    absent = site.file("absent.qcow2");
+    poolDir = TestPools.poolDir(root);
+    Files.createDirectory(poolDir.folder());
+    TestPools.write(new PoolFile(poolDir.row().id(), "p", true), root);
+    file = Files.writeString(poolDir.file("file.qcow2"), "file");
+    other = Files.writeString(poolDir.file("other.qcow2"), "other");
+    absent = poolDir.file("absent.qcow2");
   }
 
   @AfterEach
@@ -81,18 +81,18 @@ class FenceTest {
     entered.reversed().forEach(Fence::close);
   }
 
-  private Fence enter(PoolSite pool, LockScope scope, Fence.Lock lock) throws IOException {
+  private Fence enter(PoolDirectory pool, LockScope scope, Fence.Lock lock) throws IOException {
     EngineConfig config = EngineConfig.of(root, new MemoryCatalog()).withSteps(new Positions());
     entered.add(Fence.enter(pool, scope, lock, config));
     return entered.getLast();
   }
 
   private Fence enter(LockScope scope) throws IOException {
-    return enter(site, scope, () -> held);
+    return enter(poolDir, scope, () -> held);
   }
 
-  private PoolSite external() {
-    return new PoolSite(
+  private PoolDirectory external() {
+    return new PoolDirectory(
         new PoolRow(OTHER, "x", root.toString(), PoolKind.EXTERNAL, QuorumProfile.QUORUM, 0));
   }
 
@@ -110,7 +110,7 @@ class FenceTest {
       case "write" -> fence.write(file, new byte[1]);
       case "publish" -> fence.publish(file);
       case "delete" -> fence.delete(file);
-      case "deleteFolder" -> fence.deleteFolder(site.folder());
+      case "deleteFolder" -> fence.deleteFolder(poolDir.folder());
       case "replace" -> fence.replace(other, file);
       case "addName" -> fence.addName(file, absent);
       case "createPrivateFolder" -> fence.createPrivateFolder(absent);
@@ -118,7 +118,7 @@ class FenceTest {
       case "setWritable" -> Fence.setWritable(file, false);
       case "setMode" -> Fence.setMode(file, PosixFilePermissions.fromString("r--------"));
       case "openForWriting" -> Fence.openForWriting(file, LockMode.WRITER).close();
-      case "enter" -> enter(site, LockScope.LOG, () -> true);
+      case "enter" -> enter(poolDir, LockScope.LOG, () -> true);
       default -> throw new IllegalArgumentException(operation);
     }
   }
@@ -142,12 +142,12 @@ class FenceTest {
   void aFormerHolderChangesNothing(String operation) throws IOException {
     Fence stale = enter(SCOPE);
     stale.createStaged(file, LockMode.NONE).close();
-    enter(site, SCOPE, () -> true).close();
+    enter(poolDir, SCOPE, () -> true).close();
     held = false;
 
     assertFails(ProblemCode.LOCK_LOST, () -> change(stale, operation));
 
-    assertThat(LayerFiles.list(site.folder())).containsExactlyInAnyOrder(file, other);
+    assertThat(LayerFiles.list(poolDir.folder())).containsExactlyInAnyOrder(file, other);
     assertThat(file).hasContent("file");
     assertThat(mode(file)).startsWith("rw");
     assertThat(ImageUse.of(file).written()).isFalse();
@@ -161,7 +161,7 @@ class FenceTest {
 
     assertFails(ProblemCode.LOCK_LOST, () -> stale.delete(file));
     assertThat(file).exists();
-    assertThat(WorkFolder.conflicting(site, SCOPE)).isEmpty();
+    assertThat(WorkFolder.conflicting(poolDir, SCOPE)).isEmpty();
   }
 
   @Test
@@ -172,7 +172,7 @@ class FenceTest {
         ProblemCode.LOCK_LOST,
         () ->
             enter(
-                site,
+                poolDir,
                 SCOPE,
                 () -> {
                   throw new IOException("evicted");
@@ -182,7 +182,7 @@ class FenceTest {
 
   @Test
   void aLossEndsAllChangesOfTheCallEvenIfTheLockSeemsToReturn() throws IOException {
-    Fence outer = enter(site, SCOPE, () -> true);
+    Fence outer = enter(poolDir, SCOPE, () -> true);
     outer.staged(file);
     EngineCall.run(() -> {
       Fence inner = enter(LockScope.family(OTHER, true));
@@ -232,12 +232,12 @@ class FenceTest {
 
   @Test
   void anActionInheritsTheLocksOfTheThreadThatMadeIt() throws IOException {
-    Fence.Action unlocked = Fence.inheriting(() -> positions.add("held " + Fence.isHeld(site)));
+    Fence.Action unlocked = Fence.inheriting(() -> positions.add("held " + Fence.isHeld(poolDir)));
     Fence fence = enter(SCOPE);
     Fence.Action locked = Fence.inheriting(Fence::confirmHeld);
     unlocked.run();
     assertThat(positions).containsExactly("held false");
-    assertThat(Fence.isHeld(site)).isTrue();
+    assertThat(Fence.isHeld(poolDir)).isTrue();
 
     fence.close();
     held = false;
@@ -248,19 +248,19 @@ class FenceTest {
   void aLockPermitsChangesOnlyInItsPoolAndFamily() throws IOException {
     Fence shared = enter(LockScope.family(OTHER, false));
     assertThatIllegalStateException().isThrownBy(() -> shared.delete(file));
-    assertThatIllegalStateException().isThrownBy(() -> Fence.current(site));
+    assertThatIllegalStateException().isThrownBy(() -> Fence.current(poolDir));
 
     Fence fence = enter(SCOPE);
-    assertThat(Fence.of(site, FAMILY)).isSameAs(fence).isSameAs(Fence.current(site));
-    assertThatIllegalStateException().isThrownBy(() -> Fence.of(site, OTHER));
-    assertThat(Fence.isHeld(site, FAMILY)).isTrue();
-    assertThat(Fence.isHeld(site, OTHER)).isFalse();
-    assertThat(Fence.isPoolHeld(site)).isFalse();
+    assertThat(Fence.of(poolDir, FAMILY)).isSameAs(fence).isSameAs(Fence.current(poolDir));
+    assertThatIllegalStateException().isThrownBy(() -> Fence.of(poolDir, OTHER));
+    assertThat(Fence.isHeld(poolDir, FAMILY)).isTrue();
+    assertThat(Fence.isHeld(poolDir, OTHER)).isFalse();
+    assertThat(Fence.isPoolHeld(poolDir)).isFalse();
 
     Fence whole = enter(LockScope.POOL);
-    assertThat(Fence.of(site, OTHER)).isSameAs(whole);
-    assertThat(Fence.isPoolHeld(site)).isTrue();
-    for (PoolSite elsewhere : List.of(external(), TestPools.site(root.resolve("copy")))) {
+    assertThat(Fence.of(poolDir, OTHER)).isSameAs(whole);
+    assertThat(Fence.isPoolHeld(poolDir)).isTrue();
+    for (PoolDirectory elsewhere : List.of(external(), TestPools.poolDir(root.resolve("copy")))) {
       assertThat(Fence.isHeld(elsewhere)).isFalse();
       assertThatIllegalStateException().isThrownBy(() -> Fence.of(elsewhere, FAMILY));
     }
@@ -291,7 +291,7 @@ class FenceTest {
   @ParameterizedTest
   @ValueSource(booleans = {true, false})
   void aHolderCreatesMovesAndDeletesFiles(boolean virtual) throws IOException {
-    Fence fence = enter(virtual ? site : external(), SCOPE, () -> true);
+    Fence fence = enter(virtual ? poolDir : external(), SCOPE, () -> true);
     Files.setPosixFilePermissions(file, PosixFilePermissions.fromString("rw-r-----"));
     fence.write(file, "new".getBytes(StandardCharsets.UTF_8));
     assertThat(mode(file)).isEqualTo("rw-r-----");
@@ -306,7 +306,7 @@ class FenceTest {
     Files.createFile(absent.resolve("inside"));
     assertThatThrownBy(() -> fence.delete(absent)).isExactlyInstanceOf(FileSystemException.class);
     fence.deleteFolder(absent);
-    assertThat(site.folder()).isEmptyDirectory();
+    assertThat(poolDir.folder()).isEmptyDirectory();
   }
 
   @Test
@@ -326,7 +326,7 @@ class FenceTest {
   @Test
   void withoutHardLinksNothingIsReplacedOrRenamedUnconfirmed() throws IOException {
     Fence fence = enter(SCOPE);
-    Path folder = Files.createDirectory(site.file("folder"));
+    Path folder = Files.createDirectory(poolDir.file("folder"));
     assertThat(fence.addName(folder, absent)).isFalse();
 
     Files.createDirectory(fence.staged(absent));
@@ -341,7 +341,7 @@ class FenceTest {
   /// A path that leads through its own last entry. After that entry has changed, a flush of its
   /// directory fails, which proves that the flush was attempted.
   private Path throughItself(String name) throws IOException {
-    return Files.createSymbolicLink(site.file(name), Path.of(".")).resolve(name);
+    return Files.createSymbolicLink(poolDir.file(name), Path.of(".")).resolve(name);
   }
 
   @Test
@@ -352,14 +352,14 @@ class FenceTest {
     Path moved = throughItself("moved");
 
     assertThatIOException().isThrownBy(() -> fence.write(written, new byte[0], _ -> {}));
-    assertThat(site.file("written")).isEmptyFile();
+    assertThat(poolDir.file("written")).isEmptyFile();
 
     assertThatIOException().isThrownBy(() -> fence.replace(file, replaced));
-    assertThat(Fence.isSameFile(file, site.file("replaced"))).isTrue();
+    assertThat(Fence.isSameFile(file, poolDir.file("replaced"))).isTrue();
 
     assertThatIOException().isThrownBy(() -> fence.move(moved, absent));
     assertThat(absent).isSymbolicLink();
-    assertThat(site.file("moved")).doesNotExist();
+    assertThat(poolDir.file("moved")).doesNotExist();
   }
 
   @Test
@@ -381,7 +381,7 @@ class FenceTest {
     fence.createStaged(file, LockMode.NONE).close();
     assertThat(staged).isEmptyFile();
 
-    Path earlier = Files.createFile(site.file("file.qcow2.new"));
+    Path earlier = Files.createFile(poolDir.file("file.qcow2.new"));
     fence.discardStaged(file);
     assertThat(List.of(staged, earlier)).noneMatch(Files::exists);
     assertThat(file).hasContent("file");
@@ -419,8 +419,8 @@ class FenceTest {
       change(enter(SCOPE), operation);
     }
 
-    assertThat(RetainedLayers.list(site)).hasSize(1);
-    assertThat(RetainedLayers.list(site).getFirst()).hasContent("file");
+    assertThat(RetainedLayers.list(poolDir)).hasSize(1);
+    assertThat(RetainedLayers.list(poolDir).getFirst()).hasContent("file");
   }
 
   @ParameterizedTest
@@ -431,7 +431,7 @@ class FenceTest {
   })
   void aGroupGetsWritePermissionOnlyIfItSharesThePoolAndReadsTheFile(
       String folder, String frozen, String thawed) throws IOException {
-    Files.setPosixFilePermissions(site.folder(), PosixFilePermissions.fromString(folder));
+    Files.setPosixFilePermissions(poolDir.folder(), PosixFilePermissions.fromString(folder));
     Fence.setMode(file, PosixFilePermissions.fromString(frozen));
 
     Fence.setWritable(file, true);

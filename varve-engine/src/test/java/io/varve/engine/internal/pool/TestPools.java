@@ -17,8 +17,8 @@ import java.util.UUID;
 public final class TestPools {
   private TestPools() {}
 
-  public static PoolSite site(Path root) {
-    return new PoolSite(
+  public static PoolDirectory poolDir(Path root) {
+    return new PoolDirectory(
         new PoolRow(
             new UUID(0, 1), "p", root.toString(), PoolKind.VIRTUAL, QuorumProfile.QUORUM, 0));
   }
@@ -30,7 +30,7 @@ public final class TestPools {
   public static void write(PoolFile file, Path root) throws IOException {
     locks(root)
         .withAnyFence(
-            site(root), fence -> fence.write(root.resolve(PoolFile.FILE_NAME), file.bytes()));
+            poolDir(root), fence -> fence.write(root.resolve(PoolFile.FILE_NAME), file.bytes()));
   }
 
   public static void createImage(Path file, long size) throws IOException {

@@ -33,7 +33,7 @@ class StateFolderTest {
         new StateFolder(
             folder.resolve("states"),
             folder,
-            TestPools.site(folder),
+            TestPools.poolDir(folder),
             TestPools.locks(folder),
             null);
     StateRecord second = make(states, 2);

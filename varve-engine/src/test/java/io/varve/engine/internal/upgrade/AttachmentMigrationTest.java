@@ -10,7 +10,8 @@ import io.varve.engine.catalog.MemoryCatalog;
 import io.varve.engine.internal.attach.AttachmentRows;
 import io.varve.engine.internal.metadata.MetadataLogs;
 import io.varve.engine.internal.pool.Context;
-import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.PoolDirectory;
+import io.varve.engine.internal.tree.ResolvedDisk;
 import io.varve.engine.internal.tree.Resolver;
 import io.varve.engine.model.DiskSpec;
 import io.varve.engine.model.PoolSpec;
@@ -77,11 +78,11 @@ class AttachmentMigrationTest {
     file("lost-disks", "%d\t%d\tp/taken\tstamp\n".formatted(self.pid(), self.started()));
     Files.writeString(sockets.resolve(disk("rebooted") + ".about"), UUID.randomUUID() + "\n");
 
-    PoolSite site = new PoolSite(context.read(tx -> tx.pools().getFirst()));
-    new AttachmentMigration().migrateHome(context, site);
+    PoolDirectory poolDir = new PoolDirectory(context.read(tx -> tx.pools().getFirst()));
+    new AttachmentMigration().migrateHome(context, poolDir);
     // As if it had been killed before the delete.
     file(waiting + ".about", "");
-    new AttachmentMigration().migrateHome(context, site);
+    new AttachmentMigration().migrateHome(context, poolDir);
 
     assertThat(rows("waiting")).containsExactly("AWAITING_RECONNECT UNCHANGED null");
     assertThat(rows("unreplayed")).containsExactly("REVOKED WRITES_LOST null");
@@ -95,7 +96,7 @@ class AttachmentMigrationTest {
   @Test
   void aRowFromBeforeARebootOfThisHostIsVoid() {
     disk("a");
-    Resolver.Found found = new Resolver(context).disk(DiskAddress.parse("a"));
+    ResolvedDisk found = new Resolver(context).disk(DiskAddress.parse("a"));
     Attachment now = new AttachmentRows(context).create(found, "serve:/s", "nbd", Set.of());
     Attachment.Owner before =
         new Attachment.Owner(now.owner().host(), "h", UUID.randomUUID(), "serve:/s");

@@ -9,8 +9,8 @@ import io.varve.engine.catalog.PoolRow;
 import io.varve.engine.internal.machine.Machine;
 import io.varve.engine.internal.machine.MachineDisk;
 import io.varve.engine.internal.machine.MachineDisk.Writer;
-import io.varve.engine.internal.pool.PoolSite;
-import io.varve.engine.internal.tree.Resolver.Found;
+import io.varve.engine.internal.pool.PoolDirectory;
+import io.varve.engine.internal.tree.ResolvedDisk;
 import io.varve.engine.model.ExcludedDisk;
 import io.varve.engine.model.PoolKind;
 import io.varve.engine.model.QuorumProfile;
@@ -103,7 +103,7 @@ class RevertPlanTest {
   void aPlanCoversOnlyTheDisksOfTheSnapshotAndReportsTheOthers() {
     Machine covered = plan("added detached", "restart").machine();
 
-    assertThat(covered.found()).extracting(Found::address).containsExactly("p/a");
+    assertThat(covered.found()).extracting(ResolvedDisk::address).containsExactly("p/a");
     assertThat(covered.excluded()).hasSize(2);
   }
 
@@ -111,8 +111,8 @@ class RevertPlanTest {
     Set<String> facts = Set.of(vm.split(" ", -1));
     Set<String> options = Set.of(request.split(" ", -1));
     PoolKind kind = facts.contains("external") ? PoolKind.EXTERNAL : PoolKind.VIRTUAL;
-    Found a = disk("a", kind);
-    Found b = disk("b", kind);
+    ResolvedDisk a = disk("a", kind);
+    ResolvedDisk b = disk("b", kind);
     boolean partial = facts.contains("added") || facts.contains("omitted");
     return RevertPlan.of(
         machine(facts, a, b),
@@ -133,7 +133,7 @@ class RevertPlanTest {
             false));
   }
 
-  private static Machine machine(Set<String> facts, Found a, Found b) {
+  private static Machine machine(Set<String> facts, ResolvedDisk a, ResolvedDisk b) {
     boolean served = facts.contains("served");
     return new Machine(
         "shop",
@@ -151,11 +151,11 @@ class RevertPlanTest {
         List.of());
   }
 
-  private static Found disk(String name, PoolKind kind) {
+  private static ResolvedDisk disk(String name, PoolKind kind) {
     UUID pool = new UUID(0, 0);
     UUID id = new UUID(1, name.hashCode());
-    return new Found(
-        new PoolSite(new PoolRow(pool, "p", "pool", kind, QuorumProfile.QUORUM, 0)),
+    return new ResolvedDisk(
+        new PoolDirectory(new PoolRow(pool, "p", "pool", kind, QuorumProfile.QUORUM, 0)),
         new DiskRow(id, pool, id, name, 0, id, null, 0, 0));
   }
 }

@@ -4,7 +4,7 @@ package io.varve.engine.internal.integrity;
 import io.varve.engine.Varve;
 import io.varve.engine.integrity.Integrity;
 import io.varve.engine.integrity.ScrubSpec;
-import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.pool.Problems;
 import io.varve.engine.internal.space.RangeSet;
 import io.varve.engine.replica.ReplicaDisk;
@@ -41,7 +41,7 @@ public final class ChecksumsTarget implements FuzzTarget {
               PoolFixture.addDisk(varve);
               Integrity.of(varve).update(ScrubSpec.of(PoolFixture.POOL));
             });
-    directory = pool.directory().resolve(PoolSite.CHECKSUMS);
+    directory = pool.directory().resolve(PoolDirectory.CHECKSUMS);
     try (Stream<Path> stored = Files.list(directory)) {
       files = stored.sorted().toList();
     }

@@ -17,9 +17,10 @@ import io.varve.engine.internal.machine.RecordedDisk;
 import io.varve.engine.internal.machine.RemovedVms;
 import io.varve.engine.internal.machine.VmCatalog;
 import io.varve.engine.internal.pool.Context;
-import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.pool.Problems;
 import io.varve.engine.internal.schedule.EngineServices;
+import io.varve.engine.internal.tree.ResolvedDisk;
 import io.varve.engine.internal.tree.Resolver;
 import io.varve.engine.model.ScheduleSubject;
 import io.varve.engine.model.VmDiskView;
@@ -131,10 +132,10 @@ public final class FollowedSources {
   /// Records in the pool which of these disks this home follows to a destination.
   ///
   /// @param clear also record which it does not follow
-  private void publish(List<Resolver.Found> disks, String to, boolean clear) throws IOException {
+  private void publish(List<ResolvedDisk> disks, String to, boolean clear) throws IOException {
     files.bindVms(vms);
-    BiPredicate<Resolver.Found, String> followed = followed();
-    for (Resolver.Found disk : disks) {
+    BiPredicate<ResolvedDisk, String> followed = followed();
+    for (ResolvedDisk disk : disks) {
       boolean on = followed.test(disk, to);
       if (clear || on) {
         new ReplicationState(context).setFollowed(disk, to, on);
@@ -144,7 +145,7 @@ public final class FollowedSources {
   }
 
   /// Records in the pool which of these disks this home follows, unless it is recorded already.
-  public void publishMissing(List<Resolver.Found> disks, String to) throws IOException {
+  public void publishMissing(List<ResolvedDisk> disks, String to) throws IOException {
     ReplicationState state = new ReplicationState(context);
     if (!disks.stream()
         .allMatch(disk ->
@@ -176,7 +177,7 @@ public final class FollowedSources {
     }
   }
 
-  private Resolver.Found resolve(String address) {
+  private ResolvedDisk resolve(String address) {
     return new Resolver(context).disk(DiskAddress.parseDisk(address));
   }
 
@@ -229,7 +230,7 @@ public final class FollowedSources {
 
   /// Tests whether a disk is followed to a destination. It uses the recorded disks of a VM, so that
   /// a listing does not connect to every VM.
-  public BiPredicate<Resolver.Found, String> followed() throws IOException {
+  public BiPredicate<ResolvedDisk, String> followed() throws IOException {
     Map<UUID, List<RecordedDisk>> recorded = vms.recordedDisks();
     Map<UUID, String> connected = vms.connected();
     Set<List<Object>> pairs = new HashSet<>();
@@ -312,12 +313,12 @@ public final class FollowedSources {
     return switch (subject.kind()) {
       case DISK -> List.of(subject.name());
       case POOL -> {
-        PoolSite site = new Resolver(context).pool(subject.name());
+        PoolDirectory poolDir = new Resolver(context).pool(subject.name());
         Problems.guard(() -> {
-          context.requireCurrent(site);
+          context.requireCurrent(poolDir);
           return true;
         });
-        yield context.read(tx -> tx.disksOfPool(site.row().id())).stream()
+        yield context.read(tx -> tx.disksOfPool(poolDir.row().id())).stream()
             .map(disk -> subject.name() + "/" + disk.name())
             .toList();
       }

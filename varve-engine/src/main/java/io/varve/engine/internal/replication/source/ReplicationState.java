@@ -9,10 +9,10 @@ import io.varve.engine.internal.lifecycle.RemarkRow;
 import io.varve.engine.internal.lifecycle.ReplicationRow;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.LayerFiles;
-import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.row.RowTable;
 import io.varve.engine.internal.tree.Layers;
-import io.varve.engine.internal.tree.Resolver;
+import io.varve.engine.internal.tree.ResolvedDisk;
 import io.varve.engine.model.SnapshotKind;
 import io.varve.engine.model.SnapshotView;
 import io.varve.image.qcow2.format.VarveIdentity;
@@ -33,32 +33,32 @@ import org.jspecify.annotations.Nullable;
 public record ReplicationState(Context context) {
 
   /// The rows of a pool, without those of deleted disks.
-  public List<ReplicationRow> all(PoolSite site) {
-    return context.read(tx -> ReplicationRow.ofPool(tx, site.row().id()));
+  public List<ReplicationRow> all(PoolDirectory poolDir) {
+    return context.read(tx -> ReplicationRow.ofPool(tx, poolDir.row().id()));
   }
 
-  private Optional<ReplicationRow> find(Resolver.Found disk, String to) {
+  private Optional<ReplicationRow> find(ResolvedDisk disk, String to) {
     return context.read(tx -> table(tx, disk).get(ReplicationRow.key(disk.disk().id(), to)));
   }
 
-  private static RowTable<ReplicationRow> table(CatalogTx tx, Resolver.Found disk) {
+  private static RowTable<ReplicationRow> table(CatalogTx tx, ResolvedDisk disk) {
     return ReplicationRow.ROWS.in(tx, disk.disk().pool());
   }
 
-  public boolean exists(Resolver.Found disk, String to) {
+  public boolean exists(ResolvedDisk disk, String to) {
     return find(disk, to).isPresent();
   }
 
-  public boolean isFollowed(Resolver.Found disk, String to) {
+  public boolean isFollowed(ResolvedDisk disk, String to) {
     return find(disk, to).filter(ReplicationRow::followed).isPresent();
   }
 
-  public @Nullable UUID base(Resolver.Found disk, String to) {
+  public @Nullable UUID base(ResolvedDisk disk, String to) {
     return find(disk, to).map(ReplicationRow::base).orElse(null);
   }
 
   /// The name under which the disk was last sent; null if it is not known.
-  public @Nullable String replicaName(Resolver.Found disk, String to) throws IOException {
+  public @Nullable String replicaName(ResolvedDisk disk, String to) throws IOException {
     String name = find(disk, to).map(ReplicationRow::name).orElse("");
     if (Names.isValid(name)) {
       return name;
@@ -69,7 +69,7 @@ public record ReplicationState(Context context) {
     for (SnapshotRow row : context.read(tx -> tx.snapshots(disk.disk().id()))) {
       if (row.id().equals(base) && row.kind() == SnapshotKind.STORAGE) {
         LayerRow layer = context.read(tx -> Layers.require(tx, row.layer()));
-        return LayerFiles.identity(disk.site().file(layer))
+        return LayerFiles.identity(disk.poolDir().file(layer))
             .map(VarveIdentity::diskName)
             .orElse(null);
       }
@@ -82,7 +82,7 @@ public record ReplicationState(Context context) {
   /// @param others the snapshots that it also has, except the ancestors of `base`
   /// @param current the replica has been moved to it
   public void replicated(
-      Resolver.Found disk,
+      ResolvedDisk disk,
       String to,
       String name,
       UUID base,
@@ -108,29 +108,29 @@ public record ReplicationState(Context context) {
 
   /// The names of the snapshots on other branches than the current one that the receiver lacks.
   /// Those that were taken only to be replicated do not count.
-  public List<String> omitted(Resolver.Found disk, SourceHistory history, Set<UUID> received) {
+  public List<String> omitted(ResolvedDisk disk, SourceHistory history, Set<UUID> received) {
     List<SnapshotView> omitted = new ArrayList<>(history.besides(history.current()));
     omitted.removeIf(view -> received.contains(view.id()));
     omitted.removeAll(temporary(disk, omitted));
     return omitted.stream().map(SnapshotView::name).toList();
   }
 
-  public void renamed(Resolver.Found disk, String to, String name) {
+  public void renamed(ResolvedDisk disk, String to, String name) {
     change(disk, to, false, row -> row.withName(name));
   }
 
   /// @param followed record it even if the disk was never sent to this destination
-  public void failed(Resolver.Found disk, String to, String why, boolean followed) {
+  public void failed(ResolvedDisk disk, String to, String why, boolean followed) {
     change(
         disk, to, followed, row -> row.withProblem(why).withFollowed(followed || row.followed()));
   }
 
-  void setFollowed(Resolver.Found disk, String to, boolean followed) {
+  void setFollowed(ResolvedDisk disk, String to, boolean followed) {
     change(disk, to, false, row -> row.withFollowed(followed));
   }
 
   private void change(
-      Resolver.Found disk, String to, boolean create, UnaryOperator<ReplicationRow> change) {
+      ResolvedDisk disk, String to, boolean create, UnaryOperator<ReplicationRow> change) {
     UUID id = disk.disk().id();
     context.write(tx -> {
       Optional<ReplicationRow> stored = table(tx, disk).get(ReplicationRow.key(id, to));
@@ -140,12 +140,12 @@ public record ReplicationState(Context context) {
     });
   }
 
-  public void forget(Resolver.Found disk, String to) {
+  public void forget(ResolvedDisk disk, String to) {
     context.write(tx -> table(tx, disk).delete(ReplicationRow.key(disk.disk().id(), to)));
   }
 
   /// Those of `snapshots` that were taken only to be replicated.
-  public List<SnapshotView> temporary(Resolver.Found disk, List<SnapshotView> snapshots) {
+  public List<SnapshotView> temporary(ResolvedDisk disk, List<SnapshotView> snapshots) {
     return context.read(tx ->
         snapshots.stream()
             .filter(
@@ -153,7 +153,7 @@ public record ReplicationState(Context context) {
             .toList());
   }
 
-  boolean isScheduled(Resolver.Found disk, SnapshotView snapshot) {
+  boolean isScheduled(ResolvedDisk disk, SnapshotView snapshot) {
     return context
         .read(tx -> remark(tx, disk, snapshot))
         .isFrom(RemarkRow.Origin.SCHEDULE, snapshot.name());
@@ -161,16 +161,16 @@ public record ReplicationState(Context context) {
 
   /// The timestamp that retention uses. For a snapshot that an older version received, `created` is
   /// the time of its arrival.
-  public Instant taken(Resolver.Found disk, SnapshotView snapshot) {
+  public Instant taken(ResolvedDisk disk, SnapshotView snapshot) {
     Instant recorded = context.read(tx -> remark(tx, disk, snapshot)).mark().taken();
     return recorded == null ? snapshot.created() : recorded;
   }
 
-  public String description(Resolver.Found disk, SnapshotView snapshot) {
+  public String description(ResolvedDisk disk, SnapshotView snapshot) {
     return context.read(tx -> remark(tx, disk, snapshot)).description();
   }
 
-  public Map<UUID, String> descriptions(Resolver.Found disk, List<SnapshotView> snapshots) {
+  public Map<UUID, String> descriptions(ResolvedDisk disk, List<SnapshotView> snapshots) {
     return context.read(tx -> {
       Map<UUID, String> byId = new HashMap<>();
       snapshots.forEach(view -> byId.put(view.id(), remark(tx, disk, view).description()));
@@ -178,25 +178,25 @@ public record ReplicationState(Context context) {
     });
   }
 
-  public boolean sendsMemory(Resolver.Found disk, String to) {
+  public boolean sendsMemory(ResolvedDisk disk, String to) {
     return find(disk, to).map(ReplicationRow::memory).orElse(false);
   }
 
-  public void setMemory(Resolver.Found disk, String to, boolean memory) {
+  public void setMemory(ResolvedDisk disk, String to, boolean memory) {
     change(disk, to, false, row -> row.withMemory(memory));
   }
 
   /// The snapshots that were sent at some time, even if the receiver has deleted them since.
-  public Set<UUID> everSent(Resolver.Found disk, String to, SourceHistory history) {
+  public Set<UUID> everSent(ResolvedDisk disk, String to, SourceHistory history) {
     return find(disk, to).map(row -> received(row, history)).orElse(Set.of());
   }
 
   /// True for a snapshot that no user took.
-  public boolean isAutomatic(Resolver.Found disk, SnapshotView snapshot) {
+  public boolean isAutomatic(ResolvedDisk disk, SnapshotView snapshot) {
     return context.read(tx -> remark(tx, disk, snapshot)).isAutomatic(snapshot.name());
   }
 
-  private static RemarkRow remark(CatalogTx tx, Resolver.Found disk, SnapshotView snapshot) {
+  private static RemarkRow remark(CatalogTx tx, ResolvedDisk disk, SnapshotView snapshot) {
     return RemarkRow.of(tx, disk.disk(), snapshot.id());
   }
 }

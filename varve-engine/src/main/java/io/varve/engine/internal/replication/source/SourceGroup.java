@@ -2,6 +2,7 @@
 package io.varve.engine.internal.replication.source;
 
 import io.varve.engine.DiskAddress;
+import io.varve.engine.internal.tree.ResolvedDisk;
 import io.varve.engine.internal.tree.Resolver;
 import io.varve.engine.model.ExcludedDisk;
 import io.varve.engine.model.VmDiskView;
@@ -18,21 +19,18 @@ import org.jspecify.annotations.Nullable;
 /// @param all those that the group's snapshots cover, selected or not
 /// @param leftOut names the VM's disks that are not replicated, one sentence each
 public record SourceGroup(
-    @Nullable VmView vm,
-    List<Resolver.Found> disks,
-    List<Resolver.Found> all,
-    List<String> leftOut) {
+    @Nullable VmView vm, List<ResolvedDisk> disks, List<ResolvedDisk> all, List<String> leftOut) {
   /// @param vm the disk's VM, if it has one
   /// @param selected addresses of all disks that the run replicates
   public static SourceGroup of(
-      Resolver resolver, Resolver.Found disk, @Nullable VmView vm, Set<String> selected) {
+      Resolver resolver, ResolvedDisk disk, @Nullable VmView vm, Set<String> selected) {
     return vm == null
         ? new SourceGroup(null, List.of(disk), List.of(disk), List.of())
         : of(resolver, vm, selected);
   }
 
   private static SourceGroup of(Resolver resolver, VmView vm, Set<String> selected) {
-    List<Resolver.Found> all = new ArrayList<>();
+    List<ResolvedDisk> all = new ArrayList<>();
     List<String> leftOut = new ArrayList<>();
     for (ExcludedDisk each : vm.excluded()) {
       leftOut.add(
@@ -55,7 +53,7 @@ public record SourceGroup(
                 .formatted(address, vm.name()));
       }
     }
-    List<Resolver.Found> disks =
+    List<ResolvedDisk> disks =
         all.stream().distinct().filter(each -> selected.contains(each.address())).toList();
     return new SourceGroup(
         vm, disks, disks.size() > 1 ? all.stream().distinct().toList() : disks, leftOut);

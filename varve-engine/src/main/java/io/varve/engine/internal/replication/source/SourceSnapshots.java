@@ -21,7 +21,7 @@ import io.varve.engine.internal.schedule.HookRunner;
 import io.varve.engine.internal.state.SavedVmState;
 import io.varve.engine.internal.state.VmStates;
 import io.varve.engine.internal.tree.AutomaticNames;
-import io.varve.engine.internal.tree.Resolver;
+import io.varve.engine.internal.tree.ResolvedDisk;
 import io.varve.engine.model.SnapshotKindChoice;
 import io.varve.engine.model.SnapshotView;
 import io.varve.engine.model.VmSnapshotOutcome;
@@ -79,7 +79,7 @@ public final class SourceSnapshots {
     this.group = group;
   }
 
-  private static DiskAddress address(Resolver.Found disk) {
+  private static DiskAddress address(ResolvedDisk disk) {
     return DiskAddress.parseDisk(disk.address());
   }
 
@@ -94,7 +94,7 @@ public final class SourceSnapshots {
     synchronized (monitor()) {
       Selection selection = selector.run();
       Set<UUID> unsent = new HashSet<>();
-      for (Resolver.Found disk : group.disks()) {
+      for (ResolvedDisk disk : group.disks()) {
         SourceHistory history = SourceHistory.of(services, address(disk));
         history.all().forEach(view -> unsent.add(view.id()));
         unsent.removeAll(replication.everSent(disk, to, history));
@@ -115,12 +115,12 @@ public final class SourceSnapshots {
   public Selection select(Copies.Snapshotting policy, boolean force, HookRunner hooks)
       throws IOException {
     group.disks().forEach(disk -> RestoreRow.requireComplete(context, disk.disk()));
-    for (Resolver.Found disk : group.disks()) {
+    for (ResolvedDisk disk : group.disks()) {
       // A commit empties the active layer, so that the disk looks unchanged.
-      new OutsideChanges(context, disk.site()).requireNone(disk.disk().activeLayer());
+      new OutsideChanges(context, disk.poolDir()).requireNone(disk.disk().activeLayer());
     }
     List<String> warnings = new ArrayList<>();
-    Map<String, SnapshotView> existing = EngineCall.asOneLook(() -> existing(warnings));
+    Map<String, SnapshotView> existing = EngineCall.withCachedRows(() -> existing(warnings));
     boolean complete = warnings.isEmpty();
     try {
       if (hasAcceptedChange(existing)) {
@@ -135,7 +135,7 @@ public final class SourceSnapshots {
         return new Selection(existing, upToDate, warnings, null);
       }
       if (!force && policy == Copies.Snapshotting.UNLESS_SCHEDULED) {
-        Map<String, SnapshotView> standing = EngineCall.asOneLook(this::untilNextScheduled);
+        Map<String, SnapshotView> standing = EngineCall.withCachedRows(this::untilNextScheduled);
         if (!standing.isEmpty()) {
           return new Selection(
               standing, upToDate && standing.equals(existing), lacksOf(standing), null);
@@ -152,9 +152,9 @@ public final class SourceSnapshots {
 
   /// True if the destination may have other content under the id of one of these snapshots.
   private boolean hasAcceptedChange(Map<String, SnapshotView> snapshots) {
-    for (Resolver.Found disk : group.disks()) {
+    for (ResolvedDisk disk : group.disks()) {
       SnapshotView view = snapshots.get(disk.address());
-      if (view != null && AcceptedChange.of(context, disk.site(), view.id()).isPresent()) {
+      if (view != null && AcceptedChange.of(context, disk.poolDir(), view.id()).isPresent()) {
         return true;
       }
     }
@@ -197,7 +197,7 @@ public final class SourceSnapshots {
     Map<String, SnapshotView> newest =
         branches.size() == 1 ? newestOfOnlyDisk(branches) : newestAtomic(branches);
     Instant overdue = Instant.ofEpochMilli(context.now()).minus(RECENT);
-    for (Resolver.Found disk : group.disks()) {
+    for (ResolvedDisk disk : group.disks()) {
       Instant run = context.read(tx -> ScheduleRunRow.last(tx, disk.disk())).orElse(Instant.MIN);
       SnapshotView selected = newest.get(disk.address());
       if (selected == null || run.isBefore(overdue)) {
@@ -215,7 +215,7 @@ public final class SourceSnapshots {
 
   private Map<String, SnapshotView> newestOfOnlyDisk(Map<String, List<SnapshotView>> branches)
       throws IOException {
-    Resolver.Found disk = group.disks().getFirst();
+    ResolvedDisk disk = group.disks().getFirst();
     for (SnapshotView view : branches.values().iterator().next().reversed()) {
       Map<String, SnapshotView> candidate = Map.of(disk.address(), view);
       if (replication.isScheduled(disk, view) || hasVmState(candidate)) {
@@ -237,7 +237,7 @@ public final class SourceSnapshots {
   /// The scheduled snapshots between a followed destination's last backup and the selected one,
   /// oldest first. Their own backups have failed.
   public List<Selection> missed(Selection selection, String to) {
-    Resolver.Found first = group.disks().getFirst();
+    ResolvedDisk first = group.disks().getFirst();
     SourceHistory history = SourceHistory.of(services, address(first));
     SnapshotView selected = selection.snapshots().get(first.address());
     if (!replication.isFollowed(first, to) || history.find(replication.base(first, to)) == null) {
@@ -255,7 +255,7 @@ public final class SourceSnapshots {
   /// The current branch of each disk, oldest first, by the disk's address.
   private Map<String, List<SnapshotView>> branches() {
     Map<String, List<SnapshotView>> branches = new LinkedHashMap<>();
-    for (Resolver.Found disk : group.disks()) {
+    for (ResolvedDisk disk : group.disks()) {
       branches.put(disk.address(), SourceHistory.of(services, address(disk)).currentBranch());
     }
     return branches;
@@ -320,14 +320,14 @@ public final class SourceSnapshots {
 
   private Selection take(HookRunner hooks) {
     Set<String> names = new HashSet<>();
-    for (Resolver.Found disk : group.all()) {
+    for (ResolvedDisk disk : group.all()) {
       services.snapshots().list(address(disk)).forEach(view -> names.add(view.name()));
     }
     Instant now = Instant.ofEpochMilli(context.now());
     String name =
         AutomaticNames.free(NAME.format(now.atZone(context.config().zone())), names::contains);
     VmView vm = group.vm();
-    List<String> disks = group.all().stream().map(Resolver.Found::address).toList();
+    List<String> disks = group.all().stream().map(ResolvedDisk::address).toList();
     return hooks.around(
         new Schedules.Target(vm == null ? null : vm.name(), disks, name),
         () -> Problems.guard(() -> take(name)));
@@ -357,7 +357,7 @@ public final class SourceSnapshots {
         }
       }
     }
-    for (Resolver.Found disk : group.disks()) {
+    for (ResolvedDisk disk : group.disks()) {
       // Also a disk that the VM only reads, which its snapshot leaves out.
       taken.computeIfAbsent(
           disk.address(),
@@ -373,7 +373,7 @@ public final class SourceSnapshots {
   }
 
   private boolean isAtRest() throws IOException {
-    for (Resolver.Found disk : group.disks()) {
+    for (ResolvedDisk disk : group.disks()) {
       if (ImageUse.of(services.disks().path(address(disk))).written()) {
         return false;
       }
@@ -393,16 +393,16 @@ public final class SourceSnapshots {
   }
 
   private List<UUID> deleteUnneeded(boolean keepOldest, Set<UUID> pinned) {
-    Map<Resolver.Found, List<SnapshotView>> temporary = new LinkedHashMap<>();
+    Map<ResolvedDisk, List<SnapshotView>> temporary = new LinkedHashMap<>();
     Set<String> needed = new HashSet<>();
-    for (Resolver.Found disk : group.all()) {
+    for (ResolvedDisk disk : group.all()) {
       List<SnapshotView> views =
           replication.temporary(disk, services.snapshots().list(address(disk)));
       if (views.isEmpty()) {
         continue;
       }
       Set<UUID> bases =
-          replication.all(disk.site()).stream()
+          replication.all(disk.poolDir()).stream()
               .map(ReplicationRow::base)
               .filter(Objects::nonNull)
               .collect(Collectors.toSet());

@@ -6,12 +6,13 @@ import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
 import io.varve.engine.internal.lifecycle.PendingRemark;
 import io.varve.engine.internal.machine.LiveDisk;
-import io.varve.engine.internal.machine.Runner;
 import io.varve.engine.internal.machine.VmConnector;
+import io.varve.engine.internal.machine.VmSession;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.LayerFiles;
 import io.varve.engine.internal.state.VmStates;
 import io.varve.engine.internal.tree.Layers;
+import io.varve.engine.internal.tree.ResolvedDisk;
 import io.varve.engine.internal.tree.Resolver;
 import io.varve.engine.model.DeleteOutcome;
 import io.varve.engine.vm.VmDisk;
@@ -34,14 +35,14 @@ public record ComputeService(
     LoadInside loadInside) {
 
   /// @param name an unused name
-  public void create(Resolver.Found found, String name, PendingRemark remark) throws IOException {
+  public void create(ResolvedDisk found, String name, PendingRemark remark) throws IOException {
     try {
       compute.create(found, name, remark);
     } catch (ImageInUseException e) {
-      try (Runner runner = holding(found, e)) {
-        LiveDisk disk = LiveDisk.of(context, runner, found);
+      try (VmSession session = holding(found, e)) {
+        LiveDisk disk = LiveDisk.of(context, session, found);
         takeInside.take(
-            runner,
+            session,
             List.of(disk),
             name,
             false,
@@ -52,42 +53,42 @@ public record ComputeService(
     }
   }
 
-  public DeleteOutcome delete(Resolver.Found found, InternalSnapshot snapshot) throws IOException {
+  public DeleteOutcome delete(ResolvedDisk found, InternalSnapshot snapshot) throws IOException {
     DeleteOutcome outcome = deleteInImage(found, snapshot);
     new VmStates(context).sweep(found.disk().family());
     return outcome;
   }
 
-  private DeleteOutcome deleteInImage(Resolver.Found found, InternalSnapshot snapshot)
+  private DeleteOutcome deleteInImage(ResolvedDisk found, InternalSnapshot snapshot)
       throws IOException {
     try {
       return compute.delete(found, snapshot);
     } catch (ImageInUseException e) {
-      try (Runner runner = holding(found, e)) {
-        LiveDisk disk = LiveDisk.of(context, runner, found);
-        if (runner.vm().inside().deletesFromAll()) {
-          requireOnly(runner, disk, snapshot);
+      try (VmSession session = holding(found, e)) {
+        LiveDisk disk = LiveDisk.of(context, session, found);
+        if (session.vm().inside().deletesFromAll()) {
+          requireOnly(session, disk, snapshot);
         }
-        return deleteInside.delete(runner, disk, snapshot);
+        return deleteInside.delete(session, disk, snapshot);
       }
     }
   }
 
   /// Refuses if the VM would also delete the snapshots of that name from its other disks.
-  private static void requireOnly(Runner runner, LiveDisk disk, InternalSnapshot snapshot)
+  private static void requireOnly(VmSession session, LiveDisk disk, InternalSnapshot snapshot)
       throws IOException {
-    for (VmDisk other : runner.vm().disks()) {
+    for (VmDisk other : session.vm().disks()) {
       if (!other.writable() || other.equals(disk.open())) {
         continue;
       }
-      try (Qcow2Layer opened = LayerFiles.openToLook(other.file())) {
+      try (Qcow2Layer opened = LayerFiles.openToInspect(other.file())) {
         if (opened.snapshots().list().stream().anyMatch(of -> of.name().equals(snapshot.name()))) {
           throw new RefusedException(
               ProblemCode.VM_REFUSED,
               "VM '%s' is running, and libvirt would delete @%s from all of its disks"
-                  .formatted(runner.name(), snapshot.name()),
+                  .formatted(session.name(), snapshot.name()),
               "To do that: varve vm delete %s@%s. Otherwise shut the VM down first."
-                  .formatted(runner.name(), snapshot.name()));
+                  .formatted(session.name(), snapshot.name()));
         }
       }
     }
@@ -97,7 +98,7 @@ public record ComputeService(
   /// disk, and the snapshot must include its memory.
   ///
   /// @param keepAs an unused name for a snapshot of the current state, or null
-  public void revert(Resolver.Found found, InternalSnapshot snapshot, @Nullable String keepAs)
+  public void revert(ResolvedDisk found, InternalSnapshot snapshot, @Nullable String keepAs)
       throws IOException {
     try {
       if (keepAs != null) {
@@ -106,31 +107,33 @@ public record ComputeService(
       DiskAddress address = DiskAddress.parse(found.address());
       compute.apply(resolver.again(found.disk().id(), address), snapshot);
     } catch (ImageInUseException e) {
-      try (Runner runner = holding(found, e)) {
-        load(runner, LiveDisk.of(context, runner, found), snapshot, keepAs);
+      try (VmSession session = holding(found, e)) {
+        load(session, LiveDisk.of(context, session, found), snapshot, keepAs);
       }
     }
   }
 
   private void load(
-      Runner runner, LiveDisk disk, InternalSnapshot snapshot, @Nullable String keepAs)
+      VmSession session, LiveDisk disk, InternalSnapshot snapshot, @Nullable String keepAs)
       throws IOException {
-    boolean onlyDisk = runner.vm().disks().stream().filter(VmDisk::writable).count() == 1;
+    boolean onlyDisk = session.vm().disks().stream().filter(VmDisk::writable).count() == 1;
     if (!onlyDisk || snapshot.vmStateSize() == 0) {
       throw new RefusedException(
           ProblemCode.VM_RUNS,
           "VM '%s' is running on disk '%s', and %s"
               .formatted(
-                  runner.name(),
+                  session.name(),
                   disk.found().address(),
                   onlyDisk ? "the snapshot has no memory" : "has other disks too"),
           "Shut it down first, or revert the whole VM: varve vm revert %s@%s%s."
               .formatted(
-                  runner.name(), snapshot.name(), snapshot.vmStateSize() == 0 ? " --restart" : ""));
+                  session.name(),
+                  snapshot.name(),
+                  snapshot.vmStateSize() == 0 ? " --restart" : ""));
     }
     if (keepAs != null) {
       takeInside.take(
-          runner,
+          session,
           List.of(disk),
           keepAs,
           false,
@@ -138,10 +141,12 @@ public record ComputeService(
           null,
           (vm, disks) -> vm.takeWithMemory(disks, keepAs));
     }
-    loadInside.load(runner, List.of(disk), snapshot.name());
+    loadInside.load(session, List.of(disk), snapshot.name());
   }
 
-  private Runner holding(Resolver.Found found, ImageInUseException e) throws IOException {
-    return connector.search().holding(found.site().file(Layers.active(context, found.disk())), e);
+  private VmSession holding(ResolvedDisk found, ImageInUseException e) throws IOException {
+    return connector
+        .search()
+        .holding(found.poolDir().file(Layers.active(context, found.disk())), e);
   }
 }

@@ -6,13 +6,13 @@ import io.varve.engine.internal.journal.Journal;
 import io.varve.engine.internal.journal.StepListOperation;
 import io.varve.engine.internal.journal.Steps;
 import io.varve.engine.internal.machine.LiveDisk;
-import io.varve.engine.internal.machine.Runner;
 import io.varve.engine.internal.machine.VmConnector;
+import io.varve.engine.internal.machine.VmSession;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.LayerFiles;
 import io.varve.engine.internal.tree.FileFacts;
 import io.varve.engine.internal.tree.Layers;
-import io.varve.engine.internal.tree.Resolver;
+import io.varve.engine.internal.tree.ResolvedDisk;
 import io.varve.engine.model.DeleteOutcome;
 import io.varve.engine.model.DeleteOutcome.How;
 import io.varve.engine.model.SpaceView;
@@ -53,26 +53,27 @@ public final class DeleteInside extends StepListOperation<DeleteInside.Deleted> 
   }
 
   /// Deletes the snapshot. The caller holds the family's lock.
-  public DeleteOutcome delete(Runner runner, LiveDisk disk, InternalSnapshot snapshot)
+  public DeleteOutcome delete(VmSession session, LiveDisk disk, InternalSnapshot snapshot)
       throws IOException {
-    return delete(runner, List.of(disk), List.of(snapshot)).getFirst();
+    return delete(session, List.of(disk), List.of(snapshot)).getFirst();
   }
 
   /// Deletes a snapshot from several disks of a VM. The caller holds the locks of all families.
   ///
   /// @param snapshots one for each disk, all with the same name
   public List<DeleteOutcome> delete(
-      Runner runner, List<LiveDisk> disks, List<InternalSnapshot> snapshots) throws IOException {
+      VmSession session, List<LiveDisk> disks, List<InternalSnapshot> snapshots)
+      throws IOException {
     // A refusal leaves nothing in the journal.
-    InsideSnapshots inside = runner.vm().inside();
+    InsideSnapshots inside = session.vm().inside();
     List<Journal.Part> parts = new ArrayList<>();
     List<Before> before = new ArrayList<>();
     for (int i = 0; i < disks.size(); i++) {
-      Resolver.Found found = disks.get(i).found();
+      ResolvedDisk found = disks.get(i).found();
       InternalSnapshot snapshot = snapshots.get(i);
       LayerRow active = Layers.active(context, found.disk());
-      Path file = found.site().file(active);
-      try (Qcow2Layer opened = LayerFiles.openToLook(file)) {
+      Path file = found.poolDir().file(active);
+      try (Qcow2Layer opened = LayerFiles.openToInspect(file)) {
         before.add(
             new Before(
                 file,
@@ -81,7 +82,7 @@ public final class DeleteInside extends StepListOperation<DeleteInside.Deleted> 
       }
       parts.add(
           part(
-              found.site(),
+              found.poolDir(),
               found.disk().family(),
               new Deleted(
                   found.disk().id(),
@@ -90,7 +91,7 @@ public final class DeleteInside extends StepListOperation<DeleteInside.Deleted> 
                   snapshot.name(),
                   snapshot.id(),
                   snapshot.takenAt().toString(),
-                  runner.name())));
+                  session.name())));
     }
     int requests = inside.deletesFromAll() ? 1 : disks.size();
     runAll(
@@ -98,7 +99,7 @@ public final class DeleteInside extends StepListOperation<DeleteInside.Deleted> 
         parts,
         first ->
             first
-                .onFailure(runner::close)
+                .onFailure(session::close)
                 .step(
                     "change",
                     () -> {
@@ -119,7 +120,7 @@ public final class DeleteInside extends StepListOperation<DeleteInside.Deleted> 
   private static DeleteOutcome outcome(Before before) throws IOException {
     long freed = before.held.allocatedBytes() + before.held.indexBytes();
     long punched;
-    try (Qcow2Layer opened = LayerFiles.openToLook(before.file)) {
+    try (Qcow2Layer opened = LayerFiles.openToInspect(before.file)) {
       punched =
           Math.clamp(before.allocated - Qcow2Space.allocatedBytes(opened.storage()), 0, freed);
     }
@@ -133,7 +134,7 @@ public final class DeleteInside extends StepListOperation<DeleteInside.Deleted> 
 
   @Override
   protected void list(Steps steps, Deleted it) {
-    ImageOwner image = new ImageOwner(connector, steps.site(), steps.args());
+    ImageOwner image = new ImageOwner(connector, steps.poolDir(), steps.args());
     steps
         .beforeRecovery(() -> image.settle(steps.crashed()))
         .commitPoint(() -> steps.crashed() || remaining(image, it).isEmpty());

@@ -3,11 +3,11 @@ package io.varve.engine.internal.snapshot.compute;
 
 import io.varve.engine.NotFoundException;
 import io.varve.engine.internal.journal.Args;
-import io.varve.engine.internal.machine.Runner;
 import io.varve.engine.internal.machine.VmConnector;
+import io.varve.engine.internal.machine.VmSession;
 import io.varve.engine.internal.open.NewImage;
 import io.varve.engine.internal.pool.LayerFiles;
-import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.vm.VmDisk;
 import io.varve.engine.vm.VmException;
 import io.varve.image.ImageInUseException;
@@ -31,9 +31,9 @@ final class ImageOwner {
 
   /// @param args an intent with the image's `file` and `layer`, the `vm` that has it open, and
   ///   `quiesce` if the operation freezes the guest
-  ImageOwner(VmConnector connector, PoolSite site, Args args) {
+  ImageOwner(VmConnector connector, PoolDirectory poolDir, Args args) {
     this.connector = connector;
-    this.file = site.file(args.text("file"));
+    this.file = poolDir.file(args.text("file"));
     this.layer = args.id("layer");
     this.quiesce = args.flag("quiesce");
     this.vm = args.textOrNull("vm");
@@ -53,11 +53,11 @@ final class ImageOwner {
       }
       return loaded;
     } catch (ImageInUseException e) {
-      try (Runner runner = connector.search().holding(file, e)) {
+      try (VmSession session = connector.search().holding(file, e)) {
         if (crashed && quiesce) {
-          runner.vm().recover(List.of(), true);
+          session.vm().recover(List.of(), true);
         }
-        return runner.vm().inside().settle();
+        return session.vm().inside().settle();
       }
     }
   }
@@ -67,8 +67,8 @@ final class ImageOwner {
     if (vm == null) {
       return false;
     }
-    try (Runner runner = connector.writer(vm)) {
-      return runner.vm().inside().settle();
+    try (VmSession session = connector.writer(vm)) {
+      return session.vm().inside().settle();
     } catch (VmException | NotFoundException _) {
       // The caller checks the image locks next.
       return false;
@@ -77,16 +77,16 @@ final class ImageOwner {
 
   /// Makes the VM that has the image open discard a request's result, which is recorded elsewhere.
   void forget() throws IOException {
-    try (Runner runner = connector.search().of(file)) {
-      if (runner != null) {
-        forget(runner);
+    try (VmSession session = connector.search().of(file)) {
+      if (session != null) {
+        forget(session);
       }
     }
   }
 
-  static void forget(Runner runner) {
+  static void forget(VmSession session) {
     try {
-      runner.vm().inside().forget();
+      session.vm().inside().forget();
     } catch (VmException _) {
       // The next request to load a snapshot discards it.
     }
@@ -94,7 +94,7 @@ final class ImageOwner {
 
   /// Reads the image's current size and snapshot table.
   NewImage look() throws IOException {
-    try (Qcow2Layer opened = LayerFiles.openToLook(file)) {
+    try (Qcow2Layer opened = LayerFiles.openToInspect(file)) {
       LayerFiles.requireLayer(opened, layer);
       return NewImage.of(opened);
     }
@@ -109,9 +109,9 @@ final class ImageOwner {
       open.snapshots().delete(entry);
       open.flush();
     } catch (ImageInUseException e) {
-      try (Runner runner = connector.search().holding(file, e)) {
-        VmDisk disk = VmConnector.disk(runner, file).orElseThrow(() -> e);
-        runner.vm().inside().delete(disk, entry.name(), entry.id());
+      try (VmSession session = connector.search().holding(file, e)) {
+        VmDisk disk = VmConnector.disk(session, file).orElseThrow(() -> e);
+        session.vm().inside().delete(disk, entry.name(), entry.id());
       }
     }
   }

@@ -25,7 +25,7 @@ enum ImageReturn {
 
   static ImageReturn of(Path file, Args intent) throws IOException {
     String stamp = intent.textOrNull("stamp");
-    try (Qcow2Layer layer = LayerFiles.openToLook(file)) {
+    try (Qcow2Layer layer = LayerFiles.openToInspect(file)) {
       if (layer.info().dirty()) {
         // A VM with lazy refcounts sets the flag too.
         return OldLayer.isWatched(stamp) && !OldLayer.isUnwritten(file, stamp)

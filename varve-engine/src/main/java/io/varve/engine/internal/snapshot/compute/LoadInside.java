@@ -6,12 +6,12 @@ import io.varve.engine.internal.journal.Journal;
 import io.varve.engine.internal.journal.StepListOperation;
 import io.varve.engine.internal.journal.Steps;
 import io.varve.engine.internal.machine.LiveDisk;
-import io.varve.engine.internal.machine.Runner;
 import io.varve.engine.internal.machine.VmConnector;
+import io.varve.engine.internal.machine.VmSession;
 import io.varve.engine.internal.open.NewImage;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.tree.Layers;
-import io.varve.engine.internal.tree.Resolver;
+import io.varve.engine.internal.tree.ResolvedDisk;
 import io.varve.engine.vm.SwitchOutcome;
 import java.io.IOException;
 import java.util.ArrayList;
@@ -38,20 +38,21 @@ public final class LoadInside extends StepListOperation<LoadInside.Loaded> {
   ///
   /// @param disks all writable disks of the VM, starting with the one whose image contains the
   ///   memory
-  public SwitchOutcome load(Runner runner, List<LiveDisk> disks, String name) throws IOException {
+  public SwitchOutcome load(VmSession session, List<LiveDisk> disks, String name)
+      throws IOException {
     // The result of an earlier request would be mistaken for the result of this one.
-    runner.vm().inside().forget();
+    session.vm().inside().forget();
     UUID group = context.newId();
     List<Journal.Part> parts = new ArrayList<>();
     for (LiveDisk disk : disks) {
-      Resolver.Found found = disk.found();
+      ResolvedDisk found = disk.found();
       LayerRow active = Layers.active(context, found.disk());
       parts.add(
           part(
-              found.site(),
+              found.poolDir(),
               found.disk().family(),
               new Loaded(
-                  found.disk().id(), group, active.file(), active.id(), name, runner.name())));
+                  found.disk().id(), group, active.file(), active.id(), name, session.name())));
     }
     List<SwitchOutcome> outcome = new ArrayList<>();
     runAll(
@@ -59,17 +60,17 @@ public final class LoadInside extends StepListOperation<LoadInside.Loaded> {
         parts,
         first ->
             first
-                .onFailure(runner::close)
+                .onFailure(session::close)
                 .step(
                     "change",
-                    () -> outcome.add(runner.vm().inside().load(LiveDisk.open(disks), name))));
-    ImageOwner.forget(runner);
+                    () -> outcome.add(session.vm().inside().load(LiveDisk.open(disks), name))));
+    ImageOwner.forget(session);
     return outcome.getFirst();
   }
 
   @Override
   protected void list(Steps steps, Loaded it) {
-    ImageOwner image = new ImageOwner(connector, steps.site(), steps.args());
+    ImageOwner image = new ImageOwner(connector, steps.poolDir(), steps.args());
     steps.commitPoint(() -> {
       boolean loaded = image.settle(steps.crashed());
       boolean forward = steps.group().goesForward(_ -> loaded);

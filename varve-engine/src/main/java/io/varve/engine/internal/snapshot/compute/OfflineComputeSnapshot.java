@@ -12,10 +12,11 @@ import io.varve.engine.internal.pool.CloseQuietly;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.Fence;
 import io.varve.engine.internal.pool.LayerFiles;
-import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.pool.UnknownReaders;
 import io.varve.engine.internal.tree.ComputeSnapshots;
 import io.varve.engine.internal.tree.Layers;
+import io.varve.engine.internal.tree.ResolvedDisk;
 import io.varve.engine.internal.tree.Resolver;
 import io.varve.engine.model.DeleteOutcome;
 import io.varve.engine.model.DeleteOutcome.How;
@@ -87,17 +88,17 @@ public final class OfflineComputeSnapshot extends StepListOperation<OfflineCompu
   }
 
   /// Takes a snapshot with an unused name. The caller holds the family's lock.
-  public void create(Resolver.Found found, String name, PendingRemark remark) throws IOException {
+  public void create(ResolvedDisk found, String name, PendingRemark remark) throws IOException {
     change(found, CREATE, name, null, remark);
   }
 
   /// Reverts the disk to the snapshot. The caller holds the family's lock.
-  public void apply(Resolver.Found found, InternalSnapshot snapshot) throws IOException {
+  public void apply(ResolvedDisk found, InternalSnapshot snapshot) throws IOException {
     change(found, APPLY, snapshot.name(), snapshot, PendingRemark.NONE);
   }
 
   /// Deletes the snapshot. The caller holds the family's lock.
-  public DeleteOutcome delete(Resolver.Found found, InternalSnapshot snapshot) throws IOException {
+  public DeleteOutcome delete(ResolvedDisk found, InternalSnapshot snapshot) throws IOException {
     Changed changed = change(found, DELETE, snapshot.name(), snapshot, PendingRemark.NONE);
     List<String> notes =
         changed.punches
@@ -119,20 +120,20 @@ public final class OfflineComputeSnapshot extends StepListOperation<OfflineCompu
   }
 
   private Changed change(
-      Resolver.Found found,
+      ResolvedDisk found,
       String operation,
       String name,
       @Nullable InternalSnapshot snapshot,
       PendingRemark remark)
       throws IOException {
     LayerRow active = Layers.active(context, found.disk());
-    PoolSite site = found.site();
+    PoolDirectory poolDir = found.poolDir();
     // A refusal because of a running VM or another image leaves nothing in the journal.
-    LayerFiles.claim(site.file(active)).close();
+    LayerFiles.claim(poolDir.file(active)).close();
     if (operation.equals(APPLY)) {
-      UnknownReaders.requireNoneOn(context, site, active);
+      UnknownReaders.requireNoneOn(context, poolDir, active);
     }
-    try (Qcow2Layer layer = LayerFiles.openToLook(site.file(active))) {
+    try (Qcow2Layer layer = LayerFiles.openToInspect(poolDir.file(active))) {
       LayerFiles.requireLayer(layer, active.id());
     }
     Change it =
@@ -148,17 +149,17 @@ public final class OfflineComputeSnapshot extends StepListOperation<OfflineCompu
             remark.encode());
     List<Changed> changed = new ArrayList<>();
     run(
-        site,
+        poolDir,
         found.disk().family(),
         it,
-        steps -> steps.step("change", () -> changed.add(change(site, it))));
+        steps -> steps.step("change", () -> changed.add(change(poolDir, it))));
     return changed.getFirst();
   }
 
   /// Changes the image. Idempotent.
-  private static Changed change(PoolSite site, Change it) throws IOException {
+  private static Changed change(PoolDirectory poolDir, Change it) throws IOException {
     return CloseQuietly.by(
-        LayerFiles.openActive(site.file(it.file), it.layer),
+        LayerFiles.openActive(poolDir.file(it.file), it.layer),
         layer -> {
           Optional<InternalSnapshot> existing = it.in(layer.snapshots().list());
           FreedSpace freed = new FreedSpace(0, 0);
@@ -179,7 +180,7 @@ public final class OfflineComputeSnapshot extends StepListOperation<OfflineCompu
 
   @Override
   protected void list(Steps steps, Change it) {
-    Path file = steps.site().file(it.file);
+    Path file = steps.poolDir().file(it.file);
     steps
         .beforeRecovery(() -> {
           if (steps.crashed() && !isReplaced(file, it)) {
@@ -188,7 +189,7 @@ public final class OfflineComputeSnapshot extends StepListOperation<OfflineCompu
         })
         .commitPoint(() -> !isReplaced(file, it) && shouldComplete(file, it, steps.crashed()));
     if (steps.recovering()) {
-      steps.step(null, () -> change(steps.site(), it));
+      steps.step(null, () -> change(steps.poolDir(), it));
     }
     steps.commit(() -> {
       NewImage image = NewImage.of(file);
@@ -206,7 +207,7 @@ public final class OfflineComputeSnapshot extends StepListOperation<OfflineCompu
   }
 
   private static boolean shouldComplete(Path file, Change it, boolean crashed) throws IOException {
-    try (Qcow2Layer layer = LayerFiles.openToLook(file)) {
+    try (Qcow2Layer layer = LayerFiles.openToInspect(file)) {
       Optional<InternalSnapshot> existing = it.in(layer.snapshots().list());
       return switch (it.operation) {
         case CREATE -> existing.isPresent();

@@ -8,15 +8,15 @@ import io.varve.engine.internal.journal.Journal;
 import io.varve.engine.internal.journal.StepListOperation;
 import io.varve.engine.internal.journal.Steps;
 import io.varve.engine.internal.machine.LiveDisk;
-import io.varve.engine.internal.machine.Runner;
 import io.varve.engine.internal.machine.VmConnector;
+import io.varve.engine.internal.machine.VmSession;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.LayerFiles;
-import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.snapshot.storage.RevertLive;
 import io.varve.engine.internal.state.ReturnFiles;
 import io.varve.engine.internal.tree.Layers;
-import io.varve.engine.internal.tree.Resolver;
+import io.varve.engine.internal.tree.ResolvedDisk;
 import io.varve.engine.vm.InsideSnapshots;
 import io.varve.engine.vm.NewLayer;
 import io.varve.engine.vm.VmDisk;
@@ -37,8 +37,8 @@ import java.util.UUID;
 /// revert had not started, the guest reboots from the unchanged disks.
 public final class RestartInside extends StepListOperation<RestartInside.Restarted> {
   record Restarted(UUID disk, String vm, String device, String file, UUID layer) {
-    NewLayer image(PoolSite site) {
-      VmDisk open = new VmDisk(device, site.file(file), true);
+    NewLayer image(PoolDirectory poolDir) {
+      VmDisk open = new VmDisk(device, poolDir.file(file), true);
       return new NewLayer(open, open.file(), layer);
     }
   }
@@ -55,39 +55,39 @@ public final class RestartInside extends StepListOperation<RestartInside.Restart
 
   /// Reverts the disks. The caller holds the locks of all families, and every image has a snapshot
   /// of that name.
-  public void revert(Runner runner, List<LiveDisk> disks, String name) throws IOException {
+  public void revert(VmSession session, List<LiveDisk> disks, String name) throws IOException {
     // A refusal leaves nothing in the journal.
-    InsideSnapshots inside = runner.vm().inside();
+    InsideSnapshots inside = session.vm().inside();
     List<Journal.Part> parts = new ArrayList<>();
     List<NewLayer> images = new ArrayList<>();
     for (LiveDisk disk : disks) {
-      Resolver.Found found = disk.found();
+      ResolvedDisk found = disk.found();
       LayerRow active = Layers.active(context, found.disk());
-      requireUsableSize(runner, disk, found.site().file(active), name);
+      requireUsableSize(session, disk, found.poolDir().file(active), name);
       Restarted it =
           new Restarted(
-              found.disk().id(), runner.name(), disk.open().device(), active.file(), active.id());
-      parts.add(part(found.site(), found.disk().family(), it));
-      images.add(it.image(found.site()));
+              found.disk().id(), session.name(), disk.open().device(), active.file(), active.id());
+      parts.add(part(found.poolDir(), found.disk().family(), it));
+      images.add(it.image(found.poolDir()));
     }
-    List<Resolver.Found> found = disks.stream().map(LiveDisk::found).toList();
+    List<ResolvedDisk> found = disks.stream().map(LiveDisk::found).toList();
     runAll(
         this,
         parts,
         first ->
             first
-                .onFailure(runner::close)
+                .onFailure(session::close)
                 .step("let-go", () -> inside.letGo(LiveDisk.open(disks)))
                 .step(null, () -> offline.revert(found, name, ReturnFiles.NONE))
                 .step("give-back", () -> inside.giveBack(images)));
   }
 
-  private static void requireUsableSize(Runner runner, LiveDisk disk, Path image, String name)
+  private static void requireUsableSize(VmSession session, LiveDisk disk, Path image, String name)
       throws IOException {
-    try (Qcow2Layer layer = LayerFiles.openToLook(image)) {
+    try (Qcow2Layer layer = LayerFiles.openToInspect(image)) {
       for (InternalSnapshot snapshot : layer.snapshots().list()) {
         if (snapshot.name().equals(name)) {
-          RevertLive.requireUsableSize(runner, disk, layer.size(), snapshot.diskSize());
+          RevertLive.requireUsableSize(session, disk, layer.size(), snapshot.diskSize());
         }
       }
     }
@@ -97,21 +97,21 @@ public final class RestartInside extends StepListOperation<RestartInside.Restart
   protected void list(Steps steps, Restarted it) {
     steps.beforeRecovery(() -> {
       for (IntentRow row :
-          context.read(tx -> tx.intents(steps.site().row().id(), steps.family()))) {
+          context.read(tx -> tx.intents(steps.poolDir().row().id(), steps.family()))) {
         if (row.verb().equals(offline.name())) {
-          journal.recover(steps.site(), row);
+          journal.recover(steps.poolDir(), row);
         }
       }
     });
     if (steps.recovering()) {
-      steps.step(null, () -> giveBack(it, it.image(steps.site())));
+      steps.step(null, () -> giveBack(it, it.image(steps.poolDir())));
     }
     steps.commit(_ -> {});
   }
 
   private void giveBack(Restarted it, NewLayer image) throws IOException {
-    try (Runner runner = connector.writer(it.vm)) {
-      runner.vm().inside().giveBack(List.of(image));
+    try (VmSession session = connector.writer(it.vm)) {
+      session.vm().inside().giveBack(List.of(image));
     } catch (VmGoneException | NotFoundException _) {
       // The VM opens the images in their current state when it is next started.
     }

@@ -14,7 +14,7 @@ import io.varve.engine.internal.pool.LayerFiles;
 import io.varve.engine.internal.pool.UnknownReaders;
 import io.varve.engine.internal.state.ReturnFiles;
 import io.varve.engine.internal.tree.Layers;
-import io.varve.engine.internal.tree.Resolver;
+import io.varve.engine.internal.tree.ResolvedDisk;
 import io.varve.image.qcow2.Qcow2Layer;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -42,19 +42,18 @@ public final class RevertInside extends StepListOperation<RevertInside.Reverted>
   /// of that name.
   ///
   /// @param files the VM's auxiliary files, which are reverted with the disks
-  public void revert(List<Resolver.Found> disks, String name, ReturnFiles files)
-      throws IOException {
+  public void revert(List<ResolvedDisk> disks, String name, ReturnFiles files) throws IOException {
     UUID group = context.newId();
     List<Journal.Part> parts = new ArrayList<>();
-    for (Resolver.Found found : disks) {
+    for (ResolvedDisk found : disks) {
       LayerRow active = Layers.active(context, found.disk());
       // A refusal because of a running VM leaves nothing in the journal.
-      LayerFiles.claim(found.site().file(active)).close();
-      UnknownReaders.requireNoneOn(context, found.site(), active);
+      LayerFiles.claim(found.poolDir().file(active)).close();
+      UnknownReaders.requireNoneOn(context, found.poolDir(), active);
     }
-    for (Resolver.Found found : disks) {
+    for (ResolvedDisk found : disks) {
       LayerRow active = Layers.active(context, found.disk());
-      Path file = found.site().file(active);
+      Path file = found.poolDir().file(active);
       boolean atSnapshot;
       try (Qcow2Layer layer = LayerFiles.openActive(file, active.id())) {
         // Dirty bitmaps cannot record a revert. Without them, the next backup is a full one.
@@ -63,7 +62,7 @@ public final class RevertInside extends StepListOperation<RevertInside.Reverted>
       }
       String stamp = disks.size() > 1 ? OldLayer.watch(file) : OldLayer.UNWATCHED;
       Reverted it = new Reverted(found.disk().id(), group, active.file(), active.id(), name, stamp);
-      parts.add(part(found.site(), found.disk().family(), it));
+      parts.add(part(found.poolDir(), found.disk().family(), it));
       parts.getLast().args().with(ImageReturn.AT_SNAPSHOT, atSnapshot);
       files.note(parts.getLast().args(), context.newId());
     }
@@ -77,7 +76,7 @@ public final class RevertInside extends StepListOperation<RevertInside.Reverted>
 
   @Override
   protected void list(Steps steps, Reverted it) {
-    Path file = steps.site().file(it.file);
+    Path file = steps.poolDir().file(it.file);
     steps
         .onRollback(null, () -> ReturnFiles.undo(steps.args()))
         .commitPoint(() -> {
@@ -113,7 +112,8 @@ public final class RevertInside extends StepListOperation<RevertInside.Reverted>
   private static boolean anyHasChanged(List<IntentGroup.Left> all) throws IOException {
     boolean any = false;
     for (IntentGroup.Left each : all) {
-      ImageReturn reached = ImageReturn.of(each.site().file(each.args().text("file")), each.args());
+      ImageReturn reached =
+          ImageReturn.of(each.poolDir().file(each.args().text("file")), each.args());
       if (reached == ImageReturn.WORKED_WITH) {
         return false;
       }

@@ -9,8 +9,8 @@ import io.varve.engine.internal.journal.StepListOperation;
 import io.varve.engine.internal.journal.Steps;
 import io.varve.engine.internal.lifecycle.PendingRemark;
 import io.varve.engine.internal.machine.LiveDisk;
-import io.varve.engine.internal.machine.Runner;
 import io.varve.engine.internal.machine.VmConnector;
+import io.varve.engine.internal.machine.VmSession;
 import io.varve.engine.internal.open.NewImage;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.LayerFiles;
@@ -19,7 +19,7 @@ import io.varve.engine.internal.state.StateSource;
 import io.varve.engine.internal.state.VmStateWriter;
 import io.varve.engine.internal.tree.ComputeSnapshots;
 import io.varve.engine.internal.tree.Layers;
-import io.varve.engine.internal.tree.Resolver;
+import io.varve.engine.internal.tree.ResolvedDisk;
 import io.varve.engine.vm.InsideSnapshots;
 import io.varve.engine.vm.SwitchOutcome;
 import io.varve.engine.vm.VmDisk;
@@ -75,7 +75,7 @@ public final class TakeInside extends StepListOperation<TakeInside.Taken> {
   /// @param quiesce whether the request freezes the guest
   /// @param source null for a snapshot of one disk
   public SwitchOutcome take(
-      Runner runner,
+      VmSession session,
       List<LiveDisk> disks,
       String name,
       boolean quiesce,
@@ -84,7 +84,7 @@ public final class TakeInside extends StepListOperation<TakeInside.Taken> {
       Order request)
       throws IOException {
     // A refusal leaves nothing in the journal.
-    InsideSnapshots inside = runner.vm().inside();
+    InsideSnapshots inside = session.vm().inside();
     List<SwitchOutcome> outcome = new ArrayList<>();
     UUID state = source == null ? null : context.newId();
     runAll(
@@ -93,11 +93,11 @@ public final class TakeInside extends StepListOperation<TakeInside.Taken> {
             disks.stream().map(LiveDisk::found).toList(),
             name,
             quiesce,
-            runner.name(),
+            session.name(),
             remark,
             state),
         first -> {
-          first.onFailure(runner::close);
+          first.onFailure(session::close);
           if (source != null && state != null) {
             first.step(null, () -> begin(source, state, disks.size()));
           }
@@ -117,11 +117,11 @@ public final class TakeInside extends StepListOperation<TakeInside.Taken> {
   /// Takes snapshots of offline disks, with an unused name. The caller holds the locks of all
   /// families.
   public void takeAtRest(
-      List<Resolver.Found> disks, String name, PendingRemark remark, StateSource source)
+      List<ResolvedDisk> disks, String name, PendingRemark remark, StateSource source)
       throws IOException {
-    for (Resolver.Found found : disks) {
+    for (ResolvedDisk found : disks) {
       // A refusal because of a running VM leaves nothing in the journal.
-      LayerFiles.claim(found.site().file(Layers.active(context, found.disk()))).close();
+      LayerFiles.claim(found.poolDir().file(Layers.active(context, found.disk()))).close();
     }
     Instant when = Instant.ofEpochMilli(context.now());
     UUID state = context.newId();
@@ -134,22 +134,22 @@ public final class TakeInside extends StepListOperation<TakeInside.Taken> {
                 .step(
                     "change",
                     () -> {
-                      for (Resolver.Found found : disks) {
+                      for (ResolvedDisk found : disks) {
                         take(found, name, when);
                       }
                     }));
   }
 
-  private void take(Resolver.Found found, String name, Instant when) throws IOException {
+  private void take(ResolvedDisk found, String name, Instant when) throws IOException {
     LayerRow active = Layers.active(context, found.disk());
-    try (Qcow2Layer layer = LayerFiles.openActive(found.site().file(active), active.id())) {
+    try (Qcow2Layer layer = LayerFiles.openActive(found.poolDir().file(active), active.id())) {
       layer.snapshots().create(name, when);
       layer.flush();
     }
   }
 
   private List<Journal.Part> parts(
-      List<Resolver.Found> disks,
+      List<ResolvedDisk> disks,
       String name,
       boolean quiesce,
       @Nullable String vm,
@@ -157,11 +157,11 @@ public final class TakeInside extends StepListOperation<TakeInside.Taken> {
       @Nullable UUID state) {
     UUID group = context.newId();
     List<Journal.Part> parts = new ArrayList<>();
-    for (Resolver.Found found : disks) {
+    for (ResolvedDisk found : disks) {
       LayerRow active = Layers.active(context, found.disk());
       parts.add(
           part(
-              found.site(),
+              found.poolDir(),
               found.disk().family(),
               new Taken(
                   found.disk().id(),
@@ -179,7 +179,7 @@ public final class TakeInside extends StepListOperation<TakeInside.Taken> {
 
   @Override
   protected void list(Steps steps, Taken it) {
-    ImageOwner image = new ImageOwner(connector, steps.site(), steps.args());
+    ImageOwner image = new ImageOwner(connector, steps.poolDir(), steps.args());
     steps
         .beforeRecovery(() -> image.settle(steps.crashed()))
         .onRollback(null, () -> discard(steps, it))
@@ -203,13 +203,13 @@ public final class TakeInside extends StepListOperation<TakeInside.Taken> {
 
   private void discard(Steps steps, Taken it) throws IOException {
     if (it.state != null) {
-      StateFolder.of(context, steps.site()).discard(it.state);
+      StateFolder.of(context, steps.poolDir()).discard(it.state);
     }
   }
 
   /// Completes the VM state before the first disk commits.
   private void complete(Steps steps, Taken it) throws IOException {
-    StateFolder folder = StateFolder.of(context, steps.site());
+    StateFolder folder = StateFolder.of(context, steps.poolDir());
     if (it.state == null || !folder.isUnfinished(it.state)) {
       return;
     }
@@ -219,7 +219,7 @@ public final class TakeInside extends StepListOperation<TakeInside.Taken> {
     for (IntentGroup.Left each : steps.group().left()) {
       DiskRow disk = context.read(tx -> Layers.requireDisk(tx, each.args().id("disk")));
       InternalSnapshot made =
-          new ImageOwner(connector, each.site(), each.args()).find(it.name).orElse(null);
+          new ImageOwner(connector, each.poolDir(), each.args()).find(it.name).orElse(null);
       if (made != null) {
         snapshots.put(disk.id(), ComputeSnapshots.idOf(disk, made));
         taken = Math.max(taken, made.takenAt().toEpochMilli());
@@ -231,7 +231,7 @@ public final class TakeInside extends StepListOperation<TakeInside.Taken> {
 
   private boolean allHave(List<IntentGroup.Left> all, String name) throws IOException {
     for (IntentGroup.Left each : all) {
-      if (new ImageOwner(connector, each.site(), each.args()).find(name).isEmpty()) {
+      if (new ImageOwner(connector, each.poolDir(), each.args()).find(name).isEmpty()) {
         return false;
       }
     }

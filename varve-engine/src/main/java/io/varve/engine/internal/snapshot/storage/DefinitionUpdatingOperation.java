@@ -7,8 +7,8 @@ import io.varve.engine.internal.guard.Definitions;
 import io.varve.engine.internal.journal.Intent;
 import io.varve.engine.internal.journal.JournaledOperation;
 import io.varve.engine.internal.pool.Context;
-import io.varve.engine.internal.pool.PoolSite;
-import io.varve.engine.internal.tree.Resolver;
+import io.varve.engine.internal.pool.PoolDirectory;
+import io.varve.engine.internal.tree.ResolvedDisk;
 import java.io.IOException;
 import java.util.List;
 import java.util.UUID;
@@ -35,13 +35,13 @@ public record DefinitionUpdatingOperation(
   }
 
   @Override
-  public void recover(PoolSite site, Intent intent, boolean crashed) throws IOException {
+  public void recover(PoolDirectory poolDir, Intent intent, boolean crashed) throws IOException {
     UUID id = intent.args().id("disk");
     DiskRow before = disk(id);
-    operation.recover(site, intent, crashed);
+    operation.recover(poolDir, intent, crashed);
     if (before != null) {
       try {
-        definitions.follow(List.of(new Resolver.Found(site, before)));
+        definitions.follow(List.of(new ResolvedDisk(poolDir, before)));
       } catch (StoreException e) {
         // Recovery is complete, and must not fail the unrelated command that triggered it.
         System.getLogger("io.varve.engine")

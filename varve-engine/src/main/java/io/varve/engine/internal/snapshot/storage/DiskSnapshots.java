@@ -5,12 +5,12 @@ import io.varve.engine.internal.guard.Definitions;
 import io.varve.engine.internal.guard.NextStartGuard;
 import io.varve.engine.internal.lifecycle.PendingRemark;
 import io.varve.engine.internal.machine.LiveDisk;
-import io.varve.engine.internal.machine.Runner;
 import io.varve.engine.internal.machine.VmConnector;
+import io.varve.engine.internal.machine.VmSession;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.tree.AutomaticNames;
 import io.varve.engine.internal.tree.Layers;
-import io.varve.engine.internal.tree.Resolver;
+import io.varve.engine.internal.tree.ResolvedDisk;
 import io.varve.image.ImageInUseException;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -27,19 +27,19 @@ public record DiskSnapshots(
     TakeLiveSnapshot takeLive) {
 
   /// @param name an unused snapshot name
-  public void take(Resolver.Found found, String name, PendingRemark remark) throws IOException {
+  public void take(ResolvedDisk found, String name, PendingRemark remark) throws IOException {
     take(found, name, false, remark);
   }
 
   /// Takes a snapshot to back a clone of the disk's current state, and returns its name.
-  public String takeForClone(Resolver.Found found, String clone) throws IOException {
+  public String takeForClone(ResolvedDisk found, String clone) throws IOException {
     String name = AutomaticNames.forClone(clone, now(), each -> isTaken(found, each));
     take(found, name, true, PendingRemark.NONE);
     return name;
   }
 
   /// Takes a temporary snapshot, which the caller reads and then deletes, and returns its name.
-  public String takeToRead(Resolver.Found found) throws IOException {
+  public String takeToRead(ResolvedDisk found) throws IOException {
     String name = AutomaticNames.forReading(now(), each -> isTaken(found, each));
     take(found, name, true, PendingRemark.NONE);
     return name;
@@ -49,11 +49,11 @@ public record DiskSnapshots(
     return context.config().clock().instant();
   }
 
-  private boolean isTaken(Resolver.Found found, String name) {
+  private boolean isTaken(ResolvedDisk found, String name) {
     return context.read(tx -> tx.snapshot(found.disk().id(), name)).isPresent();
   }
 
-  private void take(Resolver.Found found, String name, boolean automatic, PendingRemark remark)
+  private void take(ResolvedDisk found, String name, boolean automatic, PendingRemark remark)
       throws IOException {
     definitions.requireReachable(List.of(found));
     new NextStartGuard(context, connector)
@@ -61,10 +61,10 @@ public record DiskSnapshots(
     try {
       takeSnapshot.take(found, name, automatic, remark);
     } catch (ImageInUseException e) {
-      Path file = found.site().file(Layers.active(context, found.disk()));
-      try (Runner runner = connector.search().holding(file, e)) {
-        LiveDisk disk = LiveDisk.of(context, runner, found);
-        takeLive.takeOne(runner, disk, name, automatic, remark);
+      Path file = found.poolDir().file(Layers.active(context, found.disk()));
+      try (VmSession session = connector.search().holding(file, e)) {
+        LiveDisk disk = LiveDisk.of(context, session, found);
+        takeLive.takeOne(session, disk, name, automatic, remark);
       }
     }
   }

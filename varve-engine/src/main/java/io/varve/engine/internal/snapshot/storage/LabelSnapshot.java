@@ -8,7 +8,7 @@ import io.varve.engine.internal.journal.Journal;
 import io.varve.engine.internal.journal.StepListOperation;
 import io.varve.engine.internal.journal.Steps;
 import io.varve.engine.internal.pool.Context;
-import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.pool.StateMismatch;
 import io.varve.engine.internal.tree.AutomaticNames;
 import io.varve.engine.internal.tree.Layers;
@@ -37,20 +37,20 @@ public final class LabelSnapshot extends StepListOperation<LabelSnapshot.Label> 
   }
 
   /// Renames a snapshot to an unused name. The caller holds the family's lock.
-  public void rename(PoolSite site, UUID family, SnapshotRow row, String name, boolean held)
+  public void rename(PoolDirectory poolDir, UUID family, SnapshotRow row, String name, boolean held)
       throws IOException {
-    StateMismatch.requireSnapshot(site, context.read(tx -> Layers.require(tx, row.layer())));
-    run(site, family, new Label(row.layer(), row.id(), name, held, null, null, 0));
+    StateMismatch.requireSnapshot(poolDir, context.read(tx -> Layers.require(tx, row.layer())));
+    run(poolDir, family, new Label(row.layer(), row.id(), name, held, null, null, 0));
   }
 
   /// Holds a snapshot, or releases it if `holder` is null. The caller holds the family's lock.
   public void hold(
-      PoolSite site, UUID family, SnapshotRow row, @Nullable String holder, String reason)
+      PoolDirectory poolDir, UUID family, SnapshotRow row, @Nullable String holder, String reason)
       throws IOException {
-    StateMismatch.requireSnapshot(site, context.read(tx -> Layers.require(tx, row.layer())));
+    StateMismatch.requireSnapshot(poolDir, context.read(tx -> Layers.require(tx, row.layer())));
     long now = context.now();
     Label label = new Label(row.layer(), row.id(), row.name(), holder != null, holder, reason, now);
-    run(site, family, label);
+    run(poolDir, family, label);
   }
 
   @Override

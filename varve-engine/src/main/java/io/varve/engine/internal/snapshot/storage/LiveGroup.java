@@ -9,13 +9,13 @@ import io.varve.engine.internal.journal.IntentGroup;
 import io.varve.engine.internal.journal.Steps;
 import io.varve.engine.internal.machine.GuestMarker;
 import io.varve.engine.internal.machine.RegisteredVm;
-import io.varve.engine.internal.machine.Runner;
 import io.varve.engine.internal.machine.VmConnector;
+import io.varve.engine.internal.machine.VmSession;
 import io.varve.engine.internal.open.OldLayer;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.EngineCall;
 import io.varve.engine.internal.pool.PendingWrites;
-import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.state.StateFolder;
 import io.varve.engine.vm.NewLayer;
 import io.varve.engine.vm.NoAnswerException;
@@ -57,12 +57,12 @@ final class LiveGroup {
       return new Member(UUID.fromString(ids[0]), UUID.fromString(ids[1]), UUID.fromString(ids[2]));
     }
 
-    PoolSite site(Context context) {
-      return new PoolSite(context.read(tx -> tx.pool(pool)).orElseThrow());
+    PoolDirectory poolDir(Context context) {
+      return new PoolDirectory(context.read(tx -> tx.pool(pool)).orElseThrow());
     }
 
     Path file(Context context, UUID layer) {
-      return site(context).file(PoolSite.fileName(layer));
+      return poolDir(context).file(PoolDirectory.fileName(layer));
     }
   }
 
@@ -91,7 +91,7 @@ final class LiveGroup {
 
   /// The folder for the VM state, which belongs to the pool of the first disk.
   StateFolder stateFolder() {
-    return StateFolder.of(context, members().getFirst().site(context));
+    return StateFolder.of(context, members().getFirst().poolDir(context));
   }
 
   /// Completes the VM state, if there is one. It must precede the first commit, because nothing
@@ -125,7 +125,7 @@ final class LiveGroup {
 
   private boolean evaluate(Steps.Condition condition) throws IOException {
     for (Member member : members()) {
-      member.site(context).requirePresent();
+      member.poolDir(context).requirePresent();
     }
     return condition.holds();
   }
@@ -157,7 +157,7 @@ final class LiveGroup {
 
   private static Args watched(IntentGroup.Left each) throws IOException {
     try {
-      Path old = each.site().file(PoolSite.fileName(each.args().id("layer")));
+      Path old = each.poolDir().file(PoolDirectory.fileName(each.args().id("layer")));
       return each.args().with("stamp", OldLayer.watch(old));
     } catch (ImageInUseException _) {
       // The step that deletes or freezes the layer reports that.
@@ -174,9 +174,9 @@ final class LiveGroup {
   ///
   /// @throws BusyException if both layers seem to have been written, until the administrator
   ///   chooses
-  boolean staysOnOldLayer(PoolSite site, VmConnector connector) throws IOException {
-    Path old = site.file(PoolSite.fileName(args.id("layer")));
-    Path next = site.file(PoolSite.fileName(args.id("next")));
+  boolean staysOnOldLayer(PoolDirectory poolDir, VmConnector connector) throws IOException {
+    Path old = poolDir.file(PoolDirectory.fileName(args.id("layer")));
+    Path next = poolDir.file(PoolDirectory.fileName(args.id("next")));
     if (!OldLayer.isActive(old) || (Files.exists(next) && ImageUse.of(next).written())) {
       return false;
     }
@@ -209,10 +209,10 @@ final class LiveGroup {
 
   private static NewLayer layer(IntentGroup.Left each) {
     Args args = each.args();
-    Path old = each.site().file(PoolSite.fileName(args.id("layer")));
+    Path old = each.poolDir().file(PoolDirectory.fileName(args.id("layer")));
     return new NewLayer(
         new VmDisk(args.text("device"), old, true),
-        each.site().file(PoolSite.fileName(args.id("next"))),
+        each.poolDir().file(PoolDirectory.fileName(args.id("next"))),
         args.id("next"));
   }
 
@@ -227,8 +227,8 @@ final class LiveGroup {
   ///
   /// @throws BusyException if the VM does not respond, and the image locks are inconclusive
   private @Nullable Path currentFile(VmConnector connector, String device) throws IOException {
-    try (Runner runner = connector.writer(writerName(connector))) {
-      return runner.vm().disks().stream()
+    try (VmSession session = connector.writer(writerName(connector))) {
+      return session.vm().disks().stream()
           .filter(disk -> disk.device().equals(device))
           .map(VmDisk::file)
           .findFirst()
@@ -295,9 +295,9 @@ final class LiveGroup {
   /// Waits until the VM has finished the request, because libvirt continues a request whose sender
   /// has died. If the VM is unreachable, its image locks decide.
   void settle(VmConnector connector) throws IOException {
-    try (Runner runner = connector.writer(writerName(connector))) {
+    try (VmSession session = connector.writer(writerName(connector))) {
       try {
-        runner.vm().recover(List.of(), false);
+        session.vm().recover(List.of(), false);
       } catch (VmGoneException | NoAnswerException _) {
         // The caller checks the image locks next.
       } catch (VmException e) {
@@ -311,8 +311,8 @@ final class LiveGroup {
   /// Points the VM's stored definition at this disk's new layer, without backing files.
   void follow(VmConnector connector) throws IOException {
     List<NewLayer> layers = left().stream().filter(this::isThis).map(LiveGroup::layer).toList();
-    try (Runner runner = connector.writer(writerName(connector))) {
-      runner.vm().moved(layers);
+    try (VmSession session = connector.writer(writerName(connector))) {
+      session.vm().moved(layers);
     } catch (VmGoneException | NotFoundException _) {
       // There is no definition to update.
     } catch (VmException e) {
@@ -354,8 +354,8 @@ final class LiveGroup {
     if (!open && !thaw) {
       return;
     }
-    try (Runner runner = connector.writer(writerName(connector))) {
-      runner.vm().recover(unused, thaw);
+    try (VmSession session = connector.writer(writerName(connector))) {
+      session.vm().recover(unused, thaw);
     } catch (IOException | NotFoundException e) {
       // A VM that has exited has no open files and no paused guest. One that is no longer
       // registered must be registered again only if it has the layer open.
@@ -378,8 +378,8 @@ final class LiveGroup {
 
   /// True if the VM is off and has a definition to start it from.
   boolean isOff(VmConnector connector) throws IOException {
-    try (Runner runner = connector.writer(writerName(connector))) {
-      return runner.vm().state() == VmState.OFF;
+    try (VmSession session = connector.writer(writerName(connector))) {
+      return session.vm().state() == VmState.OFF;
     } catch (VmGoneException | NotFoundException _) {
       return false;
     } catch (VmException e) {

@@ -33,7 +33,7 @@ record LiveSwitch(Context context, LiveGroup group) {
       if (!Files.exists(next(member))) {
         return false;
       }
-      try (Qcow2Layer layer = LayerFiles.openToLook(old(member))) {
+      try (Qcow2Layer layer = LayerFiles.openToInspect(old(member))) {
         if (LayerFiles.requireLayer(layer, member.old()).snapshotId() != null) {
           return true;
         }
@@ -97,7 +97,7 @@ record LiveSwitch(Context context, LiveGroup group) {
   }
 
   static boolean holdsData(Path layer) throws IOException {
-    try (Qcow2Layer opened = LayerFiles.openToLook(layer)) {
+    try (Qcow2Layer opened = LayerFiles.openToInspect(layer)) {
       return FileFacts.holdsAnything(opened);
     }
   }

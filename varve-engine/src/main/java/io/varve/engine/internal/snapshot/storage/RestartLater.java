@@ -8,11 +8,11 @@ import io.varve.engine.internal.journal.IntentGroup;
 import io.varve.engine.internal.journal.Journal;
 import io.varve.engine.internal.journal.StepListOperation;
 import io.varve.engine.internal.journal.Steps;
-import io.varve.engine.internal.machine.Runner;
 import io.varve.engine.internal.machine.VmConnector;
+import io.varve.engine.internal.machine.VmSession;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.LayerFiles;
-import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.tree.FileFacts;
 import io.varve.engine.vm.NewLayer;
 import io.varve.engine.vm.VmDisk;
@@ -49,15 +49,15 @@ public final class RestartLater extends StepListOperation<RestartLater.Start> {
 
   /// Journals the deferred start. Call it before the disk's intent is deleted, because nothing else
   /// records the VM after that.
-  void leave(PoolSite site, UUID family, RevertLive.Reverted it) throws IOException {
-    leave(site, family, new Start(it.disk(), it.next(), it.vm(), it.device(), false));
+  void leave(PoolDirectory poolDir, UUID family, RevertLive.Reverted it) throws IOException {
+    leave(poolDir, family, new Start(it.disk(), it.next(), it.vm(), it.device(), false));
   }
 
   /// Journals the deferred start for a disk whose revert is about to be rolled back.
   void leaveRolledBack(IntentGroup.Left disk) throws IOException {
     Args args = disk.args();
     leave(
-        disk.site(),
+        disk.poolDir(),
         disk.row().family(),
         new Start(args.id("disk"), args.id("old"), args.text("vm"), args.text("device"), true));
   }
@@ -65,7 +65,7 @@ public final class RestartLater extends StepListOperation<RestartLater.Start> {
   @Override
   protected void list(Steps steps, Start it) {
     steps
-        .step(null, () -> start(steps.site(), it))
+        .step(null, () -> start(steps.poolDir(), it))
         .commit(tx ->
             tx.pools().stream()
                 .flatMap(pool -> tx.intents(pool.id()).stream())
@@ -75,16 +75,16 @@ public final class RestartLater extends StepListOperation<RestartLater.Start> {
                 .forEach(row -> tx.deleteIntent(row.id())));
   }
 
-  private void start(PoolSite site, Start it) throws IOException {
-    try (Runner runner = connector.writer(it.vm)) {
-      VmState state = runner.vm().state();
+  private void start(PoolDirectory poolDir, Start it) throws IOException {
+    try (VmSession session = connector.writer(it.vm)) {
+      VmState state = session.vm().state();
       if (state == VmState.PAUSED) {
-        runner.vm().recover(List.of(), false);
+        session.vm().recover(List.of(), false);
       }
-      if (state == VmState.OFF && isAsReverted(site, it)) {
-        Path file = site.file(PoolSite.fileName(it.layer));
+      if (state == VmState.OFF && isAsReverted(poolDir, it)) {
+        Path file = poolDir.file(PoolDirectory.fileName(it.layer));
         VmDisk disk = new VmDisk(it.device, file, true);
-        RevertLive.start(runner.vm(), List.of(new NewLayer(disk, file, it.layer)));
+        RevertLive.start(session.vm(), List.of(new NewLayer(disk, file, it.layer)));
       }
     } catch (VmGoneException | NotFoundException _) {
       // The VM is gone or no longer registered, so starting it is up to its user.
@@ -93,12 +93,13 @@ public final class RestartLater extends StepListOperation<RestartLater.Start> {
 
   /// False if the disk has another active layer now, or if the VM has written to the new layer
   /// since the revert.
-  private boolean isAsReverted(PoolSite site, Start it) throws IOException {
+  private boolean isAsReverted(PoolDirectory poolDir, Start it) throws IOException {
     DiskRow disk = context.read(tx -> tx.disk(it.disk)).orElse(null);
     if (disk == null || !it.layer.equals(disk.activeLayer())) {
       return false;
     }
-    try (Qcow2Layer opened = LayerFiles.openToLook(site.file(PoolSite.fileName(it.layer)))) {
+    try (Qcow2Layer opened =
+        LayerFiles.openToInspect(poolDir.file(PoolDirectory.fileName(it.layer)))) {
       return it.rolledBack || !FileFacts.holdsAnything(opened);
     }
   }

@@ -21,13 +21,13 @@ import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.Fence;
 import io.varve.engine.internal.pool.LayerFiles;
 import io.varve.engine.internal.pool.Overlays;
-import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.pool.SetAside;
 import io.varve.engine.internal.pool.UnknownReaders;
 import io.varve.engine.internal.state.ReturnFiles;
 import io.varve.engine.internal.state.StateFolder;
 import io.varve.engine.internal.tree.Layers;
-import io.varve.engine.internal.tree.Resolver;
+import io.varve.engine.internal.tree.ResolvedDisk;
 import io.varve.engine.internal.tree.Standing;
 import io.varve.engine.model.Count;
 import io.varve.engine.model.NodeRole;
@@ -81,41 +81,41 @@ public final class RevertDisk extends StepListOperation<RevertDisk.Reverted> {
   }
 
   /// Reverts one disk. The caller holds the family's lock, and `keepAs` is an unused name.
-  public void revert(Resolver.Found found, LayerRow target, @Nullable String keepAs)
+  public void revert(ResolvedDisk found, LayerRow target, @Nullable String keepAs)
       throws IOException {
-    PoolSite site = found.site();
+    PoolDirectory poolDir = found.poolDir();
     Reverted it = prepare(found, target, keepAs, false);
     run(
-        site,
+        poolDir,
         found.disk().family(),
         it,
         steps ->
             steps.step(
                 "overlay",
                 () -> {
-                  makeOverlay(site, found.disk(), target, it);
-                  Directories.flush(site.folder());
+                  makeOverlay(poolDir, found.disk(), target, it);
+                  Directories.flush(poolDir.folder());
                 }));
   }
 
   /// Checks that the disk can be reverted, and returns the intent.
   private Reverted prepare(
-      Resolver.Found found, LayerRow target, @Nullable String keepAs, boolean inGroup)
+      ResolvedDisk found, LayerRow target, @Nullable String keepAs, boolean inGroup)
       throws IOException {
     DiskRow disk = found.disk();
-    PoolSite site = found.site();
-    Standing.require(context, site, target);
+    PoolDirectory poolDir = found.poolDir();
+    Standing.require(context, poolDir, target);
     LayerRow old = context.read(tx -> tx.layer(disk.activeLayer())).orElse(null);
     long when = context.now();
     if (old != null) {
       when = Math.max(when, old.createdMillis() + 1);
-      if (keepAs == null && isDestroyed(site.file(old))) {
-        LayerFiles.claim(site.file(old)).close();
+      if (keepAs == null && isDestroyed(poolDir.file(old))) {
+        LayerFiles.claim(poolDir.file(old)).close();
       } else {
-        requireRevertible(site, old, found.address());
+        requireRevertible(poolDir, old, found.address());
       }
       if (keepAs == null) {
-        UnknownReaders.of(context, site).requireNone(List.of(old));
+        UnknownReaders.of(context, poolDir).requireNone(List.of(old));
       }
     } else if (keepAs != null) {
       Layers.active(context, disk);
@@ -128,9 +128,9 @@ public final class RevertDisk extends StepListOperation<RevertDisk.Reverted> {
         keepAs,
         keepAs == null ? null : context.newId(),
         when,
-        old == null || !Files.exists(site.file(old)) || isDestroyed(site.file(old))
+        old == null || !Files.exists(poolDir.file(old)) || isDestroyed(poolDir.file(old))
             ? null
-            : inGroup ? OldLayer.watch(site.file(old)) : OldLayer.UNWATCHED);
+            : inGroup ? OldLayer.watch(poolDir.file(old)) : OldLayer.UNWATCHED);
   }
 
   /// Reverts several disks atomically. The caller holds the locks of all their families.
@@ -138,20 +138,17 @@ public final class RevertDisk extends StepListOperation<RevertDisk.Reverted> {
   /// @param targets the layer of each disk's snapshot, in the order of the disks
   /// @param files the VM's auxiliary files, which are reverted with the disks
   public void revertAll(
-      List<Resolver.Found> disks,
-      List<LayerRow> targets,
-      @Nullable String keepAs,
-      ReturnFiles files)
+      List<ResolvedDisk> disks, List<LayerRow> targets, @Nullable String keepAs, ReturnFiles files)
       throws IOException {
     List<Journal.Part> parts = new ArrayList<>();
     List<Reverted> all = new ArrayList<>();
     List<LiveGroup.Member> group = new ArrayList<>();
     for (int i = 0; i < disks.size(); i++) {
-      Resolver.Found found = disks.get(i);
+      ResolvedDisk found = disks.get(i);
       Reverted it = prepare(found, targets.get(i), keepAs, true);
       UUID old = Layers.active(context, found.disk()).id();
-      group.add(new LiveGroup.Member(found.site().row().id(), old, it.next));
-      parts.add(part(found.site(), found.disk().family(), it));
+      group.add(new LiveGroup.Member(found.poolDir().row().id(), old, it.next));
+      parts.add(part(found.poolDir(), found.disk().family(), it));
       all.add(it);
     }
     UUID state = context.newId();
@@ -167,9 +164,9 @@ public final class RevertDisk extends StepListOperation<RevertDisk.Reverted> {
                     "overlay",
                     () -> {
                       for (int i = 0; i < disks.size(); i++) {
-                        Resolver.Found found = disks.get(i);
-                        makeOverlay(found.site(), found.disk(), targets.get(i), all.get(i));
-                        Directories.flush(found.site().folder());
+                        ResolvedDisk found = disks.get(i);
+                        makeOverlay(found.poolDir(), found.disk(), targets.get(i), all.get(i));
+                        Directories.flush(found.poolDir().folder());
                       }
                     })
                 .step(null, () -> new LiveGroup(context, steps).decide()));
@@ -200,8 +197,8 @@ public final class RevertDisk extends StepListOperation<RevertDisk.Reverted> {
         () -> {
           for (IntentGroup.Left each : group.left()) {
             UUID next = each.args().id("next");
-            if (!LayerFiles.isLayer(each.site().file(PoolSite.fileName(next)), next)
-                || mayHaveBeenWritten(each.site(), each.args())) {
+            if (!LayerFiles.isLayer(each.poolDir().file(PoolDirectory.fileName(next)), next)
+                || mayHaveBeenWritten(each.poolDir(), each.args())) {
               return false;
             }
           }
@@ -215,7 +212,7 @@ public final class RevertDisk extends StepListOperation<RevertDisk.Reverted> {
 
   /// In a group, this happens only after another disk has been reverted.
   private boolean staysOnOldLayer(Steps steps, Reverted it) throws IOException {
-    boolean written = mayHaveBeenWritten(steps.site(), steps.args());
+    boolean written = mayHaveBeenWritten(steps.poolDir(), steps.args());
     if (written && steps.args().textOrNull("group") != null) {
       PartialRevert.warn(context, it.disk);
     }
@@ -225,9 +222,9 @@ public final class RevertDisk extends StepListOperation<RevertDisk.Reverted> {
   /// Refuses if the old layer is in use, or contains compute snapshots that would be lost. A
   /// missing file does not prevent the revert. The caller handles a file that is no longer an
   /// image.
-  private static void requireRevertible(PoolSite site, LayerRow old, String address)
+  private static void requireRevertible(PoolDirectory poolDir, LayerRow old, String address)
       throws IOException {
-    Path file = site.file(old);
+    Path file = poolDir.file(old);
     if (!Files.exists(file)) {
       return;
     }
@@ -239,7 +236,7 @@ public final class RevertDisk extends StepListOperation<RevertDisk.Reverted> {
   /// Refuses an active layer whose compute snapshots a revert would lose. It may be in use.
   public static void requireNoComputeSnapshots(Path file, String address) throws IOException {
     if (Files.exists(file) && !isDestroyed(file)) {
-      try (Qcow2Layer layer = LayerFiles.openToLook(file)) {
+      try (Qcow2Layer layer = LayerFiles.openToInspect(file)) {
         requireNoComputeSnapshots(layer, address);
       }
     }
@@ -261,15 +258,15 @@ public final class RevertDisk extends StepListOperation<RevertDisk.Reverted> {
   }
 
   /// Creates the new active layer. Its name is durable once the folder is flushed.
-  static Path makeOverlay(PoolSite site, DiskRow disk, LayerRow target, Reverted it)
+  static Path makeOverlay(PoolDirectory poolDir, DiskRow disk, LayerRow target, Reverted it)
       throws IOException {
-    Path file = site.file(PoolSite.fileName(it.next));
+    Path file = poolDir.file(PoolDirectory.fileName(it.next));
     VarveIdentity own = VarveIdentity.active(it.next, target.id(), disk.id(), disk.name(), it.when);
-    try (Qcow2Layer base = LayerFiles.openToLook(site.file(target))) {
+    try (Qcow2Layer base = LayerFiles.openToInspect(poolDir.file(target))) {
       LayerFiles.requireLayer(base, target.id());
-      Qcow2CreateOptions options = Overlays.on(site, base.info(), target.file(), own);
-      Path replaced = it.old == null ? file : site.file(PoolSite.fileName(it.old));
-      Fence fence = Fence.of(site, disk.family());
+      Qcow2CreateOptions options = Overlays.on(poolDir, base.info(), target.file(), own);
+      Path replaced = it.old == null ? file : poolDir.file(PoolDirectory.fileName(it.old));
+      Fence fence = Fence.of(poolDir, disk.family());
       LayerFiles.make(fence, file, options, Files.exists(replaced) ? replaced : null, null);
     }
     return file;
@@ -279,7 +276,7 @@ public final class RevertDisk extends StepListOperation<RevertDisk.Reverted> {
   Steps end(Steps steps, Reverted it, Steps.Work beforeCommit) {
     UUID old = it.old;
     if (old != null && it.keep == null) {
-      steps.step(null, () -> setAsideIfDestroyed(steps.site(), steps.file(old)));
+      steps.step(null, () -> setAsideIfDestroyed(steps.poolDir(), steps.file(old)));
       steps.unlink("drop", steps.file(old), old, true);
     } else if (old != null) {
       steps.step("keep", () -> keep(steps.file(old), old, it));
@@ -296,7 +293,7 @@ public final class RevertDisk extends StepListOperation<RevertDisk.Reverted> {
   private static boolean isDestroyed(Path file) throws IOException {
     try {
       if (Files.isRegularFile(file)) {
-        LayerFiles.openToLook(file).close();
+        LayerFiles.openToInspect(file).close();
       }
       return false;
     } catch (CorruptImageException | WrongFormatException _) {
@@ -305,15 +302,15 @@ public final class RevertDisk extends StepListOperation<RevertDisk.Reverted> {
   }
 
   /// Keeps a destroyed layer's file, because its data may still be recoverable by hand.
-  private void setAsideIfDestroyed(PoolSite site, Path file) throws IOException {
+  private void setAsideIfDestroyed(PoolDirectory poolDir, Path file) throws IOException {
     if (isDestroyed(file)) {
-      new SetAside(site).take(file);
+      new SetAside(poolDir).take(file);
       context
           .config()
           .progress()
           .warning(
               "the damaged layer %s was moved to %s"
-                  .formatted(file.getFileName(), site.root().resolve(SetAside.FOLDER)));
+                  .formatted(file.getFileName(), poolDir.root().resolve(SetAside.FOLDER)));
     }
   }
 
@@ -351,23 +348,24 @@ public final class RevertDisk extends StepListOperation<RevertDisk.Reverted> {
   }
 
   /// True if a VM may have written to the old layer after a crash. Those writes must not be lost.
-  private static boolean mayHaveBeenWritten(PoolSite site, Args args) throws IOException {
+  private static boolean mayHaveBeenWritten(PoolDirectory poolDir, Args args) throws IOException {
     UUID old = args.idOrNull("old");
     return old != null
-        && !isDestroyed(site.file(PoolSite.fileName(old)))
-        && OldLayer.mayBeWritten(site.file(PoolSite.fileName(old)), args.textOrNull("stamp"));
+        && !isDestroyed(poolDir.file(PoolDirectory.fileName(old)))
+        && OldLayer.mayBeWritten(
+            poolDir.file(PoolDirectory.fileName(old)), args.textOrNull("stamp"));
   }
 
   /// True if the old layer is a snapshot and the overlay is gone. Only later operations leave this
   /// state, because a rollback reactivates the old layer before it deletes the overlay.
   private static boolean isSuperseded(Steps steps, Reverted it) throws IOException {
-    return it.old != null && !steps.exists(it.next) && LayerUse.isFrozen(steps.site(), it.old);
+    return it.old != null && !steps.exists(it.next) && LayerUse.isFrozen(steps.poolDir(), it.old);
   }
 
   @Override
   protected void list(Steps steps, Reverted it) {
     steps
-        .unlessUsed(() -> LayerUse.hasGoneOn(steps.site(), it.next) || isSuperseded(steps, it))
+        .unlessUsed(() -> LayerUse.hasGoneOn(steps.poolDir(), it.next) || isSuperseded(steps, it))
         .onRollback(null, () -> LayerFiles.undo(steps.fence(), steps.file(it.next)))
         .onRollback(null, () -> rollBackVmFiles(steps))
         .onRollback(
@@ -375,7 +373,7 @@ public final class RevertDisk extends StepListOperation<RevertDisk.Reverted> {
             () -> {
               if (it.old != null && steps.exists(it.old) && !isDestroyed(steps.file(it.old))) {
                 OldLayer.thaw(steps.file(it.old), it.old);
-                definitions.replace(steps.site(), it.disk, it.next, it.old);
+                definitions.replace(steps.poolDir(), it.disk, it.next, it.old);
               }
             })
         .commitPoint(() ->
@@ -389,7 +387,7 @@ public final class RevertDisk extends StepListOperation<RevertDisk.Reverted> {
         it,
         () -> {
           if (it.old != null) {
-            definitions.replace(steps.site(), it.disk, it.old, it.next);
+            definitions.replace(steps.poolDir(), it.disk, it.old, it.next);
           }
         });
   }

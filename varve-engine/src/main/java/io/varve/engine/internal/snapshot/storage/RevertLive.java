@@ -11,15 +11,15 @@ import io.varve.engine.internal.journal.Journal;
 import io.varve.engine.internal.journal.StepListOperation;
 import io.varve.engine.internal.journal.Steps;
 import io.varve.engine.internal.machine.LiveDisk;
-import io.varve.engine.internal.machine.Runner;
 import io.varve.engine.internal.machine.VmConnector;
+import io.varve.engine.internal.machine.VmSession;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.LayerFiles;
-import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.state.StateSource;
 import io.varve.engine.internal.tree.FileFacts;
 import io.varve.engine.internal.tree.Layers;
-import io.varve.engine.internal.tree.Resolver;
+import io.varve.engine.internal.tree.ResolvedDisk;
 import io.varve.engine.internal.tree.Standing;
 import io.varve.engine.model.Consistency;
 import io.varve.engine.vm.NewLayer;
@@ -92,7 +92,7 @@ public final class RevertLive extends StepListOperation<RevertLive.Reverted> {
   /// @param targets the layer of each disk's snapshot, in the order of the disks
   /// @param source saves the VM state for `keepAs`; null if there is no such snapshot
   public void revert(
-      Runner runner,
+      VmSession session,
       List<LiveDisk> disks,
       List<LayerRow> targets,
       @Nullable String keepAs,
@@ -101,11 +101,11 @@ public final class RevertLive extends StepListOperation<RevertLive.Reverted> {
     List<LiveGroup.Member> members = new ArrayList<>();
     for (int i = 0; i < disks.size(); i++) {
       LiveDisk disk = disks.get(i);
-      PoolSite site = disk.found().site();
+      PoolDirectory poolDir = disk.found().poolDir();
       LayerRow old = Layers.active(context, disk.found().disk());
-      Standing.require(context, site, targets.get(i));
-      requireRevertible(runner, disk, site.file(old), site.file(targets.get(i)));
-      members.add(new LiveGroup.Member(site.row().id(), old.id(), context.newId()));
+      Standing.require(context, poolDir, targets.get(i));
+      requireRevertible(session, disk, poolDir.file(old), poolDir.file(targets.get(i)));
+      members.add(new LiveGroup.Member(poolDir.row().id(), old.id(), context.newId()));
     }
     String group = LiveGroup.Member.encode(members);
     UUID state = source == null ? null : context.newId();
@@ -114,22 +114,22 @@ public final class RevertLive extends StepListOperation<RevertLive.Reverted> {
     List<Reverted> all = new ArrayList<>();
     for (int i = 0; i < disks.size(); i++) {
       LiveDisk disk = disks.get(i);
-      PoolSite site = disk.found().site();
+      PoolDirectory poolDir = disk.found().poolDir();
       Reverted it =
-          reverted(runner, disk, targets.get(i), members.get(i).next(), keepAs, group, state);
+          reverted(session, disk, targets.get(i), members.get(i).next(), keepAs, group, state);
       all.add(it);
-      parts.add(part(site, disk.found().disk().family(), it));
-      layers.add(new NewLayer(disk.open(), site.file(PoolSite.fileName(it.next)), it.next));
+      parts.add(part(poolDir, disk.found().disk().family(), it));
+      layers.add(new NewLayer(disk.open(), poolDir.file(PoolDirectory.fileName(it.next)), it.next));
     }
     runAll(
         this,
         parts,
         first ->
             first
-                .onFailure(runner::close)
+                .onFailure(session::close)
                 .step(null, () -> saveState(source, all))
                 .step("overlay", () -> overlays(disks, targets, all))
-                .step("restart", () -> runner.vm().restartOn(layers))
+                .step("restart", () -> session.vm().restartOn(layers))
                 .step(null, () -> new LiveGroup(context, first).decideClosed()));
   }
 
@@ -145,24 +145,24 @@ public final class RevertLive extends StepListOperation<RevertLive.Reverted> {
     }
   }
 
-  private static void requireRevertible(Runner runner, LiveDisk disk, Path old, Path target)
+  private static void requireRevertible(VmSession session, LiveDisk disk, Path old, Path target)
       throws IOException {
-    try (Qcow2Layer now = LayerFiles.openToLook(old);
-        Qcow2Layer then = LayerFiles.openToLook(target)) {
+    try (Qcow2Layer now = LayerFiles.openToInspect(old);
+        Qcow2Layer then = LayerFiles.openToInspect(target)) {
       TakeSnapshot.requireNoComputeSnapshots(now.info(), disk.found().address());
-      requireUsableSize(runner, disk, now.size(), then.size());
+      requireUsableSize(session, disk, now.size(), then.size());
     }
   }
 
-  public static void requireUsableSize(Runner runner, LiveDisk disk, long now, long then)
+  public static void requireUsableSize(VmSession session, LiveDisk disk, long now, long then)
       throws IOException {
-    if (now != then && !runner.vm().rereadsSize(disk.open())) {
+    if (now != then && !session.vm().rereadsSize(disk.open())) {
       requireSameSize(disk.found(), now, then);
     }
   }
 
   /// For a guest that is reset, and keeps the size that its device had.
-  public static void requireSameSize(Resolver.Found disk, long now, long then) {
+  public static void requireSameSize(ResolvedDisk disk, long now, long then) {
     if (now != then) {
       throw new RefusedException(
           ProblemCode.VM_RUNS,
@@ -173,7 +173,7 @@ public final class RevertLive extends StepListOperation<RevertLive.Reverted> {
   }
 
   private Reverted reverted(
-      Runner runner,
+      VmSession session,
       LiveDisk disk,
       LayerRow target,
       UUID next,
@@ -192,7 +192,7 @@ public final class RevertLive extends StepListOperation<RevertLive.Reverted> {
         keepAs == null ? null : context.newId(),
         Math.max(context.now(), old.createdMillis() + 1),
         group,
-        runner.name(),
+        session.name(),
         disk.open().device(),
         state);
   }
@@ -200,8 +200,8 @@ public final class RevertLive extends StepListOperation<RevertLive.Reverted> {
   private static void overlays(List<LiveDisk> disks, List<LayerRow> targets, List<Reverted> all)
       throws IOException {
     for (int i = 0; i < disks.size(); i++) {
-      Resolver.Found found = disks.get(i).found();
-      RevertDisk.makeOverlay(found.site(), found.disk(), targets.get(i), all.get(i).toOffline());
+      ResolvedDisk found = disks.get(i).found();
+      RevertDisk.makeOverlay(found.poolDir(), found.disk(), targets.get(i), all.get(i).toOffline());
     }
     LiveDisk.flushFolders(disks);
   }
@@ -221,7 +221,7 @@ public final class RevertLive extends StepListOperation<RevertLive.Reverted> {
         .onRollback(null, () -> group.letGo(connector, next, false))
         .commitPoint(() ->
             group.switched(() -> happened(group, steps.crashed()))
-                && !group.staysOnOldLayer(steps.site(), connector));
+                && !group.staysOnOldLayer(steps.poolDir(), connector));
     if (steps.recovering()) {
       steps.step(null, () -> completeRestart(group, steps, it));
     }
@@ -257,14 +257,14 @@ public final class RevertLive extends StepListOperation<RevertLive.Reverted> {
       if (LiveSwitch.isOpen(old)) {
         return;
       }
-      layers.add(new NewLayer(next.disk(), old, PoolSite.layerOf(old).orElseThrow()));
+      layers.add(new NewLayer(next.disk(), old, PoolDirectory.layerOf(old).orElseThrow()));
     }
     if (!group.isOff(connector)) {
       return;
     }
     if (group.isMeant()) {
-      try (Runner runner = connector.writer(group.left().getFirst().args().text("vm"))) {
-        start(runner.vm(), layers);
+      try (VmSession session = connector.writer(group.left().getFirst().args().text("vm"))) {
+        start(session.vm(), layers);
       }
     } else {
       for (IntentGroup.Left disk : group.left()) {
@@ -293,28 +293,28 @@ public final class RevertLive extends StepListOperation<RevertLive.Reverted> {
         left.add(layer);
       }
     }
-    try (Runner runner = connector.writer(it.vm)) {
-      if (runner.vm().state() == VmState.OFF) {
+    try (VmSession session = connector.writer(it.vm)) {
+      if (session.vm().state() == VmState.OFF) {
         if (!holdsAnything(group)) {
           List<NewLayer> layers = group.layersLeft();
           if (group.isMeant()) {
-            start(runner.vm(), layers);
+            start(session.vm(), layers);
           } else {
-            restartLater.leave(steps.site(), steps.family(), it);
-            runner.vm().moved(layers);
+            restartLater.leave(steps.poolDir(), steps.family(), it);
+            session.vm().moved(layers);
           }
         }
       } else if (!group.isMeant()) {
         if (!left.isEmpty()) {
-          runner.vm().standOn(left);
+          session.vm().standOn(left);
         }
-        if (runner.vm().state() == VmState.PAUSED) {
-          restartLater.leave(steps.site(), steps.family(), it);
+        if (session.vm().state() == VmState.PAUSED) {
+          restartLater.leave(steps.poolDir(), steps.family(), it);
         }
       } else if (!left.isEmpty()) {
-        runner.vm().restartOn(left);
+        session.vm().restartOn(left);
       } else {
-        runner.vm().recover(List.of(), false);
+        session.vm().recover(List.of(), false);
       }
     } catch (VmGoneException | NotFoundException e) {
       if (!left.isEmpty()) {
@@ -342,7 +342,7 @@ public final class RevertLive extends StepListOperation<RevertLive.Reverted> {
         // The disk has been completed, and its layer merged since.
         return true;
       }
-      try (Qcow2Layer layer = LayerFiles.openToLook(next)) {
+      try (Qcow2Layer layer = LayerFiles.openToInspect(next)) {
         if (FileFacts.holdsAnything(layer)) {
           return true;
         }

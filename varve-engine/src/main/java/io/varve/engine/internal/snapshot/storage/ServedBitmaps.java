@@ -5,7 +5,7 @@ import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.internal.machine.VmConnector;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.LayerFiles;
-import io.varve.engine.internal.tree.Resolver;
+import io.varve.engine.internal.tree.ResolvedDisk;
 import io.varve.image.qcow2.Qcow2Layer;
 import java.io.IOException;
 
@@ -13,13 +13,12 @@ import java.io.IOException;
 final class ServedBitmaps {
   private ServedBitmaps() {}
 
-  static void warnIfLost(
-      Context context, VmConnector connector, Resolver.Found disk, LayerRow active)
+  static void warnIfLost(Context context, VmConnector connector, ResolvedDisk disk, LayerRow active)
       throws IOException {
     if (connector.writers().serverOf(disk) == null) {
       return;
     }
-    try (Qcow2Layer layer = LayerFiles.openToLook(disk.site().file(active))) {
+    try (Qcow2Layer layer = LayerFiles.openToInspect(disk.poolDir().file(active))) {
       if (!layer.bitmaps().list().isEmpty()) {
         context
             .config()

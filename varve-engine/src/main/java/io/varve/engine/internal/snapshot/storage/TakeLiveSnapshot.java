@@ -8,16 +8,16 @@ import io.varve.engine.internal.journal.Steps;
 import io.varve.engine.internal.lifecycle.PendingRemark;
 import io.varve.engine.internal.machine.GuestSwitch;
 import io.varve.engine.internal.machine.LiveDisk;
-import io.varve.engine.internal.machine.Runner;
 import io.varve.engine.internal.machine.VmCatalog;
 import io.varve.engine.internal.machine.VmConnector;
+import io.varve.engine.internal.machine.VmSession;
 import io.varve.engine.internal.open.NewImage;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.Fence;
 import io.varve.engine.internal.pool.LayerFiles;
 import io.varve.engine.internal.pool.LayerFreezer;
 import io.varve.engine.internal.pool.PoolAccess;
-import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.state.StateFolder;
 import io.varve.engine.internal.state.StateRecord;
 import io.varve.engine.internal.state.VmStateWriter;
@@ -78,15 +78,15 @@ public final class TakeLiveSnapshot extends StepListOperation<TakeLiveSnapshot.T
 
   /// A disk that has been checked and is about to switch to a new layer.
   private record Ready(
-      Runner writer,
+      VmSession writer,
       LiveDisk disk,
       LayerRow active,
       Standing standing,
       Qcow2Info info,
       List<Integer> tables,
       UUID next) {
-    private PoolSite site() {
-      return disk.found().site();
+    private PoolDirectory poolDir() {
+      return disk.found().poolDir();
     }
   }
 
@@ -109,15 +109,15 @@ public final class TakeLiveSnapshot extends StepListOperation<TakeLiveSnapshot.T
   ///
   /// @param whole true if these are all of the VM's disks that are stored in pools
   public SwitchOutcome take(
-      Runner runner,
+      VmSession session,
       List<LiveDisk> disks,
       String name,
       VmSnapshotSpec spec,
       boolean whole,
       PendingRemark remark)
       throws IOException {
-    Switcher switcher = (layers, request) -> runner.vm().switchTo(layers, request);
-    return take(runner, ready(runner, disks), switcher, name, spec, whole, false, remark);
+    Switcher switcher = (layers, request) -> session.vm().switchTo(layers, request);
+    return take(session, ready(session, disks), switcher, name, spec, whole, false, remark);
   }
 
   /// Switches all disks. The layers are in the same order as the operation's disks.
@@ -128,9 +128,9 @@ public final class TakeLiveSnapshot extends StepListOperation<TakeLiveSnapshot.T
   /// Takes a snapshot of a whole VM that has served disks, and possibly files. Each writer's disks
   /// form a separate [LiveGroup]. The VM state belongs to the served disks, which switch last.
   public SwitchOutcome takeServed(
-      Runner guest,
+      VmSession guest,
       List<LiveDisk> files,
-      Runner server,
+      VmSession server,
       List<LiveDisk> served,
       String name,
       VmSnapshotSpec spec,
@@ -154,15 +154,15 @@ public final class TakeLiveSnapshot extends StepListOperation<TakeLiveSnapshot.T
   ///
   /// @param automatic true if Varve takes it as part of another operation
   public void takeOne(
-      Runner runner, LiveDisk disk, String name, boolean automatic, PendingRemark remark)
+      VmSession session, LiveDisk disk, String name, boolean automatic, PendingRemark remark)
       throws IOException {
-    List<Ready> ready = ready(runner, List.of(disk));
-    Switcher switcher = (layers, request) -> runner.vm().switchTo(layers, request);
-    take(runner, ready, switcher, name, VmSnapshotSpec.PLAIN, false, automatic, remark);
+    List<Ready> ready = ready(session, List.of(disk));
+    Switcher switcher = (layers, request) -> session.vm().switchTo(layers, request);
+    take(session, ready, switcher, name, VmSnapshotSpec.PLAIN, false, automatic, remark);
   }
 
   private SwitchOutcome take(
-      Runner runner,
+      VmSession session,
       List<Ready> ready,
       Switcher switcher,
       String name,
@@ -174,11 +174,11 @@ public final class TakeLiveSnapshot extends StepListOperation<TakeLiveSnapshot.T
     List<LiveDisk> disks = ready.stream().map(Ready::disk).toList();
     // An automatic snapshot of a served disk needs no VM state: it would record only that the
     // server had the disk open.
-    UUID state = automatic && runner.isServer() ? null : context.newId();
+    UUID state = automatic && session.isServer() ? null : context.newId();
     List<Taken> all = taken(ready, name, spec, state, automatic, remark);
     List<Journal.Part> parts = new ArrayList<>();
     for (int i = 0; i < all.size(); i++) {
-      parts.add(part(ready.get(i).site(), disks.get(i).found().disk().family(), all.get(i)));
+      parts.add(part(ready.get(i).poolDir(), disks.get(i).found().disk().family(), all.get(i)));
     }
     List<VmStateWriter> stateWriter = new ArrayList<>();
     List<SwitchOutcome> outcome = new ArrayList<>();
@@ -186,10 +186,10 @@ public final class TakeLiveSnapshot extends StepListOperation<TakeLiveSnapshot.T
         this,
         parts,
         first -> {
-          first.onFailure(runner::close);
+          first.onFailure(session::close);
           if (state != null) {
             first.step(
-                "state", () -> stateWriter.add(begin(state, runner, disks, all, spec, whole)));
+                "state", () -> stateWriter.add(begin(state, session, disks, all, spec, whole)));
           }
           first
               .step("overlay", () -> overlays(ready, all))
@@ -212,7 +212,7 @@ public final class TakeLiveSnapshot extends StepListOperation<TakeLiveSnapshot.T
                             .getFirst()
                             .seal(
                                 VmStateWriter.reached(outcome.getFirst()),
-                                whole ? runner.vm()::files : List::of))
+                                whole ? session.vm()::files : List::of))
                 .step("complete", () -> stateWriter.getFirst().complete());
           }
         });
@@ -228,17 +228,17 @@ public final class TakeLiveSnapshot extends StepListOperation<TakeLiveSnapshot.T
 
   /// Prepares the disks concurrently. Only the calling thread reads the metadata, queries the VM
   /// and generates IDs.
-  private List<Ready> ready(Runner runner, List<LiveDisk> disks) throws IOException {
+  private List<Ready> ready(VmSession session, List<LiveDisk> disks) throws IOException {
     List<LayerRow> active = new ArrayList<>();
     List<UUID> next = disks.stream().map(_ -> context.newId()).toList();
     for (LiveDisk disk : disks) {
-      disk.requireShallow(context, runner);
+      disk.requireShallow(context, session);
       active.add(Layers.active(context, disk.found().disk()));
       ServedBitmaps.warnIfLost(context, connector, disk.found(), active.getLast());
     }
-    int tables = runner.vm().flushesBehind() ? 0 : TABLES;
+    int tables = session.vm().flushesBehind() ? 0 : TABLES;
     return Together.map(
-        indexes(disks), i -> ready(runner, disks.get(i), active.get(i), next.get(i), tables));
+        indexes(disks), i -> ready(session, disks.get(i), active.get(i), next.get(i), tables));
   }
 
   private static List<Integer> indexes(List<?> list) {
@@ -246,11 +246,11 @@ public final class TakeLiveSnapshot extends StepListOperation<TakeLiveSnapshot.T
   }
 
   /// @param maxTables the maximum number of L2 tables to preallocate in the overlay
-  private Ready ready(Runner writer, LiveDisk disk, LayerRow active, UUID next, int maxTables)
+  private Ready ready(VmSession writer, LiveDisk disk, LayerRow active, UUID next, int maxTables)
       throws IOException {
-    PoolSite site = disk.found().site();
-    Standing standing = Standing.of(context, site, active);
-    try (Qcow2Layer layer = LayerFiles.openToLook(site.file(active))) {
+    PoolDirectory poolDir = disk.found().poolDir();
+    Standing standing = Standing.of(context, poolDir, active);
+    try (Qcow2Layer layer = LayerFiles.openToInspect(poolDir.file(active))) {
       LayerFiles.requireLayer(layer, active.id());
       TakeSnapshot.requireNoComputeSnapshots(layer.info(), disk.found().address());
       List<Integer> tables =
@@ -286,17 +286,18 @@ public final class TakeLiveSnapshot extends StepListOperation<TakeLiveSnapshot.T
         .toList();
   }
 
-  private static String group(List<Ready> ready, Runner writer) {
+  private static String group(List<Ready> ready, VmSession writer) {
     return LiveGroup.Member.encode(
         ready.stream()
             .filter(each -> each.writer.equals(writer))
-            .map(each -> new LiveGroup.Member(each.site().row().id(), each.active.id(), each.next))
+            .map(each ->
+                new LiveGroup.Member(each.poolDir().row().id(), each.active.id(), each.next))
             .toList());
   }
 
   private VmStateWriter begin(
       UUID id,
-      Runner runner,
+      VmSession session,
       List<LiveDisk> disks,
       List<Taken> all,
       VmSnapshotSpec spec,
@@ -306,7 +307,7 @@ public final class TakeLiveSnapshot extends StepListOperation<TakeLiveSnapshot.T
     for (int i = 0; i < disks.size(); i++) {
       members.add(
           new StateRecord.Member(
-              disks.get(i).found().site().row().id(),
+              disks.get(i).found().poolDir().row().id(),
               disks.get(i).found().disk().id(),
               all.get(i).snapshot,
               disks.get(i).device()));
@@ -314,19 +315,19 @@ public final class TakeLiveSnapshot extends StepListOperation<TakeLiveSnapshot.T
     StateRecord record =
         new StateRecord(
             id,
-            runner.name(),
+            session.name(),
             all.getFirst().name,
             all.getFirst().when,
             spec.asked(),
             null,
-            runner.vm().program(),
+            session.vm().program(),
             members,
             List.of(),
-            whole ? new VmCatalog(context).id(runner.name()).orElse(null) : null);
+            whole ? new VmCatalog(context).id(session.name()).orElse(null) : null);
     return VmStateWriter.begin(
-        StateFolder.of(context, disks.getFirst().found().site()),
+        StateFolder.of(context, disks.getFirst().found().poolDir()),
         record,
-        runner.vm(),
+        session.vm(),
         whole,
         disks.getFirst().open().file());
   }
@@ -342,12 +343,12 @@ public final class TakeLiveSnapshot extends StepListOperation<TakeLiveSnapshot.T
   }
 
   private static void overlay(Ready it, Taken taken) throws IOException {
-    Path file = it.site().file(PoolSite.fileName(it.next));
+    Path file = it.poolDir().file(PoolDirectory.fileName(it.next));
     Qcow2CreateOptions options =
-        TakeSnapshot.overlay(it.site(), it.info, it.disk.found().disk(), taken.toOffline());
-    Fence fence = Fence.of(it.site(), it.active.family());
-    PoolAccess.requireFreezable(it.site().file(it.active));
-    LayerFiles.make(fence, file, options.withTables(it.tables), it.site().file(it.active), null);
+        TakeSnapshot.overlay(it.poolDir(), it.info, it.disk.found().disk(), taken.toOffline());
+    Fence fence = Fence.of(it.poolDir(), it.active.family());
+    PoolAccess.requireFreezable(it.poolDir().file(it.active));
+    LayerFiles.make(fence, file, options.withTables(it.tables), it.poolDir().file(it.active), null);
     it.standing.require();
   }
 
@@ -355,7 +356,9 @@ public final class TakeLiveSnapshot extends StepListOperation<TakeLiveSnapshot.T
     return ready.stream()
         .map(each ->
             new NewLayer(
-                each.disk.open(), each.site().file(PoolSite.fileName(each.next)), each.next))
+                each.disk.open(),
+                each.poolDir().file(PoolDirectory.fileName(each.next)),
+                each.next))
         .toList();
   }
 
@@ -397,7 +400,7 @@ public final class TakeLiveSnapshot extends StepListOperation<TakeLiveSnapshot.T
             group.reconsider(() -> happened(group, thaw));
           }
           return group.switched(() -> happened(group, thaw))
-              && !group.staysOnOldLayer(steps.site(), connector);
+              && !group.staysOnOldLayer(steps.poolDir(), connector);
         });
     Path old = steps.file(it.layer);
     if (steps.recovering()) {

@@ -21,10 +21,10 @@ import io.varve.engine.internal.pool.Fence;
 import io.varve.engine.internal.pool.LayerFiles;
 import io.varve.engine.internal.pool.Overlays;
 import io.varve.engine.internal.pool.PoolAccess;
-import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.state.StateSource;
 import io.varve.engine.internal.tree.Layers;
-import io.varve.engine.internal.tree.Resolver;
+import io.varve.engine.internal.tree.ResolvedDisk;
 import io.varve.engine.internal.tree.Standing;
 import io.varve.engine.model.Count;
 import io.varve.engine.model.NodeRole;
@@ -83,14 +83,14 @@ public final class TakeSnapshot extends StepListOperation<TakeSnapshot.Taken> {
   }
 
   /// A disk whose active layer is open and locked against other writers.
-  private record Ready(Resolver.Found found, Qcow2Layer layer, Standing standing, Taken taken) {
+  private record Ready(ResolvedDisk found, Qcow2Layer layer, Standing standing, Taken taken) {
     void overlay(Steps steps) {
       steps
           .step(
               "overlay",
               () -> {
-                makeOverlay(found.site(), layer, found.disk(), taken);
-                Directories.flush(found.site().folder());
+                makeOverlay(found.poolDir(), layer, found.disk(), taken);
+                Directories.flush(found.poolDir().folder());
               })
           .step(null, standing::require);
     }
@@ -103,19 +103,19 @@ public final class TakeSnapshot extends StepListOperation<TakeSnapshot.Taken> {
   }
 
   private <T> T ready(
-      Resolver.Found found,
+      ResolvedDisk found,
       String name,
       boolean automatic,
       PendingRemark remark,
       CloseQuietly.Work<Ready, T> taking)
       throws IOException {
-    PoolSite site = found.site();
+    PoolDirectory poolDir = found.poolDir();
     LayerRow active = Layers.active(context, found.disk());
     return CloseQuietly.by(
-        LayerFiles.openActive(site.file(active), active.id()),
+        LayerFiles.openActive(poolDir.file(active), active.id()),
         layer -> {
-          PoolAccess.requireFreezable(site.file(active));
-          Standing standing = Standing.of(context, site, active);
+          PoolAccess.requireFreezable(poolDir.file(active));
+          Standing standing = Standing.of(context, poolDir, active);
           requireNoComputeSnapshots(layer.info(), found.address());
           Taken taken =
               new Taken(
@@ -134,7 +134,7 @@ public final class TakeSnapshot extends StepListOperation<TakeSnapshot.Taken> {
   }
 
   /// Takes a snapshot with an unused name, and returns its ID. The caller holds the family's lock.
-  public UUID take(Resolver.Found found, String name, boolean automatic, PendingRemark remark)
+  public UUID take(ResolvedDisk found, String name, boolean automatic, PendingRemark remark)
       throws IOException {
     return ready(
         found,
@@ -143,7 +143,7 @@ public final class TakeSnapshot extends StepListOperation<TakeSnapshot.Taken> {
         remark,
         ready -> {
           run(
-              found.site(),
+              found.poolDir(),
               found.disk().family(),
               ready.taken,
               steps -> {
@@ -157,13 +157,13 @@ public final class TakeSnapshot extends StepListOperation<TakeSnapshot.Taken> {
   /// Atomically takes a snapshot of each disk, with an unused name. The caller holds the locks of
   /// all families.
   public void takeAll(
-      List<Resolver.Found> disks, String name, PendingRemark remark, StateSource source)
+      List<ResolvedDisk> disks, String name, PendingRemark remark, StateSource source)
       throws IOException {
     takeAll(disks, new ArrayList<>(), name, remark, source);
   }
 
   private boolean takeAll(
-      List<Resolver.Found> disks,
+      List<ResolvedDisk> disks,
       List<Ready> open,
       String name,
       PendingRemark remark,
@@ -185,7 +185,7 @@ public final class TakeSnapshot extends StepListOperation<TakeSnapshot.Taken> {
             open.stream()
                 .map(each ->
                     new LiveGroup.Member(
-                        each.found.site().row().id(), each.taken.layer, each.taken.next))
+                        each.found.poolDir().row().id(), each.taken.layer, each.taken.next))
                 .toList());
     UUID state = context.newId();
     List<UUID> snapshots = open.stream().map(each -> each.taken.snapshot).toList();
@@ -194,7 +194,10 @@ public final class TakeSnapshot extends StepListOperation<TakeSnapshot.Taken> {
         together(),
         open.stream()
             .map(each ->
-                part(each.found.site(), each.found.disk().family(), each.taken.with(group, state)))
+                part(
+                    each.found.poolDir(),
+                    each.found.disk().family(),
+                    each.taken.with(group, state)))
             .toList(),
         steps -> {
           steps.step(null, () -> source.begin(state, snapshots, when));
@@ -212,18 +215,20 @@ public final class TakeSnapshot extends StepListOperation<TakeSnapshot.Taken> {
   protected void list(Steps steps, Taken it) {
     steps
         .onRollback(null, () -> new LiveGroup(context, steps).discardState(it.state))
-        .unlessUsed(() -> LayerUse.hasGoneOn(steps.site(), it.next))
+        .unlessUsed(() -> LayerUse.hasGoneOn(steps.poolDir(), it.next))
         .onRollback("undo", () -> LayerFiles.undo(steps.fence(), steps.file(it.next)))
-        .onRollback(null, () -> definitions.replace(steps.site(), it.disk, it.next, it.layer))
+        .onRollback(null, () -> definitions.replace(steps.poolDir(), it.disk, it.next, it.layer))
         .onRollback("thaw", () -> OldLayer.thaw(steps.file(it.layer), it.layer))
         .commitPoint(() ->
-            it.group == null ? isIntact(steps.site(), it.layer, it.snapshot) : areTaken(steps, it));
+            it.group == null
+                ? isIntact(steps.poolDir(), it.layer, it.snapshot)
+                : areTaken(steps, it));
     if (steps.recovering()) {
       // Earlier releases reached the commit point of several disks before they froze them.
       steps.step(null, () -> LayerFiles.relabel(steps.file(it.layer), it.layer, it::label));
     }
     steps.step(null, () -> new LiveGroup(context, steps).completeState(it.state));
-    steps.step(null, () -> definitions.replace(steps.site(), it.disk, it.layer, it.next));
+    steps.step(null, () -> definitions.replace(steps.poolDir(), it.disk, it.layer, it.next));
     end(steps, it, () -> NewImage.of(steps.file(it.next)).size());
   }
 
@@ -255,9 +260,10 @@ public final class TakeSnapshot extends StepListOperation<TakeSnapshot.Taken> {
 
   /// True if the layer is this snapshot, and provably has not been written since. Version 2 of
   /// qcow2 has no seal, and therefore no such proof.
-  private static boolean isIntact(PoolSite site, UUID id, UUID snapshot) throws IOException {
-    Path file = site.file(PoolSite.fileName(id));
-    try (Qcow2Layer layer = LayerFiles.openToLook(file)) {
+  private static boolean isIntact(PoolDirectory poolDir, UUID id, UUID snapshot)
+      throws IOException {
+    Path file = poolDir.file(PoolDirectory.fileName(id));
+    try (Qcow2Layer layer = LayerFiles.openToInspect(file)) {
       return snapshot.equals(LayerFiles.requireLayer(layer, id).snapshotId())
           && layer.info().version() >= 3
           && !isModified(file, layer);
@@ -281,8 +287,8 @@ public final class TakeSnapshot extends StepListOperation<TakeSnapshot.Taken> {
     }
 
     Path file = steps.file(it.layer);
-    try (Qcow2Layer layer = LayerFiles.openToLook(file)) {
-      return !isModified(file, layer) || LayerUse.hasGoneOn(steps.site(), it.next);
+    try (Qcow2Layer layer = LayerFiles.openToInspect(file)) {
+      return !isModified(file, layer) || LayerUse.hasGoneOn(steps.poolDir(), it.next);
     }
   }
 
@@ -292,11 +298,11 @@ public final class TakeSnapshot extends StepListOperation<TakeSnapshot.Taken> {
     boolean intact = true;
     for (IntentGroup.Left disk : disks) {
       UUID layer = disk.args().id("layer");
-      if (LayerUse.hasGoneOn(disk.site(), disk.args().id("next"))) {
+      if (LayerUse.hasGoneOn(disk.poolDir(), disk.args().id("next"))) {
         return true;
       }
-      if (Files.exists(disk.site().file(PoolSite.fileName(layer)))) {
-        intact &= isIntact(disk.site(), layer, disk.args().id("snapshot"));
+      if (Files.exists(disk.poolDir().file(PoolDirectory.fileName(layer)))) {
+        intact &= isIntact(disk.poolDir(), layer, disk.args().id("snapshot"));
       }
     }
     return intact;
@@ -329,18 +335,18 @@ public final class TakeSnapshot extends StepListOperation<TakeSnapshot.Taken> {
   }
 
   /// Creates the overlay. Its name is durable once the folder is flushed.
-  private static void makeOverlay(PoolSite site, Qcow2Layer old, DiskRow disk, Taken it)
+  private static void makeOverlay(PoolDirectory poolDir, Qcow2Layer old, DiskRow disk, Taken it)
       throws IOException {
-    Path file = site.file(PoolSite.fileName(it.next));
-    Path replaced = site.file(PoolSite.fileName(it.layer));
-    Fence fence = Fence.of(site, disk.family());
-    LayerFiles.make(fence, file, overlay(site, old.info(), disk, it), replaced, old);
+    Path file = poolDir.file(PoolDirectory.fileName(it.next));
+    Path replaced = poolDir.file(PoolDirectory.fileName(it.layer));
+    Fence fence = Fence.of(poolDir, disk.family());
+    LayerFiles.make(fence, file, overlay(poolDir, old.info(), disk, it), replaced, old);
   }
 
   /// The creation options of the overlay.
-  static Qcow2CreateOptions overlay(PoolSite site, Qcow2Info info, DiskRow disk, Taken it)
+  static Qcow2CreateOptions overlay(PoolDirectory poolDir, Qcow2Info info, DiskRow disk, Taken it)
       throws IOException {
     VarveIdentity own = VarveIdentity.active(it.next, it.layer, disk.id(), disk.name(), it.when);
-    return Overlays.on(site, info, PoolSite.fileName(it.layer), own);
+    return Overlays.on(poolDir, info, PoolDirectory.fileName(it.layer), own);
   }
 }

@@ -8,7 +8,7 @@ import io.varve.engine.internal.journal.Journal;
 import io.varve.engine.internal.journal.StepListOperation;
 import io.varve.engine.internal.journal.Steps;
 import io.varve.engine.internal.pool.Context;
-import io.varve.engine.internal.pool.PoolSite;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.pool.StateMismatch;
 import io.varve.engine.internal.tree.AutomaticNames;
 import io.varve.engine.internal.tree.Layers;
@@ -28,9 +28,10 @@ public final class UndeleteSnapshot extends StepListOperation<UndeleteSnapshot.B
   }
 
   /// Undeletes a snapshot under an unused name. The caller holds the family's lock.
-  public void undelete(PoolSite site, UUID family, DeletedRow row, String name) throws IOException {
-    StateMismatch.requireSnapshot(site, context.read(tx -> Layers.require(tx, row.layer())));
-    run(site, family, new Back(row.layer(), row.snapshot(), name));
+  public void undelete(PoolDirectory poolDir, UUID family, DeletedRow row, String name)
+      throws IOException {
+    StateMismatch.requireSnapshot(poolDir, context.read(tx -> Layers.require(tx, row.layer())));
+    run(poolDir, family, new Back(row.layer(), row.snapshot(), name));
   }
 
   @Override

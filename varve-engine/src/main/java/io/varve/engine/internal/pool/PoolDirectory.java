@@ -23,7 +23,7 @@ import java.util.UUID;
 ///
 /// A virtual pool has `varve-pool.json`, `varve-pool.lock`, and the folder `layers` with one
 /// `<layer id>.qcow2` per layer. Backing names are relative, so that the pool can be moved.
-public record PoolSite(PoolRow row) {
+public record PoolDirectory(PoolRow row) {
   public static final String LAYERS = "layers";
   public static final String INDEX = "index";
   public static final String CHECKSUMS = "checksums";
