@@ -46,6 +46,20 @@ public record KnownDamage(Context context) {
     });
   }
 
+  /// The damaged layers in the family of this layer.
+  private Map<LayerRow, ChecksumRow> inFamily(UUID member) {
+    return context.read(tx -> {
+      Map<LayerRow, ChecksumRow> damaged = new LinkedHashMap<>();
+      for (LayerRow layer :
+          tx.layer(member).map(row -> tx.layersOfFamily(row.family())).orElse(List.of())) {
+        ChecksumRow.of(tx, layer)
+            .filter(ChecksumRow::isDamaged)
+            .ifPresent(row -> damaged.put(layer, row));
+      }
+      return damaged;
+    });
+  }
+
   /// All damage of a pool.
   public List<Damage> all(PoolDirectory poolDir) throws IOException {
     List<Damage> all = of(poolDir, _ -> true);
@@ -70,7 +84,7 @@ public record KnownDamage(Context context) {
   /// has no damage.
   public RangeSet in(PoolDirectory poolDir, UUID top) throws IOException {
     RangeSet ranges = RangeSet.NONE;
-    for (Map.Entry<LayerRow, ChecksumRow> each : layers(poolDir).entrySet()) {
+    for (Map.Entry<LayerRow, ChecksumRow> each : inFamily(top).entrySet()) {
       ranges = ranges.plus(shown(poolDir, each.getKey(), each.getValue(), top));
     }
     return ranges;
@@ -115,7 +129,7 @@ public record KnownDamage(Context context) {
   ///
   /// @throws DamagedException if it is
   public void requireNone(PoolDirectory poolDir, UUID top, RangeSet ranges) throws IOException {
-    for (Map.Entry<LayerRow, ChecksumRow> each : layers(poolDir).entrySet()) {
+    for (Map.Entry<LayerRow, ChecksumRow> each : inFamily(top).entrySet()) {
       if (!shown(poolDir, each.getKey(), each.getValue(), top).within(ranges).isEmpty()) {
         throw refusal(poolDir, each.getKey());
       }
@@ -181,7 +195,7 @@ public record KnownDamage(Context context) {
   /// Refuses a chain with a layer that another program has changed. A difference would lack that
   /// change, although the disk has it.
   void requireUnmodified(PoolDirectory poolDir, UUID top) throws IOException {
-    for (Map.Entry<LayerRow, ChecksumRow> each : layers(poolDir).entrySet()) {
+    for (Map.Entry<LayerRow, ChecksumRow> each : inFamily(top).entrySet()) {
       LayerRow layer = each.getKey();
       if (each.getValue().modified()
           && new LayerVerifier(context).familyOf(layer.id()).branch(layer.id()).contains(top)
@@ -193,7 +207,7 @@ public record KnownDamage(Context context) {
 
   /// A header with too large a size damages no block, but the replica would keep that size.
   private void requireRecordedSize(PoolDirectory poolDir, UUID top) throws IOException {
-    for (LayerRow layer : layers(poolDir).keySet()) {
+    for (LayerRow layer : inFamily(top).keySet()) {
       if (layer.id().equals(top)) {
         try (Qcow2Layer open = LayerFiles.openToInspect(poolDir.file(layer))) {
           if (open.size() != new ChecksumFiles(poolDir).header(top).size()) {

@@ -438,12 +438,18 @@ public final class LayerFiles {
 
   /// Lists a directory by name, without the hidden deleted files of NFS and FUSE.
   public static List<Path> list(Path folder) throws IOException {
+    List<Path> files = listUnsorted(folder);
+    files.sort(null);
+    return files;
+  }
+
+  static List<Path> listUnsorted(Path folder) throws IOException {
     List<Path> files = new ArrayList<>();
     try (DirectoryStream<Path> all = Files.newDirectoryStream(folder)) {
       all.forEach(files::add);
     }
     files.removeIf(Directories::isHiddenDeleted);
-    files.sort(null);
+
     return files;
   }
 }

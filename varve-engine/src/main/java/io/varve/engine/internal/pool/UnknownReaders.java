@@ -21,6 +21,7 @@ import java.nio.file.Files;
 import java.nio.file.InvalidPathException;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.Collection;
 import java.util.HashMap;
 import java.util.HashSet;
@@ -30,6 +31,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.UUID;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
@@ -39,7 +41,7 @@ import java.util.regex.Pattern;
 ///
 /// A listed file may also have another backing file than its row records, even one of another
 /// family, if the metadata is from a copy of the pool. The first query about a frozen layer
-/// therefore reads every header.
+/// therefore reads every header. Those of other families are read once for each command.
 ///
 /// Not thread-safe.
 public final class UnknownReaders {
@@ -64,28 +66,41 @@ public final class UnknownReaders {
   /// The rows that have a file, by their ids.
   private final Map<UUID, LayerRow> known = new LinkedHashMap<>();
 
+  /// The rows whose headers a command has found to agree with them.
+  private record Agreeing(Set<LayerRow> rows) {}
+
+  private final Agreeing agreeing;
+  private final Set<UUID> comparedFamilies = new HashSet<>();
+  private final Set<UUID> comparedLayers = new HashSet<>();
   private boolean compared;
 
-  private UnknownReaders(PoolDirectory poolDir, Map<String, Path> readers) {
+  private UnknownReaders(Context context, PoolDirectory poolDir, Map<String, Path> readers) {
+    this.agreeing =
+        context.cache().get(Agreeing.class, () -> new Agreeing(ConcurrentHashMap.newKeySet()));
     this.poolDir = poolDir;
     this.readers = readers;
   }
 
   /// Scans the folder of a virtual pool. Images on external storage have no backing files.
   public static UnknownReaders of(Context context, PoolDirectory poolDir) throws IOException {
-    UnknownReaders found = new UnknownReaders(poolDir, new HashMap<>());
+    UnknownReaders found = new UnknownReaders(context, poolDir, new HashMap<>());
     if (poolDir.virtual() && Files.isDirectory(poolDir.folder())) {
       Map<String, LayerRow> rows = new HashMap<>();
       context
           .read(tx -> tx.layersOfPool(poolDir.row().id()))
           .forEach(row -> rows.put(row.file(), row));
-      for (Path file : LayerFiles.list(poolDir.folder())) {
+      List<Path> unlisted = new ArrayList<>();
+      for (Path file : LayerFiles.listUnsorted(poolDir.folder())) {
         LayerRow row = rows.get(file.getFileName().toString());
         if (row == null) {
-          found.addUnlisted(file);
+          unlisted.add(file);
         } else {
           found.known.put(row.id(), row);
         }
+      }
+      unlisted.sort(null);
+      for (Path file : unlisted) {
+        found.addUnlisted(file);
       }
       RefusedLayers.all(poolDir).forEach(found::addRefused);
     }
@@ -167,14 +182,18 @@ public final class UnknownReaders {
   public UnknownReaders compared() {
     if (!compared) {
       compared = true;
-      known.values().forEach(row -> compareHeader(poolDir.file(row), row));
+      known.values().forEach(this::compareHeader);
     }
     return this;
   }
 
   /// Records a file whose backing file differs from its row. A file with an [StateMismatch] counts
   /// as its own reader.
-  private void compareHeader(Path file, LayerRow row) {
+  private void compareHeader(LayerRow row) {
+    if (!comparedLayers.add(row.id())) {
+      return;
+    }
+    Path file = poolDir.file(row);
     try {
       VarveIdentity header = identity(file).orElse(null);
       if (header == null) {
@@ -188,6 +207,11 @@ public final class UnknownReaders {
       if (parent != null && !parent.equals(row.parent())) {
         readers.putIfAbsent(PoolDirectory.fileName(parent), file);
         others.add(file);
+      }
+      if (others.contains(file)) {
+        agreeing.rows.remove(row);
+      } else {
+        agreeing.rows.add(row);
       }
     } catch (IOException _) {
       // Nothing can be read through a damaged file.
@@ -236,8 +260,12 @@ public final class UnknownReaders {
   public boolean read(UUID layer) {
     LayerRow row = known.get(layer);
     // Metadata that lists a layer as active predates all its overlays, so none of them has a row.
-    if (row == null || row.role() != NodeRole.ACTIVE) {
+    if (row == null) {
       compared();
+    } else if (row.role() != NodeRole.ACTIVE && !compared && comparedFamilies.add(row.family())) {
+      known.values().stream()
+          .filter(each -> each.family().equals(row.family()) || !agreeing.rows.contains(each))
+          .forEach(this::compareHeader);
     }
     return readers.containsKey(PoolDirectory.fileName(layer));
   }

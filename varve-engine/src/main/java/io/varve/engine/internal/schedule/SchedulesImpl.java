@@ -7,6 +7,9 @@ import io.varve.engine.Names;
 import io.varve.engine.NotFoundException;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.Schedules;
+import io.varve.engine.catalog.CatalogTx;
+import io.varve.engine.catalog.DeletedRow;
+import io.varve.engine.catalog.SnapshotRow;
 import io.varve.engine.internal.lifecycle.CreatorRights;
 import io.varve.engine.internal.lifecycle.RemarkRow;
 import io.varve.engine.internal.lifecycle.ScheduleRow;
@@ -39,6 +42,7 @@ import java.util.function.Consumer;
 import java.util.function.Predicate;
 import java.util.function.UnaryOperator;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /// Schedules, and the descriptions and expiry times of snapshots.
@@ -287,13 +291,26 @@ public final class SchedulesImpl implements Schedules, VmSchedules {
   @Override
   public Map<UUID, SnapshotRemark> remarks(DiskAddress disk) {
     return Problems.guard(() -> {
-      UUID pool = resolver.disk(disk).disk().pool();
+      ResolvedDisk found = resolver.disk(disk);
       Map<UUID, SnapshotRemark> remarks = new LinkedHashMap<>();
-      for (RemarkRow row : context.read(tx -> RemarkRow.ROWS.in(tx, pool).list())) {
+      for (RemarkRow row : context.read(tx -> remarkRows(tx, found))) {
         boolean scheduled = row.mark().origin() == RemarkRow.Origin.SCHEDULE;
         remarks.put(row.snapshot(), new SnapshotRemark(row.description(), row.expiry(), scheduled));
       }
       return remarks;
     });
+  }
+
+  /// The snapshots inside an image have no rows of their own, so they cannot be looked up.
+  private static List<RemarkRow> remarkRows(CatalogTx tx, ResolvedDisk disk) {
+    RowTable<RemarkRow> rows = RemarkRow.ROWS.in(tx, disk.disk().pool());
+    if (!disk.poolDir().virtual()) {
+      return rows.list();
+    }
+    return Stream.concat(
+            tx.snapshots(disk.disk().id()).stream().map(SnapshotRow::id),
+            tx.deletedSnapshots(disk.disk().pool()).stream().map(DeletedRow::snapshot))
+        .flatMap(id -> rows.get(id).stream())
+        .toList();
   }
 }
