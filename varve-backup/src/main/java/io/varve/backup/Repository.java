@@ -13,6 +13,7 @@ import io.varve.backup.store.PointInTimeStore;
 import io.varve.backup.store.S3Settings;
 import io.varve.backup.store.S3Store;
 import io.varve.backup.store.Throttle;
+import io.varve.engine.BusyException;
 import io.varve.engine.NotFoundException;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.ProgressListener;
@@ -289,6 +290,7 @@ public final class Repository implements AutoCloseable {
       if (previous != null && previous.tree().equals(tree.toString())) {
         backup = previous;
       } else {
+        requireNotOvertaken(manifest, history);
         backup =
             BackupList.publish(
                 files, manifest, tree, environment.clock.instant(), environment.host);
@@ -320,6 +322,19 @@ public final class Repository implements AutoCloseable {
         backup,
         new BackupTarget.Stored(!backup.equals(previous), writer.bytes(), notes, generation),
         expired);
+  }
+
+  /// A slow backup must not become the newest if one of a later snapshot has finished meanwhile.
+  private void requireNotOvertaken(Manifest manifest, List<Backup> history) {
+    for (Backup other : BackupList.read(files, blobs, listing.backups()).of(manifest.source())) {
+      if (!history.contains(other) && other.manifest().taken().isAfter(manifest.taken())) {
+        throw new BusyException(
+            ProblemCode.CONFLICT,
+            "@%s was not stored, because the newer backup %s finished first"
+                .formatted(manifest.snapshot(), other.label()),
+            "Check it: varve backup list " + entry.name());
+      }
+    }
   }
 
   private Set<Id> overwrittenPacks() {

@@ -20,11 +20,13 @@ import io.varve.engine.model.Schedule;
 import io.varve.engine.model.SnapshotKindChoice;
 import io.varve.engine.model.SnapshotView;
 import io.varve.ops.OpsBed;
+import io.varve.ops.copy.FollowedReplication;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
+import java.util.Map;
 import java.util.UUID;
 import java.util.concurrent.CancellationException;
 import java.util.concurrent.CopyOnWriteArrayList;
@@ -33,6 +35,7 @@ import java.util.concurrent.ExecutionException;
 import java.util.concurrent.FutureTask;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.BooleanSupplier;
+import java.util.stream.Collectors;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -67,7 +70,9 @@ class SlowUpkeepTest {
   @AfterEach
   void close() throws InterruptedException {
     resume.countDown();
-    thread.join();
+    if (thread != null) {
+      thread.join();
+    }
     bed.close();
   }
 
@@ -197,6 +202,80 @@ class SlowUpkeepTest {
     awaitCopies("main/big", 2);
     assertThat(bed.varve().snapshots().list(big)).extracting(SnapshotView::id).contains(inTransit);
     finish();
+  }
+
+  @Test
+  void aWaitingTransferDoesNotReplaceANewerBackup() throws Exception {
+    FollowedReplication replication = followInSteps("usb", REPOSITORY);
+    Map<Boolean, List<FollowedReplication.Transfer>> toRepository =
+        replication.plan().stream()
+            .collect(Collectors.partitioningBy(each -> each.to().isRepository()));
+    send(replication, toRepository.get(false));
+    String newer = backUpNewerData();
+
+    send(replication, toRepository.get(true));
+
+    assertThat(lastBackup()).isEqualTo(newer);
+  }
+
+  @Test
+  void aSlowBackupDoesNotReplaceOneThatOvertookIt() throws Exception {
+    follow(REPOSITORY);
+    start("backup");
+    awaitCopies("main/small", 1);
+    String newer = backUpNewerData();
+
+    resume.countDown();
+
+    assertThat(upkeep.get().toString()).contains("finished first");
+    assertThat(lastBackup()).isEqualTo(newer);
+  }
+
+  @Test
+  void aWaitingTransferIsDroppedIfItsReplicationHasEnded() throws Exception {
+    FollowedReplication replication = followInSteps("usb");
+    List<FollowedReplication.Transfer> planned = replication.plan();
+    bed.varve().copies().follow("pool:main", "usb", false);
+
+    send(replication, planned);
+
+    assertThat(planned).hasSize(2);
+    assertThat(bed.varve().copies().list()).isEmpty();
+  }
+
+  private FollowedReplication followInSteps(String... destinations) {
+    follow(destinations);
+    return new FollowedReplication(bed.context(Observer.NONE), null, (_, _) -> {});
+  }
+
+  private static void send(
+      FollowedReplication replication, List<FollowedReplication.Transfer> transfers)
+      throws IOException {
+    for (FollowedReplication.Transfer transfer : transfers) {
+      replication.send(transfer);
+    }
+    replication.disconnect();
+  }
+
+  /// As another command would. Returns the name of the snapshot.
+  private String backUpNewerData() throws IOException {
+    now.updateAndGet(time -> time.plus(Duration.ofMinutes(1)));
+    bed.write("main/big", 0, 4096);
+    FollowedReplication other = followInSteps();
+    send(
+        other,
+        other.plan().stream()
+            .filter(each -> each.to().isRepository() && each.group().disks().contains("main/big"))
+            .toList());
+    return lastBackup();
+  }
+
+  private String lastBackup() {
+    return bed.varve().copies().list().stream()
+        .filter(copy -> copy.disk().equals("main/big") && copy.to().equals(REPOSITORY))
+        .findFirst()
+        .orElseThrow()
+        .snapshot();
   }
 
   @Test

@@ -34,6 +34,7 @@ import io.varve.engine.model.VmView;
 import io.varve.engine.replica.BackupTarget;
 import io.varve.engine.replica.Replicas;
 import java.io.IOException;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.Comparator;
@@ -54,6 +55,9 @@ import org.jspecify.annotations.Nullable;
 /// also if its disks go to several destinations. Once it is configured, several threads may send
 /// through it, each over its own connection.
 final class ReplicationRun implements Copies.Run {
+  /// A transfer may wait for hours, and its VM may get another disk meanwhile.
+  private static final Duration MAX_VM_AGE = Duration.ofMinutes(1);
+
   private final ReplicationDependencies dependencies;
   private final EngineServices services;
   private final StateIndex stateIndex;
@@ -67,6 +71,7 @@ final class ReplicationRun implements Copies.Run {
   private @Nullable Boolean memory;
   private boolean takeOver;
   private @Nullable Map<String, VmView> vmsByDisk;
+  private long listedNanos;
   private @Nullable Set<String> dailyDisks;
   private HookRunner hooks = HookRunner.NONE;
 
@@ -140,7 +145,7 @@ final class ReplicationRun implements Copies.Run {
     backup.prepare();
     SourceSnapshots snapshots = new SourceSnapshots(dependencies.context(), services, group);
     SourceSnapshots.Selection selection =
-        snapshots.pin(pin, to, () -> select(group, snapshots, false));
+        snapshots.pin(pin, to, () -> select(group, snapshots, to, false));
     List<CopyOutcome> outcomes = backup.store(selection, snapshots, pin, target);
     VarveException noSnapshot = selection.failure();
     if (noSnapshot != null) {
@@ -154,10 +159,10 @@ final class ReplicationRun implements Copies.Run {
   }
 
   private SourceSnapshots.Selection select(
-      SourceGroup group, SourceSnapshots snapshots, boolean force) throws IOException {
+      SourceGroup group, SourceSnapshots snapshots, String to, boolean force) throws IOException {
     String key = group.disks().getFirst().address();
     SourceSnapshots.Selection selection = selections.get(key);
-    if (selection == null || !snapshots.exists(selection)) {
+    if (selection == null || !snapshots.isUsable(selection, to)) {
       selection = snapshots.select(policy(group), force, hooks);
       selections.put(key, selection);
     }
@@ -260,7 +265,7 @@ final class ReplicationRun implements Copies.Run {
   }
 
   private synchronized @Nullable VmView vmOf(ResolvedDisk disk) {
-    if (vmsByDisk == null) {
+    if (vmsByDisk == null || System.nanoTime() - listedNanos > MAX_VM_AGE.toNanos()) {
       Map<String, VmView> index = new HashMap<>();
       for (VmView vm : services.vms().list()) {
         vm.disks().stream()
@@ -269,6 +274,7 @@ final class ReplicationRun implements Copies.Run {
             .forEach(address -> index.putIfAbsent(address, vm));
       }
       vmsByDisk = index;
+      listedNanos = System.nanoTime();
     }
     return vmsByDisk.get(disk.address());
   }
@@ -465,7 +471,7 @@ final class ReplicationRun implements Copies.Run {
     private SourceSnapshots.Selection selection() throws IOException {
       if (pinned == null) {
         boolean force = transfers.values().stream().anyMatch(DiskTransfer::needsNewSnapshot);
-        pinned = snapshots.pin(pin, to, () -> select(group, snapshots, force));
+        pinned = snapshots.pin(pin, to, () -> select(group, snapshots, to, force));
       }
       return pinned;
     }

@@ -83,9 +83,7 @@ final class StateTransfer {
   }
 
   private void send(SavedVmState state) throws IOException {
-    ReplicaState whole = StateOffers.of(state, this::member);
-    ReplicaState offer = StateOffers.limited(whole, _ -> true, memory);
-    boolean withMemory = offer.files().containsKey(ReplicaState.MEMORY);
+
     List<Sender.Entry> there = new ArrayList<>();
     for (StateRecord.Member member : state.record().disks()) {
       disks.stream()
@@ -93,10 +91,19 @@ final class StateTransfer {
           .filter(Objects::nonNull)
           .forEach(there::add);
     }
-    int count = offer.disks().size();
-    if (sent.getOrDefault(offer.id(), 0) >= count
+    // Decided without the state's files: retention may be deleting one that was sent earlier.
+    int count = (int) state.record().disks().stream().filter(each -> member(each) != null).count();
+    if (sent.getOrDefault(state.record().id(), 0) >= count
         || there.stream()
-            .anyMatch(each -> each.stateDisks() >= count && (each.memory() || !withMemory))) {
+            .anyMatch(each ->
+                each.stateDisks() >= count
+                    && (each.memory() || !memory || state.memory() == null))) {
+      return;
+    }
+    ReplicaState whole = StateOffers.of(state, this::member);
+    ReplicaState offer = StateOffers.limited(whole, _ -> true, memory);
+    boolean withMemory = offer.files().containsKey(ReplicaState.MEMORY);
+    if (!withMemory && there.stream().anyMatch(each -> each.stateDisks() >= count)) {
       return;
     }
     sender.state(offer, (name, out) -> StateOffers.copy(context, state, name, true, out));

@@ -104,11 +104,22 @@ public final class SourceSnapshots {
     }
   }
 
-  /// False if a snapshot of an earlier selection has been deleted since.
-  public boolean exists(Selection selection) {
-    return selection.snapshots().values().stream()
-        .allMatch(view ->
-            SourceHistory.of(services, DiskAddress.parseDisk(view.disk())).find(view.id()) != null);
+  /// False if a snapshot of an earlier selection has been deleted since, or if another command has
+  /// sent a later one to this destination.
+  public boolean isUsable(Selection selection, String to) {
+    for (ResolvedDisk disk : group.disks()) {
+      SnapshotView view = selection.snapshots().get(disk.address());
+      if (view != null) {
+        SourceHistory history = SourceHistory.of(services, address(disk));
+        SnapshotView selected = history.find(view.id());
+        SnapshotView base = history.find(replication.base(disk, to));
+        List<SnapshotView> branch = history.currentBranch();
+        if (selected == null || (base != null && branch.indexOf(base) > branch.indexOf(selected))) {
+          return false;
+        }
+      }
+    }
+    return true;
   }
 
   /// @param force take a snapshot even if the disks are unchanged
