@@ -83,10 +83,10 @@ final class OpenLogs {
     }
   }
 
-  /// The catalog's list of pools. An operation reuses it briefly; see [EngineCall#isOfThisScope].
+  /// The catalog's list of pools. An operation reuses it briefly; see [EngineCall#isOfThisCall].
   List<PoolRow> pools() {
     PoolList known = list;
-    if (known == null || !EngineCall.isOfThisScope(known.nanos())) {
+    if (known == null || !EngineCall.isOfThisCall(known.nanos())) {
       long nanos = System.nanoTime();
       known = new PoolList(catalog().inTransaction(CatalogTx::pools), nanos);
       list = known;

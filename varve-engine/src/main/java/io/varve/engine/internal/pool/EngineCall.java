@@ -23,9 +23,8 @@ public final class EngineCall {
 
   /// The scope of [#withCachedRows].
   ///
-  /// @param begun its start time
   /// @param since when it last acquired a lock, which invalidates earlier reads
-  private record ReadScope(long begun, AtomicLong since) {}
+  private record ReadScope(AtomicLong since) {}
 
   private static final ScopedValue<ReadScope> READ_SCOPE = ScopedValue.newInstance();
 
@@ -38,6 +37,7 @@ public final class EngineCall {
 
   private final AtomicReference<@Nullable VarveException> lostLock;
   private final CommandCache cache;
+  private final long begun = System.nanoTime();
 
   private EngineCall(
       @Nullable Set<Object> named,
@@ -104,7 +104,7 @@ public final class EngineCall {
       return body.run();
     }
     long now = System.nanoTime();
-    return ScopedValue.where(READ_SCOPE, new ReadScope(now, new AtomicLong(now))).call(body::run);
+    return ScopedValue.where(READ_SCOPE, new ReadScope(new AtomicLong(now))).call(body::run);
   }
 
   /// Invalidates cached rows, which the lock's previous holder may have changed.
@@ -126,9 +126,9 @@ public final class EngineCall {
     return READ_SCOPE.isBound() && isRecent(nanos, READ_SCOPE.get().since.get());
   }
 
-  /// Like [#isRecent], for data that no lock protects, so that taking one does not invalidate it.
-  public static boolean isOfThisScope(long nanos) {
-    return READ_SCOPE.isBound() && isRecent(nanos, READ_SCOPE.get().begun);
+  /// Like [#isRecent], for data that no lock protects. It is reused within the whole call.
+  public static boolean isOfThisCall(long nanos) {
+    return NOW.isBound() && isRecent(nanos, NOW.get().begun);
   }
 
   private static boolean isRecent(long nanos, long since) {
