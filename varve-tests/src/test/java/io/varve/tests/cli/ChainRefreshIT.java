@@ -165,7 +165,8 @@ class ChainRefreshIT {
     rewrite(1, 2, 4);
     Path active = bed.host.file("web");
 
-    bed.ok("vm delete web@empty --yes");
+    assertThat(bed.ok("snapshot delete web@empty --dry-run").out()).doesNotContain("pauses");
+    assertThat(bed.ok("vm delete web@empty --yes").err()).contains("libvirt hook");
     assertThat(bed.host.file("web")).isEqualTo(active);
     assertThat(bed.liveLayers("web")).isEqualTo(4);
 

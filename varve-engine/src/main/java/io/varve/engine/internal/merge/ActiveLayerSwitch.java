@@ -51,6 +51,9 @@ public record ActiveLayerSwitch(
   /// Before a refresh, a larger active layer is frozen, so that libvirt copies an empty one.
   public static final long LARGEST_COPY = 64L << 20;
 
+  /// A delete that frees less than this does not pause the guest for a refresh.
+  public static final long WORTH_A_PAUSE = 1L << 20;
+
   /// Takes an automatic snapshot of a disk that its writer has open, under the family's lock.
   @FunctionalInterface
   public interface LiveSnapshot {

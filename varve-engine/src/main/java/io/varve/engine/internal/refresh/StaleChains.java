@@ -14,6 +14,8 @@ import io.varve.engine.catalog.PoolRow;
 import io.varve.engine.internal.job.JobRunner;
 import io.varve.engine.internal.job.OperationRunner;
 import io.varve.engine.internal.journal.Journal;
+import io.varve.engine.internal.machine.HostView;
+import io.varve.engine.internal.machine.RegisteredVm;
 import io.varve.engine.internal.machine.VmConnector;
 import io.varve.engine.internal.machine.VmSession;
 import io.varve.engine.internal.merge.ActiveLayerSwitch;
@@ -32,6 +34,7 @@ import io.varve.engine.internal.tree.OwnFiles;
 import io.varve.engine.internal.tree.ResolvedDisk;
 import io.varve.engine.model.HeldOpen;
 import io.varve.engine.vm.VmDisk;
+import io.varve.engine.vm.VmException;
 import io.varve.engine.vm.VmState;
 import io.varve.engine.vm.VmStorage;
 import io.varve.image.storage.ImageUse;
@@ -57,8 +60,6 @@ public record StaleChains(
     OperationRunner operations,
     VmConnector connector,
     JobRunner jobs) {
-  /// A delete that leaves less than this held does not pause the guest.
-  private static final long WORTH_A_PAUSE = 1L << 20;
 
   /// Refreshes those of these disks that need it, and warns about each that it must skip.
   ///
@@ -76,8 +77,8 @@ public record StaleChains(
     Collection<HeldOpen> held = HeldAccounts.of(context, rows).values();
     boolean small =
         held.stream().allMatch(HeldOpen::complete)
-            && held.stream().mapToLong(HeldOpen::bytes).sum() < WORTH_A_PAUSE
-            && rows.stream().mapToLong(JobRow::freedBytes).sum() < WORTH_A_PAUSE;
+            && held.stream().mapToLong(HeldOpen::bytes).sum() < ActiveLayerSwitch.WORTH_A_PAUSE
+            && rows.stream().mapToLong(JobRow::freedBytes).sum() < ActiveLayerSwitch.WORTH_A_PAUSE;
     refresh(disks, small ? Set.of() : disks);
   }
 
@@ -101,6 +102,9 @@ public record StaleChains(
   private boolean refresh(Set<UUID> disks, Set<UUID> urgent) throws IOException {
     Map<String, VarveException> failures = new LinkedHashMap<>();
     boolean any = refresh(disks, urgent, failures::put);
+    if (urgent.isEmpty()) {
+      warnOfSaves(disks);
+    }
     if (!failures.isEmpty()) {
       String what = failures.keySet().iterator().next();
       VarveException first = Objects.requireNonNull(failures.remove(what));
@@ -112,6 +116,31 @@ public record StaleChains(
           first);
     }
     return any;
+  }
+
+  /// Without the hook, a save of a VM that was not refreshed names the merged files.
+  private void warnOfSaves(Set<UUID> disks) throws IOException {
+    for (RegisteredVm vm : connector.catalog().having(disks)) {
+      HostView.Observation seen = vm.hasDefinition() ? connector.view().cached(vm) : null;
+      if (seen == null || seen.description().state() == VmState.OFF) {
+        continue;
+      }
+      try (VmSession guest = connector.hypervisor(vm)) {
+        for (Map.Entry<VmDisk, ResolvedDisk> disk : seen.disks().entrySet()) {
+          if (guest.vm().namesMovedFile(disk.getKey())) {
+            context
+                .config()
+                .progress()
+                .warning(
+                    ("without Varve's libvirt hook, a save of VM '%s' would name merged files."
+                         + " Install the hook (see varve doctor), or run: varve pool collect %s")
+                        .formatted(vm.name(), disk.getValue().poolDir().row().name()));
+          }
+        }
+      } catch (VmException e) {
+        context.warn("the libvirt hook of VM '%s' was not checked".formatted(vm.name()), e);
+      }
+    }
   }
 
   /// Refreshes the disks whose files an adoption has moved, if the VM's saves would name those

@@ -69,6 +69,7 @@ final class DeleteNotes {
       PoolDirectory poolDir,
       Family family,
       List<MergeRange> ranges,
+      long deletedBytes,
       List<String> notes)
       throws IOException {
     Set<UUID> above = new HashSet<>();
@@ -84,9 +85,13 @@ final class DeleteNotes {
         List<String> vms = new VmMembership(context).vmsOf(disk.id());
         String user = vms.isEmpty() ? "" : " by VM '" + String.join("' or '", vms) + "'";
         notes.add(
-            ("disk %s is in use%s. Under libvirt, freeing the space pauses its guest briefly, and"
-                    + " needs about %d MiB for a moment")
-                .formatted(disk.name(), user, Math.ceilDiv(copy, 1 << 20)));
+            deletedBytes < ActiveLayerSwitch.WORTH_A_PAUSE
+                ? ("disk %s is in use%s. Under libvirt, less than 1 MiB stays held open until a"
+                       + " refresh is due")
+                    .formatted(disk.name(), user)
+                : ("disk %s is in use%s. Under libvirt, freeing the space pauses its guest briefly,"
+                       + " and needs about %d MiB for a moment")
+                    .formatted(disk.name(), user, Math.ceilDiv(copy, 1 << 20)));
       }
     }
   }

@@ -62,7 +62,13 @@ public record DeletePreviews(Context context, PoolDirectory poolDir, Family fami
         DeleteNotes.ofGone(poolDir, row, displayName(row), notes);
       }
     }
-    DeleteNotes.ofRunningDisks(context, poolDir, family, plan.runs(), notes);
+    DeleteNotes.ofRunningDisks(
+        context,
+        poolDir,
+        family,
+        plan.runs(),
+        steps.stream().mapToLong(step -> step.freedBytes() + step.movedBytes()).sum(),
+        notes);
     for (LayerRow row : plan.kept()) {
       steps.add(new Step(Action.KEEP, List.of(displayName(row)), null, null, 0, 0));
     }
