@@ -87,4 +87,7 @@ public interface Replicas {
   /// @return the address in `pool` of each snapshot, by [ReplicaSnapshot#id]
   Map<UUID, DiskAddress> fetch(
       ReplicaReader source, Map<String, String> names, String pool, boolean memory);
+
+  /// False if a replication that was listed earlier has ended, or its source has been renamed.
+  boolean isFollowed(Copies.Followed followed);
 }

@@ -224,7 +224,14 @@ public final class FollowedReplication {
       Set<String> disks = new LinkedHashSet<>();
       for (String disk : group.disks()) {
         for (Copies.Followed each : route.follows.getOrDefault(disk, List.of())) {
-          if (claimed.computeIfAbsent(each.what(), _ -> claim(each, group.vm()))) {
+          if (!Replicas.of(context.varve()).isFollowed(each)) {
+            events.accept(
+                each.to(),
+                note(
+                    disk,
+                    "not sent to %s: its replication has changed since upkeep started"
+                        .formatted(each.to())));
+          } else if (claimed.computeIfAbsent(each.what(), _ -> claim(each, group.vm()))) {
             disks.add(disk);
           }
         }

@@ -275,7 +275,7 @@ class SlowUpkeepTest {
         .filter(copy -> copy.disk().equals("main/big") && copy.to().equals(REPOSITORY))
         .findFirst()
         .orElseThrow()
-        .snapshot();
+        .base();
   }
 
   @Test

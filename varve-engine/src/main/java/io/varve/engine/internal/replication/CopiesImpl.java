@@ -198,6 +198,11 @@ public final class CopiesImpl implements Copies, Replicas {
   }
 
   @Override
+  public boolean isFollowed(Followed followed) {
+    return Problems.reading(() -> follows.contains(followed.what(), followed.to()));
+  }
+
+  @Override
   public List<String> disks(String what) {
     return Problems.guard(() -> follows.disks(what));
   }

@@ -8,6 +8,7 @@ import io.varve.engine.internal.lifecycle.ReplicationRow;
 import io.varve.engine.internal.machine.VmCatalog;
 import io.varve.engine.model.ScheduleSubject;
 import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -90,6 +91,10 @@ public final class FollowFiles {
         delete(old);
       }
     }
+  }
+
+  boolean exists(Follow follow) {
+    return Files.exists(folder.file(name(follow)));
   }
 
   public void delete(Follow follow) throws IOException {

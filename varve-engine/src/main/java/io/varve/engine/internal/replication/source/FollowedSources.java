@@ -181,6 +181,14 @@ public final class FollowedSources {
     return new Resolver(context).disk(DiskAddress.parseDisk(address));
   }
 
+  /// See [io.varve.engine.replica.Replicas#isFollowed].
+  public boolean contains(String what, String to) throws IOException {
+    String vm = ScheduleSubject.nameOf(ScheduleSubject.Kind.VM, what).orElse(null);
+    UUID id = vm == null ? null : vms.id(vm).orElse(null);
+    return files.exists(new FollowFiles.Follow(what, to, null, id, CreatorRights.UNLIMITED))
+        || !matching(to, what::equals).isEmpty();
+  }
+
   private List<FollowFiles.Follow> matching(String to, Predicate<String> subject)
       throws IOException {
     Map<UUID, String> connected = vms.connected();
