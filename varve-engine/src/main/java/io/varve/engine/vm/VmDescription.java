@@ -2,17 +2,17 @@
 package io.varve.engine.vm;
 
 import java.nio.file.Path;
+// them
+import java.util.List;
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
+
 /// What a hypervisor reports about a VM at one time. The components are the results of the methods
 /// of [RunningVm] with the same names.
 ///
 /// @param defined the hypervisor stores a definition
 /// @param countedLayers by device
 /// @param chains by device, its files, the top one first; empty if the hypervisor does not report
-// them
-import java.util.List;
-import java.util.Map;
-import org.jspecify.annotations.Nullable;
-
 public record VmDescription(
     VmState state,
     @Nullable VmIdentity identity,

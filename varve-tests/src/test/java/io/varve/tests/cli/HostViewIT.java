@@ -11,7 +11,6 @@ import io.varve.engine.Vms;
 import io.varve.engine.model.VmDiskView;
 import io.varve.engine.model.VmStatus;
 import io.varve.engine.view.EngineViews;
-/// Counts what commands ask of libvirt, in the daemon's own log.
 import io.varve.testkit.LibvirtDaemon;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -28,6 +27,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
+/// Counts what commands ask of libvirt, in the daemon's own log.
 @Tag("libvirt")
 class HostViewIT {
   private static LibvirtDaemon daemon;

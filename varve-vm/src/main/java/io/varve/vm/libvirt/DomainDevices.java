@@ -13,11 +13,11 @@ import io.varve.ffi.libvirt.LibvirtException;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.HashMap;
-/// Reads the disks of a domain from its live, stored and saved definitions.
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 
+/// Reads the disks of a domain from its live, stored and saved definitions.
 record DomainDevices(Domain domain) {
 
   VmDescription describe() throws LibvirtException {

@@ -7,15 +7,15 @@ import java.time.Duration;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.ConcurrentHashMap;
-/// Keeps one unused connection to each daemon, so that a command connects only once.
-///
-/// A connection has one user at a time: libvirt runs only five requests of a client at once, and a
-/// hung VM must not delay the others. Thread-safe.
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import org.jspecify.annotations.Nullable;
 
+/// Keeps one unused connection to each daemon, so that a command connects only once.
+///
+/// A connection has one user at a time: libvirt runs only five requests of a client at once, and a
+/// hung VM must not delay the others. Thread-safe.
 final class IdleConnections {
   /// A socket-activated daemon exits only when it has no clients.
   private static final Duration SWEEP_INTERVAL = Duration.ofMinutes(1);

@@ -3,7 +3,6 @@ package io.varve.engine.internal.machine;
 
 import io.varve.engine.file.AtomicFile;
 import io.varve.engine.internal.journal.Args;
-/// The host paths of a VM's files other than its disks. They are stored in the home.
 import io.varve.engine.vm.VmFile;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -14,6 +13,7 @@ import java.util.Optional;
 import java.util.TreeMap;
 import java.util.stream.Stream;
 
+/// The host paths of a VM's files other than its disks. They are stored in the home.
 public final class VmPaths {
   private static final String EXPECTED = "expected";
 

@@ -4,10 +4,6 @@ package io.varve.engine.internal.machine;
 import io.varve.engine.BusyException;
 import io.varve.engine.DamagedException;
 import io.varve.engine.StoreException;
-/// Joins connections with their rows, and publishes their disks to the pools.
-///
-/// A new list of disks is written to the connection first and removed from there once every pool
-/// has it, so a crash or an offline pool only delays the rows.
 import io.varve.engine.catalog.PoolRow;
 import io.varve.engine.internal.pool.Context;
 import java.io.IOException;
@@ -18,6 +14,10 @@ import java.util.Set;
 import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 
+/// Joins connections with their rows, and publishes their disks to the pools.
+///
+/// A new list of disks is written to the connection first and removed from there once every pool
+/// has it, so a crash or an offline pool only delays the rows.
 public final class VmPublisher {
   private final Context context;
   private final VmCatalog catalog;

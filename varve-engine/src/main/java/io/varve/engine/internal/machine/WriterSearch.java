@@ -11,8 +11,6 @@ import io.varve.engine.internal.tree.ResolvedDisk;
 import io.varve.engine.vm.VmException;
 import io.varve.engine.vm.VmGoneException;
 import io.varve.engine.vm.VmState;
-/// Finds the VM or server that has a file open as a disk. Files are compared by identity, because a
-/// VM may have opened one by another path. Thread-safe.
 import io.varve.image.ImageInUseException;
 import io.varve.image.storage.ImageUse;
 import java.io.IOException;
@@ -21,6 +19,8 @@ import java.time.Duration;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
+/// Finds the VM or server that has a file open as a disk. Files are compared by identity, because a
+/// VM may have opened one by another path. Thread-safe.
 public record WriterSearch(VmConnector connector, OwnFiles files) {
   private static final Duration OPEN_TIMEOUT = Duration.ofSeconds(5);
   private static final Duration POLL_INTERVAL = Duration.ofMillis(50);

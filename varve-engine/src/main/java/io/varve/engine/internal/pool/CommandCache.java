@@ -3,11 +3,11 @@ package io.varve.engine.internal.pool;
 
 import java.time.Duration;
 import java.util.HashMap;
-/// What one command has read about the host, by type. It selects what the command visits, and never
-/// decides about data. Thread-safe.
 import java.util.Map;
 import java.util.function.Supplier;
 
+/// What one command has read about the host, by type. It selects what the command visits, and never
+/// decides about data. Thread-safe.
 public final class CommandCache {
   /// Bounds how long a command that runs for hours misses the changes of other programs.
   private static final long MAX_AGE_NANOS = Duration.ofSeconds(30).toNanos();

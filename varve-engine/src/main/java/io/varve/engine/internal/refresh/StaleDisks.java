@@ -11,8 +11,6 @@ import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.readers.HeldSpace;
 import io.varve.engine.internal.tree.Layers;
-/// One search for the disks whose running VMs still have merged layers open. It uses the host view,
-/// and at most one scan of `/proc` for each pool.
 import io.varve.engine.internal.tree.ResolvedDisk;
 import io.varve.engine.model.JobState;
 import io.varve.engine.vm.VmDisk;
@@ -32,6 +30,8 @@ import java.util.Map;
 import java.util.Set;
 import java.util.UUID;
 
+/// One search for the disks whose running VMs still have merged layers open. It uses the host view,
+/// and at most one scan of `/proc` for each pool.
 final class StaleDisks {
   private static final long DUE_BYTES = 1L << 30;
   private static final int DUE_PERCENT_HELD = 5;

@@ -10,13 +10,6 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashMap;
-/// The entries of a [StateFolder].
-///
-/// The folder is listed on each call. The records of complete states never change, so they are
-/// cached: a host with a hundred VMs has thousands of them. Thread-safe.
-///
-/// @param complete oldest first
-/// @param others the unfinished states, and the entries without a readable record
 import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -25,6 +18,13 @@ import java.util.Objects;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.stream.Stream;
 
+/// The entries of a [StateFolder].
+///
+/// The folder is listed on each call. The records of complete states never change, so they are
+/// cached: a host with a hundred VMs has thousands of them. Thread-safe.
+///
+/// @param complete oldest first
+/// @param others the unfinished states, and the entries without a readable record
 record StateListing(
     List<SavedVmState> complete, Map<String, SavedVmState> byName, List<Path> others) {
   static final Comparator<SavedVmState> OLDEST_FIRST =

@@ -27,7 +27,6 @@ import io.varve.engine.internal.space.SnapshotViews;
 import io.varve.engine.internal.state.VmStateWriter;
 import io.varve.engine.internal.tree.FreeNames;
 import io.varve.engine.internal.tree.Policy;
-/// Takes an atomic snapshot of the disks of a VM, with its definition and firmware state.
 import io.varve.engine.internal.tree.ResolvedDisk;
 import io.varve.engine.internal.tree.Resolver;
 import io.varve.engine.model.Consistency;
@@ -44,6 +43,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
 
+/// Takes an atomic snapshot of the disks of a VM, with its definition and firmware state.
 public record VmSnapshotter(
     Context context,
     Resolver resolver,

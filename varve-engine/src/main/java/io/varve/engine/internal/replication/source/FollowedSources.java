@@ -185,7 +185,11 @@ public final class FollowedSources {
   public boolean contains(String what, String to) throws IOException {
     String vm = ScheduleSubject.nameOf(ScheduleSubject.Kind.VM, what).orElse(null);
     UUID id = vm == null ? null : vms.id(vm).orElse(null);
-    return files.exists(new FollowFiles.Follow(what, to, null, id, CreatorRights.UNLIMITED))
+    UUID disk =
+        ScheduleSubject.nameOf(ScheduleSubject.Kind.DISK, what)
+            .flatMap(new Resolver(context)::idOf)
+            .orElse(null);
+    return files.exists(new FollowFiles.Follow(what, to, disk, id, CreatorRights.UNLIMITED))
         || !matching(to, what::equals).isEmpty();
   }
 
