@@ -9,11 +9,12 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.List;
-/// @param complete false if a process that still runs could not be inspected
 import java.util.Objects;
 
 /// Scans `/proc` for open files. Inspecting a process needs the same user or `CAP_SYS_PTRACE`, and
 /// the same PID namespace, so an empty result proves nothing.
+///
+/// @param complete false if a process that still runs could not be inspected
 public record ProcessFiles(List<Descriptor> descriptors, boolean complete) {
   public static final long SELF = ProcessHandle.current().pid();
 

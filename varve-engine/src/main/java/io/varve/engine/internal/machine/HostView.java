@@ -21,13 +21,13 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
-/// operation visits. The operation then reads them again. Thread-safe.
 import org.jspecify.annotations.Nullable;
 
 /// What the hypervisors have reported about the registered VMs during this command (ADR 59).
 ///
 /// A VM is read when it is first needed, and again after an operation has connected to it or one of
 /// its disks has a new active layer. The view serves listings, and selects the VMs that an
+/// operation visits. The operation then reads them again. Thread-safe.
 public final class HostView {
 
   /// A VM as its hypervisor reported it. See [RunningVm] for the other components.
