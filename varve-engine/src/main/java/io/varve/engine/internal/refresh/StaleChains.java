@@ -133,7 +133,7 @@ public record StaleChains(
                 .progress()
                 .warning(
                     ("without Varve's libvirt hook, a save of VM '%s' would name merged files."
-                         + " Install the hook (see varve doctor), or run: varve pool collect %s")
+                            + " Install the hook (see varve doctor), or run: varve pool collect %s")
                         .formatted(vm.name(), disk.getValue().poolDir().row().name()));
           }
         }

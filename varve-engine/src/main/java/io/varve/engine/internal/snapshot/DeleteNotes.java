@@ -87,10 +87,10 @@ final class DeleteNotes {
         notes.add(
             deletedBytes < ActiveLayerSwitch.WORTH_A_PAUSE
                 ? ("disk %s is in use%s. Under libvirt, less than 1 MiB stays held open until a"
-                       + " refresh is due")
+                        + " refresh is due")
                     .formatted(disk.name(), user)
                 : ("disk %s is in use%s. Under libvirt, freeing the space pauses its guest briefly,"
-                       + " and needs about %d MiB for a moment")
+                        + " and needs about %d MiB for a moment")
                     .formatted(disk.name(), user, Math.ceilDiv(copy, 1 << 20)));
       }
     }
