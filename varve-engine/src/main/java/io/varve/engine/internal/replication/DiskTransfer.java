@@ -433,7 +433,7 @@ final class DiskTransfer {
     List<UUID> others =
         history.besides(base).stream().map(SnapshotView::id).filter(received::contains).toList();
     replication.replicated(disk, to, name, base.id(), others, current, problem);
-    dependencies.replicaHolds().update(address());
+    dependencies.replicaHolds().afterTransfer(address());
   }
 
   /// @param upToDate the snapshot that was sent last had the disk's content when the run began

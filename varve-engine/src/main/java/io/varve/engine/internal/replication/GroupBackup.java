@@ -251,6 +251,6 @@ record GroupBackup(
         history.besides(history.find(disk.snapshot().id())).stream().map(SnapshotView::id).toList();
     new ReplicationState(dependencies.context())
         .replicated(found, to, disk.name(), disk.snapshot().id(), others, true, null);
-    dependencies.replicaHolds().update(address(found));
+    dependencies.replicaHolds().afterTransfer(address(found));
   }
 }

@@ -61,6 +61,16 @@ public record ReplicaHolds(Context context, OperationRunner operations, LabelSna
     return true;
   }
 
+  /// Like [#update], but only warns if a merge has locked a layer. The transfer is complete, and
+  /// retention keeps a recorded base without a hold.
+  public void afterTransfer(DiskAddress disk) {
+    try {
+      update(disk);
+    } catch (BusyException e) {
+      context.warn("the holds of %s are updated by its next transfer".formatted(disk), e);
+    }
+  }
+
   /// Holds a snapshot of this disk for a live restore.
   public void hold(DiskAddress disk, RestoreHoldRow hold) {
     Names.checkText("description", hold.description());
