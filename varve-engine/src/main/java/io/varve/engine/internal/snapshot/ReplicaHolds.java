@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.snapshot;
 
+import io.varve.engine.BusyException;
 import io.varve.engine.DiskAddress;
 import io.varve.engine.Names;
 import io.varve.engine.NotFoundException;
