@@ -28,6 +28,7 @@ import io.varve.engine.internal.cluster.SharedPoolsImpl;
 import io.varve.engine.internal.cluster.TakeoversImpl;
 import io.varve.engine.internal.diff.DiffsImpl;
 import io.varve.engine.internal.disk.DataImpl;
+import io.varve.engine.internal.doctor.InspectionImpl;
 import io.varve.engine.internal.guard.NextStartGuard;
 import io.varve.engine.internal.integrity.IntegrityImpl;
 import io.varve.engine.internal.machine.VmCatalog;
@@ -63,6 +64,7 @@ import io.varve.engine.shared.SharedPools;
 import io.varve.engine.shared.Takeovers;
 import io.varve.engine.view.EngineViews;
 import io.varve.engine.view.Hypervisors;
+import io.varve.engine.view.Inspection;
 import io.varve.engine.view.VmDirectory;
 import io.varve.engine.vm.VmRollbacks;
 import java.util.List;
@@ -240,6 +242,11 @@ public final class Engine
   @Override
   public Hypervisors hypervisors() {
     return new HypervisorsImpl(parts.context(), parts.connector(), parts.vmDisks());
+  }
+
+  @Override
+  public Inspection inspection() {
+    return new InspectionImpl(parts.context(), parts.connector(), disks());
   }
 
   @Override

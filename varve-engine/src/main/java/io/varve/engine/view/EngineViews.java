@@ -40,4 +40,6 @@ public interface EngineViews {
   VmDirectory vmDirectory();
 
   Hypervisors hypervisors();
+
+  Inspection inspection();
 }

@@ -2,7 +2,6 @@
 package io.varve.engine.vm;
 
 import java.nio.file.Path;
-// them
 import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
@@ -13,6 +12,7 @@ import org.jspecify.annotations.Nullable;
 /// @param defined the hypervisor stores a definition
 /// @param countedLayers by device
 /// @param chains by device, its files, the top one first; empty if the hypervisor does not report
+///   them
 public record VmDescription(
     VmState state,
     @Nullable VmIdentity identity,

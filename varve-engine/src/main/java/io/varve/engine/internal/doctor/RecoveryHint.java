@@ -103,7 +103,16 @@ final class RecoveryHint {
     return newest == null ? null : revert(disk, newest);
   }
 
-  private @Nullable SnapshotRow newestIntact(DiskRow disk) {
+  /// The names of the disk's snapshots that depend on a layer, parents first.
+  List<String> snapshotsOn(UUID layer, DiskRow disk) {
+    return branch(layer).reversed().stream()
+        .flatMap(each -> tx.snapshotOfLayer(each.id()).stream())
+        .filter(each -> each.disk().equals(disk.id()))
+        .map(SnapshotRow::name)
+        .toList();
+  }
+
+  @Nullable SnapshotRow newestIntact(DiskRow disk) {
     return tx.snapshots(disk.id()).stream()
         .filter(each -> each.kind() == SnapshotKind.STORAGE)
         .filter(each -> each.equals(intactBelow(disk, each.layer())))
@@ -111,7 +120,7 @@ final class RecoveryHint {
         .orElse(null);
   }
 
-  private boolean reads(DiskRow disk, UUID wanted) {
+  boolean reads(DiskRow disk, UUID wanted) {
     UUID at = disk.activeLayer();
     while (at != null && !at.equals(wanted)) {
       at = parent(at);

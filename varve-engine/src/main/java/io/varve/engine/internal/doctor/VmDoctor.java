@@ -73,17 +73,8 @@ final class VmDoctor {
       }
       try (VmSession session = connector.hypervisor(entry.name())) {
         List<DiskReference> references = session.vm().references();
-        for (DiskReference reference : references) {
-          // A repair changes both definitions if they name the same file.
-          boolean saved =
-              references.stream()
-                  .anyMatch(each -> each.saved() && each.disk().equals(reference.disk()));
-          check(entry, session.vm(), reference, saved ? session.vm().managedSave() : null);
-        }
         List<ServedDisk> served = session.vm().served();
-        for (ServedDisk disk : served) {
-          check(entry, disk);
-        }
+        checkDefinition(entry, references, session.vm().managedSave(), served);
         boolean writesLayer = writesLayer(references);
         if (writesLayer) {
           checkHook(session.vm());
@@ -102,6 +93,30 @@ final class VmDoctor {
               (e.cure() + " If the VM no longer exists: varve vm remove " + entry.name()).strip());
         }
       }
+    }
+  }
+
+  void checkDefinition(
+      RegisteredVm entry,
+      List<DiskReference> references,
+      @Nullable ManagedSave save,
+      List<ServedDisk> served)
+      throws IOException {
+    for (DiskReference reference : references) {
+      // A repair changes both definitions if they name the same file.
+      boolean saved =
+          references.stream()
+              .anyMatch(each -> each.saved() && each.disk().equals(reference.disk()));
+      check(entry, reference, saved ? save : null);
+    }
+    for (ServedDisk disk : served) {
+      check(entry, disk);
+    }
+  }
+
+  private void repoint(RegisteredVm entry, VmDisk device, LayerRow layer) throws IOException {
+    try (VmSession session = connector.hypervisor(entry.name())) {
+      session.vm().moved(List.of(new NewLayer(device, poolDir.file(layer), layer.id())));
     }
   }
 
@@ -137,7 +152,7 @@ final class VmDoctor {
   }
 
   /// External storage has no frozen layers.
-  private void checkHook(RunningVm vm) throws VmException {
+  void checkHook(RunningVm vm) throws VmException {
     StartHazard hazard =
         poolDir.virtual() && !found.has(Kind.LIBVIRT_HOOK) ? vm.missingHook() : null;
     if (hazard != null) {
@@ -145,7 +160,7 @@ final class VmDoctor {
     }
   }
 
-  private void checkAutostart(RegisteredVm entry, RunningVm vm) throws VmException {
+  void checkAutostart(RegisteredVm entry, RunningVm vm) throws VmException {
     StartHazard hazard = ClusterRow.isShared(context, poolDir) ? vm.autostart() : null;
     if (hazard != null) {
       found.report(
@@ -190,8 +205,7 @@ final class VmDoctor {
   }
 
   /// @param saved null unless saved memory depends on this file
-  private void check(
-      RegisteredVm entry, RunningVm vm, DiskReference reference, @Nullable ManagedSave saved)
+  private void check(RegisteredVm entry, DiskReference reference, @Nullable ManagedSave saved)
       throws IOException {
     VmDisk device = reference.disk();
     Path file = device.file();
@@ -216,7 +230,7 @@ final class VmDoctor {
             file,
             subject + " names a layer that a rescan has dropped",
             "point it at " + poolDir.file(successor),
-            () -> vm.moved(List.of(new NewLayer(device, poolDir.file(successor), successor.id()))));
+            () -> repoint(entry, device, successor));
       } else if (inPool && (!exists || device.writable())) {
         report(
             saved,
@@ -267,7 +281,7 @@ final class VmDoctor {
           file,
           problem,
           "point it at " + target,
-          () -> vm.moved(List.of(new NewLayer(device, target, wanted.id()))));
+          () -> repoint(entry, device, wanted));
     } else {
       report(saved, reference, problem, address);
     }

@@ -19,6 +19,9 @@ import org.jspecify.annotations.Nullable;
 /// For example, each attempt to reach a hung monitor takes seconds, and recovery would otherwise
 /// make several attempts for each disk.
 public final class EngineCall {
+  /// The beginning of each result of [#unfinished].
+  public static final String UNFINISHED = "an interrupted operation has not been completed yet: ";
+
   private static final ScopedValue<EngineCall> NOW = ScopedValue.newInstance();
 
   /// The scope of [#withCachedRows].
@@ -172,9 +175,7 @@ public final class EngineCall {
   /// Describes the unrecovered operation on a disk or VM, or returns null.
   public static @Nullable String unfinished(Object subject) {
     VarveException why = now().unfinished.get(subject);
-    return why == null
-        ? null
-        : "an interrupted operation has not been completed yet: " + why.reason();
+    return why == null ? null : UNFINISHED + why.reason();
   }
 
   /// The fix for that operation, or null if none is known.

@@ -30,6 +30,8 @@ import org.jspecify.annotations.Nullable;
 
 /// Builds disk views. An unreadable file is reported as the view's problem.
 public record DiskViews(Context context, LayerSpaces spaces) {
+  /// Part of each problem that a rescan resolves.
+  public static final String RESCAN = ": varve pool rescan ";
 
   public DiskView of(ResolvedDisk found) {
     return of(found, context.read(tx -> Family.read(tx, found.disk().family())));
@@ -86,8 +88,7 @@ public record DiskViews(Context context, LayerSpaces spaces) {
     Path file = found.poolDir().file(active);
     try {
       if (RefusedLayers.has(found.poolDir(), active.id())) {
-        String why =
-            "a rescan has refused its files: varve pool rescan " + found.poolDir().row().name();
+        String why = "a rescan has refused its files" + RESCAN + found.poolDir().row().name();
         return view(found, family, file, List.of(), ActiveInfo.NOTHING, why);
       }
       LayerSpaces.LayerSpace usage = spaces.of(file);
@@ -102,7 +103,8 @@ public record DiskViews(Context context, LayerSpaces spaces) {
       ActiveInfo info = new ActiveInfo(usage.size(), changed, usage.space());
       String problem =
           usage.frozen()
-              ? "it has a newer active layer than the pool's metadata lists: varve pool rescan "
+              ? "it has a newer active layer than the pool's metadata lists"
+                  + RESCAN
                   + found.poolDir().row().name()
               : missingBase(chain.getLast());
       String restore = RestoreRow.problem(context, found.disk());

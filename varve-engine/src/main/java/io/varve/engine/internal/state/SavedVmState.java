@@ -111,4 +111,13 @@ public record SavedVmState(StateRecord record, Path folder) {
     }
     return bytes;
   }
+
+  /// A file that its record lists and its folder lacks; null if there is none.
+  public @Nullable Path missingFile() {
+    return record.files().stream()
+        .map(file -> folder.resolve(FILE + file.name()))
+        .filter(Files::notExists)
+        .findFirst()
+        .orElse(null);
+  }
 }

@@ -1,0 +1,256 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.engine.internal.doctor;
+
+import io.varve.engine.catalog.CatalogTx;
+import io.varve.engine.catalog.DiskRow;
+import io.varve.engine.catalog.LayerRow;
+import io.varve.engine.catalog.PoolRow;
+import io.varve.engine.internal.machine.DiskWriters;
+import io.varve.engine.internal.machine.HostView;
+import io.varve.engine.internal.machine.RecordedDisk;
+import io.varve.engine.internal.machine.RegisteredVm;
+import io.varve.engine.internal.machine.ServedFiles;
+import io.varve.engine.internal.machine.VmConnector;
+import io.varve.engine.internal.machine.VmSession;
+import io.varve.engine.internal.metadata.ClusterRow;
+import io.varve.engine.internal.pool.Context;
+import io.varve.engine.internal.pool.PoolDirectory;
+import io.varve.engine.internal.tree.OwnFiles;
+import io.varve.engine.internal.tree.ResolvedDisk;
+import io.varve.engine.internal.tree.Resolver;
+import io.varve.engine.model.DoctorReport;
+import io.varve.engine.model.NodeRole;
+import io.varve.engine.model.VmStatus;
+import io.varve.engine.model.VmView;
+import io.varve.engine.view.Inspection.VmFault;
+import io.varve.engine.view.Inspection.VmFault.Kind;
+import io.varve.engine.vm.DiskReference;
+import io.varve.engine.vm.ServedDisk;
+import io.varve.engine.vm.VmDescription;
+import io.varve.engine.vm.VmDisk;
+import io.varve.engine.vm.VmException;
+import io.varve.engine.vm.VmGoneException;
+import io.varve.engine.vm.VmState;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.UUID;
+import org.jspecify.annotations.Nullable;
+
+/// Checks from the host view that each VM exists, and would start on its own disks.
+final class VmInspector {
+  private final Context context;
+  private final VmConnector connector;
+  private final boolean reread;
+  private final OwnFiles files;
+  private final Set<VmFault> faults = new LinkedHashSet<>();
+
+  /// By the address of a hypervisor or server, each of which is asked once.
+  private final Map<String, Optional<VmException>> failures = new HashMap<>();
+
+  private final Set<String> hookChecked = new HashSet<>();
+
+  /// @param reread ignore what the host view has cached
+  VmInspector(Context context, VmConnector connector, boolean reread) {
+    this.context = context;
+    this.connector = connector;
+    this.reread = reread;
+    this.files = new OwnFiles(context);
+  }
+
+  List<VmFault> inspect(List<VmView> views) throws IOException {
+    Map<String, RegisteredVm> registered = new HashMap<>();
+    connector.view().vms().forEach(vm -> registered.put(vm.name(), vm));
+    for (VmView view : views) {
+      RegisteredVm vm = registered.get(view.name());
+      if (vm != null && !vm.isDamaged()) {
+        inspect(vm, view);
+      }
+    }
+    return List.copyOf(faults);
+  }
+
+  private void inspect(RegisteredVm vm, VmView view) throws IOException {
+    if (vm.isServed() && !vm.hasHypervisor()) {
+      String server = connector.writerOf(vm.name());
+      server(vm, server, DiskWriters.nbdSocket(server));
+    } else if (view.status() == VmStatus.UNREACHABLE) {
+      if (vm.hasDefinition()) {
+        hypervisor(vm);
+      }
+    } else {
+      try {
+        inspect(vm, reread ? connector.view().read(vm) : connector.view().of(vm));
+      } catch (VmGoneException e) {
+        // A plain QEMU is merely off.
+        if (vm.hasDefinition()) {
+          add(vm, Kind.NO_DEFINITION, String.valueOf(e.getMessage()), "", "");
+        }
+      }
+    }
+  }
+
+  private void inspect(RegisteredVm vm, HostView.Observation seen) throws IOException {
+    VmDescription description = seen.description();
+    Map<String, ResolvedDisk> attached = new TreeMap<>();
+    seen.disks().forEach((device, disk) -> attached.put(device.device(), disk));
+    ServedFiles served = new ServedFiles(context, new Resolver(context), connector);
+    for (ServedDisk export : description.served()) {
+      ResolvedDisk disk = served.find(export);
+      if (disk != null) {
+        attached.put(export.device(), disk);
+        server(vm, connector.writers().serverOf(export), export.nbdSocket());
+      }
+    }
+    Set<UUID> ids = new HashSet<>();
+    attached.values().forEach(disk -> ids.add(disk.disk().id()));
+    vm.recordedDisks().stream().map(RecordedDisk::id).filter(Objects::nonNull).forEach(ids::add);
+    List<DiskRow> disks =
+        context.read(tx -> ids.stream().flatMap(id -> tx.disk(id).stream()).toList());
+    if (context.read(
+        tx -> disks.stream().anyMatch(disk -> !tx.intents(disk.pool(), disk.family()).isEmpty()))) {
+      return;
+    }
+    if (description.state() != VmState.OFF) {
+      live(vm, description);
+      if (description.defined()) {
+        stored(vm, description, attached, served);
+      }
+    }
+    for (PoolRow pool : context.read(CatalogTx::pools)) {
+      if (vm.hasDefinition() && disks.stream().anyMatch(disk -> disk.pool().equals(pool.id()))) {
+        doctor(vm, seen, new PoolDirectory(pool));
+      }
+    }
+  }
+
+  private void live(RegisteredVm vm, VmDescription description) throws IOException {
+    for (VmDisk device : description.disks()) {
+      LayerRow layer = device.writable() ? files.layer(device.file()) : null;
+      if (layer != null && layer.role() != NodeRole.ACTIVE) {
+        add(
+            vm,
+            Kind.WRONG_DEFINITION,
+            "%s writes to a frozen layer, which changes the snapshots that are based on it"
+                .formatted(device.device()),
+            "Shut it down, and then run: varve doctor",
+            "");
+      }
+    }
+  }
+
+  private void stored(
+      RegisteredVm vm,
+      VmDescription description,
+      Map<String, ResolvedDisk> attached,
+      ServedFiles served)
+      throws IOException {
+    Set<UUID> named = new HashSet<>();
+    for (DiskReference reference : description.references()) {
+      Optional.ofNullable(files.layer(reference.disk().file()))
+          .ifPresent(layer -> named.add(layer.disk()));
+    }
+    for (ServedDisk export : description.storedDevices().served()) {
+      Optional.ofNullable(served.find(export)).ifPresent(disk -> named.add(disk.disk().id()));
+    }
+    attached.forEach((device, disk) -> {
+      if (!named.contains(disk.disk().id())) {
+        add(
+            vm,
+            Kind.DEFINITIONS_DIFFER,
+            "its stored definition lacks %s (%s), so it would restart without that disk"
+                .formatted(disk.address(), device),
+            "With virsh edit, give %s the source that 'virsh dumpxml' shows. If the change is intended, restart the VM."
+                .formatted(device),
+            "");
+      }
+    });
+  }
+
+  private void doctor(RegisteredVm vm, HostView.Observation seen, PoolDirectory poolDir)
+      throws IOException {
+    VmDescription description = seen.description();
+    Findings found = new Findings(false);
+    VmDoctor doctor = new VmDoctor(context, new Resolver(context), connector, poolDir, found);
+    doctor.checkDefinition(
+        vm, description.references(), description.managedSave(), description.served());
+    boolean hook =
+        poolDir.virtual() && !seen.disks().isEmpty() && hookChecked.add(hypervisorOf(vm));
+    if (hook || ClusterRow.isShared(context, poolDir)) {
+      try (VmSession session = connector.hypervisor(vm)) {
+        if (hook) {
+          doctor.checkHook(session.vm());
+        }
+        doctor.checkAutostart(vm, session.vm());
+      }
+    }
+    for (DoctorReport.Ailment each : found.all()) {
+      if (each.repair() != null) {
+        add(vm, Kind.OUTDATED_DEFINITION, each.problem(), "", poolDir.row().name());
+      } else {
+        add(
+            vm,
+            each.kind() == DoctorReport.Kind.VM_DEFINITION
+                ? Kind.WRONG_DEFINITION
+                : Kind.START_HAZARD,
+            each.problem(),
+            each.cure(),
+            "");
+      }
+    }
+  }
+
+  private static String hypervisorOf(RegisteredVm vm) {
+    return VmConnector.addressBeside(vm.guestAddress(), "*");
+  }
+
+  private void hypervisor(RegisteredVm vm) {
+    String address = hypervisorOf(vm);
+    failure(address, () -> VmConnector.identities(address))
+        .ifPresent(e ->
+            add(
+                vm,
+                Kind.HYPERVISOR_UNREACHABLE,
+                String.valueOf(e.getMessage()),
+                e.cure(),
+                address));
+  }
+
+  /// @param address null if no server has announced one
+  private void server(RegisteredVm vm, @Nullable String address, Path socket) {
+    if (address == null
+        || failure(address, () -> connector.writers().connect(address).status()).isPresent()) {
+      String folder = String.valueOf(socket.getParent());
+      add(vm, Kind.SERVER_DOWN, "varve serve does not answer in " + folder, "", folder);
+    }
+  }
+
+  private interface Probe {
+    void run() throws VmException;
+  }
+
+  private Optional<VmException> failure(String address, Probe probe) {
+    return failures.computeIfAbsent(
+        address,
+        _ -> {
+          try {
+            probe.run();
+            return Optional.empty();
+          } catch (VmException e) {
+            return Optional.of(e);
+          }
+        });
+  }
+
+  private void add(RegisteredVm vm, Kind kind, String problem, String cure, String target) {
+    faults.add(new VmFault(vm.name(), kind, problem, cure, target));
+  }
+}

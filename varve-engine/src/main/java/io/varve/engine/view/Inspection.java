@@ -1,0 +1,63 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.engine.view;
+
+import io.varve.engine.Varve;
+import io.varve.engine.model.DiskView;
+import io.varve.engine.model.VmView;
+import java.time.Instant;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/// Compares the metadata with the hypervisors, servers and files of this host. It takes no lock,
+/// reads no guest data and changes nothing. What a running operation explains is left out.
+public interface Inspection {
+  static Inspection of(Varve engine) {
+    return EngineViews.of(engine).inspection();
+  }
+
+  /// @param cure the manual fix; may be empty
+  /// @param target see each kind
+  record VmFault(String vm, VmFault.Kind kind, String problem, String cure, String target) {
+    public enum Kind {
+      /// The target is the hypervisor's address.
+      HYPERVISOR_UNREACHABLE,
+      NO_DEFINITION,
+      /// The doctor can repair it. The target is the pool.
+      OUTDATED_DEFINITION,
+      WRONG_DEFINITION,
+      /// It runs with a disk that it would lack after a restart.
+      DEFINITIONS_DIFFER,
+      /// The target is the directory of the server's sockets.
+      SERVER_DOWN,
+      /// The hypervisor could start it with an outdated definition.
+      START_HAZARD
+    }
+  }
+
+  /// @param vms from [io.varve.engine.Vms#list]; the unreachable ones are not asked again
+  List<VmFault> vms(List<VmView> vms);
+
+  /// @param newestIntact when its newest snapshot without a missing file was taken; null if none
+  /// @param removal the next command that gives up what depends on a missing file; null if none is
+  ///   missing
+  record DiskFault(
+      String disk,
+      DiskFault.Kind kind,
+      String problem,
+      @Nullable Instant newestIntact,
+      @Nullable String removal) {
+    public enum Kind {
+      DAMAGED,
+      /// The disk itself is complete.
+      SNAPSHOT_LOST,
+      NEEDS_RESCAN,
+      INTERRUPTED,
+      RESTORING
+    }
+  }
+
+  /// At most one fault for each disk.
+  ///
+  /// @param disks from [io.varve.engine.Disks#list] of that pool
+  List<DiskFault> disks(String pool, List<DiskView> disks);
+}
