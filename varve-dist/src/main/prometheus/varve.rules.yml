@@ -48,9 +48,9 @@ groups:
           summary: Pool {{ $labels.pool }} has {{ $value | humanizePercentage }} free space
           description: Guests pause when it is full. Delete snapshots or grow the file system.
 
-      # These three are the findings of "varve status".
+      # Each problem of "varve status" fires one of these four.
       - alert: VarveScheduleFailed
-        expr: varve_protection_lapsed{kind="schedule-failed"} == 1
+        expr: varve_finding{severity="urgent",kind="schedule-failed"} == 1
         for: 15m
         labels:
           severity: warning
@@ -59,21 +59,44 @@ groups:
           description: "Run: varve status"
 
       - alert: VarveReplicationFailed
-        expr: varve_protection_lapsed{kind="replica-stale"} == 1
+        expr: varve_finding{severity="urgent",kind="replica-stale"} == 1
         for: 1h
         labels:
           severity: warning
         annotations:
-          summary: Replication of {{ $labels.name }} fails, or is more than a day behind
+          summary: Replication of {{ $labels.name }} needs attention ({{ $labels.code }})
           description: "Run: varve status"
 
       - alert: VarveBootTestFailed
-        expr: varve_protection_lapsed{kind="vm-problem"} == 1
+        expr: varve_finding{code="boot-test-failed"} == 1
         labels:
           severity: warning
         annotations:
           summary: VM {{ $labels.name }} failed its boot test
           description: "Run: varve status"
+
+      - alert: VarveProtectionFailed
+        expr: varve_finding{severity="urgent",kind!~"schedule-failed|replica-stale",code!="boot-test-failed"} == 1
+        for: 5m
+        labels:
+          severity: critical
+        annotations:
+          summary: "{{ $labels.name }} needs attention ({{ $labels.code }})"
+          description: "Run: varve status"
+
+      # A failed scrape, a target that has disappeared, an outdated text file, or no target at all.
+      - alert: VarveMetricsMissing
+        expr: >-
+          up{job="varve"} == 0
+          or (max_over_time(varve_metrics_timestamp_seconds[7d]) unless varve_metrics_timestamp_seconds)
+          or time() - varve_metrics_timestamp_seconds > 3600
+          or absent_over_time(varve_metrics_timestamp_seconds[7d])
+        for: 10m
+        labels:
+          severity: critical
+        annotations:
+          summary: No current metrics from Varve {{ $labels.instance }}
+          description: Check its server, or the timer that runs "varve metrics".
 
       # A schedule skips a disk that has not changed, so this is for information.
       - alert: VarveSnapshotOld

@@ -74,6 +74,10 @@ module io.varve.ops {
       tools.jackson.databind;
   opens io.varve.ops.failover to
       tools.jackson.databind;
+  opens io.varve.ops.health to
+      tools.jackson.databind;
+  opens io.varve.ops.hook to
+      tools.jackson.databind;
   opens io.varve.ops.sharing to
       tools.jackson.databind;
   opens io.varve.ops.token to

@@ -18,9 +18,17 @@ tests:
       - {series: 'varve_pool_capacity_bytes{name="good"}', values: 100x40}
       - {series: 'varve_disk_newest_snapshot_timestamp_seconds{name="bad"}', values: -700000x40}
       - {series: 'varve_disk_newest_snapshot_timestamp_seconds{name="good"}', values: 0x40}
-      - {series: 'varve_protection_lapsed{name="bad",kind="schedule-failed"}', values: 1x40}
-      - {series: 'varve_protection_lapsed{name="bad",kind="replica-stale"}', values: 1x40}
-      - {series: 'varve_protection_lapsed{name="bad",kind="vm-problem"}', values: 1x40}
+      - {series: 'varve_finding{name="bad",severity="urgent",kind="schedule-failed"}', values: 1x40}
+      - {series: 'varve_finding{name="bad",severity="urgent",kind="replica-stale"}', values: 1x40}
+      - {series: 'varve_finding{name="bad",severity="urgent",kind="vm-problem",code="boot-test-failed"}', values: 1x40}
+      - {series: 'varve_finding{name="bad",severity="urgent",kind="vm-problem",code="server-down"}', values: 1x40}
+      - {series: 'varve_finding{name="bad",severity="urgent",kind="any-later-kind"}', values: 1x40}
+      - {series: 'varve_finding{name="good",severity="advice",kind="replica-stale"}', values: 1x40}
+      - {series: 'varve_finding{name="good",severity="advice",kind="low-space"}', values: 1x40}
+      - {series: 'up{name="bad",job="varve"}', values: 0x40}
+      - {series: 'varve_metrics_timestamp_seconds{name="bad",instance="gone"}', values: 0+240x20}
+      - {series: 'varve_metrics_timestamp_seconds{name="bad",instance="outdated"}', values: 0x40}
+      - {series: 'varve_metrics_timestamp_seconds{name="good"}', values: 0+240x40}
       - {series: 'varve_jobs{name="bad",state="failed"}', values: 1x40}
       - {series: 'varve_jobs{name="good",state="queued"}', values: 1x40}
       - {series: 'varve_disk_layers{name="bad"}', values: 181x40}
@@ -37,4 +45,11 @@ tests:
       - expr: count by (name) (ALERTS{alertstate="firing"})
         eval_time: 2h
         exp_samples:
-          - {labels: '{name="bad"}', value: 14}
+          - {labels: '{name="bad"}', value: 19}
+  - interval: 4m
+    input_series: []
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 1h
+        exp_samples:
+          - {labels: '{alertname="VarveMetricsMissing"}', value: 1}

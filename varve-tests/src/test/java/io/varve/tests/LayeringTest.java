@@ -184,6 +184,14 @@ class LayeringTest {
         .allMatch(name -> name.matches(callers));
   }
 
+  @ParameterizedTest
+  @ValueSource(strings = {"AttentionItem", "Fix"})
+  void onlyTheChecksCreateFindings(String type) {
+    assertThat(CLASSES.get("io.varve.api.system." + type).getConstructorCallsToSelf())
+        .extracting(call -> call.getOriginOwner().getPackageName())
+        .containsOnly("io.varve.ops.health");
+  }
+
   @Test
   void onlyTheEngineUsesItsComponents() {
     assertThat(

@@ -9,6 +9,10 @@ public enum HookEvent {
   BEFORE_SNAPSHOT,
   /// After a schedule has taken a snapshot, or has failed to.
   AFTER_SNAPSHOT,
-  /// When upkeep or a scrub reports a failure.
-  FAILURE
+  /// When upkeep ends with an urgent finding, or a scrub or the cluster reports a failure.
+  FAILURE,
+  /// When an urgent finding has gone.
+  RESOLVED,
+  /// When an upkeep of all pools ends without a failure or an urgent finding.
+  UPKEEP_OK
 }

@@ -11,7 +11,7 @@ import java.util.List;
 
 @Doc("The protection of all VMs.")
 public record Status(
-    @Doc("False if an item is urgent, or if a part could not be read.") boolean ok,
+    @Doc("False if an item is urgent.") boolean ok,
     @Doc("When it was collected.") Instant time,
     @Doc("The registered VMs, by name.") List<OverviewRow> vms,
     @Doc("The pools, by name.") List<PoolSummary> pools,

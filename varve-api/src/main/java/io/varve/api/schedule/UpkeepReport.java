@@ -3,6 +3,7 @@ package io.varve.api.schedule;
 
 import io.varve.api.Doc;
 import io.varve.api.job.Job;
+import io.varve.api.system.AttentionItem;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
@@ -22,4 +23,6 @@ public record UpkeepReport(
     @Doc(
             "Space of all deleted layers that processes still have open. Null if unknown;"
                 + " `freedBytes` may then include it. 0 in a dry run.")
-        @Nullable Long heldBytes) {}
+        @Nullable Long heldBytes,
+    @Doc("What `varve status` reports afterwards; empty in a dry run. It does not change `ok`.")
+        List<AttentionItem> findings) {}

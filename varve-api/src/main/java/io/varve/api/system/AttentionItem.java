@@ -2,6 +2,7 @@
 package io.varve.api.system;
 
 import io.varve.api.Doc;
+import java.util.List;
 
 @Doc("Something that an administrator should look at.")
 public record AttentionItem(
@@ -9,6 +10,9 @@ public record AttentionItem(
     @Doc("What the subject is.") SubjectKind subjectKind,
     @Doc("The pool, VM, disk or job.") String subject,
     @Doc("What is wrong.") String message,
-    @Doc("What to do.") Fix fix,
+    @Doc("What to do. It discards no data.") Fix fix,
     @Doc("True if data is at risk or something that was set up is not happening; false for advice.")
-        boolean urgent) {}
+        boolean urgent,
+    @Doc("The condition; more specific than `kind`.") FindingCode code,
+    @Doc("Other fixes, best first.") List<Fix> alternatives,
+    @Doc("What it concerns, as `vm:NAME`, `disk:ADDRESS` or `pool:NAME`.") List<String> affects) {}

@@ -9,4 +9,7 @@ import org.jspecify.annotations.Nullable;
 public record Fix(
     @Doc("What to do.") String description,
     @Doc("The operation that does it, if there is one.") @Nullable String operationId,
-    @Doc("The fields of that operation's request.") Map<String, String> arguments) {}
+    @Doc("The fields of that operation's request. Commas separate the values of a list.")
+        Map<String, String> arguments,
+    @Doc("The same as a shell command, with which the description ends.") @Nullable String command,
+    @Doc("What it discards; null for nothing.") @Nullable String discards) {}

@@ -7,4 +7,6 @@ import java.util.List;
 @Doc("Whether Varve can reach its pools.")
 public record Health(
     @Doc("The summary.") HealthStatus status,
-    @Doc("Each pool that the caller may see.") List<PoolHealth> pools) {}
+    @Doc("Each pool that the caller may see.") List<PoolHealth> pools,
+    @Doc("What `varve status` reports. It does not change `status`.")
+        List<AttentionItem> findings) {}

@@ -14,5 +14,11 @@ public enum SubjectKind {
   /// A job, by id.
   JOB,
   /// A backup repository, by name.
-  REPOSITORY
+  REPOSITORY,
+  /// A destination of replicas or backups.
+  DESTINATION,
+  /// A member of the cluster, by name.
+  HOST,
+  /// Something that VMs depend on, such as `libvirt`, `server`, `upkeep` or `hooks`.
+  SERVICE
 }

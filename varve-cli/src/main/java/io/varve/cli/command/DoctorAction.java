@@ -34,6 +34,8 @@ import picocli.CommandLine.Parameters;
       "",
       "Exit codes: 0 no problems remain, 1 the check failed, 3 --fix can repair the remaining",
       "problems, 4 manual action is needed.",
+      "",
+      "It ends with the problems that 'varve status' reports. They do not change the exit code.",
     },
     footerHeading = "%nExamples:%n",
     footer = {
@@ -67,6 +69,7 @@ final class DoctorAction extends Action {
       }
     }
     session.answer(result, lines);
+    FindingText.print(session, result.findings());
     VmText.warnings(session, result.warnings());
     if (result.pools().stream().anyMatch(pool -> pool.forPeople() > 0)) {
       session.exitWith(ExitCode.FOR_PEOPLE);

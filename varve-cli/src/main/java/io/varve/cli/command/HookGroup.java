@@ -41,7 +41,9 @@ final class HookGroup {
         "",
         "before-snapshot and after-snapshot run around each snapshot that a schedule, replication"
             + " or backup takes. The after hook also runs if the snapshot failed. failure runs when"
-            + " upkeep or a scrub reports a failure, and once a day while it persists.",
+            + " upkeep ends with a problem of 'varve status' or a scrub finds damage, and once a"
+            + " day while that persists. resolved runs when such a problem has gone, and upkeep-ok"
+            + " after each upkeep without one.",
         "",
         "A webhook gets the event as a JSON POST. A command gets the same JSON on standard input,"
             + " and the variables VARVE_HOOK_EVENT, _VM, _DISKS, _SNAPSHOT, _RESULT and _TEXT.",
@@ -62,7 +64,7 @@ final class HookGroup {
         names = "--on",
         required = true,
         paramLabel = "EVENT",
-        description = "before-snapshot, after-snapshot or failure")
+        description = "before-snapshot, after-snapshot, failure, resolved or upkeep-ok")
     String on = "";
 
     @Option(names = "--command", paramLabel = "TEXT", description = "run this with /bin/sh")
@@ -97,7 +99,7 @@ final class HookGroup {
               .orElseThrow(() ->
                   new UsageException(
                       "'" + on + "' is not an event",
-                      "write before-snapshot, after-snapshot or failure"));
+                      "write before-snapshot, after-snapshot, failure, resolved or upkeep-ok"));
       Hook hook =
           session.call(
               HookOperations.SET, new SetHook(name, event, match, command, url, timeout, required));

@@ -6,7 +6,6 @@ import io.varve.api.protection.Domain;
 import io.varve.api.protection.ProtectionOperations;
 import io.varve.api.protection.Status;
 import io.varve.api.recovery.Verification;
-import io.varve.api.system.AttentionItem;
 import io.varve.api.system.OverviewRow;
 import io.varve.api.system.PoolSummary;
 import io.varve.api.system.SystemRequest;
@@ -15,7 +14,6 @@ import io.varve.cli.text.Table;
 import io.varve.cli.text.Table.Column;
 import io.varve.image.words.ShellWord;
 import io.varve.ops.Enums;
-import io.varve.ops.Problems;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -53,16 +51,7 @@ final class StatusAction extends Action {
             "repository %s: locked until %s".formatted(lock.repository(), session.time(until)));
       }
     }
-    for (AttentionItem item : status.attention()) {
-      lines.add(
-          "%s %s %s: %s"
-              .formatted(
-                  item.urgent() ? "!" : "note:",
-                  Enums.word(item.subjectKind()),
-                  item.subject(),
-                  item.message()));
-      lines.add("  cure: " + Problems.cure(item.fix().description()));
-    }
+    status.attention().forEach(item -> lines.addAll(FindingText.lines(item)));
     List<String> unprotected =
         Stream.concat(
                 status.vms().stream()

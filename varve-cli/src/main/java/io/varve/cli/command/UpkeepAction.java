@@ -29,6 +29,9 @@ import picocli.CommandLine.Parameters;
       "Prints one line for each action. Exit code 0: everything that was due happened. 1: something"
           + " did not, and a line that begins with '!' names it. 3: nothing failed, but a file"
           + " system is too full for further snapshots.",
+      "",
+      "It ends with the problems that 'varve status' reports, and sends them to the failure hooks."
+          + " They do not change the exit code.",
     },
     footerHeading = "%nExamples:%n",
     footer = {
@@ -65,6 +68,7 @@ final class UpkeepAction extends Action {
         .forEach(job -> line(session, "! " + JobText.line(session, job)));
     VmText.warnings(session, report.warnings());
     session.answer(report, summary(session, report));
+    FindingText.print(session, report.findings());
     session.exitWith(report.exitCode());
   }
 

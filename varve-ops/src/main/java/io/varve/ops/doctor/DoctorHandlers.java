@@ -19,6 +19,7 @@ import io.varve.ops.Enums;
 import io.varve.ops.Handlers;
 import io.varve.ops.OperationContext;
 import io.varve.ops.failover.ClusterHealth;
+import io.varve.ops.health.Checks;
 import io.varve.ops.pool.LowSpaceCheck;
 import io.varve.ops.sharing.CephChecks;
 import io.varve.ops.sharing.ClusterSettings;
@@ -83,7 +84,8 @@ public final class DoctorHandlers {
         LowSpaceCheck.of(
             EngineViews.of(varve).poolsWithoutSpace().stream()
                 .filter(pool -> names.contains(pool.name()))
-                .map(PoolView::path)));
+                .map(PoolView::path)),
+        Checks.run(context).items(names));
   }
 
   /// Adds what is wrong in the cluster.

@@ -49,14 +49,7 @@ public final class ClusterHealth {
     for (Member member : view.members().stream().filter(Member::alive).toList()) {
       String etcd = view.etcdProblems().get(member.id());
       if (etcd != null) {
-        problems.add(
-            Problem.of(
-                503,
-                "voter-failing",
-                "the etcd of voter '%s' is failing: %s".formatted(member.name(), etcd),
-                "Another failure may cost the quorum. If Varve does not rebuild it within a few"
-                    + " minutes, read its log: journalctl -u varve-etcd, or cluster/etcd/etcd.log"
-                    + " in that host's home."));
+        problems.add(voterFailing(member, etcd));
       }
       HostStatus status = statuses.get(member.id());
       String storage = status == null ? null : status.unavailable().get(pool);
@@ -140,5 +133,15 @@ public final class ClusterHealth {
       }
     }
     return warnings;
+  }
+
+  public static Problem voterFailing(Member member, String etcd) {
+    return Problem.of(
+        503,
+        "voter-failing",
+        "the etcd of voter '%s' is failing: %s".formatted(member.name(), etcd),
+        "Another failure may cost the quorum. If Varve does not rebuild it within a few"
+            + " minutes, read its log: journalctl -u varve-etcd, or cluster/etcd/etcd.log"
+            + " in that host's home.");
   }
 }

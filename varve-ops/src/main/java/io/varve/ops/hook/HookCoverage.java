@@ -45,7 +45,11 @@ public final class HookCoverage {
     return context.caller().pools().isEmpty() ? unmatchedOf(store.list(unreadable)) : List.of();
   }
 
-  private List<Hook> unmatchedOf(List<Hook> hooks) {
+  public List<Hook> all(Consumer<String> unreadable) {
+    return store.list(unreadable);
+  }
+
+  public List<Hook> unmatchedOf(List<Hook> hooks) {
     List<Hook> limited = hooks.stream().filter(hook -> hook.match() != null).toList();
     if (limited.isEmpty()) {
       return limited;
@@ -96,17 +100,21 @@ public final class HookCoverage {
   public List<String> missingPrograms(Predicate<Hook> selected) throws IOException {
     List<String> missing = new ArrayList<>();
     for (Hook hook : store.list(context::warn).stream().filter(selected).toList()) {
-      Matcher program = PROGRAM.matcher(Objects.requireNonNullElse(hook.command(), ""));
-      if (program.lookingAt()
-          && !Tool.at(Path.of("/bin/sh"))
-              .run("-c", FIND_PROGRAM, "sh", context.home(), program.group(1))
-              .ok()) {
-        missing.add(
-            "hook '%s' needs %s, which is missing or not executable"
-                .formatted(hook.name(), program.group(1)));
-      }
+      missingProgram(hook).ifPresent(missing::add);
     }
     return missing;
+  }
+
+  public Optional<String> missingProgram(Hook hook) throws IOException {
+    Matcher program = PROGRAM.matcher(Objects.requireNonNullElse(hook.command(), ""));
+    return program.lookingAt()
+            && !Tool.at(Path.of("/bin/sh"))
+                .run("-c", FIND_PROGRAM, "sh", context.home(), program.group(1))
+                .ok()
+        ? Optional.of(
+            "hook '%s' needs %s, which is missing or not executable"
+                .formatted(hook.name(), program.group(1)))
+        : Optional.empty();
   }
 
   public static String describe(Hook unmatched) {

@@ -59,6 +59,9 @@ public final class HookHandlers {
     if (request.required() && request.on() != HookEvent.BEFORE_SNAPSHOT) {
       throw ApiException.usage("`required` applies only to before-snapshot", "leave it out");
     }
+    if (request.match() != null && request.on() == HookEvent.UPKEEP_OK) {
+      throw ApiException.usage("`match` does not apply to upkeep-ok", "leave it out");
+    }
     Hook hook =
         new Hook(
             request.name(),

@@ -29,9 +29,15 @@ public final class Notifier {
   /// Calls each hook at most once, with all failures that match it.
   ///
   /// @return what went wrong with the hooks
-  public static synchronized List<String> send(OperationContext context, List<Failure> failures) {
+  public static List<String> send(OperationContext context, List<Failure> failures) {
+    return send(context, failures, List.of());
+  }
+
+  /// @param gone are sent at once if they return
+  static synchronized List<String> send(
+      OperationContext context, List<Failure> failures, List<Failure> gone) {
     List<String> problems = new ArrayList<>();
-    if (failures.isEmpty()) {
+    if (failures.isEmpty() && gone.isEmpty()) {
       return problems;
     }
     HookStore store = new HookStore(context.home());
@@ -46,11 +52,10 @@ public final class Notifier {
     List<VmDirectory.Listing> vms =
         hooks.stream().allMatch(hook -> hook.match() == null) ? List.of() : vms(context, problems);
     for (Hook hook : hooks) {
+      gone.forEach(each -> sent.remove(key(hook, each)));
       List<Failure> due =
           failures.stream()
-              .filter(each ->
-                  hook.match() == null
-                      || HookPattern.parse(hook.match()).matchesFailure(each.subject(), vms))
+              .filter(each -> matches(hook, each, vms))
               .filter(each -> !sent.containsKey(key(hook, each)))
               .toList();
       String problem = due.isEmpty() ? null : call(context, due).run(hook);
@@ -68,6 +73,13 @@ public final class Notifier {
       problems.add("notifications may be repeated: " + e);
     }
     return problems;
+  }
+
+  static boolean matches(Hook hook, Failure failure, List<VmDirectory.Listing> vms) {
+    HookPattern pattern = HookPattern.parse(hook.match());
+    return hook.match() == null
+        || pattern.matchesFailure(failure.subject(), vms)
+        || failure.affects().stream().anyMatch(each -> pattern.matchesFailure(each, List.of()));
   }
 
   private static HookCall call(OperationContext context, List<Failure> failures) {

@@ -2,6 +2,7 @@
 package io.varve.ops.machine;
 
 import io.varve.engine.file.AtomicFile;
+import io.varve.engine.model.ExcludedDisk;
 import io.varve.engine.model.VmDiskView;
 import io.varve.engine.model.VmView;
 import io.varve.engine.view.VmDirectory;
@@ -16,8 +17,8 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.TreeSet;
 
-/// The disk files of a replicated VM that are in no pool, so that its restore would fail. The home
-/// records the devices that the administrator has left out on purpose, by the VM's id.
+/// The disks of a VM that are in no pool, so that a restore would lack them. The home records the
+/// devices that the administrator has left out on purpose, by the VM's id.
 public final class UncoveredDisks {
   private UncoveredDisks() {}
 
@@ -27,13 +28,20 @@ public final class UncoveredDisks {
         .map(id -> context.home().resolve("excluded").resolve(id.toString()));
   }
 
-  private static Set<String> excluded(Path file) throws IOException {
+  private static Set<String> lines(Path file) throws IOException {
     return Files.exists(file) ? new TreeSet<>(Files.readAllLines(file)) : new TreeSet<>();
   }
 
-  /// It includes the file, so that a later disk on the same device is not excluded too.
-  private static String line(VmDiskView disk) {
-    return disk.device() + " " + disk.file();
+  /// It includes the source, so that a later disk on the same device is not excluded too.
+  private static String line(VmView vm, ExcludedDisk disk) {
+    return disk.device() + " " + path(vm, disk).map(Path::toString).orElse(disk.source());
+  }
+
+  private static Optional<Path> path(VmView vm, ExcludedDisk disk) {
+    return vm.disks().stream()
+        .filter(each -> each.disk() == null && each.device().equals(disk.device()))
+        .map(VmDiskView::file)
+        .findFirst();
   }
 
   /// Records that these devices are left out on purpose.
@@ -41,43 +49,49 @@ public final class UncoveredDisks {
       throws IOException {
     Path file = devices.isEmpty() ? null : file(context, vm).orElse(null);
     if (file != null) {
-      Set<String> all = excluded(file);
-      VmRollbacks.of(context.varve()).inspect(vm).disks().stream()
+      Set<String> all = lines(file);
+      VmView view = VmRollbacks.of(context.varve()).inspect(vm);
+      view.excluded().stream()
           .filter(disk -> devices.contains(disk.device()))
-          .forEach(disk -> all.add(line(disk)));
+          .forEach(disk -> all.add(line(view, disk)));
       Files.createDirectories(context.home().resolve("excluded"));
       AtomicFile.of(file).write(String.join("\n", all) + "\n");
     }
   }
 
-  /// The devices that were not excluded. It is empty unless this home replicates the VM as a whole.
-  public static List<String> of(OperationContext context, VmView vm) {
-    List<String> devices = notExcluded(context, vm);
-    return devices.isEmpty() || !VmDirectory.of(context.varve()).destinations(vm.name()).isEmpty()
-        ? devices
-        : List.of();
+  /// The files, block devices and network disks that the guest writes, and that were not excluded.
+  public static List<ExcludedDisk> all(OperationContext context, VmView vm) {
+    return select(context, vm, false);
   }
 
-  /// Like [#of], whether the VM is replicated or not.
+  /// The devices that were excluded.
+  public static List<String> excluded(OperationContext context, VmView vm) {
+    return select(context, vm, true).stream().map(ExcludedDisk::device).toList();
+  }
+
+  /// The devices of [#all] that have a path on this host. A restore fails without them.
   public static List<String> notExcluded(OperationContext context, VmView vm) {
-    List<String> devices =
-        vm.disks().stream()
-            .filter(disk -> disk.disk() == null)
-            .map(VmDiskView::device)
-            .filter(device ->
-                vm.excluded().stream()
-                    .anyMatch(each -> each.writable() && each.device().equals(device)))
+    return all(context, vm).stream()
+        .filter(disk -> path(vm, disk).isPresent())
+        .map(ExcludedDisk::device)
+        .toList();
+  }
+
+  private static List<ExcludedDisk> select(OperationContext context, VmView vm, boolean excluded) {
+    // Passthrough devices and shared folders are not disks.
+    List<ExcludedDisk> disks =
+        vm.excluded().stream()
+            .filter(disk -> disk.writable() && disk.attached())
+            .filter(disk ->
+                path(vm, disk).isPresent() || disk.device().matches("(vd|sd|hd|xvd)[a-z]+|nvme.*"))
             .toList();
-    if (devices.isEmpty()) {
-      return List.of();
+    if (disks.isEmpty()) {
+      return disks;
     }
     try {
       Path file = file(context, vm.name()).orElse(null);
-      Set<String> excluded = file == null ? Set.of() : excluded(file);
-      return vm.disks().stream()
-          .filter(disk -> devices.contains(disk.device()) && !excluded.contains(line(disk)))
-          .map(VmDiskView::device)
-          .toList();
+      Set<String> lines = file == null ? Set.of() : lines(file);
+      return disks.stream().filter(disk -> lines.contains(line(vm, disk)) == excluded).toList();
     } catch (IOException e) {
       throw new UncheckedIOException(e);
     }

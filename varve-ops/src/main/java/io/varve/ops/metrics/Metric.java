@@ -19,6 +19,8 @@ enum Metric {
   DISK_SNAPSHOTS("Snapshots of the disk."),
   DISK_NEWEST_SNAPSHOT_TIMESTAMP_SECONDS("When the disk's newest snapshot was taken."),
   DISK_MIGRATING("1 while the disk is migrating; absent otherwise."),
+  FINDING("1 for each finding of varve status."),
+  METRICS_TIMESTAMP_SECONDS("When these metrics were collected."),
   PROTECTION_LAPSED("1 for each schedule, timer, replica, scrub or boot test that is not working."),
   SCHEDULE_FAILED("1 if the schedule cannot take snapshots, or is more than 30 minutes overdue."),
   SCHEDULE_LAST_RUN_TIMESTAMP_SECONDS("When the schedule last succeeded."),

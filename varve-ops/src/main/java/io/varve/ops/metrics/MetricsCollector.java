@@ -7,10 +7,11 @@ import io.varve.api.metrics.Gauge;
 import io.varve.api.metrics.MetricsOperations;
 import io.varve.api.recovery.VerificationSchedule;
 import io.varve.api.system.AttentionItem;
+import io.varve.api.system.AttentionKind;
+import io.varve.api.system.SubjectKind;
 import io.varve.engine.DiskAddress;
 import io.varve.engine.Varve;
 import io.varve.engine.VarveException;
-import io.varve.engine.integrity.Integrity;
 import io.varve.engine.integrity.IntegrityStatus;
 import io.varve.engine.model.CopyView;
 import io.varve.engine.model.DiskView;
@@ -27,8 +28,6 @@ import io.varve.engine.recovery.Verifications;
 import io.varve.engine.shared.DiskOwner;
 import io.varve.engine.shared.Migration;
 import io.varve.engine.shared.Migrations;
-import io.varve.engine.view.VmDirectory;
-import io.varve.engine.view.VmSchedules;
 import io.varve.ops.Addresses;
 import io.varve.ops.Enums;
 import io.varve.ops.Handlers;
@@ -37,11 +36,14 @@ import io.varve.ops.cluster.ClusterView;
 import io.varve.ops.cluster.Member;
 import io.varve.ops.failover.ClusterHealth;
 import io.varve.ops.failover.ClusterVms;
+import io.varve.ops.health.Checks;
+import io.varve.ops.health.Findings;
+import io.varve.ops.health.Inventory;
+import io.varve.ops.health.LastScrape;
+import io.varve.ops.health.Promises;
 import io.varve.ops.recovery.VerificationHandlers;
 import io.varve.ops.repository.RepositoryLocks;
 import io.varve.ops.sharing.OwnerHosts;
-import io.varve.ops.system.LapsedPromises;
-import io.varve.ops.system.Promises;
 import java.io.File;
 import java.time.Duration;
 import java.time.Instant;
@@ -65,18 +67,14 @@ public final class MetricsCollector {
   private final Varve varve;
   private final Map<Metric, List<Gauge.Sample>> samples = new EnumMap<>(Metric.class);
   private final Map<String, Boolean> failed = new TreeMap<>();
-  private final Promises promises =
-      new Promises(
-          new ArrayList<>(),
-          new ArrayList<>(),
-          new TreeMap<>(),
-          new ArrayList<>(),
-          new ArrayList<>(),
-          new ArrayList<>());
+  private final Inventory inventory;
+  private final Promises promises;
 
   private MetricsCollector(OperationContext context) {
     this.context = context;
     this.varve = context.varve();
+    this.inventory = Inventory.read(context, varve.pools().list());
+    this.promises = inventory.promises();
   }
 
   public static void register(Handlers handlers) {
@@ -84,11 +82,16 @@ public final class MetricsCollector {
   }
 
   private List<Gauge> collect() {
-    List<PoolView> pools = varve.pools().list();
-    for (PoolView pool : pools) {
+    LastScrape.record(context);
+    for (PoolView pool : inventory.pools()) {
       pool(pool);
       if (pool.problem() == null) {
-        attempt("disks", () -> varve.disks().list(pool.name()).forEach(this::disk));
+        attempt(
+            "disks",
+            () ->
+                inventory.disks().values().stream()
+                    .filter(disk -> disk.pool().equals(pool.name()))
+                    .forEach(this::disk));
         attempt("jobs", () -> jobs(pool.name()));
         if (pool.kind() == PoolKind.VIRTUAL) {
           attempt("disks", () -> held(pool.name()));
@@ -108,13 +111,46 @@ public final class MetricsCollector {
           Map.of("repository", lock.repository()),
           Objects.requireNonNullElse(lock.lockedUntil(), Instant.EPOCH));
     }
-    LapsedPromises.find(context, pools, promises).stream()
-        .filter(AttentionItem::urgent)
+    inventory.gaps().all().stream()
+        .filter(gap -> failed.containsKey(gap.part()))
+        .forEach(gap -> fail(gap.part(), gap.reason()));
+    findings(Checks.run(context, inventory, null));
+    add(Metric.METRICS_TIMESTAMP_SECONDS, Map.of(), inventory.time());
+    failed.forEach((name, yes) -> add(Metric.COLLECTOR_FAILED, Map.of("collector", name), yes));
+    return samples.entrySet().stream().map(each -> each.getKey().with(each.getValue())).toList();
+  }
+
+  private void findings(Findings found) {
+    found.items().stream()
+        .map(item ->
+            Map.of(
+                "code",
+                Enums.word(item.code()),
+                "kind",
+                Enums.word(item.kind()),
+                "name",
+                item.subject(),
+                "severity",
+                item.urgent() ? "urgent" : "advice"))
+        .distinct()
+        .forEach(labels -> add(Metric.FINDING, labels, true));
+    found.unfolded().stream()
+        .filter(item -> item.urgent() && isLapse(item))
         .map(item -> Map.of("kind", Enums.word(item.kind()), "name", item.subject()))
         .distinct()
         .forEach(labels -> add(Metric.PROTECTION_LAPSED, labels, true));
-    failed.forEach((name, yes) -> add(Metric.COLLECTOR_FAILED, Map.of("collector", name), yes));
-    return samples.entrySet().stream().map(each -> each.getKey().with(each.getValue())).toList();
+  }
+
+  /// Leaves out the items that only summarize others.
+  private static boolean isLapse(AttentionItem item) {
+    return switch (item.code()) {
+      case UPKEEP_STOPPED -> item.affects().isEmpty();
+      case REPLICATION_FAILED -> item.subjectKind() == SubjectKind.DISK;
+      case BOOT_TEST_FAILED -> true;
+      default ->
+          item.kind() == AttentionKind.SCHEDULE_FAILED
+              || item.kind() == AttentionKind.REPLICA_STALE;
+    };
   }
 
   private void attempt(String collector, Runnable work) {
@@ -181,7 +217,7 @@ public final class MetricsCollector {
   }
 
   private void owners() {
-    OwnerHosts owners = OwnerHosts.of(context);
+    OwnerHosts owners = inventory.owners();
     for (DiskOwner owner : owners.inUse()) {
       String name = owner.address().toString();
       add(
@@ -200,8 +236,10 @@ public final class MetricsCollector {
   }
 
   private void checksums(String pool) {
-    IntegrityStatus status = Integrity.of(varve).status(pool);
-    promises.checksums().put(pool, status);
+    IntegrityStatus status = promises.checksums().get(pool);
+    if (status == null) {
+      return;
+    }
     Map<String, String> labels = Map.of("pool", pool);
     add(Metric.SCRUB_DAMAGED_FILES, labels, status.damage().size());
     add(Metric.SCRUB_PENDING_LAYERS, labels, status.pending());
@@ -256,10 +294,6 @@ public final class MetricsCollector {
   }
 
   private void schedules() {
-    VmSchedules.Survey survey = VmSchedules.of(varve).survey();
-    survey.unreadable().forEach(reason -> fail("schedules", reason));
-    promises.suspended().addAll(VmDirectory.of(varve).suspended());
-    promises.schedules().addAll(Promises.activeSchedules(survey.schedules(), promises.suspended()));
     for (ScheduleView view : promises.schedules()) {
       ScheduleSubject subject = view.schedule().subject();
       Map<String, String> labels =
@@ -274,7 +308,6 @@ public final class MetricsCollector {
   }
 
   private void replicas() {
-    promises.replicas().addAll(varve.copies().list((_, e) -> fail("replicas", e.reason())));
     for (CopyView copy : promises.replicas()) {
       String pool = copy.disk().substring(0, Math.max(0, copy.disk().indexOf('/')));
       Map<String, String> labels = Map.of("pool", pool, "name", copy.disk(), "to", copy.to());
@@ -306,12 +339,6 @@ public final class MetricsCollector {
           Map.of("pool", each.pool(), "vm", each.name()),
           !each.active());
     }
-    promises.bootTests().addAll(VerificationHandlers.latest(context));
-    promises
-        .bootSchedules()
-        .addAll(
-            Promises.activeBootTests(
-                VerificationHandlers.schedules(context), promises.suspended()));
     for (VerificationSchedule each : promises.bootSchedules()) {
       String name = VerificationHandlers.subject(each);
       add(Metric.SCHEDULE_FAILED, Map.of("kind", "verify", "name", name), each.problem() != null);

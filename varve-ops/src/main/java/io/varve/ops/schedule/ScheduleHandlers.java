@@ -30,6 +30,7 @@ import io.varve.ops.NameFilter;
 import io.varve.ops.OperationContext;
 import io.varve.ops.Page;
 import io.varve.ops.auth.Authorization;
+import io.varve.ops.health.UpkeepRecord;
 import io.varve.ops.sharing.SharedUpkeep;
 import io.varve.ops.vm.FreezeTimeouts;
 import io.varve.ops.vm.LibvirtWarnings;

@@ -1,25 +1,36 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.ops.schedule;
 
+import io.varve.api.Problem;
+import io.varve.api.system.AttentionItem;
 import io.varve.engine.CancelledException;
 import io.varve.engine.VarveException;
 import io.varve.engine.model.UpkeepEvent;
 import io.varve.ops.OperationContext;
+import io.varve.ops.Problems;
+import io.varve.ops.health.Checks;
+import io.varve.ops.health.Findings;
 import io.varve.ops.hook.Failure;
+import io.varve.ops.hook.FindingHooks;
 import io.varve.ops.hook.Notifier;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.HashSet;
+import java.util.LinkedHashSet;
 import java.util.List;
+import java.util.Objects;
 import java.util.Set;
+import org.jspecify.annotations.Nullable;
 
-/// Collects the events of one upkeep, and passes its failures to the home's hooks. Thread-safe.
+/// Collects the events of one upkeep, and passes its findings to the home's hooks. Thread-safe.
 final class UpkeepLog {
   private final OperationContext context;
   private final boolean dryRun;
   private final UpkeepAudit audit;
   private final List<UpkeepEvent> events = new ArrayList<>();
-  private final List<Failure> unsent = new ArrayList<>();
+  private final Set<Failure> failures = new LinkedHashSet<>();
+
+  private boolean unsent;
 
   /// The events of earlier rounds. A long upkeep reports a lasting condition once.
   private Set<UpkeepEvent> earlier = Set.of();
@@ -65,22 +76,55 @@ final class UpkeepLog {
   }
 
   synchronized void notifyLater(String subject, String text, String cure) {
-    if (!dryRun) {
-      unsent.add(new Failure(subject, text, cure));
+    unsent |= failures.add(new Failure(subject, text, cure));
+  }
+
+  synchronized boolean hasNewFailures() {
+    return unsent;
+  }
+
+  /// Runs the checks, and sends their findings to the hooks.
+  ///
+  /// @param pool null for all
+  /// @param complete false if steps that may fail have yet to run
+  List<AttentionItem> check(@Nullable String pool, boolean complete) {
+    if (dryRun) {
+      return List.of();
+    }
+    List<Failure> known = failures();
+    Findings found = Checks.afterUpkeep(context, pool, known);
+    List<Failure> urgent = found.failures();
+    FindingHooks.update(context, urgent, each -> !complete || found.mayPersist(each))
+        .forEach(this::hookFailed);
+    if (complete && pool == null && urgent.isEmpty() && failures().isEmpty()) {
+      FindingHooks.upkeepOk(context).forEach(this::hookFailed);
+    }
+    // Only the status can report that a notification was not delivered.
+    Findings latest =
+        failures().equals(known) ? found : Checks.afterUpkeep(context, pool, failures());
+    return pool == null ? latest.items() : latest.items(List.of(pool));
+  }
+
+  /// For an upkeep that could not finish, in which the checks may fail too.
+  void aborted(@Nullable String pool, Exception cause) {
+    Problem problem = Problems.of(cause);
+    notifyLater("upkeep", problem.detail(), Objects.requireNonNullElse(problem.cure(), ""));
+    try {
+      check(pool, false);
+    } catch (RuntimeException e) {
+      cause.addSuppressed(e);
+      Notifier.send(context, failures()).forEach(this::hookFailed);
     }
   }
 
-  void sendNotifications() {
-    List<Failure> failures;
-    synchronized (this) {
-      failures = List.copyOf(unsent);
-      unsent.clear();
-    }
-    Notifier.send(context, failures).forEach(this::hookFailed);
+  private synchronized List<Failure> failures() {
+    unsent = false;
+    return List.copyOf(failures);
   }
 
-  /// Is not passed on to the hooks, and is reported once.
+  /// Is reported once.
   synchronized void hookFailed(String text) {
+    notifyLater("hooks", text, "");
     UpkeepEvent event =
         new UpkeepEvent(UpkeepEvent.Kind.FAILED, "hooks", List.of(), text, "", 0, List.of());
     if (!events.contains(event)) {

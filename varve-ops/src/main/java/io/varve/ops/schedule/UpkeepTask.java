@@ -6,13 +6,15 @@ import io.varve.api.hook.Hook;
 import io.varve.api.job.Job;
 import io.varve.api.schedule.RunUpkeep;
 import io.varve.api.schedule.UpkeepReport;
+import io.varve.api.system.AttentionItem;
 import io.varve.engine.CancelledException;
 import io.varve.engine.Varve;
-import io.varve.engine.VarveException;
 import io.varve.engine.model.JobView;
 import io.varve.engine.model.UpkeepEvent;
+import io.varve.engine.view.EngineViews;
 import io.varve.engine.view.VmDirectory;
 import io.varve.ops.OperationContext;
+import io.varve.ops.health.UpkeepRecord;
 import io.varve.ops.hook.HookCoverage;
 import io.varve.ops.job.FreedSpace;
 import io.varve.ops.job.JobResults;
@@ -25,10 +27,11 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
+import java.util.concurrent.CancellationException;
 import org.jspecify.annotations.Nullable;
 
-/// One upkeep: schedules and retention first, then the [UpkeepWork]. Failures go to the home's
-/// hooks.
+/// One upkeep: schedules and retention first, then the [UpkeepWork]. It ends with the checks, whose
+/// findings go to the home's hooks.
 final class UpkeepTask {
   private static final Duration TICK = Duration.ofSeconds(5);
 
@@ -63,7 +66,12 @@ final class UpkeepTask {
   }
 
   UpkeepReport run() throws IOException {
+    if (pool != null && !EngineViews.of(varve).poolNames().contains(pool)) {
+      // Throws. A mistyped name is no failure to record.
+      varve.pools().show(pool);
+    }
     List<Job> jobs;
+    List<AttentionItem> findings;
     List<String> warnings = new ArrayList<>();
     UpkeepWork work = new UpkeepWork(context, pool, log);
     try (work) {
@@ -73,25 +81,18 @@ final class UpkeepTask {
       runSchedules();
       log.attempt("VMs", this::reportSuspendedVms);
       log.attempt("hooks", this::reportUnmatchedHooks);
-      log.sendNotifications();
       if (!dryRun) {
         runLongWork(work);
       }
       List<JobView> run = work.jobs();
       warnings.addAll(StalledJobs.warnings(run, context.clock().instant()));
       jobs = JobResults.of(varve, run);
-      for (Job job : jobs) {
-        if (job.needsAction()) {
-          log.notifyLater(job.subject(), "job %s: %s".formatted(job.shortId(), job.reason()), "");
-        }
-      }
-    } catch (VarveException e) {
-      if (!(e instanceof CancelledException)) {
-        log.notifyLater("upkeep", e.reason(), e.cure());
-      }
+      findings = log.check(pool, true);
+    } catch (CancelledException | CancellationException e) {
       throw e;
-    } finally {
-      log.sendNotifications();
+    } catch (IOException | RuntimeException e) {
+      log.aborted(pool, e);
+      throw e;
     }
     boolean failed =
         log.happened(UpkeepEvent.Kind.FAILED) || jobs.stream().anyMatch(Job::needsAction);
@@ -106,7 +107,8 @@ final class UpkeepTask {
         exitCode == 0,
         exitCode,
         space.freed() + events.stream().mapToLong(UpkeepEvent::freedBytes).sum(),
-        space.held());
+        space.held(),
+        findings);
   }
 
   private List<UpkeepEvent> runSchedules() {
@@ -167,7 +169,10 @@ final class UpkeepTask {
         boolean all = ticks % TICKS_PER_ROUND == 0;
         work.guard(() -> log.attempt("schedules", () -> recheck(work, all)));
       }
-      log.sendNotifications();
+      if ((ticks % TICKS_PER_RECHECK == 1 && log.hasNewFailures())
+          || ticks % TICKS_PER_ROUND == 0) {
+        work.guard(() -> log.check(pool, false));
+      }
     }
   }
 

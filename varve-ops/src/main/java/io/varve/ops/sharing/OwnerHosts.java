@@ -29,7 +29,7 @@ import org.jspecify.annotations.Nullable;
 /// The owners of the disks in shared pools, with the state of their hosts.
 public final class OwnerHosts {
 
-  private static final OwnerHosts NONE =
+  public static final OwnerHosts NONE =
       new OwnerHosts(Set.of(), Map.of(), new ClusterView(List.of(), null), null);
 
   private final Set<String> shared;
@@ -92,6 +92,11 @@ public final class OwnerHosts {
   /// The host that uses these disks, or else the one where their VM is registered; null if none.
   public @Nullable String hostOf(List<String> disks) {
     return deciding(disks).map(owner -> owner.host().name()).orElse(null);
+  }
+
+  /// True if [#hostOf] is another host.
+  public boolean isElsewhere(List<String> disks) {
+    return deciding(disks).filter(owner -> !owner.host().id().equals(self)).isPresent();
   }
 
   private Optional<DiskOwner> deciding(List<String> disks) {

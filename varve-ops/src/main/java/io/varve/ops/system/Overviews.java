@@ -5,6 +5,7 @@ import io.varve.api.pool.PoolKind;
 import io.varve.api.protection.Domain;
 import io.varve.api.protection.Status;
 import io.varve.api.system.AttentionItem;
+import io.varve.api.system.FindingCode;
 import io.varve.api.system.NewestReplica;
 import io.varve.api.system.NewestSnapshot;
 import io.varve.api.system.Overview;
@@ -27,11 +28,17 @@ import io.varve.ops.Enums;
 import io.varve.ops.NameFilter;
 import io.varve.ops.OperationContext;
 import io.varve.ops.Page;
+import io.varve.ops.health.Checks;
+import io.varve.ops.health.Gaps;
+import io.varve.ops.health.Inventory;
+import io.varve.ops.health.ProtectionIndex;
+import io.varve.ops.health.SnapshotHistory;
 import io.varve.ops.machine.VmResults;
 import io.varve.ops.repository.RepositoryLocks;
 import java.io.File;
 import java.time.Instant;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -49,12 +56,28 @@ public final class Overviews {
   private final ProtectionIndex protection;
   private final boolean withSpace;
 
+  /// By the disk's address; a disk is missing if its figure is unknown.
+  private final Map<String, Long> heldBySnapshots = new HashMap<>();
+
+  /// The figures that could not be read. Unlike the gaps of the checks, they are only warnings.
+  private final Gaps figures = new Gaps();
+
   private Overviews(OperationContext context, boolean withSpace) {
     this.context = context;
-    this.inventory = Inventory.read(context, withSpace);
-    this.history = new SnapshotHistory(context, inventory.gaps(), inventory.time());
+    this.inventory = Inventory.read(context, context.varve().pools().list());
+    this.history = new SnapshotHistory(context, figures, inventory.time());
     this.protection = new ProtectionIndex(inventory);
     this.withSpace = withSpace;
+    for (PoolView pool : inventory.pools()) {
+      if (withSpace && pool.problem() == null) {
+        heldBySnapshots.putAll(
+            figures.attempt(
+                "space",
+                pool.name(),
+                () -> context.varve().space().heldBySnapshots(pool.name()),
+                Map.of()));
+      }
+    }
   }
 
   public static Overview collect(ShowOverview request, OperationContext context) {
@@ -62,13 +85,22 @@ public final class Overviews {
     Page<Supplier<OverviewRow>> page =
         Page.of(overview.rows(new NameFilter(request.match())), request.limit(), request.offset());
     List<PoolSummary> pools = overview.pools();
-    return new Overview(
-        overview.inventory.time(),
-        pools,
-        page.items().stream().map(Supplier::get).toList(),
-        new Attention(context, overview.inventory)
-            .items(pools, overview.withSpace ? overview.history : null),
-        page.total());
+    Overview result =
+        new Overview(
+            overview.inventory.time(),
+            pools,
+            page.items().stream().map(Supplier::get).toList(),
+            Checks.run(context, overview.inventory, overview.withSpace ? overview.history : null)
+                .items(),
+            page.total());
+    overview
+        .figures
+        .all()
+        .forEach(gap ->
+            context.warn(
+                "cannot read the %s of pool %s: %s"
+                    .formatted(gap.part(), gap.pool(), gap.reason())));
+    return result;
   }
 
   /// The VMs of the overview, without the figures that read the indexes of layers.
@@ -76,12 +108,18 @@ public final class Overviews {
     Overviews overview = new Overviews(context, false);
     Inventory inventory = overview.inventory;
     List<PoolSummary> pools = overview.pools();
-    List<AttentionItem> attention = new Attention(context, inventory).items(pools, null);
-    List<Domain> unregistered = inventory.gaps().list("libvirt's domains", domains);
+    List<AttentionItem> attention = Checks.run(context, inventory, null).items();
+    List<Domain> unregistered = overview.figures.list("domains", domains);
+    if (attention.stream().noneMatch(item -> item.code() == FindingCode.HYPERVISOR_UNREACHABLE)) {
+      overview
+          .figures
+          .all()
+          .forEach(gap -> context.warn("cannot list libvirt's domains: " + gap.reason()));
+    }
     return new Status(
-        !inventory.gaps().any() && attention.stream().noneMatch(AttentionItem::urgent),
+        attention.stream().noneMatch(AttentionItem::urgent),
         inventory.time(),
-        inventory.vms().stream().map(vm -> overview.row(vm, VmResults.disksInPools(vm))).toList(),
+        inventory.vms().stream().map(vm -> overview.row(vm, overview.disks(vm))).toList(),
         pools,
         attention,
         unregistered,
@@ -124,7 +162,9 @@ public final class Overviews {
   }
 
   private @Nullable Long held(List<String> disks) {
-    return withSpace ? inventory.heldBy(disks) : null;
+    return withSpace && heldBySnapshots.keySet().containsAll(disks)
+        ? disks.stream().mapToLong(disk -> heldBySnapshots.getOrDefault(disk, 0L)).sum()
+        : null;
   }
 
   /// Lazy, because the row of a disk lists its snapshots.
@@ -132,7 +172,7 @@ public final class Overviews {
     List<Supplier<OverviewRow>> rows = new ArrayList<>();
     Map<String, DiskView> withoutVm = new TreeMap<>(inventory.disks());
     for (VmView vm : inventory.vms()) {
-      List<String> disks = VmResults.disksInPools(vm);
+      List<String> disks = disks(vm);
       disks.forEach(withoutVm::remove);
       if (filter.matches(vm.name()) || disks.stream().anyMatch(filter::matchesDisk)) {
         rows.add(() -> row(vm, disks));
@@ -220,5 +260,14 @@ public final class Overviews {
       }
     }
     return newest;
+  }
+
+  /// Includes the disks that it cannot open, because a file is missing or its definition is wrong.
+  private List<String> disks(VmView vm) {
+    Stream<String> recorded =
+        vm.disks().stream().anyMatch(disk -> disk.disk() == null)
+            ? inventory.disksOf(vm.name()).stream()
+            : Stream.empty();
+    return Stream.concat(VmResults.disksInPools(vm).stream(), recorded).distinct().toList();
   }
 }

@@ -6,8 +6,10 @@ import io.varve.api.system.HealthStatus;
 import io.varve.api.system.PoolHealth;
 import io.varve.api.system.SystemOperations;
 import io.varve.api.system.Version;
-import io.varve.engine.Varve;
+import io.varve.engine.view.EngineViews;
 import io.varve.ops.Handlers;
+import io.varve.ops.OperationContext;
+import io.varve.ops.health.Checks;
 import java.util.List;
 
 /// Registers the handlers of [SystemOperations], and has those for the version and health.
@@ -16,7 +18,7 @@ public final class SystemHandlers {
 
   public static void register(Handlers handlers) {
     handlers.add(SystemOperations.VERSION, (_, _) -> version());
-    handlers.add(SystemOperations.HEALTH, (_, context) -> health(context.varve()));
+    handlers.add(SystemOperations.HEALTH, (_, context) -> health(context));
     handlers.add(SystemOperations.OVERVIEW, new OverviewCache(Overviews::collect));
   }
 
@@ -31,12 +33,13 @@ public final class SystemHandlers {
         commit.isEmpty() ? null : commit);
   }
 
-  private static Health health(Varve varve) {
+  private static Health health(OperationContext context) {
     List<PoolHealth> pools =
-        varve.pools().list().stream()
+        EngineViews.of(context.varve()).poolsWithoutSpace().stream()
             .map(pool -> new PoolHealth(pool.name(), pool.problem()))
             .toList();
     boolean usable = pools.stream().allMatch(pool -> pool.problem() == null);
-    return new Health(usable ? HealthStatus.OK : HealthStatus.DEGRADED, pools);
+    return new Health(
+        usable ? HealthStatus.OK : HealthStatus.DEGRADED, pools, Checks.run(context).items());
   }
 }

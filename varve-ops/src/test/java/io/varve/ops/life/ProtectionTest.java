@@ -129,7 +129,7 @@ class ProtectionTest {
       bed.call(ProtectionOperations.PROTECT, request("7d", true, "usb"));
       assertThat(other.connections).hasValue(0);
       assertThat(lapsed()).isEmpty();
-      assertThat(other.connections).hasValue(1);
+      assertThat(other.connections).as("one for the VM, one for the daemon's hook").hasValue(2);
     }
   }
 

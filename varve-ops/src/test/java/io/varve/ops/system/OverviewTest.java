@@ -13,6 +13,7 @@ import io.varve.api.schedule.ScheduleOperations;
 import io.varve.api.schedule.SetSchedule;
 import io.varve.api.system.AttentionItem;
 import io.varve.api.system.AttentionKind;
+import io.varve.api.system.FindingCode;
 import io.varve.api.system.Health;
 import io.varve.api.system.HealthStatus;
 import io.varve.api.system.Overview;
@@ -82,6 +83,7 @@ class OverviewTest {
   private List<AttentionItem> attention() {
     return bed.call(SystemOperations.OVERVIEW, ALL).attention().stream()
         .filter(item -> item.kind() != AttentionKind.LOW_SPACE)
+        .filter(item -> item.code() != FindingCode.NOBODY_NOTIFIED)
         .toList();
   }
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-package io.varve.ops.system;
+package io.varve.ops.health;
 
 import io.varve.engine.DiskAddress;
 import io.varve.engine.Varve;
@@ -18,7 +18,7 @@ import org.jspecify.annotations.Nullable;
 
 /// What the snapshots of the disks tell about the past: how fast they are written, and which old
 /// snapshots nothing accounts for.
-final class SnapshotHistory {
+public final class SnapshotHistory {
   static final Duration FORGOTTEN_AFTER = Duration.ofDays(30);
   private static final Duration RECENT = Duration.ofDays(7);
   private static final Duration DAY = Duration.ofDays(1);
@@ -28,28 +28,29 @@ final class SnapshotHistory {
   private final Instant now;
   private final Map<String, List<SnapshotView>> snapshots = new HashMap<>();
 
-  SnapshotHistory(OperationContext context, Gaps gaps, Instant now) {
+  public SnapshotHistory(OperationContext context, Gaps gaps, Instant now) {
     this.context = context;
     this.gaps = gaps;
     this.now = now;
   }
 
   /// Oldest first.
-  List<SnapshotView> of(DiskView disk) {
+  public List<SnapshotView> of(DiskView disk) {
     return snapshots.computeIfAbsent(
         disk.address(),
         _ ->
             disk.snapshots() == 0
                 ? List.of()
                 : gaps.attempt(
-                    "the snapshots of " + disk.address(),
+                    "snapshots",
+                    disk.pool(),
                     () -> context.varve().snapshots().list(address(disk)),
                     List.of()));
   }
 
   /// The space that a disk's layers have gained per day, from its last snapshot before the past
   /// week, or else its first. Null if that is less than a day old. Deletes are not subtracted.
-  @Nullable Long bytesPerDay(DiskView disk) {
+  public @Nullable Long bytesPerDay(DiskView disk) {
     Instant since = null;
     long bytes = disk.space().allocatedBytes();
     for (SnapshotView snapshot : of(disk).reversed()) {
@@ -75,7 +76,7 @@ final class SnapshotHistory {
     if (old.isEmpty()) {
       return old;
     }
-    return gaps.attempt("the holds of " + disk.address(), () -> unaccounted(disk, old), List.of());
+    return gaps.attempt("holds", disk.pool(), () -> unaccounted(disk, old), List.of());
   }
 
   private List<SnapshotView> unaccounted(DiskView disk, List<SnapshotView> candidates) {

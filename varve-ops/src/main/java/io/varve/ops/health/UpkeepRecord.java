@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-package io.varve.ops.schedule;
+package io.varve.ops.health;
 
 import io.varve.engine.file.AtomicFile;
 import io.varve.ops.OperationContext;
@@ -35,7 +35,7 @@ public record UpkeepRecord(Instant time, boolean ran) {
   }
 
   /// A failure is only a warning, because retention must run on a full file system.
-  static void write(OperationContext context, boolean ran) {
+  public static void write(OperationContext context, boolean ran) {
     Path file = context.home().resolve(FILE);
     try {
       AtomicFile.of(file)

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-package io.varve.ops.system;
+package io.varve.ops.health;
 
 import io.varve.api.recovery.Verification;
 import io.varve.api.recovery.VerificationSchedule;
@@ -18,13 +18,13 @@ import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /// Looks up the protection of a VM or disk, in a time that does not depend on the others.
-final class ProtectionIndex {
+public final class ProtectionIndex {
   private final Map<ScheduleSubject, Keep> rules = new HashMap<>();
   private final Map<String, String> bootIntervals = new HashMap<>();
   private final Map<String, List<Verification>> bootTests;
   private final Map<String, List<CopyView>> replicas;
 
-  ProtectionIndex(Inventory inventory) {
+  public ProtectionIndex(Inventory inventory) {
     Promises promises = inventory.promises();
     for (ScheduleView view : promises.schedules()) {
       rules.put(view.schedule().subject(), view.schedule().keep());
@@ -37,7 +37,7 @@ final class ProtectionIndex {
   }
 
   /// @param vm null for a disk without a VM
-  Protection of(@Nullable String vm, List<String> disks) {
+  public Protection of(@Nullable String vm, List<String> disks) {
     List<Keep> kept = disks.stream().map(disk -> keep(vm, disk)).toList();
     Map<String, Long> followed =
         disks.stream()
@@ -59,10 +59,18 @@ final class ProtectionIndex {
   }
 
   /// Tests of a replica in another pool do not count: it may be that of another host's VM.
-  @Nullable Verification bootTest(String vm, List<String> disks) {
+  public @Nullable Verification bootTest(String vm, List<String> disks) {
     return bootTests.getOrDefault(vm, List.of()).stream()
         .filter(each -> disks.stream().map(Addresses::pool).anyMatch(each.pool()::equals))
         .max(Comparator.comparing(Verification::time))
         .orElse(null);
+  }
+
+  /// True if any of these disks of a VM is scheduled or followed.
+  boolean coversAny(String vm, List<String> disks) {
+    return !rules.getOrDefault(ScheduleSubject.vm(vm), Keep.NONE).isNone()
+        || disks.stream()
+            .map(disk -> of(vm, List.of(disk)))
+            .anyMatch(each -> each.keep() != null || !each.to().isEmpty());
   }
 }

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-package io.varve.ops.system;
+package io.varve.ops.health;
 
 import io.varve.api.recovery.Verification;
 import io.varve.api.recovery.VerificationSchedule;
@@ -21,8 +21,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 
-/// What upkeep has been told to do, and its results. The overview, the status and the metrics all
-/// judge them with [LapsedPromises].
+/// What upkeep has been told to do, and its results.
 ///
 /// @param checksums by the name of each usable pool on virtual storage
 /// @param bootTests the latest of each VM in each pool
@@ -44,28 +43,31 @@ public record Promises(
         String name = pool.name();
         checksums.putAll(
             gaps.attempt(
-                "the checksums of pool " + name,
-                () -> Map.of(name, Integrity.of(varve).status(name)),
-                Map.of()));
+                "checksums", name, () -> Map.of(name, Integrity.of(varve).status(name)), Map.of()));
       }
     }
     VmSchedules.Survey survey =
         gaps.attempt(
-            "the schedules", () -> VmSchedules.of(varve).survey(vms), VmSchedules.Survey.NONE);
-    survey.unreadable().forEach(why -> gaps.add("a schedule", why));
+            "schedules", null, () -> VmSchedules.of(varve).survey(vms), VmSchedules.Survey.NONE);
+    survey.unreadable().forEach(why -> gaps.add("schedules", null, why, ""));
     List<VmDirectory.Suspended> suspended =
-        gaps.list("the removed VMs", VmDirectory.of(varve)::suspended);
+        gaps.list("schedules", VmDirectory.of(varve)::suspended);
     return new Promises(
         activeSchedules(survey.schedules(), suspended),
-        varve.copies().list((pool, why) -> gaps.add("the replicas of pool " + pool, why.reason())),
+        gaps.list(
+            "replicas",
+            () ->
+                varve
+                    .copies()
+                    .list((pool, why) -> gaps.add("replicas", pool, why.reason(), why.cure()))),
         checksums,
         activeBootTests(
-            gaps.list("the boot tests", () -> VerificationHandlers.schedules(context)), suspended),
-        gaps.list("the boot tests", () -> VerificationHandlers.latest(context)),
+            gaps.list("recovery", () -> VerificationHandlers.schedules(context)), suspended),
+        gaps.list("recovery", () -> VerificationHandlers.latest(context)),
         suspended);
   }
 
-  public static List<ScheduleView> activeSchedules(
+  private static List<ScheduleView> activeSchedules(
       List<ScheduleView> all, List<VmDirectory.Suspended> suspended) {
     return all.stream()
         .filter(each -> {
@@ -77,7 +79,7 @@ public record Promises(
   }
 
   /// The test of a replica in another pool continues.
-  public static List<VerificationSchedule> activeBootTests(
+  private static List<VerificationSchedule> activeBootTests(
       List<VerificationSchedule> all, List<VmDirectory.Suspended> suspended) {
     return all.stream()
         .filter(each ->

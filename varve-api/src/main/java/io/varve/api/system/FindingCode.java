@@ -1,0 +1,104 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.api.system;
+
+import io.varve.api.Doc;
+
+@Doc("The condition that a check has found.")
+public enum FindingCode {
+  /// A pool cannot be read.
+  POOL_UNAVAILABLE(AttentionKind.DAMAGE),
+  /// A layer that a disk reads is missing, replaced or unreadable.
+  DISK_DAMAGED(AttentionKind.DAMAGE),
+  /// A snapshot has lost a file that its disk does not read.
+  SNAPSHOT_LOST(AttentionKind.DAMAGE),
+  /// A disk's files do not match the pool's metadata.
+  METADATA_OUTDATED(AttentionKind.DAMAGE),
+  /// An interrupted operation has not been recovered.
+  OPERATION_INTERRUPTED(AttentionKind.DAMAGE),
+  /// A restore was interrupted. Advice while it is running.
+  RESTORE_UNFINISHED(AttentionKind.DAMAGE),
+  /// A file does not match its checksums.
+  CHECKSUM_MISMATCH(AttentionKind.DAMAGE),
+  /// This host is not part of a live majority.
+  NO_QUORUM(AttentionKind.CLUSTER_PROBLEM),
+  /// A member of the cluster is down, and not in maintenance.
+  MEMBER_DOWN(AttentionKind.CLUSTER_PROBLEM),
+  /// A member's etcd is failing, or it cannot use a shared pool.
+  MEMBER_DEGRADED(AttentionKind.CLUSTER_PROBLEM),
+  /// Advice: a file system has less than 10 % and less than 50 GiB free.
+  LOW_SPACE(AttentionKind.LOW_SPACE),
+  /// The timer is not running, or upkeep has not run for two hours. Without the timer, advice until
+  /// work is overdue.
+  UPKEEP_STOPPED(AttentionKind.SCHEDULE_FAILED),
+  /// A step of the last upkeep failed for a reason that no other finding gives.
+  UPKEEP_FAILED(AttentionKind.SCHEDULE_FAILED),
+  /// A schedule cannot take snapshots.
+  SCHEDULE_BLOCKED(AttentionKind.SCHEDULE_FAILED),
+  /// A snapshot is more than 30 minutes overdue.
+  SNAPSHOT_OVERDUE(AttentionKind.SCHEDULE_FAILED),
+  /// A layer has not been read for two scrub intervals and a day.
+  SCRUB_OVERDUE(AttentionKind.SCHEDULE_FAILED),
+  /// A boot test is more than a day overdue.
+  BOOT_TEST_OVERDUE(AttentionKind.SCHEDULE_FAILED),
+  /// A required hook matches nothing, or a required or notifying hook lacks its program.
+  HOOK_UNUSABLE(AttentionKind.SCHEDULE_FAILED),
+  /// The last replication or backup failed.
+  REPLICATION_FAILED(AttentionKind.REPLICA_STALE),
+  /// A replica is incomplete, or has lacked changes for 26 hours. Advice if upkeep does not update
+  /// it.
+  REPLICA_BEHIND(AttentionKind.REPLICA_STALE),
+  /// A destination has lost something that was sent there.
+  DESTINATION_LOSS(AttentionKind.REPLICA_STALE),
+  /// The last check of a repository failed.
+  BACKUP_DAMAGED(AttentionKind.REPLICA_STALE),
+  /// The Object Lock of a repository was not extended.
+  LOCK_NOT_EXTENDED(AttentionKind.REPLICA_STALE),
+  /// A job has failed or is blocked.
+  JOB_FAILED(AttentionKind.JOB_FAILED),
+  /// libvirt does not answer.
+  HYPERVISOR_UNREACHABLE(AttentionKind.VM_PROBLEM),
+  /// The server of a running or protected VM does not answer.
+  SERVER_DOWN(AttentionKind.VM_PROBLEM),
+  /// A VM is unreachable, or has an unfinished operation.
+  VM_UNAVAILABLE(AttentionKind.VM_PROBLEM),
+  /// A VM of the cluster does not run as it should.
+  VM_NOT_RUNNING(AttentionKind.VM_PROBLEM),
+  /// libvirt has no domain for a protected VM.
+  DOMAIN_MISSING(AttentionKind.VM_PROBLEM),
+  /// A definition names a frozen or merged layer, which `doctor` can repair.
+  DEFINITION_OUTDATED(AttentionKind.VM_PROBLEM),
+  /// A live or stored definition does not name the VM's disks.
+  DEFINITION_WRONG(AttentionKind.VM_PROBLEM),
+  /// A disk of a VM was deleted.
+  DISK_DELETED(AttentionKind.VM_PROBLEM),
+  /// A protected VM has a disk in no pool that was not excluded.
+  DISK_UNCOVERED(AttentionKind.VM_PROBLEM),
+  /// The latest boot test failed.
+  BOOT_TEST_FAILED(AttentionKind.VM_PROBLEM),
+  /// Advice: a protected VM was removed.
+  PROTECTION_SUSPENDED(AttentionKind.VM_PROBLEM),
+  /// Advice: the libvirt hook is missing, or a VM with a shared disk has autostart.
+  START_UNGUARDED(AttentionKind.VM_PROBLEM),
+  /// Something could not be read, so its state is unknown.
+  NOT_CHECKED(AttentionKind.MONITORING),
+  /// Advice: no hook or scrape would report a problem.
+  NOBODY_NOTIFIED(AttentionKind.MONITORING),
+  /// Advice: a chain is deeper than the pool allows, or has reached half of the limit of libvirt or
+  /// QEMU.
+  CHAIN_NEAR_LIMIT(AttentionKind.CHAIN_NEAR_LIMIT),
+  /// Advice: a job was queued more than an hour ago.
+  MERGE_BACKLOG(AttentionKind.MERGE_BACKLOG),
+  /// Advice, in the overview only: snapshots are older than 30 days, and have no schedule, expiry,
+  /// hold or clone.
+  FORGOTTEN_SNAPSHOTS(AttentionKind.FORGOTTEN_SNAPSHOTS);
+
+  private final AttentionKind kind;
+
+  FindingCode(AttentionKind kind) {
+    this.kind = kind;
+  }
+
+  public AttentionKind kind() {
+    return kind;
+  }
+}

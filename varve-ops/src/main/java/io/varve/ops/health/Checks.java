@@ -1,0 +1,136 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.ops.health;
+
+import io.varve.api.system.FindingCode;
+import io.varve.api.system.Fix;
+import io.varve.api.system.SubjectKind;
+import io.varve.engine.model.ScheduleSubject;
+import io.varve.engine.view.EngineViews;
+import io.varve.ops.OperationContext;
+import io.varve.ops.hook.Failure;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.util.ArrayList;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/// The one list of checks (ADR 60). They read metadata, ask each VM once, and use the stored
+/// results of transfers, scrubs and boot tests. None reads guest data or contacts a destination.
+public final class Checks {
+  private Checks() {}
+
+  private interface Step {
+    void run() throws IOException;
+  }
+
+  /// @param part names it in the finding for its own failure
+  private record Check(String part, Step step) {}
+
+  public static Findings run(OperationContext context) {
+    return run(context, inventory(context), null);
+  }
+
+  /// @param history null to leave out the checks that list all snapshots
+  public static Findings run(
+      OperationContext context, Inventory inventory, @Nullable SnapshotHistory history) {
+    return run(
+        context,
+        inventory,
+        history,
+        inventory.gaps().list("results of upkeep", () -> UpkeepFailure.read(context)));
+  }
+
+  private static Findings run(
+      OperationContext context,
+      Inventory inventory,
+      @Nullable SnapshotHistory history,
+      List<UpkeepFailure> failures) {
+    Findings found = new Findings(inventory);
+    ClusterChecks cluster = new ClusterChecks(context, inventory, found);
+    DamageChecks damage = new DamageChecks(context, inventory, found);
+    VmChecks vms = new VmChecks(context, inventory, found);
+    ScheduleChecks schedules = new ScheduleChecks(context, inventory, found);
+    DestinationChecks destinations = new DestinationChecks(context, inventory, found, failures);
+    CapacityChecks capacity = new CapacityChecks(context, inventory, found);
+    UpkeepChecks upkeep = new UpkeepChecks(context, inventory, found);
+    // A cause comes before its consequences.
+    List<Check> checks =
+        List.of(
+            new Check("cluster", cluster::members),
+            new Check("pools", damage::pools),
+            new Check("recovery", damage::restores),
+            new Check("disks", damage::disks),
+            new Check("checksums", damage::checksums),
+            new Check("VMs", vms::deletedDisks),
+            new Check("VMs", vms::definitions),
+            new Check("VMs", vms::availability),
+            new Check("cluster", cluster::vms),
+            new Check("VMs", vms::coverage),
+            new Check("hooks", upkeep::hooks),
+            new Check("schedules", schedules::snapshots),
+            new Check("checksums", schedules::scrubs),
+            new Check("recovery", schedules::bootTests),
+            new Check("replicas", destinations::replicas),
+            new Check("repositories", destinations::repositories),
+            new Check("jobs", capacity::jobs),
+            new Check("pools", capacity::space),
+            new Check("layer counts", capacity::chains),
+            new Check("snapshots", () -> capacity.forgotten(history)),
+            new Check("results of upkeep", () -> upkeep.failures(failures)),
+            new Check("timer", upkeep::timer));
+    for (Check check : checks) {
+      inventory.gaps().attempt(check.part, null, () -> runStep(check.step), false);
+    }
+    inventory.gaps().all().forEach(gap -> report(gap, found));
+    return found;
+  }
+
+  /// Runs the checks with the failures of an upkeep, and stores those for later checks.
+  ///
+  /// @param pool that of the upkeep; null for all
+  public static Findings afterUpkeep(
+      OperationContext context, @Nullable String pool, List<Failure> failures) {
+    Inventory inventory = inventory(context);
+    List<UpkeepFailure> all = new ArrayList<>();
+    if (pool != null) {
+      inventory.gaps().list("results of upkeep", () -> UpkeepFailure.read(context)).stream()
+          .filter(each -> !pool.equals(each.pool()))
+          .forEach(all::add);
+    }
+    failures.stream().distinct().forEach(each -> all.add(new UpkeepFailure(pool, each, false)));
+    Findings found = run(context, inventory, null, all);
+    UpkeepFailure.write(context, all.stream().map(each -> each.judgedBy(found)).toList());
+    return found;
+  }
+
+  private static Inventory inventory(OperationContext context) {
+    return Inventory.read(context, EngineViews.of(context.varve()).poolsWithoutSpace());
+  }
+
+  private static boolean runStep(Step step) {
+    try {
+      step.run();
+      return true;
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
+    }
+  }
+
+  private static void report(Gaps.Gap gap, Findings found) {
+    String pool = gap.pool();
+    ScheduleSubject subject = pool == null ? null : ScheduleSubject.pool(pool);
+    if (found.explains(subject, gap.reason())) {
+      return;
+    }
+    String message = "cannot check the %s: %s".formatted(gap.part(), gap.reason());
+    Fix fix =
+        gap.cure().isEmpty()
+            ? FixCommand.upkeep().to("Remove the cause, then run")
+            : FixCommand.manual(gap.cure());
+    Finding finding =
+        subject == null
+            ? found.add(FindingCode.NOT_CHECKED, SubjectKind.SERVICE, "checks", message, fix)
+            : found.add(FindingCode.NOT_CHECKED, subject, message, fix);
+    finding.explaining(gap.reason());
+  }
+}

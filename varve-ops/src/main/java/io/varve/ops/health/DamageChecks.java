@@ -1,0 +1,251 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.ops.health;
+
+import io.varve.api.pool.PoolOperations;
+import io.varve.api.recovery.RestoreOperations;
+import io.varve.api.scrub.ScrubOperations;
+import io.varve.api.system.FindingCode;
+import io.varve.api.system.Fix;
+import io.varve.api.system.SubjectKind;
+import io.varve.engine.integrity.Damage;
+import io.varve.engine.model.DiskView;
+import io.varve.engine.model.PoolView;
+import io.varve.engine.model.ScheduleSubject;
+import io.varve.engine.recovery.Restores;
+import io.varve.engine.view.Inspection;
+import io.varve.engine.view.Inspection.DiskFault;
+import io.varve.ops.Addresses;
+import io.varve.ops.OperationContext;
+import io.varve.ops.machine.VmResults;
+import java.nio.file.Files;
+import java.time.Instant;
+import java.time.temporal.ChronoUnit;
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+
+/// Pools, disks and snapshots that cannot be read, or do not match their checksums.
+record DamageChecks(OperationContext context, Inventory inventory, Findings found) {
+  void pools() {
+    for (PoolView pool : inventory.pools()) {
+      String name = pool.name();
+      String problem = pool.problem();
+      // The replicas are the first thing that needs the current metadata.
+      Gaps.Gap unreadable =
+          inventory.gaps().all().stream()
+              .filter(gap -> name.equals(gap.pool()) && gap.part().equals("replicas"))
+              .findFirst()
+              .orElse(null);
+      Finding finding;
+      if (problem != null) {
+        finding =
+            found
+                .add(
+                    FindingCode.POOL_UNAVAILABLE,
+                    ScheduleSubject.pool(name),
+                    problem,
+                    FixCommand.manual(
+                        "Mount its file system, so that it is at %s again.".formatted(pool.path())))
+                .or(FixCommand.doctor(name).flag("fix").to("If its layers are there, repair it"));
+      } else if (unreadable != null) {
+        finding =
+            found.add(
+                FindingCode.POOL_UNAVAILABLE,
+                ScheduleSubject.pool(name),
+                unreadable.reason(),
+                FixCommand.doctor(name).flag("fix").to("Repair it"));
+      } else {
+        continue;
+      }
+      finding.asCause().asConsequence().explaining("not replicated to " + name + ":");
+      if (unreadable != null) {
+        finding.explaining(unreadable.reason());
+      }
+    }
+  }
+
+  void restores() {
+    for (Restores.Pending each : Restores.of(context.varve()).pending()) {
+      found
+          .add(
+              FindingCode.RESTORE_UNFINISHED,
+              ScheduleSubject.vm(each.name()),
+              each.active() ? "it is being restored" : "its restore was interrupted",
+              each.active()
+                  ? FixCommand.manual("Wait for the restore.")
+                  : FixCommand.of(RestoreOperations.RESUME, "vm restore --resume")
+                      .operand("name", each.name())
+                      .option("pool", each.pool())
+                      .to("Resume it"))
+          .urgentIf(!each.active())
+          .asCause();
+    }
+  }
+
+  void disks() {
+    Map<ScheduleSubject, List<DiskFault>> damaged = new LinkedHashMap<>();
+    for (PoolView pool : inventory.pools()) {
+      for (DiskFault fault : pool.problem() == null ? inspect(pool.name()) : List.<DiskFault>of()) {
+        ScheduleSubject disk = ScheduleSubject.disk(fault.disk());
+        String vm = inventory.vmsByDisk().get(fault.disk());
+        switch (fault.kind()) {
+          case DAMAGED ->
+              damaged
+                  .computeIfAbsent(
+                      vm == null ? disk : ScheduleSubject.vm(vm), _ -> new ArrayList<>())
+                  .add(fault);
+          case SNAPSHOT_LOST ->
+              found
+                  .add(
+                      FindingCode.SNAPSHOT_LOST,
+                      disk,
+                      fault.problem(),
+                      FixCommand.manual("Copy the file back, if you have it."))
+                  .or(
+                      FixCommand.shell(Objects.requireNonNull(fault.removal()))
+                          .discarding("that snapshot", "Give it up"));
+          case NEEDS_RESCAN ->
+              found
+                  .add(
+                      FindingCode.METADATA_OUTDATED,
+                      disk,
+                      fault.problem(),
+                      FixCommand.of(PoolOperations.RESCAN, "pool rescan")
+                          .operand("pool", pool.name())
+                          .to("Rebuild the metadata from the files"))
+                  .asCause()
+                  .asConsequence();
+          case INTERRUPTED ->
+              found
+                  .add(
+                      FindingCode.OPERATION_INTERRUPTED,
+                      disk,
+                      fault.problem(),
+                      FixCommand.doctor(pool.name()).flag("fix").to("Complete it or roll it back"))
+                  .asCause()
+                  .asConsequence();
+          case RESTORING -> {
+            // See restores().
+          }
+        }
+      }
+    }
+    damaged.forEach(this::damaged);
+  }
+
+  private List<DiskFault> inspect(String pool) {
+    List<DiskView> disks =
+        inventory.disks().values().stream().filter(disk -> disk.pool().equals(pool)).toList();
+    return inventory
+        .gaps()
+        .attempt("disks", pool, () -> Inspection.of(context.varve()).disks(pool, disks), List.of());
+  }
+
+  /// @param owner the VM of the disks, or the only disk
+  private void damaged(ScheduleSubject owner, List<DiskFault> faults) {
+    DiskFault first = faults.getFirst();
+    boolean isVm = owner.kind() == ScheduleSubject.Kind.VM;
+    RestoreSource source =
+        RestoreSource.of(inventory, isVm ? inventory.disksOf(owner.name()) : List.of(first.disk()))
+            .orElse(null);
+    boolean runs =
+        isVm
+            && inventory.vms().stream()
+                .anyMatch(vm -> vm.name().equals(owner.name()) && VmResults.isActive(vm));
+    List<String> facts = new ArrayList<>(List.of(first.problem()));
+    if (faults.size() > 1) {
+      facts.add(
+          "also damaged: " + Findings.some(faults.stream().skip(1).map(DiskFault::disk).toList()));
+    }
+    Instant intact = first.newestIntact();
+    if (intact != null) {
+      facts.add("its newest intact snapshot is of " + intact.truncatedTo(ChronoUnit.SECONDS));
+    }
+    List<Fix> fixes = new ArrayList<>();
+    if (runs) {
+      fixes.add(
+          FixCommand.manual(
+              "VM %s may still have the file open. Copy its newest data out of the guest, and only then shut it down."
+                  .formatted(owner.name())));
+    }
+    if (source != null) {
+      facts.add(source.describe());
+      if (isVm && !runs) {
+        fixes.add(
+            source
+                .replace(owner.name())
+                .flag("start")
+                .to("Restore the VM; what is readable stays as a snapshot"));
+      }
+    }
+    fixes.add(
+        FixCommand.doctor(Addresses.pool(first.disk()))
+            .to("Copy the file back, if you have it, and examine the pool"));
+    String removal = first.removal();
+    if (removal != null && !runs) {
+      fixes.add(
+          FixCommand.shell(removal)
+              .discarding("all data that depends on it", "Continue without the file"));
+    }
+    Finding finding =
+        found
+            .add(
+                FindingCode.DISK_DAMAGED,
+                ScheduleSubject.disk(first.disk()),
+                String.join("; ", facts),
+                fixes.getFirst())
+            .asCause();
+    fixes.stream().skip(1).forEach(finding::or);
+  }
+
+  void checksums() {
+    inventory
+        .promises()
+        .checksums()
+        .forEach((pool, status) -> status.damage().forEach(each -> checksum(pool, each)));
+  }
+
+  private void checksum(String pool, Damage damage) {
+    String disk = damage.disk();
+    String target = disk == null ? pool : pool + "/" + disk;
+    ScheduleSubject subject =
+        disk == null ? ScheduleSubject.pool(pool) : ScheduleSubject.disk(target);
+    if (Files.notExists(damage.file()) && found.explains(subject, "")) {
+      return;
+    }
+    FixCommand accept =
+        FixCommand.of(ScrubOperations.ACCEPT, "scrub")
+            .word(target)
+            .word("--accept")
+            .field("pool", pool)
+            .field("disk", disk);
+    FixCommand repair = FixCommand.of(ScrubOperations.SCRUB, "scrub").field("pool", pool);
+    List<Fix> fixes =
+        damage.modified()
+            ? List.of(
+                accept.to("Keep the change, and replicate it"),
+                repair
+                    .word(target)
+                    .field("disk", disk)
+                    .flag("repair")
+                    .flag("damaged")
+                    .flag("discardChanges")
+                    .discarding(
+                        "the change", "Stop the VMs that use it, and repair it from a replica"))
+            : List.of(
+                repair.word(pool).flag("repair").flag("damaged").to("Repair it from a replica"),
+                accept.discarding("the checksums that a repair needs", "Keep the data as it is"));
+    found
+        .add(
+            FindingCode.CHECKSUM_MISMATCH,
+            SubjectKind.POOL,
+            pool,
+            damage.describe("a file"),
+            fixes.getFirst())
+        .or(fixes.getLast())
+        .affecting(inventory.withDependents(subject))
+        .explaining(damage.problem());
+  }
+}

@@ -1,0 +1,216 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.ops.health;
+
+import io.varve.api.backup.BackupOperations;
+import io.varve.api.backup.RepositoryLock;
+import io.varve.api.copy.CopyOperations;
+import io.varve.api.system.FindingCode;
+import io.varve.api.system.Fix;
+import io.varve.api.system.SubjectKind;
+import io.varve.engine.model.CopyView;
+import io.varve.engine.model.Count;
+import io.varve.engine.model.DiskView;
+import io.varve.engine.model.ScheduleSubject;
+import io.varve.engine.view.ReplicationLapse;
+import io.varve.ops.OperationContext;
+import io.varve.ops.peer.Destination;
+import io.varve.ops.repository.RepositoryAccess;
+import io.varve.ops.repository.RepositoryLocks;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import org.jspecify.annotations.Nullable;
+
+/// Replicas and repositories, as they were when they were last reached.
+record DestinationChecks(
+    OperationContext context, Inventory inventory, Findings found, List<UpkeepFailure> failures) {
+  /// A daily replication, with some slack.
+  private static final Duration REPLICA_AGE = Duration.ofHours(26);
+
+  void replicas() {
+    Map<Finding, CopyView> all = new HashMap<>();
+    for (CopyView copy : inventory.promises().replicas()) {
+      Finding finding = replica(copy);
+      if (finding != null) {
+        finding.asConsequence().folded =
+            inventory.pools().stream()
+                .anyMatch(pool -> pool.problem() != null && pool.name().equals(copy.to()));
+        all.put(finding, copy);
+      }
+    }
+    Map<List<String>, List<Finding>> byCause = new LinkedHashMap<>();
+    for (Finding each : found.fold()) {
+      CopyView copy = all.get(each);
+      if (copy != null) {
+        String cause =
+            copy.following() && copy.problem() != null ? copy.problem() : each.code + source(copy);
+        byCause.computeIfAbsent(List.of(copy.to(), cause), _ -> new ArrayList<>()).add(each);
+      }
+    }
+    byCause.values().forEach(same -> merge(same, Objects.requireNonNull(all.get(same.getFirst()))));
+  }
+
+  private void merge(List<Finding> same, CopyView copy) {
+    Finding first = same.getFirst();
+    if (same.stream().allMatch(each -> each.fixes.equals(first.fixes))) {
+      first.replacing(same.subList(1, same.size()));
+    } else {
+      found
+          .add(
+              first.code,
+              SubjectKind.DESTINATION,
+              copy.to(),
+              "%s; it affects %s"
+                  .formatted(
+                      first.message,
+                      Findings.some(same.stream().map(each -> each.subject).toList())),
+              FixCommand.upkeep().to(retry(copy)))
+          .replacing(same);
+    }
+  }
+
+  private @Nullable Finding replica(CopyView copy) {
+    ScheduleSubject disk = ScheduleSubject.disk(copy.disk());
+    String problem = copy.problem();
+    if (problem != null) {
+      return found
+          .add(
+              FindingCode.REPLICATION_FAILED,
+              disk,
+              "replication to %s failed: %s".formatted(copy.to(), problem),
+              send(copy).to(retry(copy)))
+          .or(forget(copy))
+          .explaining(problem);
+    }
+    if (!isBehind(copy)) {
+      return null;
+    }
+    String lack =
+        copy.behind() == 0
+            ? "lacks the changes of more than a day"
+            : "is %s behind".formatted(Count.of(copy.behind(), "snapshot"));
+    return found
+        .add(
+            FindingCode.REPLICA_BEHIND,
+            disk,
+            "the replica in %s %s".formatted(copy.to(), lack),
+            send(copy).to("Update it"))
+        .or(forget(copy))
+        .urgentIf(isAutomatic(copy));
+  }
+
+  private static boolean isAutomatic(CopyView copy) {
+    return copy.following() || copy.followedElsewhere();
+  }
+
+  private boolean isBehind(CopyView copy) {
+    if (copy.last() == null) {
+      return copy.following() && copy.behind() > 0;
+    }
+    DiskView disk = inventory.disks().get(copy.disk());
+    return !inventory.isRecent(copy.last(), REPLICA_AGE)
+        && (copy.behind() > 0 || (isAutomatic(copy) && disk != null && disk.changedSince()));
+  }
+
+  /// Begins with the fix that the failed transfer gave, if upkeep ran it.
+  private String retry(CopyView copy) {
+    if (ReplicationLapse.affects(copy)) {
+      return "Resume it";
+    }
+    return failures.stream()
+        .map(UpkeepFailure::failure)
+        .filter(each ->
+            !context.caller().isLimitedToPools()
+                && !each.cure().isEmpty()
+                && each.message().contains(String.valueOf(copy.problem())))
+        .map(each -> each.cure().replaceFirst("[.]?$", ". Then try again"))
+        .findFirst()
+        .orElse("Try again; a failure prints its own fix");
+  }
+
+  /// The disk's VM, if all of its disks go to that destination.
+  private String source(CopyView copy) {
+    String vm = inventory.vmsByDisk().get(copy.disk());
+    boolean whole =
+        vm != null
+            && (isBackup(copy)
+                || (Destination.parse(copy.to()).disk() == null
+                    && inventory.disksOf(vm).stream()
+                        .allMatch(disk ->
+                            inventory.replicasOf(disk).stream()
+                                .anyMatch(each -> each.to().equals(copy.to())))));
+    return (vm != null && whole ? ScheduleSubject.vm(vm) : ScheduleSubject.disk(copy.disk()))
+        .argument();
+  }
+
+  private static boolean isBackup(CopyView copy) {
+    return copy.to().startsWith(RepositoryAccess.PREFIX);
+  }
+
+  private FixCommand send(CopyView copy) {
+    FixCommand send =
+        isBackup(copy)
+            ? FixCommand.of(BackupOperations.CREATE, "backup create")
+                .operand("what", source(copy))
+                .operand("repository", copy.to().substring(RepositoryAccess.PREFIX.length()))
+            : FixCommand.of(CopyOperations.SEND, "replica send")
+                .operand("what", source(copy))
+                .operand("to", copy.to());
+    return send.flagIf(ReplicationLapse.affects(copy), "follow");
+  }
+
+  private Fix forget(CopyView copy) {
+    return FixCommand.of(CopyOperations.FORGET, "replica forget")
+        .operand("what", source(copy))
+        .operand("to", copy.to())
+        .to("End this replication; what was sent stays");
+  }
+
+  void repositories() {
+    for (RepositoryLock lock : RepositoryLocks.states(context)) {
+      String problem = lock.problem();
+      if (problem != null) {
+        boolean known = found.explains(null, problem);
+        found
+                .add(
+                    FindingCode.LOCK_NOT_EXTENDED,
+                    SubjectKind.REPOSITORY,
+                    lock.repository(),
+                    problem,
+                    FixCommand.of(BackupOperations.LOCK_REPOSITORY, "repo lock")
+                        .operand("repository", lock.repository())
+                        .to("Try again; a failure prints its own fix"))
+                .affecting(sourcesOf(lock.repository()))
+                .explaining(problem)
+                .folded =
+            known;
+      }
+    }
+    RepositoryLocks.failedChecks(context)
+        .forEach((repository, problem) ->
+            found
+                .add(
+                    FindingCode.BACKUP_DAMAGED,
+                    SubjectKind.REPOSITORY,
+                    repository,
+                    "its check has failed: " + problem,
+                    FixCommand.of(BackupOperations.CHECK, "backup check")
+                        .operand("repository", repository)
+                        .flag("readData")
+                        .to(
+                            "Back up again, which uploads the lost chunks that the VM still has."
+                                + " Then list the backups that stay damaged"))
+                .affecting(sourcesOf(repository)));
+  }
+
+  private List<String> sourcesOf(String repository) {
+    return inventory.promises().replicas().stream()
+        .filter(copy -> copy.to().equals(RepositoryAccess.PREFIX + repository))
+        .flatMap(copy -> inventory.withDependents(ScheduleSubject.disk(copy.disk())).stream())
+        .toList();
+  }
+}

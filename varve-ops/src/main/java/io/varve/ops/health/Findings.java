@@ -1,0 +1,119 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.ops.health;
+
+import io.varve.api.system.AttentionItem;
+import io.varve.api.system.FindingCode;
+import io.varve.api.system.Fix;
+import io.varve.api.system.SubjectKind;
+import io.varve.engine.model.ScheduleSubject;
+import io.varve.ops.Enums;
+import io.varve.ops.hook.Failure;
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.Collections;
+import java.util.Comparator;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Set;
+import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
+
+/// The findings of one run of [Checks], in the order of the checks.
+public final class Findings {
+  private final Inventory inventory;
+  private final List<Finding> all = new ArrayList<>();
+
+  Findings(Inventory inventory) {
+    this.inventory = inventory;
+  }
+
+  Finding add(FindingCode code, SubjectKind kind, String subject, String message, Fix fix) {
+    all.add(new Finding(code, kind, subject, message, fix));
+    return all.getLast();
+  }
+
+  Finding add(FindingCode code, ScheduleSubject subject, String message, Fix fix) {
+    return add(code, Enums.convert(subject.kind(), SubjectKind.class), subject.name(), message, fix)
+        .affecting(inventory.withDependents(subject));
+  }
+
+  Inventory inventory() {
+    return inventory;
+  }
+
+  /// Folds consequences into their causes, and returns the rest.
+  List<Finding> fold() {
+    Set<String> blocked = new HashSet<>();
+    for (Finding each : all) {
+      each.folded |=
+          each.consequence && blocked.contains(Enums.word(each.subjectKind) + ":" + each.subject);
+      if (each.cause && each.urgent) {
+        blocked.addAll(each.affects);
+      }
+    }
+    return all.stream().filter(each -> !each.folded).toList();
+  }
+
+  /// True if an urgent finding reports the cause of this failure.
+  boolean explains(@Nullable ScheduleSubject subject, String text) {
+    return all.stream()
+        .filter(each -> each.urgent)
+        .anyMatch(each ->
+            (each.cause && subject != null && each.affects.contains(subject.argument()))
+                || each.evidence.stream().anyMatch(text::contains));
+  }
+
+  /// One item for each cause, most urgent first.
+  public List<AttentionItem> items() {
+    return fold().stream()
+        .map(Finding::item)
+        .distinct()
+        .sorted(
+            Comparator.comparing((AttentionItem item) -> !item.urgent())
+                .thenComparing(AttentionItem::kind))
+        .toList();
+  }
+
+  /// The same without those that concern only other pools.
+  public List<AttentionItem> items(Collection<String> pools) {
+    return items().stream()
+        .filter(item -> {
+          List<String> own =
+              item.affects().stream()
+                  .flatMap(each -> ScheduleSubject.parse(each).stream())
+                  .filter(each -> each.kind() != ScheduleSubject.Kind.VM)
+                  .map(each -> each.name().replaceFirst("/.*", ""))
+                  .toList();
+          return own.isEmpty() || !Collections.disjoint(own, pools);
+        })
+        .toList();
+  }
+
+  /// Including the consequences that [#items] leaves out.
+  public List<AttentionItem> unfolded() {
+    return all.stream().map(Finding::item).toList();
+  }
+
+  /// The urgent items, as hooks get them.
+  public List<Failure> failures() {
+    return items().stream().filter(AttentionItem::urgent).map(Failure::of).toList();
+  }
+
+  /// True if an earlier finding is still there, or if another problem may hide it.
+  public boolean mayPersist(Failure earlier) {
+    return all.stream()
+        .filter(each -> each.urgent)
+        .anyMatch(each ->
+            each.code == FindingCode.NOT_CHECKED
+                || (each.code == earlier.code()
+                    && Failure.of(each.item()).subject().equals(earlier.subject()))
+                || ((each.cause || each.code == earlier.code())
+                    && !Collections.disjoint(each.affects, earlier.affects())));
+  }
+
+  /// The first few names, for a message.
+  static String some(Collection<String> names) {
+    String first = names.stream().limit(3).collect(Collectors.joining(", "));
+    return names.size() > 3 ? "%s and %d more".formatted(first, names.size() - 3) : first;
+  }
+}

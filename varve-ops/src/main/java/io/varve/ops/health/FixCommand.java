@@ -1,0 +1,99 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.ops.health;
+
+import io.varve.api.Operation;
+import io.varve.api.doctor.DoctorOperations;
+import io.varve.api.schedule.ScheduleOperations;
+import io.varve.api.system.Fix;
+import io.varve.image.words.ShellWord;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.TreeMap;
+import org.jspecify.annotations.Nullable;
+
+/// Builds the request and the command line of a [Fix] from the same arguments.
+final class FixCommand {
+  private final @Nullable String operation;
+  private final StringBuilder line;
+  private final Map<String, String> arguments = new TreeMap<>();
+
+  private FixCommand(@Nullable String operation, String line) {
+    this.operation = operation;
+    this.line = new StringBuilder(line);
+  }
+
+  /// @param words the operation's command, such as `vm restore`
+  static FixCommand of(Operation<?, ?> operation, String words) {
+    return new FixCommand(operation.id(), "varve " + words);
+  }
+
+  /// A command that the API does not offer.
+  static FixCommand shell(String line) {
+    return new FixCommand(null, line);
+  }
+
+  /// For a cause outside Varve that no single command removes.
+  static Fix manual(String description) {
+    return new Fix(description, null, Map.of(), null, null);
+  }
+
+  static FixCommand upkeep() {
+    return of(ScheduleOperations.UPKEEP, "upkeep");
+  }
+
+  static FixCommand doctor(String pool) {
+    return of(DoctorOperations.EXAMINE_POOL, "doctor").operand("pool", pool);
+  }
+
+  FixCommand operand(String field, String value) {
+    return field(field, value).word(value);
+  }
+
+  /// @param value null to leave the option out
+  FixCommand option(String field, @Nullable String value) {
+    return value == null ? this : flag(field).operand(field, value);
+  }
+
+  FixCommand flag(String field) {
+    line.append(" --").append(field.replaceAll("[A-Z]", "-$0").toLowerCase(Locale.ROOT));
+    return field(field, "true");
+  }
+
+  FixCommand flagIf(boolean condition, String field) {
+    return condition ? flag(field) : this;
+  }
+
+  FixCommand list(String field, List<String> values) {
+    values.forEach(value -> option(field, value));
+    return values.isEmpty() ? this : field(field, String.join(",", values));
+  }
+
+  /// Adds only to the request, if the command has the value as part of a [#word].
+  FixCommand field(String field, @Nullable String value) {
+    if (value != null) {
+      arguments.put(field, value);
+    }
+    return this;
+  }
+
+  FixCommand word(String word) {
+    line.append(' ').append(ShellWord.of(word));
+    return this;
+  }
+
+  /// @param purpose a sentence without its full stop
+  Fix to(String purpose) {
+    return new Fix(
+        purpose + ": " + line, operation, new TreeMap<>(arguments), line.toString(), null);
+  }
+
+  Fix discarding(String data, String purpose) {
+    return new Fix(
+        "%s, which discards %s: %s".formatted(purpose, data, line),
+        operation,
+        new TreeMap<>(arguments),
+        line.toString(),
+        data);
+  }
+}

@@ -1,0 +1,180 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.ops.health;
+
+import io.varve.api.Permission;
+import io.varve.api.hook.Hook;
+import io.varve.api.hook.HookEvent;
+import io.varve.api.hook.HookOperations;
+import io.varve.api.system.FindingCode;
+import io.varve.api.system.Fix;
+import io.varve.api.system.SubjectKind;
+import io.varve.engine.model.ScheduleSubject;
+import io.varve.ops.OperationContext;
+import io.varve.ops.hook.Failure;
+import io.varve.ops.hook.HookCoverage;
+import io.varve.ops.system.SystemdUnit;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import org.jspecify.annotations.Nullable;
+
+/// Whether upkeep runs and succeeds, and whether somebody would learn of a problem.
+record UpkeepChecks(OperationContext context, Inventory inventory, Findings found) {
+  /// An hourly cron job, with some slack.
+  private static final Duration SILENCE = Duration.ofHours(2);
+
+  private static final Set<FindingCode> OVERDUE =
+      Set.of(
+          FindingCode.SNAPSHOT_OVERDUE,
+          FindingCode.REPLICA_BEHIND,
+          FindingCode.SCRUB_OVERDUE,
+          FindingCode.BOOT_TEST_OVERDUE);
+
+  void hooks() throws IOException {
+    if (context.caller().isLimitedToPools()) {
+      return;
+    }
+    HookCoverage coverage = new HookCoverage(context);
+    List<Hook> hooks =
+        coverage.all(why ->
+            inventory
+                .gaps()
+                .add("hooks", null, why, "Correct the file, or delete it and set the hook again."));
+    List<Hook> unmatched = coverage.unmatchedOf(hooks);
+    for (Hook hook : hooks) {
+      Optional<String> problem =
+          hook.required() && unmatched.contains(hook)
+              ? Optional.of(HookCoverage.describe(hook))
+              : hook.required() || notifies(hook)
+                  ? coverage.missingProgram(hook)
+                  : Optional.empty();
+      problem.ifPresent(text ->
+          found
+              .add(
+                  FindingCode.HOOK_UNUSABLE,
+                  SubjectKind.SERVICE,
+                  "hooks",
+                  forCaller(text, "a hook cannot run"),
+                  FixCommand.of(HookOperations.REMOVE, "hook remove")
+                      .operand("name", hook.name())
+                      .to("Set it again correctly, or remove it"))
+              .explaining("hook '" + hook.name() + "'"));
+    }
+    if (inventory.promises().any()
+        && hooks.stream().noneMatch(hook -> notifies(hook) && !unmatched.contains(hook))
+        && !inventory.isRecent(LastScrape.read(context), Duration.ofDays(1))) {
+      found
+          .add(
+              FindingCode.NOBODY_NOTIFIED,
+              SubjectKind.SERVICE,
+              "hooks",
+              "nobody would be notified of a problem",
+              FixCommand.of(HookOperations.SET, "hook set")
+                  .operand("name", "mail")
+                  .option("on", "failure")
+                  .option("command", "printenv VARVE_HOOK_TEXT | mail -s Varve root")
+                  .to("Scrape the metrics, or send mail"))
+          .advice();
+    }
+  }
+
+  private static boolean notifies(Hook hook) {
+    return hook.on() == HookEvent.FAILURE || hook.on() == HookEvent.UPKEEP_OK;
+  }
+
+  /// Hooks are secret, and a failure may quote a hook, a guest's console or another pool.
+  private String forCaller(String text, String redacted) {
+    return context.caller().has(Permission.ADMINISTER) ? text : redacted;
+  }
+
+  void failures(List<UpkeepFailure> failures) {
+    Map<String, Finding> byMessage = new HashMap<>();
+    List<Finding> overdue = overdue();
+    for (UpkeepFailure each : failures) {
+      ScheduleSubject subject = each.subject(inventory);
+      if (each.judgedBy(found).explained() || !isVisible(subject)) {
+        continue;
+      }
+      Finding finding =
+          byMessage.computeIfAbsent(each.failure().message(), _ -> failed(each, subject));
+      if (subject != null) {
+        finding
+            .affecting(inventory.withDependents(subject))
+            .replacing(
+                overdue.stream().filter(late -> late.subject.equals(subject.name())).toList());
+      }
+    }
+  }
+
+  private Finding failed(UpkeepFailure stored, @Nullable ScheduleSubject subject) {
+    Failure failure = stored.failure();
+    String message =
+        forCaller(failure.message(), "the last upkeep failed; an administrator can see why");
+    String cure = forCaller(failure.cure(), "");
+    Fix fix =
+        FixCommand.upkeep()
+            .to(
+                cure.isEmpty()
+                    ? "Remove the cause, then run"
+                    : cure.replaceFirst("[.]?$", ". Then run"));
+    return subject == null
+        ? found.add(FindingCode.UPKEEP_FAILED, SubjectKind.SERVICE, failure.subject(), message, fix)
+        : found.add(FindingCode.UPKEEP_FAILED, subject, message, fix);
+  }
+
+  private boolean isVisible(@Nullable ScheduleSubject subject) {
+    if (subject == null || !context.caller().isLimitedToPools()) {
+      return !context.caller().isLimitedToPools();
+    }
+    return subject.kind() == ScheduleSubject.Kind.VM
+        ? inventory.recorded().containsKey(subject.name())
+        : context.caller().sees(subject.name().replaceFirst("/.*", ""));
+  }
+
+  private List<Finding> overdue() {
+    return found.fold().stream()
+        .filter(each -> each.urgent && OVERDUE.contains(each.code))
+        .toList();
+  }
+
+  void timer() throws IOException {
+    if (!inventory.promises().any()) {
+      return;
+    }
+    SystemdUnit timer = SystemdUnit.UPKEEP_TIMER;
+    List<Finding> overdue = overdue();
+    String effect =
+        overdue.isEmpty()
+            ? ""
+            : "; work is overdue for "
+                + Findings.some(overdue.stream().map(each -> each.subject).distinct().toList());
+    UpkeepRecord last = UpkeepRecord.read(context).orElse(null);
+    if (timer.existsFor(context.home()) && !timer.systemctl("is-active")) {
+      stopped(
+              timer.unit() + " is not running" + effect,
+              FixCommand.shell("systemctl enable --now " + timer.unit()).to("Start it"))
+          .replacing(overdue);
+    } else if (last != null
+        && !inventory.isRecent(last.time(), overdue.size() > 1 ? ScheduleChecks.DELAY : SILENCE)) {
+      String silence =
+          inventory.isFuture(last.time())
+              ? "the last upkeep is dated in the future"
+              : "upkeep has not run for more than "
+                  + (inventory.isRecent(last.time(), SILENCE) ? "30 minutes" : "two hours");
+      // A long interval may be intended.
+      stopped(
+              silence + effect,
+              FixCommand.upkeep().to("Run this now, and every 15 minutes from a timer or cron"))
+          .replacing(overdue)
+          .urgentIf(!overdue.isEmpty());
+    }
+  }
+
+  private Finding stopped(String message, Fix fix) {
+    return found.add(FindingCode.UPKEEP_STOPPED, SubjectKind.SERVICE, "upkeep", message, fix);
+  }
+}

@@ -1,0 +1,68 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.ops.health;
+
+import io.varve.engine.file.AtomicFile;
+import io.varve.engine.model.ScheduleSubject;
+import io.varve.ops.OperationContext;
+import io.varve.ops.hook.Failure;
+import io.varve.ops.json.ApiJson;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
+import java.nio.file.Path;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+import tools.jackson.core.JacksonException;
+
+/// A failure of the last upkeep. The home stores them, so that other commands report them too.
+///
+/// @param pool the pool to which that upkeep was limited, if any
+/// @param explained a check has reported its cause, and shows when that has gone
+public record UpkeepFailure(@Nullable String pool, Failure failure, boolean explained) {
+  private static final String FILE = "upkeep-failures.json";
+
+  /// Null if it is no VM, disk or pool.
+  @Nullable ScheduleSubject subject(Inventory inventory) {
+    String text = failure.subject().replaceFirst("@.*", "");
+    if (inventory.disks().containsKey(text)) {
+      return ScheduleSubject.disk(text);
+    }
+    if (inventory.pools().stream().anyMatch(each -> each.name().equals(text))) {
+      return ScheduleSubject.pool(text);
+    }
+    return ScheduleSubject.parse(text)
+        .or(() -> ScheduleSubject.parse(text.replaceFirst(" ", ":")))
+        .orElse(null);
+  }
+
+  UpkeepFailure judgedBy(Findings found) {
+    return new UpkeepFailure(
+        pool, failure, explained || found.explains(subject(found.inventory()), failure.message()));
+  }
+
+  static List<UpkeepFailure> read(OperationContext context) {
+    Path file = context.home().resolve(FILE);
+    try {
+      return List.of(ApiJson.read(Files.readString(file), UpkeepFailure[].class));
+    } catch (NoSuchFileException _) {
+      return List.of();
+    } catch (IOException | JacksonException e) {
+      throw new UncheckedIOException(new IOException(file + " is unreadable", e));
+    }
+  }
+
+  /// A failure is only a warning, because upkeep must run on a full file system.
+  static void write(OperationContext context, List<UpkeepFailure> all) {
+    Path file = context.home().resolve(FILE);
+    try {
+      if (all.isEmpty()) {
+        Files.deleteIfExists(file);
+      } else {
+        AtomicFile.of(file).write(ApiJson.compact(all) + "\n");
+      }
+    } catch (IOException e) {
+      context.warn("cannot write %s: %s".formatted(file, e.getMessage()));
+    }
+  }
+}
