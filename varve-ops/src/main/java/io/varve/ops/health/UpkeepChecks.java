@@ -34,6 +34,11 @@ record UpkeepChecks(OperationContext context, Inventory inventory, Findings foun
           FindingCode.SCRUB_OVERDUE,
           FindingCode.BOOT_TEST_OVERDUE);
 
+  /// A setuid `sendmail` does not work under the upkeep service.
+  private static final String SEND_MAIL =
+      "printf \"Subject: Varve\\n\\n%s\\n\" \"$VARVE_HOOK_TEXT\" | curl -sS --crlf -T -"
+          + " smtp://localhost --mail-rcpt root@localhost";
+
   void hooks() throws IOException {
     if (context.caller().isLimitedToPools()) {
       return;
@@ -76,8 +81,10 @@ record UpkeepChecks(OperationContext context, Inventory inventory, Findings foun
               FixCommand.of(HookOperations.SET, "hook set")
                   .operand("name", "mail")
                   .option("on", "failure")
-                  .option("command", "printenv VARVE_HOOK_TEXT | mail -s Varve root")
-                  .to("Scrape the metrics, or send mail"))
+                  .option("command", SEND_MAIL)
+                  .to(
+                      "Scrape the metrics, or use this host's mail server and try it with 'varve"
+                          + " hook test mail'"))
           .advice();
     }
   }
