@@ -77,7 +77,7 @@ export function ReplicationRow({ what, to, copies, disks, children }: RowProps) 
   const problems = [...new Set(copies.flatMap(({ problem }) => problem ?? []))];
   const behind = Math.max(...copies.map((each) => each.behind));
   const omitted = Math.max(...copies.map((each) => each.omitted.length));
-  const [last] = copies.map((each) => each.last ?? "").sort();
+  const [taken] = copies.map((each) => each.baseCreated ?? "").sort();
   return (
     <li>
       <div className="grow">
@@ -102,12 +102,12 @@ export function ReplicationRow({ what, to, copies, disks, children }: RowProps) 
           <Tag tone="good">has every snapshot</Tag>
         )}
         <div className="muted small">
-          {last ? (
+          {taken ? (
             <>
-              Updated <Time value={last} />
+              Snapshot taken <Time value={taken} />
             </>
           ) : (
-            "Never updated"
+            "No snapshot in common"
           )}{" "}
           ·{" "}
           {copies.every((each) => each.follows || each.followedElsewhere)

@@ -17,6 +17,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
+import java.util.stream.Stream;
 
 /// Checks that backups can be restored. Each blob is read at most once. For one thread.
 
@@ -27,8 +28,23 @@ public final class BackupCheck {
   /// @param backups the number that was checked
   /// @param readBytes of chunks, as they are stored
   /// @param problems one sentence each; empty if all is well
-  /// @param damagedPacks those in which a blob was found damaged
-  public record Result(int backups, long readBytes, List<String> problems, Set<Id> damagedPacks) {}
+  /// @param damagedPacks those in which a blob was found damaged, and damaged index and snapshot
+  ///   files
+  /// @param incomplete the backups that cannot be restored
+  public record Result(
+      int backups,
+      long readBytes,
+      List<String> problems,
+      Set<Id> damagedPacks,
+      List<Backup> incomplete) {
+    Result withEarlierProblems(List<String> earlier) {
+      return withProblems(Stream.concat(earlier.stream(), problems.stream()).toList());
+    }
+
+    Result withProblems(List<String> changed) {
+      return new Result(backups, readBytes, changed, damagedPacks, incomplete);
+    }
+  }
 
   private final ResticRepository repository;
   private final Repository.Environment environment;
@@ -59,17 +75,23 @@ public final class BackupCheck {
   }
 
   Result run(List<Backup> backups) {
+    List<Backup> incomplete = new ArrayList<>();
     for (Backup backup : backups) {
+      int before = problems.size();
       try {
         check(backup);
       } catch (DamagedException e) {
         problems.add("%s (%s): %s".formatted(backup.label(), backup.shortId(), e.reason()));
       }
+      if (problems.size() > before) {
+        incomplete.add(backup);
+      }
     }
     damaged
         .keySet()
         .forEach(id -> index.find(id, false).forEach(blob -> damagedPacks.add(blob.pack())));
-    return new Result(backups.size(), readBytes, problems, damagedPacks);
+    damagedPacks.addAll(repository.damagedFiles());
+    return new Result(backups.size(), readBytes, problems, damagedPacks, incomplete);
   }
 
   private void check(Backup backup) {

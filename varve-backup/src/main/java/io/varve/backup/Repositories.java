@@ -41,6 +41,7 @@ public final class Repositories {
 
   private final RecordFolder folder;
   private final Path caches;
+  private final Path inventories;
 
   /// @param id restic's id of the repository
   /// @param masterKey in plain text
@@ -58,6 +59,7 @@ public final class Repositories {
   public Repositories(Path home) {
     this.folder = new RecordFolder(home.resolve("repositories"), ".json");
     this.caches = home.resolve("repository-cache");
+    this.inventories = home.resolve("repository-inventory");
   }
 
   public List<String> names() throws IOException {
@@ -90,12 +92,16 @@ public final class Repositories {
     folder.write(Names.check("repository", entry.name), encode(entry).toPrettyString() + "\n");
   }
 
-  /// Deletes the record and its cache, and nothing in the repository.
+  /// Deletes the record, its cache and its inventory, and nothing in the repository.
   public void remove(Entry entry) throws IOException {
     folder.delete(entry.name);
-    Path cache = cache(entry);
-    if (Files.exists(cache)) {
-      try (Stream<Path> files = Files.walk(cache)) {
+    deleteTree(cache(entry));
+    deleteTree(inventories.resolve(key(entry)));
+  }
+
+  private static void deleteTree(Path root) throws IOException {
+    if (Files.exists(root)) {
+      try (Stream<Path> files = Files.walk(root)) {
         for (Path file : files.sorted(Comparator.reverseOrder()).toList()) {
           Files.deleteIfExists(file);
         }
@@ -104,17 +110,33 @@ public final class Repositories {
   }
 
   Path cache(Entry entry) {
-    return caches.resolve(
-        RecordFolder.hashed(entry.name + " " + entry.id + " " + entry.settings.location()));
+    return caches.resolve(key(entry));
+  }
+
+  public Inventory inventory(Entry entry) {
+    return new Inventory(inventories.resolve(key(entry)));
+  }
+
+  private static String key(Entry entry) {
+    return RecordFolder.hashed(entry.name + " " + entry.id + " " + entry.settings.location());
   }
 
   Path ledger(Entry entry) {
     return cache(entry).resolve("retention");
   }
 
-  /// The earliest end of an object's lock, as of the last extension; null if there was none.
+  /// The earliest end of an object's lock, as of the last extension; null if there was none. A
+  /// removed key is no longer extended, and counts until its loss is accepted.
   public @Nullable Instant lockedUntil(Entry entry) throws IOException {
-    return entry.settings.lock() == null ? null : ObjectRetention.recordedDate(ledger(entry));
+    Instant until =
+        entry.settings.lock() == null ? null : ObjectRetention.recordedDate(ledger(entry));
+    for (Inventory.Loss key : inventory(entry).lostKeys()) {
+      Instant end = key.lockedUntil();
+      if (until != null && end != null && end.isBefore(until)) {
+        until = end;
+      }
+    }
+    return until;
   }
 
   /// Why the last extension of the locks failed; null if it succeeded.
@@ -136,7 +158,7 @@ public final class Repositories {
     return data != null ? data : read(entry, CHECK);
   }
 
-  /// The packs in which a check has found damage. The caller may change the set.
+  /// The packs, index and snapshot files that were found damaged. The caller may change the set.
   Set<Id> damagedPacks(Entry entry) throws IOException {
     return Objects.requireNonNullElse(read(entry, DAMAGED_PACKS), "")
         .lines()
@@ -145,14 +167,25 @@ public final class Repositories {
         .collect(Collectors.toCollection(HashSet::new));
   }
 
-  void recordCheck(Entry entry, boolean readData, BackupCheck.Result result) throws IOException {
+  void recordDamagedFiles(Entry entry, Set<Id> found) throws IOException {
     RecordFolder cache = new RecordFolder(cache(entry), "");
     Set<Id> packs = damagedPacks(entry);
-    if (packs.addAll(result.damagedPacks())) {
+    if (packs.addAll(found)) {
       cache.write(DAMAGED_PACKS, packs.stream().map(id -> id + "\n").collect(Collectors.joining()));
     }
+  }
+
+  /// @param readData only a check that reads the data would find it
+  void recordDamage(Entry entry, boolean readData, String problem, Set<Id> files)
+      throws IOException {
+    recordDamagedFiles(entry, files);
+    new RecordFolder(cache(entry), "").write(readData ? DATA_CHECK : CHECK, problem);
+  }
+
+  void recordCheck(Entry entry, boolean readData, BackupCheck.Result result) throws IOException {
+    RecordFolder cache = new RecordFolder(cache(entry), "");
     if (!result.problems().isEmpty()) {
-      cache.write(readData ? DATA_CHECK : CHECK, result.problems().getFirst());
+      recordDamage(entry, readData, result.problems().getFirst(), result.damagedPacks());
       return;
     }
     cache.delete(CHECK);

@@ -14,6 +14,7 @@ import io.varve.backup.store.S3Settings;
 import io.varve.backup.store.S3Store;
 import io.varve.backup.store.Throttle;
 import io.varve.engine.BusyException;
+import io.varve.engine.DamagedException;
 import io.varve.engine.NotFoundException;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.ProgressListener;
@@ -28,6 +29,7 @@ import java.time.Instant;
 import java.time.InstantSource;
 import java.time.ZoneId;
 import java.util.ArrayList;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -35,7 +37,6 @@ import java.util.Set;
 import java.util.UUID;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
-import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /// An open repository. For one thread, except for its [#reader]. Methods throw a
@@ -68,7 +69,15 @@ public final class Repository implements AutoCloseable {
   private final ResticRepository files;
   private final BlobReader blobs;
   private final @Nullable ObjectRetention retention;
+  private final Inventory inventory;
+  private final LossDetector losses;
+  private final Set<Set<Id>> recordedDamage = new HashSet<>();
   private @Nullable WriteSession session;
+
+  /// Consecutive backups compare the repository with the inventory only once.
+  private boolean backupsCompared;
+
+  private boolean objectsCompared;
 
   /// The last listing for [#write]. It is current until a backup is written.
   private BackupList listing = new BackupList(List.of(), List.of());
@@ -105,7 +114,14 @@ public final class Repository implements AutoCloseable {
     RepositorySettings settings = entry.settings();
     boolean present = settings.asOf() == null;
     this.files = files(present ? home.cache(entry) : null);
-    this.blobs = new BlobReader(files, null, environment.warnings);
+    this.blobs =
+        new BlobReader(
+            files,
+            null,
+            environment.warnings,
+            (problem, packs) -> recordDamage(!packs.isEmpty(), problem, packs));
+    this.inventory = home.inventory(entry);
+    this.losses = new LossDetector(home, entry, files, environment);
     S3Store bucket = connection.bucket;
     Duration lock = settings.lock();
     this.retention =
@@ -192,7 +208,72 @@ public final class Repository implements AutoCloseable {
   }
 
   public BackupList list() {
-    return BackupList.read(files, blobs);
+    BackupList list = BackupList.read(files, blobs, listing.backups());
+    if (!list.damage().isEmpty()) {
+      recordDamage(false, list.damage().getFirst(), files.damagedFiles());
+    }
+    return list;
+  }
+
+  /// Records damage for the status and for the next backup. A restore continues if that fails.
+  private synchronized void recordDamage(boolean inData, String problem, Set<Id> damaged) {
+    try {
+      if (entry.settings().asOf() == null && recordedDamage.add(Set.copyOf(damaged))) {
+        home.recordDamage(entry, inData, problem, damaged);
+      }
+    } catch (IOException e) {
+      environment.warnings.accept("the damage of the repository was not recorded: " + e);
+    }
+  }
+
+  /// Records the key files, so that their removal is noticed.
+  public void recordKeys() throws IOException {
+    keyProblems().forEach(environment.warnings);
+  }
+
+  private List<String> keyProblems() throws IOException {
+    if (entry.settings().asOf() == null) {
+      return losses.compareKeys(false);
+    }
+    return files.list("keys").isEmpty()
+        ? List.of("all key files are gone, so no password opens the repository")
+        : List.of();
+  }
+
+  /// Lists the backups, records what is lost, and repairs the files that the home has copies of.
+  private void compareAndRepair() throws IOException {
+    List<String> keys = losses.compareKeys(true);
+    if (!keys.isEmpty()) {
+      throw new DamagedException(
+          ProblemCode.CORRUPT_IMAGE,
+          files.location() + ": " + keys.getFirst(),
+          "Restore its directory 'keys', or back up to a new repository.");
+    }
+    if (home.checkProblem(entry) != null) {
+      files.repairFromCache(home.damagedPacks(entry));
+    }
+    listing =
+        losses.compareBackups(() -> {
+          BackupList list = list();
+          return files.repairFromCache(files.damagedFiles()) ? list() : list;
+        });
+    if (losses.isListingDue()) {
+      compareObjects();
+    }
+    backupsCompared = true;
+  }
+
+  private void compareObjects() throws IOException {
+    if (!objectsCompared) {
+      losses.compareObjects(
+          listing.backups(),
+          () -> {
+            BackupCheck.Result result = checkBackups(_ -> true, false);
+            files.repairFromCache(result.damagedPacks());
+            return result;
+          });
+      objectsCompared = true;
+    }
   }
 
   /// Reads these backups, and takes over this repository: closing the reader closes it.
@@ -250,7 +331,11 @@ public final class Repository implements AutoCloseable {
       throws IOException {
     boolean fresh = !listingCurrent;
     if (fresh) {
-      listing = BackupList.read(files, blobs, listing.backups());
+      if (backupsCompared) {
+        listing = list();
+      } else {
+        compareAndRepair();
+      }
       listing.damage().forEach(environment.warnings);
       listingCurrent = true;
     }
@@ -265,7 +350,11 @@ public final class Repository implements AutoCloseable {
     boolean same = previous != null && previous.manifest().equals(manifest);
     Backup backup;
     List<Backup> expired = new ArrayList<>();
-    if (previous != null && same && !repair && home.checkProblem(entry) == null) {
+    if (previous != null
+        && same
+        && !repair
+        && home.checkProblem(entry) == null
+        && !inventory.isIncomplete(previous)) {
       return new Written(
           previous, new BackupTarget.Stored(false, Map.of(), List.of(), generation), expired);
     }
@@ -274,6 +363,7 @@ public final class Repository implements AutoCloseable {
       // Only a new listing decides about succession and retention.
       return write(source, rule, repair, zone);
     }
+    compareObjects();
     if (session == null) {
       session = new WriteSession(files, lock(), environment);
     }
@@ -286,17 +376,20 @@ public final class Repository implements AutoCloseable {
       Set<Id> damaged = home.damagedPacks(entry);
       damaged.addAll(overwrittenPacks());
       Id tree = writer.upload(manifest, lock, session.index(damaged, previous));
+      inventory.addObjects(files.drainUploads(), null);
       lock.confirm();
       if (previous != null && previous.tree().equals(tree.toString())) {
         backup = previous;
+        inventory.repaired(backup);
       } else {
         requireNotOvertaken(manifest, history);
         backup =
             BackupList.publish(
                 files, manifest, tree, environment.clock.instant(), environment.host);
+        inventory.add(backup, source.disks().stream().map(BackupTarget.Disk::address).toList());
         if (previous != null && snapshots(previous).equals(snapshots(backup))) {
           // Only a name or the retention has changed.
-          files.delete(ResticRepository.SNAPSHOTS, Id.parse(history.removeLast().id()));
+          losses.delete(history.removeLast());
         }
         history.add(backup);
       }
@@ -310,7 +403,9 @@ public final class Repository implements AutoCloseable {
                 environment.clock.instant(),
                 zone));
         expired.remove(backup);
-        expired.forEach(each -> files.delete(ResticRepository.SNAPSHOTS, Id.parse(each.id())));
+        for (Backup each : expired) {
+          losses.delete(each);
+        }
       }
     } catch (IOException | RuntimeException e) {
       endSession();
@@ -346,9 +441,9 @@ public final class Repository implements AutoCloseable {
   }
 
   /// Deletes a backup's snapshot file. Its data stays until `restic prune`.
-  public void delete(Backup backup) {
+  public void delete(Backup backup) throws IOException {
     try (SharedLock _ = lock()) {
-      files.delete(ResticRepository.SNAPSHOTS, Id.parse(backup.id()));
+      losses.delete(backup);
     }
   }
 
@@ -360,6 +455,10 @@ public final class Repository implements AutoCloseable {
       return null;
     }
     connection.requireClock(environment.clock);
+    if (!backupsCompared) {
+      recordKeys();
+      losses.compareBackups(this::list);
+    }
     Instant until = retention.extend(() -> checkBackups(_ -> true, false).problems());
     home.recordLockProblem(entry, null);
     return until;
@@ -372,13 +471,21 @@ public final class Repository implements AutoCloseable {
   /// @param readData also download and verify every chunk
   public BackupCheck.Result check(@Nullable Predicate<Backup> selected, boolean readData)
       throws IOException {
-    BackupCheck.Result result = checkBackups(selected == null ? _ -> true : selected, readData);
+    if (entry.settings().asOf() == null) {
+      losses.compareBackups(this::list);
+    }
+    BackupCheck.Result result =
+        checkBackups(selected == null ? _ -> true : selected, readData)
+            .withEarlierProblems(keyProblems());
     if (entry.settings().asOf() == null && (selected == null || !result.problems().isEmpty())) {
       home.recordCheck(entry, readData, result);
     }
     List<String> problems = new ArrayList<>(result.problems());
-    if (files.list("keys").isEmpty()) {
-      problems.add("all key files are gone, so no password opens the repository");
+    for (Inventory.Loss key :
+        entry.settings().asOf() == null ? inventory.lostKeys() : List.<Inventory.Loss>of()) {
+      problems.add(
+          "%s; if you removed it, run: varve replica accept-loss repo::%s"
+              .formatted(key.description(), entry.name()));
     }
     List<String> unlocked = retention == null ? List.of() : retention.unlocked();
     if (!unlocked.isEmpty()) {
@@ -386,24 +493,34 @@ public final class Repository implements AutoCloseable {
           "Object Lock does not protect %s, such as %s; run: varve repo lock %s"
               .formatted(Count.of(unlocked.size(), "object"), unlocked.getFirst(), entry.name()));
     }
-    return new BackupCheck.Result(
-        result.backups(), result.readBytes(), problems, result.damagedPacks());
+    return result.withProblems(problems);
+  }
+
+  /// Fails unless the keys, the index and a backup's metadata are intact in the repository itself.
+  /// A restore on this host does not prove that, because it has the master key and the cache.
+  public void requireReadableByNewHost(Backup backup) throws IOException {
+    BackupCheck.Result result =
+        checkUncached(backup::equals, false).withEarlierProblems(keyProblems());
+    if (!result.problems().isEmpty()) {
+      recordDamage(false, result.problems().getFirst(), result.damagedPacks());
+      throw files.damaged(result.problems().getFirst());
+    }
   }
 
   private BackupCheck.Result checkBackups(Predicate<Backup> selected, boolean readData) {
     try (SharedLock _ = entry.settings().asOf() == null ? lock() : null) {
-      ResticRepository uncached = files(null);
-      BackupList list =
-          BackupList.read(uncached, new BlobReader(uncached, null, environment.warnings));
-      BackupCheck.Result result =
-          new BackupCheck(uncached, environment, readData, overwrittenPacks())
-              .run(list.backups().stream().filter(selected).toList());
-      return new BackupCheck.Result(
-          result.backups(),
-          result.readBytes(),
-          Stream.concat(list.damage().stream(), result.problems().stream()).toList(),
-          result.damagedPacks());
+      return checkUncached(selected, readData);
     }
+  }
+
+  private BackupCheck.Result checkUncached(Predicate<Backup> selected, boolean readData) {
+    ResticRepository uncached = files(null);
+    BackupList list =
+        BackupList.read(uncached, new BlobReader(uncached, null, environment.warnings));
+    BackupCheck.Result result =
+        new BackupCheck(uncached, environment, readData, overwrittenPacks())
+            .run(list.backups().stream().filter(selected).toList());
+    return result.withEarlierProblems(list.damage());
   }
 
   private void endSession() {

@@ -62,6 +62,10 @@ public final class OpsBed implements AutoCloseable {
     return Contexts.of(host, ADMIN, observer);
   }
 
+  public OperationContext contextOf(Caller caller) {
+    return Contexts.of(host, caller, Observer.NONE);
+  }
+
   public Dispatcher dispatcher() {
     return dispatcher;
   }

@@ -31,5 +31,11 @@ public final class CopyOperations {
           .runs(Placement.QUORUM)
           .returns(ForgottenReplicas.class);
 
+  public static final Operation<AcceptLoss, AcceptedLoss> ACCEPT_LOSS =
+      Operation.post("acceptLoss", "/copies/accept-loss", AcceptLoss.class)
+          .requires(Permission.OPERATE, "Accepts that a destination has lost replicas or backups")
+          .runs(Placement.QUORUM)
+          .returns(AcceptedLoss.class);
+
   private CopyOperations() {}
 }

@@ -17,4 +17,19 @@ public record Replica(
     @Doc("True if every upkeep updates it.") boolean follows,
     @Doc("Snapshots outside the current branch that the replica lacks.") List<String> omitted,
     @Doc("True if another home updates it on every upkeep and this one does not.")
-        boolean followedElsewhere) {}
+        boolean followedElsewhere,
+    @Doc("When the last snapshot sent was taken, which gives the replica's age.")
+        @Nullable Instant baseCreated) {
+  public Replica(
+      String disk,
+      String to,
+      @Nullable String base,
+      @Nullable Instant last,
+      int behind,
+      @Nullable String problem,
+      boolean follows,
+      List<String> omitted,
+      boolean followedElsewhere) {
+    this(disk, to, base, last, behind, problem, follows, omitted, followedElsewhere, null);
+  }
+}

@@ -6,10 +6,13 @@ import java.util.ArrayList;
 import java.util.Collection;
 import java.util.Comparator;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
+import java.util.function.BiConsumer;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
@@ -22,12 +25,23 @@ public final class BlobReader {
 
   private final ResticRepository repository;
   private final Consumer<String> warnings;
+  private final BiConsumer<String, Set<Id>> damage;
   private @Nullable BlobIndex index;
   private Map<Id, Long> indexFiles = Map.of();
 
   /// @param index null to load it on first use
   public BlobReader(
       ResticRepository repository, @Nullable BlobIndex index, Consumer<String> warnings) {
+    this(repository, index, warnings, (_, _) -> {});
+  }
+
+  /// @param damage receives the reason why a blob cannot be read, and the packs with damaged copies
+  public BlobReader(
+      ResticRepository repository,
+      @Nullable BlobIndex index,
+      Consumer<String> warnings,
+      BiConsumer<String, Set<Id>> damage) {
+    this.damage = damage;
     this.repository = repository;
     this.index = index;
     this.warnings = warnings;
@@ -53,6 +67,7 @@ public final class BlobReader {
   /// @throws DamagedException if no pack has an intact copy
   public byte[] read(Id id, boolean tree) {
     BlobIndex current = index();
+    Set<Id> damaged = new HashSet<>();
     while (true) {
       String problem = "blob %s is in no index".formatted(id.abbreviated());
       for (Blob blob : current.find(id, tree)) {
@@ -65,9 +80,13 @@ public final class BlobReader {
           return plain;
         }
         problem = "pack %s is %s".formatted(blob.pack(), stored == null ? "missing" : "damaged");
+        if (stored != null) {
+          damaged.add(blob.pack());
+        }
       }
       BlobIndex reloaded = reload();
       if (reloaded == current) {
+        damage.accept(problem, damaged);
         throw repository.damaged(problem);
       }
       current = reloaded;

@@ -195,7 +195,7 @@ public final class BlobWriter implements AutoCloseable {
     byte[] sealedHeader = repository.key().seal(Arrays.copyOf(header.array(), header.position()));
     content.order(ByteOrder.LITTLE_ENDIAN).put(sealedHeader).putInt(sealedHeader.length).flip();
     Id id = Id.of(content);
-    repository.store().put(ResticRepository.packKey(id), content);
+    repository.writePack(id, content);
 
     List<Blob> entries = new ArrayList<>();
     long offset = 0;

@@ -20,6 +20,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.BiConsumer;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
@@ -48,6 +49,8 @@ public final class ResticRepository {
   private final Key key;
   private final String location;
   private final FileCache cache;
+  private final Map<Id, Long> uploads = new ConcurrentHashMap<>();
+  private final Set<Id> damagedFiles = ConcurrentHashMap.newKeySet();
 
   /// @param location for messages
   public ResticRepository(ObjectStore store, Key key, String location, FileCache cache) {
@@ -201,10 +204,49 @@ public final class ResticRepository {
             ByteBuffer.allocate(1 + compressed.length).put(COMPRESSED).put(compressed).array());
     Id id = Id.of(sealed);
     store.put(directory + "/" + id, sealed);
+    if (directory.equals(INDEX)) {
+      uploads.put(id, (long) sealed.length);
+    }
     if (!directory.equals(LOCKS)) {
       cache.put(directory, id, sealed);
     }
     return id;
+  }
+
+  void writePack(Id id, ByteBuffer content) {
+    long size = content.remaining();
+    store.put(packKey(id), content);
+    uploads.put(id, size);
+  }
+
+  /// The sizes of the packs and index files that were written since the last call.
+  public Map<Id, Long> drainUploads() {
+    Map<Id, Long> drained = Map.copyOf(uploads);
+    uploads.keySet().removeAll(drained.keySet());
+    return drained;
+  }
+
+  /// The files other than packs that were read and found damaged.
+  public Set<Id> damagedFiles() {
+    return Set.copyOf(damagedFiles);
+  }
+
+  /// Replaces those of these index and snapshot files that are damaged by their cached copies.
+  ///
+  /// @return true if it replaced any
+  public boolean repairFromCache(Set<Id> suspects) {
+    boolean repaired = false;
+    for (String directory : List.of(INDEX, SNAPSHOTS)) {
+      for (Id id : suspects) {
+        byte[] cached = cache.get(directory, id);
+        byte[] stored = cached == null ? null : store.get(directory + "/" + id);
+        if (cached != null && stored != null && !Id.of(stored).equals(id)) {
+          store.put(directory + "/" + id, cached);
+          repaired = true;
+        }
+      }
+    }
+    return repaired;
   }
 
   public void delete(String directory, Id id) {
@@ -224,6 +266,7 @@ public final class ResticRepository {
     }
     byte[] plain = Id.of(sealed).equals(id) ? key.open(sealed, 0, sealed.length) : null;
     if (plain == null || plain.length == 0) {
+      damagedFiles.add(id);
       throw damaged(name + " is damaged");
     }
     if (!hit && !directory.equals(LOCKS)) {

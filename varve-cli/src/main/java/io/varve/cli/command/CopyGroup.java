@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.cli.command;
 
+import io.varve.api.copy.AcceptLoss;
+import io.varve.api.copy.AcceptedLoss;
 import io.varve.api.copy.CopyOperations;
 import io.varve.api.copy.FailedTransfer;
 import io.varve.api.copy.ForgetReplicas;
@@ -22,6 +24,7 @@ import io.varve.ops.copy.TransferResults;
 import io.varve.ops.peer.Destination;
 import io.varve.ops.sharing.Router;
 import io.varve.server.cluster.CommandMembership;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
@@ -276,7 +279,7 @@ final class CopyGroup {
         "LAST SENT is the newest snapshot that both sides have; it is held until the next one",
         "is sent. BEHIND counts the snapshots that the replica lacks, and is 0 only if the",
         "replica is on the disk's current snapshot. AUTOMATIC is yes if 'varve upkeep' updates",
-        "the replica (replica send --follow).",
+        "the replica (replica send --follow). TAKEN is the time of the last sent snapshot.",
       },
       footerHeading = "%nExample:%n",
       footer = "  varve replica list")
@@ -289,16 +292,18 @@ final class CopyGroup {
               Column.left("DISK"),
               Column.left("REPLICA"),
               Column.left("LAST SENT"),
-              Column.left("SINCE"),
+              Column.left("TAKEN"),
               Column.right("BEHIND"),
               Column.left("AUTOMATIC"));
       List<String> problems = new ArrayList<>();
       for (Replica copy : list.copies()) {
+        // Scripts were promised the time of the last update in this column.
+        Instant time = session.script() ? copy.last() : copy.baseCreated();
         table.row(
             copy.disk(),
             copy.to(),
             copy.base() == null ? "-" : "@" + copy.base(),
-            copy.last() == null ? "-" : session.time(copy.last()),
+            time == null ? "-" : session.time(time),
             copy.behind(),
             copy.follows() ? "yes" : "no");
         if (copy.problem() != null) {
@@ -350,6 +355,33 @@ final class CopyGroup {
       ForgottenReplicas result = session.call(CopyOperations.FORGET, new ForgetReplicas(what, to));
       session.answer(
           result, "%s: no longer replicated to %s; the replicas stay".formatted(what, result.to()));
+    }
+  }
+
+  /// Accepts the losses of a destination.
+  @Command(
+      name = "accept-loss",
+      description = {
+        "Accepts that a destination has lost replicas, backups or keys.",
+        "'varve status' reports such a loss until it is accepted, even if the data was sent again.",
+        "This deletes no data, and does not contact the destination.",
+      },
+      footerHeading = "%nExample:%n",
+      footer = "  varve replica accept-loss usb")
+  static final class Accept extends Action {
+    @Parameters(index = "0", paramLabel = "DEST", description = DESTINATION)
+    String to = "";
+
+    @Override
+    void run(Session session) {
+      AcceptedLoss result = session.call(CopyOperations.ACCEPT_LOSS, new AcceptLoss(to));
+      session.answer(
+          result,
+          result.accepted().isEmpty()
+              ? List.of(result.to() + ": no loss is recorded")
+              : result.accepted().stream()
+                  .map(each -> result.to() + ": accepted that " + each)
+                  .toList());
     }
   }
 }

@@ -18,6 +18,7 @@ import picocli.CommandLine.Command;
       CopyGroup.ListAll.class,
       ReplicaVms.class,
       CopyVerify.class,
+      CopyGroup.Accept.class,
       CopyGroup.Forget.class,
     },
     footerHeading = "%nExamples:%n",

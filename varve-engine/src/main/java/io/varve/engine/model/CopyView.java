@@ -18,6 +18,7 @@ import org.jspecify.annotations.Nullable;
 /// @param omitted names of the snapshots outside the disk's current branch that the replica lacks
 /// @param followedElsewhere another home follows it and this one does not, as after a pool has
 ///   moved. `varve replica send DISK TO --follow` connects it here
+/// @param baseCreated when `base` was taken, which gives the replica's age. Null for none
 public record CopyView(
     String disk,
     String to,
@@ -27,7 +28,21 @@ public record CopyView(
     @Nullable String problem,
     boolean following,
     List<String> omitted,
-    boolean followedElsewhere) {
+    boolean followedElsewhere,
+    @Nullable Instant baseCreated) {
+  public CopyView(
+      String disk,
+      String to,
+      @Nullable String base,
+      @Nullable Instant last,
+      int behind,
+      @Nullable String problem,
+      boolean following,
+      List<String> omitted,
+      boolean followedElsewhere) {
+    this(disk, to, base, last, behind, problem, following, omitted, followedElsewhere, null);
+  }
+
   public CopyView(
       String disk,
       String to,

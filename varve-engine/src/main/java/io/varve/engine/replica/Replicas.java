@@ -90,4 +90,15 @@ public interface Replicas {
 
   /// False if a replication that was listed earlier has ended, or its source has been renamed.
   boolean isFollowed(Copies.Followed followed);
+
+  /// A replica that a transfer has found missing, or without the snapshot that it had last.
+  ///
+  /// @param disk the address of its source
+  record Loss(String disk, String to, String description) {}
+
+  /// The losses that have not been accepted. It contacts no destination.
+  List<Loss> losses();
+
+  /// Deletes the record of a loss.
+  void accept(Loss loss);
 }

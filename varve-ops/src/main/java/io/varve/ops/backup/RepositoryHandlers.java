@@ -81,6 +81,10 @@ final class RepositoryHandlers {
     home.put(added.entry());
     if (RepositoryLocks.isLocked(added.entry())) {
       RepositoryLocks.extend(context, added.entry());
+    } else {
+      try (Repository repository = RepositoryAccess.open(context, added.entry())) {
+        repository.recordKeys();
+      }
     }
     return new AddedRepository(describe(added.entry(), context), added.created());
   }

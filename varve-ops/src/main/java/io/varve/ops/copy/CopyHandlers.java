@@ -47,6 +47,7 @@ public final class CopyHandlers {
     handlers.add(CopyOperations.SEND, CopyHandlers::send);
     handlers.add(CopyOperations.VERIFY, (q, context) -> new ReplicaVerification(q, context).run());
     handlers.add(CopyOperations.FORGET, CopyHandlers::forget);
+    handlers.add(CopyOperations.ACCEPT_LOSS, DestinationLosses::accept);
   }
 
   private static ReplicaList list(ListReplicas request, OperationContext context) {
@@ -71,7 +72,8 @@ public final class CopyHandlers {
                     copy.problem(),
                     copy.following(),
                     copy.omitted(),
-                    copy.followedElsewhere()))
+                    copy.followedElsewhere(),
+                    copy.baseCreated()))
             .toList();
     Page<Replica> page = Page.of(replicas, request.limit(), request.offset());
     return new ReplicaList(page.items(), unreadable, page.total());

@@ -35,6 +35,18 @@ public record SelectedBackup(String repository, String id, @Nullable Instant asO
     }
   }
 
+  /// Like [#select], for a boot test: it fails if only this host's key or cache could read the
+  /// backup.
+  public static SelectedBackup selectForTest(
+      OperationContext context, String repository, String name, @Nullable String selector)
+      throws IOException {
+    try (Repository opened = RepositoryAccess.open(context, repository, null)) {
+      Backup backup = opened.list().select(name, selector);
+      opened.requireReadableByNewHost(backup);
+      return new SelectedBackup(repository, backup.id(), null);
+    }
+  }
+
   /// Null if the source is not a backup.
   public static @Nullable SelectedBackup parse(String source) {
     Matcher parts = TEXT.matcher(source);

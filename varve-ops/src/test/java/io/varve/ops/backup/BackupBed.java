@@ -13,6 +13,8 @@ import io.varve.api.backup.CreatedBackup;
 import io.varve.api.backup.CreatedBackups;
 import io.varve.api.backup.ListBackups;
 import io.varve.api.backup.StoredBackup;
+import io.varve.api.copy.AcceptLoss;
+import io.varve.api.copy.CopyOperations;
 import io.varve.api.disk.DiskOperations;
 import io.varve.api.disk.ExportDisk;
 import io.varve.api.protection.ProtectionOperations;
@@ -28,6 +30,7 @@ import io.varve.engine.DiskAddress;
 import io.varve.engine.model.DiskSpec;
 import io.varve.engine.model.SnapshotKindChoice;
 import io.varve.ops.OpsBed;
+import io.varve.ops.copy.DestinationLosses;
 import io.varve.testkit.Restic;
 import io.varve.testkit.S3Server;
 import io.varve.testkit.ToolRun;
@@ -122,6 +125,14 @@ final class BackupBed implements AutoCloseable {
 
   UpkeepReport upkeep() {
     return ops.call(ScheduleOperations.UPKEEP, new RunUpkeep(null, false));
+  }
+
+  List<DestinationLosses.Loss> losses() {
+    return DestinationLosses.list(ops.contextOf(OpsBed.ADMIN));
+  }
+
+  void acceptLoss() {
+    ops.call(CopyOperations.ACCEPT_LOSS, new AcceptLoss(PLACE));
   }
 
   Status status() {

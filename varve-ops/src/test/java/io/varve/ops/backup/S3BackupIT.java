@@ -8,6 +8,7 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import io.varve.api.backup.BackupOperations;
 import io.varve.api.backup.CreatedBackup;
+import io.varve.api.backup.DeleteBackup;
 import io.varve.api.backup.NameRepository;
 import io.varve.api.backup.StoredBackup;
 import io.varve.api.hook.HookEvent;
@@ -181,6 +182,30 @@ class S3BackupIT {
     assertThatThrownBy(() -> bed.backUp("shop")).hasMessageContaining("was overwritten");
     bed.restore("shop", null, "copy", false, null);
     assertThat(bed.content("copy")).isEqualTo(bed.content("shop"));
+  }
+
+  @Test
+  void aReplacedKeyLimitsTheLockDateAndADeleteElsewhereIsNoLoss() throws IOException {
+    String location = server.bucket("rekeyed", true);
+    bed.add(server, location, "3d", null);
+    bed.backUp("shop");
+    Instant until = lock();
+    try (BackupBed other = new BackupBed(folder.resolve("b"))) {
+      other.add(server, location, "none", null);
+      other.ops.call(BackupOperations.DELETE, new DeleteBackup(BackupBed.REPO, "shop", "monday"));
+    }
+    Path password = Files.writeString(folder.resolve("password"), "another");
+    server.restic(location).run("key", "passwd", "--new-password-file", password.toString()).ok();
+
+    bed.add(location, null, null, null, "9d", null);
+    assertThat(bed.losses())
+        .singleElement()
+        .asString()
+        .contains("the key")
+        .doesNotContain("monday");
+    assertThat(lock()).isEqualTo(until);
+    bed.acceptLoss();
+    assertThat(lock()).isAfter(until);
   }
 
   @Test

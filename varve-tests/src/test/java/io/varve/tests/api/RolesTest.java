@@ -61,7 +61,7 @@ class RolesTest extends ApiTest {
           releaseSnapshot remarkSnapshot removeSchedule renameDisk renameSnapshot resetIo resizeDisk
           resumeJob resumeVm revertDisk revertVm runJob runJobs sendDisks setJob setSchedule
           showDiskPath snapshotVm streamChanges undeleteDisk undeleteSnapshot writeDisk zeroRange
-          verifyCopies
+          verifyCopies acceptLoss
           """);
   private static final Set<String> VIEWER_BUT_NO_GET =
       words(

@@ -18,6 +18,7 @@ import io.varve.engine.internal.row.RowType;
 import io.varve.engine.internal.state.SavedVmState;
 import io.varve.engine.internal.state.StateFolder;
 import io.varve.engine.internal.state.StateRecord;
+import io.varve.engine.replica.ReplicaState;
 import io.varve.image.qcow2.format.VarveIdentity;
 import io.varve.image.storage.Directories;
 import io.varve.image.storage.FileAccess;
@@ -37,6 +38,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.UUID;
 import java.util.function.Predicate;
+import java.util.stream.Stream;
 import java.util.zip.CRC32C;
 import java.util.zip.CheckedOutputStream;
 import org.jspecify.annotations.Nullable;
@@ -152,6 +154,22 @@ public record StateFileChecksums(Context context, PoolDirectory poolDir) {
         checksums.forEach((file, checksum) ->
             ROWS.in(tx, poolDir.row().id())
                 .put(new Row(state + "/" + file, checksum, context.now(), false))));
+  }
+
+  /// The definition and the firmware files that a received state had and no longer has.
+  public List<String> missing(SavedVmState state) {
+    Stream<String> definition =
+        context
+            .read(tx ->
+                ROWS.in(tx, poolDir.row().id())
+                    .get(state.record().id() + "/" + ReplicaState.DEFINITION))
+            .map(_ -> ReplicaState.DEFINITION)
+            .stream();
+    return Stream.concat(
+            definition,
+            state.record().files().stream().map(file -> ReplicaState.FILE + file.name()))
+        .filter(name -> Files.notExists(state.folder().resolve(name)))
+        .toList();
   }
 
   /// Marks a file as damaged unless it is recorded with this checksum.

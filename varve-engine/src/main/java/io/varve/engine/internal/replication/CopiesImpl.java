@@ -276,7 +276,8 @@ public final class CopiesImpl implements Copies, Replicas {
         lapsed ? ReplicationLapse.PROBLEM : suspended ? null : problem,
         following,
         replication.omitted(found, history, ReplicationState.received(row, history)),
-        notHere && !lapsed);
+        notHere && !lapsed,
+        base == null ? null : base.created());
   }
 
   /// A replica without the VM's UEFI variables or TPM state is outdated, whatever its age.
@@ -321,6 +322,20 @@ public final class CopiesImpl implements Copies, Replicas {
       ResolvedDisk found = dependencies.resolver().disk(disk);
       replication.forget(found, to);
       dependencies.replicaHolds().update(DiskAddress.parseDisk(found.address()));
+      return true;
+    });
+  }
+
+  @Override
+  public List<Loss> losses() {
+    return Problems.guard(() -> EngineCall.withCachedRows(replication::losses));
+  }
+
+  @Override
+  public void accept(Loss loss) {
+    Problems.guard(() -> {
+      replication.acceptLoss(
+          dependencies.resolver().disk(DiskAddress.parseDisk(loss.disk())), loss.to());
       return true;
     });
   }

@@ -6,6 +6,7 @@ import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
 import io.varve.engine.catalog.SnapshotRow;
 import io.varve.engine.internal.integrity.AcceptedChange;
+import io.varve.engine.internal.lifecycle.ReplicationRow;
 import io.varve.engine.internal.lifecycle.SourceId;
 import io.varve.engine.internal.metadata.ClusterRow;
 import io.varve.engine.internal.replication.source.ReplicationState;
@@ -53,6 +54,7 @@ final class DiskTransfer {
 
   private Set<UUID> own = Set.of();
   private boolean moved;
+  private boolean lost;
   private boolean described;
   private String name;
   private SourceHistory history = new SourceHistory(List.of(), null);
@@ -107,11 +109,14 @@ final class DiskTransfer {
   void open(SourceGeneration agreed) throws IOException {
     generation = agreed;
     String former = Objects.requireNonNullElse(located, name);
+    // Read before the listing, because a concurrent transfer may advance both.
+    ReplicationRow recorded = replication.find(disk, to).orElse(null);
+    ReplicaLookup lookup =
+        new ReplicaLookup(dependencies.context(), sender, disk, to, agreed, warnings);
     ReplicaLookup.Target target =
         agreed.isSuperseded()
             ? new ReplicaLookup.Target(former, sender.have(former, null))
-            : new ReplicaLookup(dependencies.context(), sender, disk, to, agreed, warnings)
-                .find(name, located);
+            : lookup.find(name, located);
     name = target.name();
     listing = target.listing();
     entries.putAll(listing.snapshots());
@@ -126,6 +131,37 @@ final class DiskTransfer {
           });
     }
     received.addAll(entries.keySet());
+    // While a replica follows another source, its retention need not keep this one's base.
+    String loss =
+        recorded == null || agreed.isSuperseded() || lookup.hasClaimed() ? null : loss(recorded);
+    if (loss != null) {
+      lost = true;
+      replication.recordLoss(disk, to, loss);
+      warnings.add(loss);
+    }
+  }
+
+  /// Describes what the receiver has lost since the last transfer; null for nothing. Its retention
+  /// may delete any snapshot except the one that the replica was last moved to.
+  private @Nullable String loss(ReplicationRow recorded) {
+    if (recorded.base() == null || entries.containsKey(recorded.base())) {
+      return null;
+    }
+    if (!listing.exists()) {
+      // An older receiver keeps the replica of a renamed disk under its former name.
+      return sender.supports(WireProtocol.TREES) || name.equals(recorded.name())
+          ? "the replica of %s was missing".formatted(disk.address())
+          : null;
+    }
+    SourceHistory now = SourceHistory.of(services, address());
+    SnapshotView base = now.find(recorded.base());
+    if (base == null || recorded.position().pending()) {
+      return null;
+    }
+    // The same replica may have been updated under another spelling of the destination.
+    return now.upTo(now.find(listing.newest())).contains(base)
+        ? null
+        : "the replica of %s had lost @%s".formatted(disk.address(), base.name());
   }
 
   String name() {
@@ -189,7 +225,9 @@ final class DiskTransfer {
     history = SourceHistory.of(services, address());
     own = history.all().stream().map(SnapshotView::id).collect(Collectors.toSet());
     if (sender.supports(WireProtocol.TREES) && listing.exists()) {
-      received.addAll(replication.everSent(disk, to, history));
+      if (!lost) {
+        received.addAll(replication.everSent(disk, to, history));
+      }
       relabel();
     }
     if (newest == null) {

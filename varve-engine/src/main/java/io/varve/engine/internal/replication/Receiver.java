@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.replication;
 
+import io.varve.engine.DamagedException;
 import io.varve.engine.DiskAddress;
 import io.varve.engine.Names;
 import io.varve.engine.ProblemCode;
@@ -9,6 +10,7 @@ import io.varve.engine.VarveException;
 import io.varve.engine.catalog.CatalogTx;
 import io.varve.engine.catalog.SnapshotRow;
 import io.varve.engine.internal.integrity.KnownDamage;
+import io.varve.engine.internal.integrity.StateFileChecksums;
 import io.varve.engine.internal.lifecycle.FormerNamesRow;
 import io.varve.engine.internal.lifecycle.RemarkRow;
 import io.varve.engine.internal.lifecycle.ReplicaRow;
@@ -19,10 +21,13 @@ import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.pool.Problems;
 import io.varve.engine.internal.state.SavedVmState;
 import io.varve.engine.internal.state.StateFolder;
+import io.varve.engine.internal.tree.Layers;
 import io.varve.engine.replica.ReplicaState;
 import io.varve.engine.replica.SnapshotChanges;
 import java.io.EOFException;
 import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
@@ -319,11 +324,49 @@ final class Receiver {
     succession.confirm(replica, source, line);
     assign(replica, vm, line.optionalId(5));
     boolean moved = pool.moveHead(replica, target, source);
+    requireLayers(replica, target);
+    if (vm != null) {
+      requireStateFiles(replica, target);
+    }
     wire.line(
         "head",
         moved ? "moved" : "stays",
         replica.addressOf(target),
         new KnownDamage(context).affects(poolDir, target));
+  }
+
+  /// A listing opens the files of snapshots, but not those of deleted ones that still back them.
+  private void requireLayers(Replica replica, SnapshotRow target) {
+    for (Path file : chain(target)) {
+      // A merge may have removed the layer meanwhile.
+      if (Files.notExists(file) && chain(target).contains(file)) {
+        throw new DamagedException(
+            ProblemCode.LAYER_MISSING,
+            "%s needs the missing file %s".formatted(replica.addressOf(target), file),
+            "Restore that file, or rename the replica on the receiver and send again.");
+      }
+    }
+  }
+
+  private List<Path> chain(SnapshotRow top) {
+    return context
+        .read(tx -> tx.layer(top.layer()).map(layer -> Layers.chain(tx, layer)).orElse(List.of()))
+        .stream()
+        .map(poolDir::file)
+        .toList();
+  }
+
+  private void requireStateFiles(Replica replica, SnapshotRow target) throws IOException {
+    for (SavedVmState state : stateIndex.of(List.of(target.id())).values()) {
+      List<String> missing = new StateFileChecksums(context, poolDir).missing(state);
+      if (!missing.isEmpty()) {
+        throw new DamagedException(
+            ProblemCode.FILE_NOT_FOUND,
+            "the VM state of %s has lost these files: %s"
+                .formatted(replica.addressOf(target), String.join(", ", missing)),
+            "Take a new snapshot of the VM, and send again.");
+      }
+    }
   }
 
   /// `rename NAME SOURCE NEW`

@@ -33,6 +33,7 @@ final class ReplicaLookup {
   private final String to;
   private final SourceGeneration generation;
   private final List<String> warnings;
+  private boolean claimed;
 
   /// The replica to update. It may not exist yet.
   record Target(String name, Sender.Listing listing) {}
@@ -92,6 +93,11 @@ final class ReplicaLookup {
     return new Target(name, sender.have(name, source));
   }
 
+  /// True if [#find] took the replica over from another source.
+  boolean hasClaimed() {
+    return claimed;
+  }
+
   /// A disk that was restored under another name never continues the replica of its original.
   private boolean isCopy() {
     return !generation.takeOver() && GenerationRow.isCopy(context, disk.disk());
@@ -146,6 +152,7 @@ final class ReplicaLookup {
       }
       try {
         sender.claim(name, source, generation, lineage);
+        claimed = true;
       } catch (RefusedException e) {
         refusal.addSuppressed(e);
         throw refusal;

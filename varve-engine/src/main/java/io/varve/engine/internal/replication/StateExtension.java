@@ -17,19 +17,27 @@ import java.util.Objects;
 import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 
-/// Decides what an offer may add to a stored VM state: the disks that the state lists as missing,
-/// and the memory that it was taken with. Everything else stays as it was first stored.
+/// Decides what an offer may add to a stored VM state: the disks that the state lists as missing or
+/// that were deleted here, and the memory that it was taken with. Everything else stays as it was
+/// first stored.
 final class StateExtension {
   private StateExtension() {}
 
   /// The state that replaces `stored`; null if the offer adds nothing.
   ///
   /// @param members the local snapshot of each of the offer's disks
+  /// @param deleted the stored members whose snapshots no longer exist
   /// @throws RefusedException if the offer contradicts the stored state
   static @Nullable ReplicaState of(
-      SavedVmState stored, ReplicaState offer, List<SnapshotRow> members) throws IOException {
+      SavedVmState stored,
+      ReplicaState offer,
+      List<SnapshotRow> members,
+      List<StateRecord.Member> deleted)
+      throws IOException {
     StateRecord record = stored.record();
-    List<UUID> known = record.disks().stream().map(StateRecord.Member::snapshot).toList();
+    List<StateRecord.Member> present =
+        record.disks().stream().filter(each -> !deleted.contains(each)).toList();
+    List<UUID> known = present.stream().map(StateRecord.Member::snapshot).toList();
     List<UUID> common = members.stream().map(SnapshotRow::id).filter(known::contains).toList();
     Long memory = stored.memory() == null ? offer.files().get(ReplicaState.MEMORY) : null;
     if (common.size() < known.size() || (members.size() == known.size() && memory == null)) {
@@ -41,11 +49,11 @@ final class StateExtension {
     }
 
     List<String> missing = new ArrayList<>(stored.missingDisks());
+    deleted.forEach(each -> missing.add(each.device()));
     for (int i = 0; i < members.size(); i++) {
       String device = offer.disks().get(i).device();
       int at = known.indexOf(members.get(i).id());
-      boolean fits =
-          at < 0 ? missing.remove(device) : record.disks().get(at).device().equals(device);
+      boolean fits = at < 0 ? missing.remove(device) : present.get(at).device().equals(device);
       if (!fits) {
         throw conflict(record, "has other devices");
       }

@@ -103,7 +103,10 @@ final class StateIntake {
           "Send the VM to another pool.");
     }
     SavedVmState previous = earlier.isEmpty() ? null : earlier.getFirst();
-    ReplicaState state = previous == null ? offer : StateExtension.of(previous, offer, members);
+    ReplicaState state =
+        previous == null
+            ? offer
+            : StateExtension.of(previous, offer, members, deletedMembers(previous));
     if (state == null) {
       return;
     }
@@ -137,6 +140,19 @@ final class StateIntake {
     if (previous != null) {
       folder.discard(previous.record().id());
     }
+  }
+
+  private List<StateRecord.Member> deletedMembers(SavedVmState state) {
+    if (!state.isReceived()) {
+      return List.of();
+    }
+    return context.read(tx ->
+        state.record().disks().stream()
+            .filter(member -> member.pool().equals(poolDir.row().id()))
+            .filter(member ->
+                tx.snapshots(member.disk()).stream()
+                    .noneMatch(row -> row.id().equals(member.snapshot())))
+            .toList());
   }
 
   private StateRecord record(ReplicaState offer, List<SnapshotRow> members, Set<String> contents) {

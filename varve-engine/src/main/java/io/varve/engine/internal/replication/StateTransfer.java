@@ -91,6 +91,10 @@ final class StateTransfer {
           .filter(Objects::nonNull)
           .forEach(there::add);
     }
+    if (there.stream().anyMatch(each -> each.stateDisks() == 0)) {
+      // The state of the other disks may refer to a snapshot that was lost and has been sent again.
+      there.clear();
+    }
     // Decided without the state's files: retention may be deleting one that was sent earlier.
     int count = (int) state.record().disks().stream().filter(each -> member(each) != null).count();
     if (sent.getOrDefault(state.record().id(), 0) >= count

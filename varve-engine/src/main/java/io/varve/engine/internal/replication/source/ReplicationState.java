@@ -4,10 +4,13 @@ package io.varve.engine.internal.replication.source;
 import io.varve.engine.Names;
 import io.varve.engine.catalog.CatalogTx;
 import io.varve.engine.catalog.LayerRow;
+import io.varve.engine.catalog.PoolRow;
 import io.varve.engine.catalog.SnapshotRow;
 import io.varve.engine.internal.lifecycle.RemarkRow;
+import io.varve.engine.internal.lifecycle.ReplicaLossRow;
 import io.varve.engine.internal.lifecycle.ReplicationRow;
 import io.varve.engine.internal.pool.Context;
+import io.varve.engine.internal.pool.HiddenPools;
 import io.varve.engine.internal.pool.LayerFiles;
 import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.row.RowTable;
@@ -15,6 +18,7 @@ import io.varve.engine.internal.tree.Layers;
 import io.varve.engine.internal.tree.ResolvedDisk;
 import io.varve.engine.model.SnapshotKind;
 import io.varve.engine.model.SnapshotView;
+import io.varve.engine.replica.Replicas;
 import io.varve.image.qcow2.format.VarveIdentity;
 import java.io.IOException;
 import java.time.Instant;
@@ -37,7 +41,7 @@ public record ReplicationState(Context context) {
     return context.read(tx -> ReplicationRow.ofPool(tx, poolDir.row().id()));
   }
 
-  private Optional<ReplicationRow> find(ResolvedDisk disk, String to) {
+  public Optional<ReplicationRow> find(ResolvedDisk disk, String to) {
     return context.read(tx -> table(tx, disk).get(ReplicationRow.key(disk.disk().id(), to)));
   }
 
@@ -138,6 +142,33 @@ public record ReplicationState(Context context) {
         table(tx, disk).put(change.apply(stored.orElse(ReplicationRow.empty(id, to))));
       }
     });
+  }
+
+  public void recordLoss(ResolvedDisk disk, String to, String description) {
+    ReplicaLossRow row = new ReplicaLossRow(disk.disk().id(), to, description);
+    context.write(tx -> ReplicaLossRow.ROWS.in(tx, disk.disk().pool()).put(row));
+  }
+
+  public void acceptLoss(ResolvedDisk disk, String to) {
+    String key = ReplicationRow.key(disk.disk().id(), to);
+    context.write(tx -> ReplicaLossRow.ROWS.in(tx, disk.disk().pool()).delete(key));
+  }
+
+  /// Without those of deleted disks and of hidden destinations.
+  public List<Replicas.Loss> losses() {
+    List<Replicas.Loss> losses = new ArrayList<>();
+    for (PoolRow pool : context.read(CatalogTx::pools)) {
+      for (ReplicaLossRow row : context.read(tx -> ReplicaLossRow.ROWS.in(tx, pool.id()).list())) {
+        context
+            .read(tx -> tx.disk(row.disk()))
+            .filter(disk ->
+                disk.pool().equals(pool.id()) && !HiddenPools.hides(context, row.destination()))
+            .map(disk -> new ResolvedDisk(new PoolDirectory(pool), disk).address())
+            .ifPresent(
+                disk -> losses.add(new Replicas.Loss(disk, row.destination(), row.description())));
+      }
+    }
+    return losses;
   }
 
   public void forget(ResolvedDisk disk, String to) {

@@ -1,0 +1,158 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.backup;
+
+import io.varve.backup.restic.Id;
+import io.varve.backup.restic.Json;
+import io.varve.backup.restic.ResticRepository;
+import java.io.IOException;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.TreeSet;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.Supplier;
+
+/// Compares a repository with the home's [Inventory]. It reads the inventory before it lists the
+/// repository, so that a concurrent backup or delete is not mistaken for a loss.
+record LossDetector(
+    Repositories home,
+    Repositories.Entry entry,
+    ResticRepository files,
+    Repository.Environment environment) {
+  /// Has a tombstone for each backup that was deleted by another home than the one that wrote it.
+  private static final String TOMBSTONES = "varve-deleted";
+
+  /// Providers bill each page of a listing, so an idle upkeep lists a bucket's packs only this
+  /// often.
+  private static final Duration LISTING_INTERVAL = Duration.ofDays(1);
+
+  /// By location. The transfers of one upkeep would otherwise all run the same check.
+  private static final Map<String, Object> MONITORS = new ConcurrentHashMap<>();
+
+  private Inventory inventory() {
+    return home.inventory(entry);
+  }
+
+  private void warn(String text) {
+    environment.warnings().accept("repository %s: %s".formatted(entry.name(), text));
+  }
+
+  /// Deletes a backup so that no home reports it as lost.
+  void delete(Backup backup) throws IOException {
+    if (!inventory().forget(backup.tree())) {
+      files.write(TOMBSTONES, Json.bytes(Json.object().put("tree", backup.tree())));
+    }
+    files.delete(ResticRepository.SNAPSHOTS, Id.parse(backup.id()));
+  }
+
+  /// Lists the backups, and records those that are missing.
+  BackupList compareBackups(Supplier<BackupList> listing) throws IOException {
+    Set<String> missing = new HashSet<>(inventory().backups());
+    BackupList list = listing.get();
+    list.backups().forEach(backup -> missing.remove(backup.tree()));
+    if (missing.isEmpty()) {
+      return list;
+    }
+    Map<Id, String> tombstones = new HashMap<>();
+    files.readAll(
+        TOMBSTONES,
+        files.list(TOMBSTONES),
+        (id, json) -> tombstones.put(id, Json.text(Json.MAPPER.readTree(json), "tree")),
+        this::warn);
+    for (Map.Entry<Id, String> each : tombstones.entrySet()) {
+      if (missing.contains(each.getValue())) {
+        inventory().forget(each.getValue());
+        files.delete(TOMBSTONES, each.getKey());
+      }
+    }
+    for (String tree : missing) {
+      inventory().recordMissing(tree, this::warn);
+    }
+    return list;
+  }
+
+  /// Verifies the key files, and records those that were removed. A removed key is never uploaded
+  /// again while another one is intact, because the user may have revoked its password.
+  ///
+  /// @param repair upload the home's copies of damaged keys
+  /// @return the damage that remains
+  List<String> compareKeys(boolean repair) throws IOException {
+    Map<String, byte[]> known = inventory().keys();
+    Map<String, byte[]> intact = new HashMap<>();
+    Set<String> damaged = new TreeSet<>();
+    for (Id id : files.list("keys").keySet()) {
+      byte[] file = files.store().get("keys/" + id);
+      if (file != null && Id.of(file).equals(id)) {
+        intact.put(id.toString(), file);
+      } else if (file != null) {
+        damaged.add(id.toString());
+      }
+    }
+    for (Map.Entry<String, byte[]> each : intact.entrySet()) {
+      if (known.remove(each.getKey()) == null) {
+        inventory().addKey(each.getKey(), each.getValue());
+      }
+    }
+    List<String> problems = new ArrayList<>();
+    for (Map.Entry<String, byte[]> each : known.entrySet()) {
+      String name = each.getKey();
+      if (!intact.isEmpty() && !damaged.contains(name)) {
+        inventory().recordMissingKey(name, home.lockedUntil(entry), this::warn);
+      } else if (repair) {
+        files.store().put("keys/" + name, each.getValue());
+        warn("the key %.8s was missing or damaged, and was uploaded again".formatted(name));
+      } else {
+        problems.add(
+            "the key %.8s is missing or damaged, so its password does not work".formatted(name));
+      }
+    }
+    if (intact.isEmpty() && known.isEmpty()) {
+      problems.add("all key files are gone or damaged, so no password opens the repository");
+    }
+    return problems;
+  }
+
+  /// True if the packs should be compared although there is nothing to upload.
+  boolean isListingDue() throws IOException {
+    Instant listed = entry.settings().s3() == null ? null : inventory().objects().listed();
+    Instant now = environment.clock().instant();
+    return listed == null || listed.isAfter(now) || !listed.plus(LISTING_INTERVAL).isAfter(now);
+  }
+
+  /// Lists the packs and the index files. If one is gone, as after any prune, or if they were never
+  /// listed, a check determines which backups have lost data.
+  ///
+  /// @param backups those that were listed before
+  void compareObjects(List<Backup> backups, Supplier<BackupCheck.Result> check) throws IOException {
+    synchronized (MONITORS.computeIfAbsent(files.location(), _ -> new Object())) {
+      Inventory.KnownObjects known = inventory().objects();
+      Map<Id, Long> present = new HashMap<>(files.list(ResticRepository.INDEX));
+      present.putAll(files.list("data"));
+      if (!backups.isEmpty()
+          && (known.listed() == null
+              || !present.entrySet().containsAll(known.sizes().entrySet()))) {
+        BackupCheck.Result result = check.get();
+        home.recordDamagedFiles(entry, result.damagedPacks());
+        for (Backup backup : backups) {
+          if (!result.incomplete().contains(backup)) {
+            inventory().repaired(backup);
+          }
+        }
+        for (Backup backup : result.incomplete()) {
+          inventory().recordIncomplete(backup, this::warn);
+        }
+      }
+      if (entry.settings().s3() != null
+          || known.listed() == null
+          || known.records().size() > 1
+          || !present.equals(known.sizes())) {
+        inventory().replaceObjects(known, present, environment.clock().instant());
+      }
+    }
+  }
+}
