@@ -3,6 +3,7 @@ package io.varve.backup;
 
 import java.time.Instant;
 import java.util.Comparator;
+import java.util.List;
 
 /// A restic snapshot that Varve wrote.
 ///
@@ -20,6 +21,16 @@ public record Backup(String id, Instant time, String tree, Manifest manifest) {
   /// even if it was written later, as after a revert.
   Instant date() {
     return manifest.scheduled() ? manifest.taken() : time;
+  }
+
+  /// Like [#date()]. A backup of a restored or reverted state also belongs to the period of its
+  /// snapshot, so that it displaces no backup of a newer state.
+  Instant date(List<Backup> history) {
+    boolean outdated =
+        history.stream()
+            .anyMatch(other ->
+                ORDER.compare(other, this) < 0 && other.manifest.taken().isAfter(manifest.taken()));
+    return outdated ? manifest.taken() : date();
   }
 
   /// The eight digits that restic prints.

@@ -29,6 +29,7 @@ import java.time.Instant;
 import java.time.InstantSource;
 import java.time.ZoneId;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
@@ -395,11 +396,13 @@ public final class Repository implements AutoCloseable {
       }
       extendLocks();
       if (keep != null) {
+        Map<Backup, Instant> dates = new HashMap<>();
+        history.forEach(each -> dates.put(each, each.date(history)));
         expired.addAll(
             keep.past(
                 history.reversed(),
                 each -> each.manifest().scheduled(),
-                Backup::date,
+                each -> Objects.requireNonNull(dates.get(each)),
                 environment.clock.instant(),
                 zone));
         expired.remove(backup);
