@@ -63,7 +63,9 @@ public final class DeleteDisk extends StepListOperation<DeleteDisk.Deleted> {
       requireUnused(poolDir, layer);
       UnknownReaders.requireNoneOn(context, poolDir, layer);
     }
-    requireThere(poolDir, fate.kept);
+    if (!Files.notExists(active(poolDir, disk))) {
+      requireThere(poolDir, fate.kept);
+    }
     UnknownReaders.of(context, poolDir).requireNone(fate.doomed);
     long waiting =
         Stream.of(fate.doomed, fate.kept)

@@ -49,6 +49,7 @@ import io.varve.engine.model.DiskSpec;
 import io.varve.engine.model.DiskView;
 import io.varve.engine.model.ExportSpec;
 import io.varve.engine.model.ImportSpec;
+import io.varve.engine.model.NodeRole;
 import io.varve.image.ImageException;
 import io.varve.image.LayerFormat;
 import io.varve.image.qcow2.Qcow2CreateOptions;
@@ -336,7 +337,7 @@ public record DisksImpl(
         found -> {
           usedDisks.requireNoGuest(found, null);
           requireDeletable(found, withSnapshots);
-          long time = grace == null ? found.poolDir().row().undeleteMillis() : grace.toMillis();
+          long time = undeletePeriod(found, grace);
           if (time > 0) {
             return deleted.delete(found, time);
           }
@@ -440,10 +441,34 @@ public record DisksImpl(
 
   /// Refuses an undelete period in a pool that does not support it.
   public void requireGrace(ResolvedDisk found, @Nullable Duration grace) {
-    long time = grace == null ? found.poolDir().row().undeleteMillis() : grace.toMillis();
-    if (time > 0) {
+    if (undeletePeriod(found, grace) > 0) {
       DeletedDisks.requireReturn(found);
     }
+  }
+
+  /// In milliseconds. A disk without any file has nothing to undelete.
+  private long undeletePeriod(ResolvedDisk found, @Nullable Duration grace) {
+    long time = grace == null ? found.poolDir().row().undeleteMillis() : grace.toMillis();
+    if (time == 0 || !found.poolDir().virtual()) {
+      return time;
+    }
+    List<LayerRow> own =
+        context.read(tx -> Family.read(tx, found.disk().family())).layersOf(found.disk().id());
+    List<LayerRow> missing =
+        own.stream().filter(layer -> Files.notExists(found.poolDir().file(layer))).toList();
+    if (missing.size() == own.size()) {
+      return 0;
+    }
+    for (LayerRow layer : missing) {
+      if (layer.role() == NodeRole.ACTIVE || layer.role() == NodeRole.SNAPSHOT) {
+        throw new DamagedException(
+            ProblemCode.LAYER_MISSING,
+            "file %s is missing, so disk '%s' could not be undeleted"
+                .formatted(found.poolDir().file(layer), found.address()),
+            "Restore the file, or delete permanently with --grace none.");
+      }
+    }
+    return time;
   }
 
   private List<String> snapshots(ResolvedDisk found) throws IOException {

@@ -20,11 +20,13 @@ import io.varve.engine.internal.machine.VmDisks;
 import io.varve.engine.internal.machine.VmProtection;
 import io.varve.engine.internal.machine.VmSession;
 import io.varve.engine.internal.pool.Context;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.snapshot.SnapshotDeletes;
 import io.varve.engine.internal.snapshot.SnapshotTrash;
 import io.varve.engine.internal.snapshot.compute.DeleteInside;
 import io.varve.engine.internal.state.VmStates;
 import io.varve.engine.internal.tree.Layers;
+import io.varve.engine.internal.tree.OwnFiles;
 import io.varve.engine.internal.tree.ResolvedDisk;
 import io.varve.engine.internal.tree.Resolver;
 import io.varve.engine.model.DeleteOutcome;
@@ -45,6 +47,7 @@ import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
 /// Deletes VMs and VM snapshots, by applying `disk delete` or `snapshot delete` to each disk.
@@ -256,7 +259,7 @@ public record VmDeletes(
         throw Machine.savedRefusal(entry.name(), saved, "the contents of its disks");
       }
       for (VmDisk disk : servedFiles.withLocal(session.vm())) {
-        ResolvedDisk found = disk.writable() ? disks.disk(disk) : null;
+        ResolvedDisk found = disk.writable() ? diskOf(disk) : null;
         if (found != null) {
           own.add(found);
           continue;
@@ -275,6 +278,18 @@ public record VmDeletes(
     }
   }
 
+  /// Also finds a disk whose active layer is missing.
+  private @Nullable ResolvedDisk diskOf(VmDisk device) throws IOException {
+    if (!Files.notExists(device.file())) {
+      return disks.disk(device);
+    }
+    ResolvedDisk owner = new OwnFiles(context).diskOfLayer(device.file());
+    return owner != null
+            && PoolDirectory.layerOf(device.file()).equals(Optional.of(owner.disk().activeLayer()))
+        ? owner
+        : null;
+  }
+
   /// A clone that an earlier version defined may have a disk of its original.
   private void requireNotShared(String vm, ResolvedDisk disk) throws IOException {
     VmCatalog catalog = connector.catalog();
@@ -291,7 +306,7 @@ public record VmDeletes(
   private boolean has(RegisteredVm vm, ResolvedDisk disk) throws IOException {
     try (VmSession session = connector.hypervisor(vm.name())) {
       for (VmDisk each : servedFiles.withLocal(session.vm())) {
-        ResolvedDisk found = disks.disk(each);
+        ResolvedDisk found = diskOf(each);
         if (found != null && found.disk().id().equals(disk.disk().id())) {
           return true;
         }

@@ -8,12 +8,16 @@ import io.varve.engine.internal.journal.Journal;
 import io.varve.engine.internal.journal.StepListOperation;
 import io.varve.engine.internal.journal.Steps;
 import io.varve.engine.internal.pool.Context;
+import io.varve.engine.internal.pool.LayerFiles;
 import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.pool.StateMismatch;
 import io.varve.engine.internal.tree.AutomaticNames;
 import io.varve.engine.internal.tree.Layers;
+import io.varve.image.CorruptImageException;
+import io.varve.image.WrongFormatException;
 import io.varve.image.qcow2.format.VarveIdentity;
 import java.io.IOException;
+import java.nio.file.NoSuchFileException;
 import java.util.UUID;
 import java.util.function.UnaryOperator;
 import org.jspecify.annotations.Nullable;
@@ -50,7 +54,21 @@ public final class LabelSnapshot extends StepListOperation<LabelSnapshot.Label> 
     StateMismatch.requireSnapshot(poolDir, context.read(tx -> Layers.require(tx, row.layer())));
     long now = context.now();
     Label label = new Label(row.layer(), row.id(), row.name(), holder != null, holder, reason, now);
-    run(poolDir, family, label);
+    // A lost layer must not keep its replication from ending, or its disk from being deleted.
+    if (context.read(tx -> tx.hold(row.id())).isPresent() && isLost(poolDir, row)) {
+      context.write(tx -> commit(tx, label));
+    } else {
+      run(poolDir, family, label);
+    }
+  }
+
+  private static boolean isLost(PoolDirectory poolDir, SnapshotRow row) throws IOException {
+    try {
+      LayerFiles.openToInspect(poolDir.file(PoolDirectory.fileName(row.layer()))).close();
+      return false;
+    } catch (NoSuchFileException | CorruptImageException | WrongFormatException _) {
+      return true;
+    }
   }
 
   @Override
