@@ -15,7 +15,7 @@ public record RestoreVm(
         String source,
     @Doc("The replica's snapshot; by default the one that the VM was last on.")
         @Nullable String snapshot,
-    @Doc("The pool to restore to.") String pool,
+    @Doc("The pool to restore to; required without `replace`.") @Nullable String pool,
     @Doc("Another name for the VM and its disks.") @Nullable String as,
     @Doc("The URI of libvirt; `qemu:///system` by default.") @Nullable String libvirt,
     @Doc("Start the VM at once; it reads from the replica until the copy is complete.")
@@ -35,7 +35,46 @@ public record RestoreVm(
     @Doc("Update the disks that the VM had on this host; their state is kept as a snapshot.")
         boolean failback,
     @Doc("For a backup in a bucket: read the bucket as it was at this time.")
-        @Nullable Instant asOf) {
+        @Nullable Instant asOf,
+    @Doc(
+            "Restore over the registered VM, which must be off and have the source's id. It keeps"
+                + " its identity, definition and protection. What is readable stays as a snapshot.")
+        boolean replace) {
+  public RestoreVm(
+      String source,
+      @Nullable String snapshot,
+      String pool,
+      @Nullable String as,
+      @Nullable String libvirt,
+      boolean live,
+      boolean start,
+      boolean disksOnly,
+      boolean trustDefinition,
+      boolean interactive,
+      boolean dryRun,
+      @Nullable List<String> exclude,
+      boolean allowDamage,
+      boolean failback,
+      @Nullable Instant asOf) {
+    this(
+        source,
+        snapshot,
+        pool,
+        as,
+        libvirt,
+        live,
+        start,
+        disksOnly,
+        trustDefinition,
+        interactive,
+        dryRun,
+        exclude,
+        allowDamage,
+        failback,
+        asOf,
+        false);
+  }
+
   public RestoreVm(
       String source,
       @Nullable String snapshot,

@@ -42,6 +42,10 @@ import picocli.CommandLine.Parameters;
       "",
       "A backup is repo::NAME/VM. Only that backup is restored, without other snapshots.",
       "",
+      "--replace restores over a registered VM that is off, such as one that has lost its files. It"
+          + " keeps its identity, definition and protection, and what is readable stays as a"
+          + " snapshot.",
+      "",
       "A replica is not trusted: host paths, host devices, the emulator, QEMU arguments and"
           + " security labels are left out of the definition, and listed.",
       "",
@@ -54,6 +58,7 @@ import picocli.CommandLine.Parameters;
       "  varve vm restore backup@nas:vault/shop --pool main --live",
       "  varve vm restore usb/shop@monday --pool main --as shop-monday",
       "  varve vm restore nas:vault/shop --pool main --pool-dir /srv/varve",
+      "  varve vm restore repo::offsite/shop --replace --start",
       "  varve vm restore --resume shop",
     })
 final class VmRestore extends Action {
@@ -66,7 +71,7 @@ final class VmRestore extends Action {
   @Option(
       names = "--pool",
       paramLabel = "POOL",
-      description = "the pool to restore to; optional with --resume and --abort")
+      description = "the pool to restore to; optional with --replace, --resume and --abort")
   @Nullable String pool;
 
   @Option(
@@ -95,6 +100,9 @@ final class VmRestore extends Action {
       description =
           "update the disks that the VM had on this host, and keep their state as a snapshot")
   boolean failback;
+
+  @Option(names = "--replace", description = "restore over the registered VM, in its own pools")
+  boolean replace;
 
   @Option(
       names = "--trust-definition",
@@ -134,18 +142,24 @@ final class VmRestore extends Action {
   @Override
   void run(Session session) throws IOException {
     if (Stream.of(source, resume, abort).filter(Objects::nonNull).count() + (list ? 1 : 0) != 1
-        || (pool == null ? source != null : list)
-        || (source == null && (dryRun || allowDamage || asOf.text != null || !exclude.isEmpty()))) {
+        || (pool == null ? source != null && !replace : list)
+        || (source == null
+            && (dryRun || replace || allowDamage || asOf.text != null || !exclude.isEmpty()))) {
       throw new UsageException(
-          "vm restore needs a source and --pool, or only one of --list, --resume and --abort",
+          "vm restore needs a source and --pool or --replace, or only one of --list, --resume and"
+              + " --abort",
           "write: varve vm restore USER@HOST:POOL/VM --pool POOL");
     }
     long began = System.nanoTime();
     session.onEvent(event -> announce(session, event, began));
-    if (source != null && pool != null) {
+    if (source != null && replace) {
+      replace(session, source);
+    } else if (source != null && pool != null) {
       createPool(session, pool);
       report(
-          session, session.call(RestoreOperations.RESTORE, request(session, source, pool)), began);
+          session,
+          session.call(RestoreOperations.RESTORE, request(session, source, dryRun)),
+          began);
     } else if (resume != null) {
       report(
           session, session.call(RestoreOperations.RESUME, new RestoreRequest(resume, pool)), began);
@@ -160,7 +174,7 @@ final class VmRestore extends Action {
           session.call(RestoreOperations.ABORT, new RestoreRequest(abort, pool)),
           "vm %s: kept, without the snapshots that were not copied yet".formatted(abort));
     } else if (session.confirmed(
-        "Deletes the domain and the disks of the unfinished restore of %s, with everything its guest has written."
+        "Deletes the domain and the disks of the unfinished restore of %s, with everything its guest has written. After --replace, the VM and its disks stay."
             .formatted(abort))) {
       session.answer(
           session.call(RestoreOperations.ABORT, new RestoreRequest(abort, pool)),
@@ -168,13 +182,30 @@ final class VmRestore extends Action {
     }
   }
 
-  private RestoreVm request(Session session, String from, String into) {
+  private void replace(Session session, String from) throws IOException {
+    if (directory != null) {
+      throw new UsageException("--replace restores into the VM's own pools", "omit --pool-dir");
+    }
+    if (!dryRun && session.asks()) {
+      RestoredVm plan = session.call(RestoreOperations.RESTORE, request(session, from, true));
+      if (!session.confirmed(
+          "Replaces VM %s with @%s of %s. What is readable now stays as a snapshot."
+              .formatted(plan.name(), plan.snapshot(), session.time(plan.taken())))) {
+        return;
+      }
+    }
+    long began = System.nanoTime();
+    session.onEvent(event -> announce(session, event, began));
+    report(session, session.call(RestoreOperations.RESTORE, request(session, from, dryRun)), began);
+  }
+
+  private RestoreVm request(Session session, String from, boolean preview) {
     // An earlier @ belongs to the user's name.
     int at = from.indexOf('@', Math.max(from.lastIndexOf('/'), from.lastIndexOf(':')) + 1);
     return new RestoreVm(
         at < 0 ? from : from.substring(0, at),
         at < 0 ? null : from.substring(at + 1),
-        into,
+        pool,
         name,
         libvirt,
         live,
@@ -182,11 +213,12 @@ final class VmRestore extends Action {
         disksOnly,
         trust,
         !session.isRemote() && session.terminal().tty().in(),
-        dryRun,
+        preview,
         exclude,
         allowDamage,
         failback,
-        asOf.time(session));
+        asOf.time(session),
+        replace);
   }
 
   private void createPool(Session session, String into) {

@@ -409,7 +409,14 @@ public final class Engine
   @Override
   public Restores restores() {
     return new RestoresImpl(
-        parts.context(), parts.resolver(), parts.connector(), parts.replication(), services, data);
+        parts.context(),
+        parts.resolver(),
+        parts.connector(),
+        parts.replication(),
+        services,
+        data,
+        integrity(),
+        parts.diskSnapshots());
   }
 
   @Override

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.recovery;
 
+import io.varve.engine.DiskAddress;
 import io.varve.engine.Varve;
 import io.varve.engine.model.VmCloneChange;
 import io.varve.engine.replica.ReplicaReader;
@@ -46,6 +47,7 @@ public interface Restores {
   /// @param vmId chooses among the VMs of that name; null if there is only one
   /// @param exclude the devices of disks to restore the VM without
   /// @param allowDamage restore a damaged snapshot, with zeros in place of its damaged blocks
+  /// @param replace restore into the disks of the registered VM; see [#placeOf]
   record Spec(
       String source,
       String vm,
@@ -57,7 +59,36 @@ public interface Restores {
       Mode mode,
       @Nullable UUID vmId,
       List<String> exclude,
-      boolean allowDamage) {
+      boolean allowDamage,
+      boolean replace) {
+    /// A restore into new disks.
+    public Spec(
+        String source,
+        String vm,
+        @Nullable String snapshot,
+        String pool,
+        String name,
+        @Nullable String libvirt,
+        boolean trusted,
+        Mode mode,
+        @Nullable UUID vmId,
+        List<String> exclude,
+        boolean allowDamage) {
+      this(
+          source,
+          vm,
+          snapshot,
+          pool,
+          name,
+          libvirt,
+          trusted,
+          mode,
+          vmId,
+          exclude,
+          allowDamage,
+          false);
+    }
+
     /// A restore of all disks, without damage.
     public Spec(
         String source,
@@ -78,7 +109,17 @@ public interface Restores {
   /// @param replica its name at the source
   /// @param snapshot its id at the source
   /// @param name of the restored disk
-  record Disk(String device, String replica, UUID snapshot, long size, String name) {}
+  /// @param pool of the restored disk; null for that of the restore
+  record Disk(
+      String device, String replica, UUID snapshot, long size, String name, @Nullable String pool) {
+    public Disk(String device, String replica, UUID snapshot, long size, String name) {
+      this(device, replica, snapshot, size, name, null);
+    }
+
+    public DiskAddress address(Spec spec) {
+      return DiskAddress.disk(pool == null ? spec.pool() : pool, name);
+    }
+  }
 
   /// @param snapshots the names of all snapshots that are restored with it
   /// @param address of the VM; null if only disks are restored
@@ -125,6 +166,14 @@ public interface Restores {
       @Nullable Spec spec,
       boolean historyOnly) {}
 
+  /// The [Spec#pool] and [Spec#libvirt] of a restore that replaces a VM.
+  record Place(String pool, @Nullable String libvirt) {}
+
+  /// The pool of a registered VM's first disk, and its libvirt daemon.
+  default Place placeOf(String vm) {
+    throw new UnsupportedOperationException();
+  }
+
   /// Checks everything that [#restore] checks first, and changes nothing.
   Plan preview(Spec spec, Transport transport);
 
@@ -146,7 +195,8 @@ public interface Restores {
   List<Pending> interrupted();
 
   /// Deletes everything that an interrupted restore has created, including what its guest wrote. If
-  /// only history is missing, it deletes nothing and abandons that history.
+  /// only history is missing, it deletes nothing and abandons that history. The disks of a VM that
+  /// was being replaced stay.
   ///
   /// @throws io.varve.engine.RefusedException if the VM is running
   void abort(Pending restore);

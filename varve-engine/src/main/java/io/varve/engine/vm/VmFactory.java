@@ -64,6 +64,11 @@ public interface VmFactory {
   /// fails pauses the guest, which does not see the error.
   void definePausing(NewVm vm) throws VmException;
 
+  /// Adds the error policy of [#definePausing] to these disks of the stored definition.
+  default void pauseOnDiskErrors(List<String> devices) throws VmException {
+    throw new VmException("Varve cannot change the error policy of this kind of VM", "");
+  }
+
   /// Undoes what [#definePausing] has added to the stored definition.
   void resetErrorPolicy(NewVm vm) throws VmException;
 

@@ -60,24 +60,27 @@ public final class RestoreHandlers {
       throw source.isRepository()
           ? ApiException.usage(
               "`failback` and VM#ID need a replica, not a backup",
-              "restore into new disks, and select a backup as VM@ID")
+              "use `replace` or restore into new disks, and select a backup as VM@ID")
           : ApiException.usage("`asOf` needs a backup repository", "write: repo::NAME/VM");
     }
+    Restores.Place place = place(request, vm, context);
+    String pool = place.pool();
     Restores.Spec spec =
         new Restores.Spec(
             source.isRepository()
-                ? backup(request, source.pool(), vm, context).toString()
+                ? backup(request, source.pool(), vm, pool, context).toString()
                 : new Destination(source.host(), source.port(), source.pool(), null).toString(),
             vm,
             source.isRepository() ? null : request.snapshot(),
-            request.pool(),
+            pool,
             Objects.requireNonNullElse(request.as(), vm),
-            request.libvirt(),
+            place.libvirt(),
             request.trustDefinition(),
             mode(request),
             parts.size() == 1 ? null : vmId(parts.getLast()),
             devices(request.exclude()),
-            request.allowDamage());
+            request.allowDamage(),
+            request.replace());
     Restores restores = Restores.of(context.varve());
     Links links = new Links(context, spec, request.interactive());
     if (request.failback()) {
@@ -93,16 +96,45 @@ public final class RestoreHandlers {
         request.dryRun() ? restores.preview(spec, links) : restores.restore(spec, links, true));
   }
 
+  private static Restores.Place place(RestoreVm request, String vm, OperationContext context) {
+    String given = request.pool();
+    if (!request.replace()) {
+      if (given == null) {
+        throw ApiException.usage(
+            "`pool` is missing", "name the pool to restore to, or use `replace`");
+      }
+      return new Restores.Place(given, request.libvirt());
+    }
+    if (request.failback() || request.disksOnly() || request.as() != null) {
+      throw ApiException.usage(
+          "`replace` excludes `failback`, `disksOnly` and `as`",
+          "omit them, or restore into new disks");
+    }
+    Restores.Place own = Restores.of(context.varve()).placeOf(vm);
+    if (given != null && !given.equals(own.pool())) {
+      throw ApiException.usage(
+          "`replace` restores VM '%s' in its own pool '%s'".formatted(vm, own.pool()),
+          "omit `pool`");
+    }
+    if (request.libvirt() != null
+        && !request.libvirt().equals(Objects.requireNonNullElse(own.libvirt(), "qemu:///system"))) {
+      throw ApiException.usage(
+          "`replace` restores VM '%s' in its own hypervisor".formatted(vm), "omit `libvirt`");
+    }
+    context.concerns(own.pool());
+    return own;
+  }
+
   /// A repeated command continues with its backup, even if there is a newer one by now.
   private static SelectedBackup backup(
-      RestoreVm request, String repository, String vm, OperationContext context)
+      RestoreVm request, String repository, String vm, String pool, OperationContext context)
       throws IOException {
     for (Restores.Pending pending : Restores.of(context.varve()).interrupted()) {
       Restores.Spec spec = Objects.requireNonNull(pending.spec());
       SelectedBackup begun = SelectedBackup.parse(spec.source());
       if (begun != null
           && request.snapshot() == null
-          && List.of(repository, vm, request.pool(), Objects.requireNonNullElse(request.as(), vm))
+          && List.of(repository, vm, pool, Objects.requireNonNullElse(request.as(), vm))
               .equals(List.of(begun.repository(), spec.vm(), spec.pool(), spec.name()))) {
         return request.asOf() == null
             ? begun
@@ -234,7 +266,7 @@ public final class RestoreHandlers {
             .map(disk ->
                 new RestoredDisk(
                     disk.device().isEmpty() ? null : disk.device(),
-                    spec.pool() + "/" + disk.name(),
+                    disk.address(spec).toString(),
                     disk.replica(),
                     disk.size(),
                     plan.damaged().getOrDefault(disk.snapshot(), List.of()).stream()

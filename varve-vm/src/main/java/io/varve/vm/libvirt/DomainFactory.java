@@ -104,7 +104,24 @@ final class DomainFactory implements VmFactory {
 
   @Override
   public void definePausing(NewVm vm) throws VmException {
-    define(vm, disk -> ERROR_POLICIES.forEach(name -> disk.driver().setAttribute(name, "stop")));
+    define(vm, DomainFactory::pauseOnErrors);
+  }
+
+  private static void pauseOnErrors(DefinedDisk disk) {
+    ERROR_POLICIES.forEach(name -> disk.driver().setAttribute(name, "stop"));
+  }
+
+  @Override
+  public void pauseOnDiskErrors(List<String> devices) throws VmException {
+    onDomain(
+        "define",
+        domain -> {
+          StoredDefinition stored = new StoredDefinition(domain);
+          Definition definition = stored.read();
+          devices.forEach(
+              device -> definition.disk(device).ifPresent(DomainFactory::pauseOnErrors));
+          stored.write(definition);
+        });
   }
 
   private List<VmCloneChange> define(NewVm vm, Consumer<DefinedDisk> edit) throws VmException {

@@ -41,9 +41,9 @@ import java.util.List;
 import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 
-/// Stores received data as a storage snapshot: either a new child of an existing snapshot, or the
-/// first layer of a new disk, with an empty overlay. The layer is written and flushed under a
-/// temporary name, and published last.
+/// Stores received data as a storage snapshot: either a new layer of an existing disk, or the first
+/// layer of a new disk, with an empty overlay. The layer is written and flushed under a temporary
+/// name, and published last.
 ///
 /// A transfer may take hours, so it holds only a private lock until the commit and blocks no other
 /// operation. The image locks of the open base keep that unchanged. Recovery commits a published
@@ -72,7 +72,7 @@ public final class ReceiveSnapshot extends StepListOperation<ReceiveSnapshot.Rec
   /// The snapshot to create.
   ///
   /// @param disk its disk, which is not in the metadata yet if it is new
-  /// @param base the backing layer, or null for a new disk
+  /// @param base the backing layer, or null for none
   /// @param name the snapshot's name
   /// @param origin the sender's snapshot ID
   /// @param options the size and cluster layout
@@ -87,9 +87,22 @@ public final class ReceiveSnapshot extends StepListOperation<ReceiveSnapshot.Rec
       UUID origin,
       Qcow2CreateOptions options,
       PendingRemark remark,
-      @Nullable Instant taken) {
-    boolean newDisk() {
-      return base == null;
+      @Nullable Instant taken,
+      boolean newDisk) {
+    /// Creates the disk if there is no base.
+    public Plan(
+        PoolDirectory poolDir,
+        DiskRow disk,
+        @Nullable LayerRow base,
+        UUID layer,
+        UUID snapshot,
+        String name,
+        UUID origin,
+        Qcow2CreateOptions options,
+        PendingRemark remark,
+        @Nullable Instant taken) {
+      this(
+          poolDir, disk, base, layer, snapshot, name, origin, options, remark, taken, base == null);
     }
 
     /// The id that the operation locks until its last step.

@@ -3,6 +3,7 @@ package io.varve.engine.internal.lifecycle;
 
 import io.varve.engine.BusyException;
 import io.varve.engine.ProblemCode;
+import io.varve.engine.RefusedException;
 import io.varve.engine.catalog.DiskRow;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.row.RowType;
@@ -19,13 +20,25 @@ import org.jspecify.annotations.Nullable;
 /// @param pausedGuest the restore has paused the guest to switch its disks
 /// @param domain libvirt's name for the VM
 /// @param historyOnly the VM is complete and may be in use; only other snapshots are missing
+/// @param target unless it is new disks, `disks` are POOL/DISK, which an abort by an earlier
+///   release does not delete
 public record RestoreRow(
     String vm,
     UUID snapshot,
     List<String> disks,
     boolean pausedGuest,
     String domain,
-    boolean historyOnly) {
+    boolean historyOnly,
+    Target target) {
+  /// What is restored into. The names are stored.
+  public enum Target {
+    NEW_DISKS,
+    /// A registered VM, which may still have its former state.
+    EXISTING_VM,
+    /// A registered VM that has the restored state, and may have written to it.
+    REPLACED_VM
+  }
+
   public static final RowType<RestoreRow> ROWS =
       RowType.of(
           "restore",
@@ -36,7 +49,8 @@ public record RestoreRow(
                   .flag(row.pausedGuest)
                   .texts(row.disks)
                   .text(row.domain)
-                  .flag(row.historyOnly),
+                  .flag(row.historyOnly)
+                  .text(row.target.name()),
           in -> {
             String vm = StoredValues.printable(in.text());
             UUID snapshot = in.id();
@@ -47,15 +61,36 @@ public record RestoreRow(
                 in.texts(),
                 paused,
                 StoredValues.printable(Objects.requireNonNullElse(in.textOrNull(), vm)),
-                Boolean.parseBoolean(in.textOrNull()));
+                Boolean.parseBoolean(in.textOrNull()),
+                Target.valueOf(
+                    Objects.requireNonNullElse(in.textOrNull(), Target.NEW_DISKS.name())));
           });
 
   public RestoreRow withPausedGuest(boolean paused) {
-    return new RestoreRow(vm, snapshot, disks, paused, domain, historyOnly);
+    return new RestoreRow(vm, snapshot, disks, paused, domain, historyOnly, target);
   }
 
   public RestoreRow withHistoryOnly() {
-    return new RestoreRow(vm, snapshot, disks, pausedGuest, domain, true);
+    return new RestoreRow(vm, snapshot, disks, pausedGuest, domain, true, target);
+  }
+
+  public RestoreRow withTarget(Target changed) {
+    return new RestoreRow(vm, snapshot, disks, pausedGuest, domain, historyOnly, changed);
+  }
+
+  public boolean replaces() {
+    return target != Target.NEW_DISKS;
+  }
+
+  /// @throws RefusedException if a request would continue this restore as the other kind
+  public void requireReplaces(boolean requested) {
+    if (requested != replaces()) {
+      throw new RefusedException(
+          ProblemCode.CONFLICT,
+          "the unfinished restore of '%s' began %s --replace"
+              .formatted(vm, replaces() ? "with" : "without"),
+          "Continue it: varve vm restore --resume " + vm);
+    }
   }
 
   /// Why a disk is incomplete; null if it is not being restored.
@@ -94,7 +129,11 @@ public record RestoreRow(
 
   private static Optional<RestoreRow> of(Context context, UUID pool, String disk) {
     return context.read(tx -> ROWS.in(tx, pool).list()).stream()
-        .filter(row -> row.disks.contains(disk))
+        .filter(row ->
+            row.disks.contains(
+                row.replaces()
+                    ? context.read(tx -> tx.pool(pool)).orElseThrow().name() + "/" + disk
+                    : disk))
         .findFirst();
   }
 }

@@ -339,7 +339,10 @@ public final class VmDisks {
     if (outside.isEmpty()
         || (catalog.unavailable(machine.name()) == null
             && outside.stream()
-                .allMatch(each -> Files.exists(each.file()) && !isLayer(each.file())))) {
+                .allMatch(each ->
+                    Files.exists(each.file())
+                        && !isLayer(each.file())
+                        && !isRestoreOverlay(each.file())))) {
       connector.catalog().recordDisks(machine.name(), addresses(machine));
     }
   }
@@ -375,6 +378,12 @@ public final class VmDisks {
   /// Refuses a pool layer that is not the active layer of a disk. Ignoring it would snapshot only a
   /// part of the VM.
   public void requireOutside(String vm, VmDisk disk) {
+    if (isRestoreOverlay(disk.file())) {
+      throw new BusyException(
+          ProblemCode.BUSY,
+          "VM '%s' is being restored".formatted(vm),
+          "Wait for the restore. If it was interrupted: varve vm restore --resume " + vm);
+    }
     PoolRow pool = containingPool(disk);
     if (pool != null && String.valueOf(disk.file().getFileName()).contains(".TRANSIENT-")) {
       throw new BusyException(
@@ -393,6 +402,13 @@ public final class VmDisks {
               + pool.name()
               + " --fix");
     }
+  }
+
+  private boolean isRestoreOverlay(Path file) {
+    return context.read(CatalogTx::pools).stream()
+        .map(PoolDirectory::new)
+        .anyMatch(pool ->
+            pool.virtual() && file.startsWith(pool.root().resolve(PoolDirectory.RESTORING)));
   }
 
   /// The pool whose layer folder contains the file, or null.

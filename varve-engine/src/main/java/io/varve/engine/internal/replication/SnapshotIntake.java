@@ -49,7 +49,7 @@ final class SnapshotIntake {
   private final Progress progress;
 
   /// @param disk its name in the pool
-  /// @param parent the snapshot that it is stored on; null to create the disk
+  /// @param parent the snapshot that it is stored on; null for none
   /// @param origin its id at the source
   record Incoming(
       String disk,
@@ -99,12 +99,17 @@ final class SnapshotIntake {
 
   /// Changes without a base hide all content of the parent.
   DiskAddress store(Incoming incoming, SnapshotChanges changes) throws IOException {
+    return store(incoming, changes, incoming.parent == null);
+  }
+
+  DiskAddress store(Incoming incoming, SnapshotChanges changes, boolean createDisk)
+      throws IOException {
     context.rows().requireWritable(poolDir);
     Policy.require(context, poolDir, Verb.STORAGE_SNAPSHOT);
     DiskAddress address =
         new DiskAddress(poolDir.row().name(), Names.check("disk", incoming.disk), null);
     SnapshotRow parent = incoming.parent;
-    DiskRow disk = parent == null ? null : dependencies.resolver().disk(address).disk();
+    DiskRow disk = createDisk ? null : dependencies.resolver().disk(address).disk();
     try (PoolLocks.Held lock = lock(context, poolDir, incoming.origin);
         Sources.Opened base = parent == null ? null : open(parent)) {
       SnapshotChanges.Summary summary = changes.summary();
@@ -142,7 +147,8 @@ final class SnapshotIntake {
                   : Overlays.shape(
                       poolDir, ((Qcow2Layer) base.chain().top()).info(), summary.size()),
               incoming.remark,
-              plausible(context, incoming.created));
+              plausible(context, incoming.created),
+              createDisk);
       IncomingChecksums checksums =
           new IncomingChecksums(
               context,
@@ -189,7 +195,7 @@ final class SnapshotIntake {
 
   private void requireFree(CatalogTx tx, ReceiveSnapshot.Plan plan) {
     DiskRow disk = plan.disk();
-    if (plan.base() == null && tx.disk(disk.pool(), disk.name()).isPresent()) {
+    if (plan.newDisk() && tx.disk(disk.pool(), disk.name()).isPresent()) {
       throw FreeNames.diskExists(poolDir, disk.name());
     }
     if (tx.snapshot(disk.id(), plan.name()).isPresent()) {

@@ -13,6 +13,7 @@ import io.varve.engine.internal.pool.PoolLocks;
 import io.varve.engine.internal.state.SavedVmState;
 import io.varve.engine.internal.state.StateFolder;
 import io.varve.engine.internal.state.StateRecord;
+import io.varve.engine.internal.tree.Layers;
 import io.varve.engine.replica.ReplicaState;
 import io.varve.engine.vm.VmFile;
 import java.io.IOException;
@@ -161,7 +162,10 @@ final class StateIntake {
       SnapshotRow row = members.get(i);
       disks.add(
           new StateRecord.Member(
-              poolDir.row().id(), row.disk(), row.id(), offer.disks().get(i).device()));
+              context.read(tx -> Layers.requireDisk(tx, row.disk())).pool(),
+              row.disk(),
+              row.id(),
+              offer.disks().get(i).device()));
     }
     // The original paths belong to another host, and are not transferred.
     List<VmFile> files =

@@ -12,14 +12,20 @@ import io.varve.engine.internal.lifecycle.PendingRemark;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.schedule.EngineServices;
+import io.varve.engine.internal.state.SavedVmState;
+import io.varve.engine.internal.state.StateFolder;
+import io.varve.engine.internal.state.StateRecord;
+import io.varve.engine.internal.state.VmStates;
 import io.varve.engine.internal.tree.FreeNames;
 import io.varve.engine.internal.tree.Layers;
+import io.varve.engine.model.SnapshotKind;
 import io.varve.engine.replica.ReplicaDisk;
 import io.varve.engine.replica.ReplicaInventory;
 import io.varve.engine.replica.ReplicaReader;
 import io.varve.engine.replica.ReplicaSnapshot;
 import io.varve.engine.replica.ReplicaState;
 import io.varve.engine.replica.SnapshotChanges;
+import io.varve.image.op.Progress;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
@@ -45,7 +51,7 @@ public final class TreeFetch {
   private final EngineServices services;
   private final ReplicaReader source;
   private final PoolDirectory poolDir;
-  private final SnapshotIntake intake;
+  private final Progress progress;
 
   /// The copy of each snapshot, by its id at the source.
   private final Map<UUID, SnapshotRow> copies = new HashMap<>();
@@ -56,7 +62,9 @@ public final class TreeFetch {
   /// The snapshots whose copies differ from the source, and so are no base for others.
   private final Set<UUID> salvaged = new HashSet<>();
 
+  private final Set<UUID> deleted = new HashSet<>();
   private List<Target> targets = List.of();
+  private Map<String, DiskAddress> inPlace = Map.of();
 
   public TreeFetch(
       ReplicationDependencies dependencies,
@@ -68,7 +76,29 @@ public final class TreeFetch {
     this.services = services;
     this.source = source;
     this.poolDir = poolDir;
-    this.intake = new SnapshotIntake(dependencies, poolDir, context.progress("receive"));
+    this.progress = context.progress("receive");
+  }
+
+  /// Copies into disks that may exist, in any pool, and need have nothing in common with their
+  /// replicas. Call it before [#begin].
+  ///
+  /// @param disks by the names of the replicas
+  public TreeFetch into(Map<String, DiskAddress> disks) {
+    inPlace = disks;
+    return this;
+  }
+
+  private SnapshotIntake intake(DiskAddress disk) {
+    return new SnapshotIntake(
+        dependencies, dependencies.resolver().pool(Objects.requireNonNull(disk.pool())), progress);
+  }
+
+  private PoolDirectory poolOf(SnapshotRow copy) {
+    return pool(context.read(tx -> Layers.requireDisk(tx, copy.disk())).pool());
+  }
+
+  private PoolDirectory pool(UUID id) {
+    return new PoolDirectory(context.read(tx -> tx.pool(id)).orElseThrow());
   }
 
   /// Orders snapshots so that each follows its parent. A cycle from a peer is cut anywhere.
@@ -120,7 +150,10 @@ public final class TreeFetch {
   ///
   /// @param names of the copies, by the names of the replicas
   public ReplicaInventory begin(Map<String, String> names) throws IOException {
-    intake.prepare();
+    new SnapshotIntake(dependencies, poolDir, progress).prepare();
+    for (DiskAddress disk : inPlace.values()) {
+      intake(disk).prepare();
+    }
     ReplicaInventory inventory = source.list();
     inventory
         .disks()
@@ -170,12 +203,12 @@ public final class TreeFetch {
   /// The address of each copy, by its id at the source.
   public Map<UUID, DiskAddress> copies() {
     Map<UUID, DiskAddress> addresses = new HashMap<>();
-    copies.forEach((id, row) -> addresses.put(id, Replica.addressOf(context, poolDir, row)));
+    copies.forEach((id, row) -> addresses.put(id, Replica.addressOf(context, poolOf(row), row)));
     return addresses;
   }
 
   private List<Target> targets(ReplicaInventory inventory, Map<String, String> names) {
-    if (Set.copyOf(names.values()).size() < names.size()) {
+    if (inPlace.isEmpty() && Set.copyOf(names.values()).size() < names.size()) {
       throw new InvalidRequestException(
           ProblemCode.INVALID_NAME, "two disks would get the same name", "Choose other names.");
     }
@@ -192,7 +225,9 @@ public final class TreeFetch {
                           "Check its name, and the --sender of the ssh key's command."));
           found.add(
               new Target(
-                  disk, new DiskAddress(poolDir.row().name(), Names.check("disk", to), null)));
+                  disk,
+                  inPlace.getOrDefault(
+                      from, new DiskAddress(poolDir.row().name(), Names.check("disk", to), null))));
         });
     return found;
   }
@@ -209,7 +244,10 @@ public final class TreeFetch {
     if (existing == null) {
       return;
     }
-    boolean related = copies.values().stream().anyMatch(existing::owns);
+    if (!inPlace.isEmpty()) {
+      findOriginals(target, existing);
+    }
+    boolean related = !inPlace.isEmpty() || copies.values().stream().anyMatch(existing::owns);
     for (UUID id : owners.keySet()) {
       ReplicaSnapshot snapshot = Objects.requireNonNull(snapshots.get(id));
       SnapshotRow row = existing.received().get(snapshot.origin());
@@ -230,6 +268,24 @@ public final class TreeFetch {
     }
   }
 
+  /// Reuses the disk's own snapshots. Their missing ancestors were deleted here, and stay so.
+  private void findOriginals(Target target, Replica existing) {
+    Map<UUID, SnapshotRow> own = new HashMap<>();
+    context.read(tx -> tx.snapshots(existing.disk().id())).forEach(row -> own.put(row.id(), row));
+    for (ReplicaSnapshot each : target.from.snapshots()) {
+      SnapshotRow original = own.getOrDefault(each.origin(), own.get(each.id()));
+      if (original != null) {
+        reuse(each.id(), original);
+        deleted.addAll(ancestors(each));
+      }
+    }
+  }
+
+  /// Like [#missing], without those that an existing disk has deleted.
+  public List<ReplicaSnapshot> missingHistory() {
+    return missing().stream().filter(each -> !deleted.contains(each.id())).toList();
+  }
+
   /// Copies a snapshot as its difference from the nearest ancestor that has a copy.
   public void copy(ReplicaSnapshot next) throws IOException {
     Target target = targetOf(next);
@@ -238,7 +294,7 @@ public final class TreeFetch {
     UUID base =
         Stream.concat(
                 ancestors(next).stream(), target.from.snapshots().stream().map(ReplicaSnapshot::id))
-            .filter(id -> isBase(id, disk))
+            .filter(id -> isBase(id, disk) && (disk != null || inPlace.isEmpty()))
             .findFirst()
             .orElse(null);
     try (SnapshotChanges changes = source.changes(target.from.name(), base, next.id())) {
@@ -301,17 +357,31 @@ public final class TreeFetch {
       throws IOException {
     Target target = targetOf(next);
     String name = Replica.freeName(disk, next.name());
-    SnapshotRow parent = base != null ? copies.get(base) : disk == null ? null : disk.newest();
+    SnapshotRow parent =
+        base != null ? copies.get(base) : disk == null ? null : parentOfWhole(disk);
     PendingRemark remark =
         PendingRemark.copied(
             next.description(),
             next.automatic() ? SnapshotIntake.plausible(context, next.created()) : null);
-    intake.store(
-        new SnapshotIntake.Incoming(
-            target.to.disk(), parent, next.origin(), name, next.created(), remark),
-        changes);
+    intake(target.to)
+        .store(
+            new SnapshotIntake.Incoming(
+                target.to.disk(), parent, next.origin(), name, next.created(), remark),
+            changes,
+            disk == null);
     UUID id = dependencies.resolver().disk(target.to).disk().id();
     copies.put(next.id(), context.read(tx -> tx.snapshot(id, name)).orElseThrow());
+  }
+
+  /// A whole snapshot hides its parent, but needs one: the snapshots of a disk form a single tree.
+  /// Null if the disk has lost them all.
+  private @Nullable SnapshotRow parentOfWhole(Replica disk) {
+    return inPlace.isEmpty()
+        ? disk.newest()
+        : context.read(tx -> tx.snapshots(disk.disk().id())).stream()
+            .filter(row -> row.kind() == SnapshotKind.STORAGE)
+            .findFirst()
+            .orElse(null);
   }
 
   private Replica cloneOf(UUID snapshot, Target target) {
@@ -330,14 +400,32 @@ public final class TreeFetch {
     if (state.disks().isEmpty()) {
       return;
     }
-    new StateIntake(context, poolDir)
+    List<SnapshotRow> members =
+        state.disks().stream()
+            .map(member -> Objects.requireNonNull(copies.get(member.snapshot())))
+            .toList();
+    if (!inPlace.isEmpty()) {
+      discardPartialStates(members);
+    }
+    new StateIntake(context, poolOf(members.getFirst()))
         .store(
             state,
-            state.disks().stream()
-                .map(member -> Objects.requireNonNull(copies.get(member.snapshot())))
-                .toList(),
+            members,
             !(source instanceof LocalReader local && local.isOwn(state.id())),
             (name, out) -> source.copyFile(state.id(), name, out));
+  }
+
+  /// If only some disks had lost a VM snapshot, its state here does not list their new copies.
+  private void discardPartialStates(List<SnapshotRow> members) throws IOException {
+    List<UUID> ids = members.stream().map(SnapshotRow::id).toList();
+    for (UUID id : ids) {
+      StateRecord stored = new VmStates(context).of(id).map(SavedVmState::record).orElse(null);
+      if (stored != null
+          && stored.disks().size() <= ids.size()
+          && !stored.disks().stream().allMatch(each -> ids.contains(each.snapshot()))) {
+        StateFolder.of(context, pool(stored.disks().getFirst().pool())).discard(stored.id());
+      }
+    }
   }
 
   private void finish(Target target) throws IOException {

@@ -58,6 +58,22 @@ record ReplicaVm(UUID key, @Nullable UUID id, List<ReplicaDisk> disks, List<Repl
     return fitting.getFirst();
   }
 
+  /// The replica of a registered VM, even if the source does not know its new name yet.
+  static ReplicaVm withId(ReplicaInventory inventory, Restores.Spec spec, UUID id) {
+    List<ReplicaDisk> disks =
+        inventory.disks().stream().filter(disk -> id.equals(disk.vmId())).toList();
+    if (!disks.isEmpty() && (spec.vmId() == null || id.equals(spec.vmId()))) {
+      return of(inventory, spec.vm(), id, disks);
+    }
+    if (named(inventory, spec.vm()).isEmpty()) {
+      throw notFound(inventory, spec);
+    }
+    throw new RefusedException(
+        ProblemCode.CONFLICT,
+        "the source's '%s' does not have the id of the registered VM (%s)".formatted(spec.vm(), id),
+        "Restore it beside that VM, with --pool POOL and --as NAME instead of --replace.");
+  }
+
   /// The highest generation that its replicas follow.
   long generation() {
     return disks.stream().mapToLong(ReplicaDisk::generation).max().orElse(0);

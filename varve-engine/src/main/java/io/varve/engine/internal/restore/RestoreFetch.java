@@ -59,6 +59,10 @@ final class RestoreFetch {
                 .collect(Collectors.toMap(Restores.Disk::replica, Restores.Disk::name)));
   }
 
+  TreeFetch tree() {
+    return tree;
+  }
+
   /// Refuses a selected state that the replica has recorded as damaged. Reads no guest data.
   static void requireUndamaged(ReplicaReader source, RestorePoint point) {
     for (Restores.Disk disk : point.disks()) {
@@ -107,7 +111,7 @@ final class RestoreFetch {
   private List<ReplicaSnapshot> ancestorsToCopy(ReplicaSnapshot selected) {
     Set<UUID> ids = tree.ancestors(selected);
     List<ReplicaSnapshot> ancestors =
-        tree.missing().stream().filter(each -> ids.contains(each.id())).toList();
+        tree.missingHistory().stream().filter(each -> ids.contains(each.id())).toList();
     if (spec.mode() != Restores.Mode.LIVE || ancestors.isEmpty()) {
       return ancestors;
     }
@@ -148,7 +152,7 @@ final class RestoreFetch {
   /// Copies all other snapshots and VM states. It does not touch the active layers, so the VM may
   /// be running.
   void history() throws IOException {
-    for (ReplicaSnapshot next : tree.missing()) {
+    for (ReplicaSnapshot next : tree.missingHistory()) {
       copyOrReport(next);
     }
     for (ReplicaState state : inventory.states()) {

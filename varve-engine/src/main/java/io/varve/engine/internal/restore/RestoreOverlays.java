@@ -57,6 +57,11 @@ record RestoreOverlays(PoolDirectory poolDir, String vm) {
     return folder().resolve(disk + ".qcow2");
   }
 
+  /// The definition that a replaced VM had, for its error policies.
+  Path definition() {
+    return folder().resolve("definition");
+  }
+
   boolean exist() {
     return Files.exists(file(0));
   }

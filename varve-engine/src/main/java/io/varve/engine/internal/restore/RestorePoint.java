@@ -41,7 +41,11 @@ record RestorePoint(
   /// @param resumed the first disk's snapshot, if an earlier attempt has chosen one
   static RestorePoint select(
       ReplicaInventory inventory, Restores.Spec spec, @Nullable UUID resumed) {
-    ReplicaVm vm = ReplicaVm.select(inventory, spec, resumed);
+    return select(inventory, spec, ReplicaVm.select(inventory, spec, resumed), resumed);
+  }
+
+  static RestorePoint select(
+      ReplicaInventory inventory, Restores.Spec spec, ReplicaVm vm, @Nullable UUID resumed) {
     String selector = resumed == null ? spec.snapshot() : "#" + resumed;
     if (selector == null) {
       ReplicaState state = currentState(inventory, vm);
@@ -82,6 +86,10 @@ record RestorePoint(
     return states.isEmpty()
         ? of(inventory, spec, vm, null, members(disks, spec, first, found), true)
         : of(inventory, spec, vm, states.getFirst(), states.getFirst().disks(), true);
+  }
+
+  RestorePoint withDisks(List<Restores.Disk> changed) {
+    return new RestorePoint(vm, name, taken, state, changed, snapshots, warnings);
   }
 
   private static Stream<ReplicaState> definedStates(ReplicaVm vm) {

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.restore;
 
-import io.varve.engine.DiskAddress;
 import io.varve.engine.catalog.DiskRow;
 import io.varve.engine.internal.lifecycle.GenerationRow;
 import io.varve.engine.internal.machine.RemovedVms;
@@ -22,7 +21,7 @@ record RestoredIdentity(Context context, Restores.Spec spec, ReplicaVm original)
   /// Call it once the disks have the restored state. Idempotent.
   void recordGeneration(List<Restores.Disk> disks) {
     for (Restores.Disk disk : disks) {
-      DiskRow row = new Resolver(context).disk(DiskAddress.disk(spec.pool(), disk.name())).disk();
+      DiskRow row = new Resolver(context).disk(disk.address(spec)).disk();
       GenerationRow.raise(context, row, isCopy() ? 0 : original.generation() + 1, isCopy());
     }
   }

@@ -9,8 +9,10 @@ import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
 import io.varve.engine.VarveException;
 import io.varve.engine.catalog.PoolRow;
+import io.varve.engine.integrity.Integrity;
 import io.varve.engine.internal.journal.Args;
 import io.varve.engine.internal.lifecycle.RestoreRow;
+import io.varve.engine.internal.machine.RegisteredVm;
 import io.varve.engine.internal.machine.VmConnector;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.Fence;
@@ -21,6 +23,7 @@ import io.varve.engine.internal.pool.Problems;
 import io.varve.engine.internal.replication.ReplicationDependencies;
 import io.varve.engine.internal.replication.TreeFetch;
 import io.varve.engine.internal.schedule.EngineServices;
+import io.varve.engine.internal.snapshot.storage.DiskSnapshots;
 import io.varve.engine.internal.tree.Plan;
 import io.varve.engine.internal.tree.Resolver;
 import io.varve.engine.recovery.Restores;
@@ -47,7 +50,7 @@ public final class RestoresImpl implements Restores {
   private final VmConnector connector;
   private final ReplicationDependencies replication;
   private final EngineServices services;
-  private final DiskData data;
+  private final RestoreDependencies dependencies;
   private final Context context;
   private final HomeRecords specs;
 
@@ -57,12 +60,16 @@ public final class RestoresImpl implements Restores {
       VmConnector connector,
       ReplicationDependencies replication,
       EngineServices services,
-      DiskData data) {
+      DiskData data,
+      Integrity integrity,
+      DiskSnapshots diskSnapshots) {
     this.resolver = resolver;
     this.connector = connector;
     this.replication = replication;
     this.services = services;
-    this.data = data;
+    this.dependencies =
+        new RestoreDependencies(
+            context, connector, replication, services, data, integrity, diskSnapshots);
     this.context = context;
     this.specs = new HomeRecords(context.config().home().resolve("restores"));
   }
@@ -88,21 +95,23 @@ public final class RestoresImpl implements Restores {
   }
 
   @Override
+  public Place placeOf(String vm) {
+    return Problems.guard(() -> {
+      RegisteredVm entry = ReplacedVm.require(connector.catalog(), vm);
+      String address = entry.guestAddress();
+      int end = entry.hasDefinition() ? address.indexOf('#') : -1;
+      return new Place(
+          connector.catalog().pools(vm).getFirst(),
+          end < 0 ? null : address.substring(address.indexOf(':') + 1, end));
+    });
+  }
+
+  @Override
   public Plan preview(Spec spec, Transport transport) {
     return Problems.guard(() -> {
       try (PoolLocks.Held lock = lock(spec.pool(), spec.name());
           ReplicaReader reader = transport.connect()) {
-        VmRestore restore =
-            new VmRestore(
-                context,
-                connector,
-                replication,
-                services,
-                data,
-                spec,
-                transport,
-                lock.fence(),
-                reader);
+        VmRestore restore = new VmRestore(dependencies, spec, transport, lock.fence(), reader);
         restore.requireUndamaged();
         return restore.plan();
       }
@@ -114,16 +123,7 @@ public final class RestoresImpl implements Restores {
     return Problems.guard(() -> {
       try (PoolLocks.Held lock = lock(spec.pool(), spec.name());
           ReplicaReader reader = transport.connect()) {
-        return new VmRestore(
-                context,
-                connector,
-                replication,
-                services,
-                data,
-                spec,
-                transport,
-                lock.fence(),
-                reader)
+        return new VmRestore(dependencies, spec, transport, lock.fence(), reader)
             .failback()
             .run(dryRun);
       }
@@ -136,17 +136,7 @@ public final class RestoresImpl implements Restores {
       Plan plan;
       try (PoolLocks.Held lock = lock(spec.pool(), spec.name());
           ReplicaReader reader = transport.connect()) {
-        VmRestore restore =
-            new VmRestore(
-                context,
-                connector,
-                replication,
-                services,
-                data,
-                spec,
-                transport,
-                lock.fence(),
-                reader);
+        VmRestore restore = new VmRestore(dependencies, spec, transport, lock.fence(), reader);
         plan = restore.plan();
         specs.put(key(spec.pool(), spec.name()), encode(spec));
         try {
@@ -193,7 +183,8 @@ public final class RestoresImpl implements Restores {
         .with("trusted", spec.trusted())
         .with("mode", spec.mode())
         .withList("exclude", spec.exclude())
-        .with("allow-damage", spec.allowDamage());
+        .with("allow-damage", spec.allowDamage())
+        .with("replace", spec.replace());
   }
 
   private static Spec decode(Args args) {
@@ -208,7 +199,8 @@ public final class RestoresImpl implements Restores {
         Mode.valueOf(args.text("mode")),
         null,
         args.textOrNull("exclude") == null ? List.of() : args.list("exclude"),
-        Boolean.parseBoolean(args.textOrNull("allow-damage")));
+        Boolean.parseBoolean(args.textOrNull("allow-damage")),
+        Boolean.parseBoolean(args.textOrNull("replace")));
   }
 
   @Override
@@ -275,12 +267,22 @@ public final class RestoresImpl implements Restores {
   private void abort(RestoreRow row, @Nullable Spec spec, Fence fence) throws IOException {
     PoolDirectory poolDir = fence.poolDir();
     RestoreOverlays overlays = new RestoreOverlays(poolDir, row.vm());
+    if (row.replaces() && connector.catalog().find(row.vm()).isPresent()) {
+      new ReplacedVm(dependencies, overlays).leaveOverlays(row.disks());
+      context
+          .config()
+          .progress()
+          .warning(
+              "VM '%s' may be partly restored. Before you start it, restore it again or revert it"
+                  .formatted(row.vm()));
+    }
     List<DiskAddress> disks =
         row.disks().stream()
+            .filter(_ -> !row.replaces())
             .map(name -> DiskAddress.disk(poolDir.row().name(), name))
             .filter(disk -> TreeFetch.isFetched(replication, disk, row.disks()))
             .toList();
-    if (spec != null && spec.mode() != Mode.DISKS_ONLY) {
+    if (spec != null && spec.mode() != Mode.DISKS_ONLY && !row.replaces()) {
       undefine(
           VmRestore.address(spec, row.domain()),
           overlays,

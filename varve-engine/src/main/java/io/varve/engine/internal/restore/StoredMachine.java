@@ -14,6 +14,7 @@ import io.varve.engine.replica.ReplicaDisk;
 import io.varve.engine.replica.ReplicaInventory;
 import io.varve.engine.replica.ReplicaReader;
 import io.varve.engine.replica.ReplicaState;
+import io.varve.engine.vm.NewVm;
 import io.varve.engine.vm.VmFile;
 import io.varve.image.storage.FileStorage;
 import io.varve.image.storage.LockMode;
@@ -22,8 +23,11 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.TreeSet;
+import java.util.function.IntFunction;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
@@ -75,6 +79,22 @@ record StoredMachine(String definition, List<VmFile> files, @Nullable String ide
         spec.name().equals(spec.vm())
             ? definition(reader, ownState(inventory, state, spec.vm()))
             : null);
+  }
+
+  /// @param file of each disk, by its position
+  NewVm newVm(Restores.Spec spec, RestorePoint point, IntFunction<Path> file) {
+    Map<String, Path> disks = new HashMap<>();
+    for (int i = 0; i < point.disks().size(); i++) {
+      String device = point.disks().get(i).device();
+      if (!device.matches("[a-z]+") || disks.put(device, file.apply(i)) != null) {
+        throw new RefusedException(
+            ProblemCode.VM_REFUSED,
+            "the replica does not record a valid device for " + point.disks().get(i).replica(),
+            "Restore its disks with --disks-only, and create the VM yourself.");
+      }
+    }
+    return new NewVm(
+        definition, disks, files, spec.trusted(), spec.replace(), identity, spec.exclude());
   }
 
   /// A state with the VM's own identity, or null. The replica of a copy also has the snapshots that

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.restore;
 
-import io.varve.engine.AlreadyExistsException;
 import io.varve.engine.DiskAddress;
 import io.varve.engine.DiskData;
 import io.varve.engine.DiskSession;
@@ -10,6 +9,7 @@ import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
 import io.varve.engine.VarveException;
 import io.varve.engine.internal.lifecycle.RestoreRow;
+import io.varve.engine.internal.lifecycle.RestoreRow.Target;
 import io.varve.engine.internal.machine.VmConnector;
 import io.varve.engine.internal.machine.VmSession;
 import io.varve.engine.internal.metadata.ClusterRow;
@@ -39,11 +39,11 @@ import io.varve.engine.vm.VmFile;
 import io.varve.engine.vm.VmGoneException;
 import java.io.Closeable;
 import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.EnumSet;
-import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -64,6 +64,8 @@ import org.jspecify.annotations.Nullable;
 /// | none | copy the disks, and define it; a live restore first defines it on [RestoreOverlays] |
 /// | on overlays | serve the replica, copy the disks, and run the [OverlaySwitch] |
 /// | on the disks | register it, and copy the remaining snapshots |
+///
+/// A registered VM is on its disks both before and after a [Replacement], so its row tells which.
 final class VmRestore implements OverlaySwitch.Host {
   private static final Duration RETRY = Duration.ofSeconds(1);
   private static final int VM_ATTEMPTS = 5;
@@ -91,26 +93,23 @@ final class VmRestore implements OverlaySwitch.Host {
   private final String address;
   private final ReplicaInventory inventory;
   private final RestoreLosses losses;
+  private final @Nullable Replacement replacement;
   private RestoreRow row;
   private Map<UUID, DiskAddress> copies = Map.of();
 
   /// Reads the replica's inventory and the VM's small files.
   VmRestore(
-      Context context,
-      VmConnector connector,
-      ReplicationDependencies replication,
-      EngineServices services,
-      DiskData data,
+      RestoreDependencies dependencies,
       Restores.Spec spec,
       Restores.Transport transport,
       Fence fence,
       ReplicaReader reader)
       throws IOException {
-    this.connector = connector;
-    this.replication = replication;
-    this.services = services;
-    this.data = data;
-    this.context = context;
+    this.connector = dependencies.connector();
+    this.replication = dependencies.replication();
+    this.services = dependencies.services();
+    this.data = dependencies.data();
+    this.context = dependencies.context();
     this.spec = spec;
     this.transport = transport;
     this.fence = fence;
@@ -122,8 +121,15 @@ final class VmRestore implements OverlaySwitch.Host {
     Optional<RestoreRow> earlier =
         context.read(tx -> RestoreRow.ROWS.in(tx, poolDir.row().id()).get(spec.name()));
     this.resumed = earlier.isPresent();
+    earlier.ifPresent(begun -> begun.requireReplaces(spec.replace()));
+    this.replacement =
+        spec.replace()
+            ? Replacement.of(dependencies, spec, overlays, inventory, earlier.orElse(null))
+            : null;
     this.point =
-        RestorePoint.select(inventory, spec, earlier.map(RestoreRow::snapshot).orElse(null));
+        replacement != null
+            ? replacement.point()
+            : RestorePoint.select(inventory, spec, earlier.map(RestoreRow::snapshot).orElse(null));
     this.machine =
         spec.mode() == Mode.DISKS_ONLY && !overlays.exist()
             ? null
@@ -134,17 +140,22 @@ final class VmRestore implements OverlaySwitch.Host {
         new RestoreRow(
             spec.name(),
             point.disks().getFirst().snapshot(),
-            point.disks().stream().map(Restores.Disk::name).toList(),
+            point.disks().stream()
+                .map(disk -> spec.replace() ? disk.address(spec).toString() : disk.name())
+                .toList(),
             earlier.filter(RestoreRow::pausedGuest).isPresent(),
             earlier.map(RestoreRow::domain).orElse(domain == null ? spec.name() : domain),
-            earlier.filter(RestoreRow::historyOnly).isPresent());
+            earlier.filter(RestoreRow::historyOnly).isPresent(),
+            earlier
+                .map(RestoreRow::target)
+                .orElse(spec.replace() ? Target.EXISTING_VM : Target.NEW_DISKS));
     if (earlier.isPresent() && earlier.get().disks().size() != row.disks().size()) {
       throw new RefusedException(
           ProblemCode.CONFLICT,
           "the unfinished restore of '%s' began with other disks".formatted(spec.name()),
           "Repeat its --exclude options, or discard it: varve vm restore --abort " + spec.name());
     }
-    this.address = address(spec, row.domain());
+    this.address = replacement == null ? address(spec, row.domain()) : replacement.vm().address();
   }
 
   static String address(Restores.Spec spec, String domain) {
@@ -158,14 +169,22 @@ final class VmRestore implements OverlaySwitch.Host {
   /// Refuses what cannot succeed, before anything is changed.
   Restores.Plan plan() throws IOException {
     Policy.require(context, poolDir, Verb.STORAGE_SNAPSHOT);
-    if (machine == null && spec.mode() != Mode.DISKS_ONLY) {
+    if (machine == null && spec.mode() != Mode.DISKS_ONLY && definesDomain()) {
       throw new RefusedException(
           ProblemCode.VM_REFUSED,
           "the replica of %s@%s has no libvirt definition".formatted(spec.vm(), point.name()),
           "Restore its disks with --disks-only, and create the VM yourself.");
     }
+    if (replacement != null && row.target() == Target.EXISTING_VM) {
+      if (replacement.vm().isOnOverlays()) {
+        row = row.withTarget(Target.REPLACED_VM);
+      } else {
+        replacement.check();
+        requireUndamaged();
+      }
+    }
     if (!resumed) {
-      requireFreeNames();
+      new FreeRestoreNames(connector, context, overlays).require(row, machine != null);
       new CompletenessCheck(context, reader, inventory, spec, point, machine).run();
     }
     if (spec.mode() == Mode.LIVE) {
@@ -181,9 +200,13 @@ final class VmRestore implements OverlaySwitch.Host {
     }
     reader.limitations().forEach(context.config().progress()::warning);
     point.warnings().forEach(context.config().progress()::warning);
-    boolean defined = machine != null && resumed && !domainFiles().isEmpty();
+    boolean defined = !definesDomain() || (machine != null && resumed && !domainFiles().isEmpty());
     return report(
         machine == null || defined ? List.of() : factory().preview(newVm(overlays::file)));
+  }
+
+  private boolean definesDomain() throws IOException {
+    return replacement == null || replacement.vm().lacksDomain();
   }
 
   private Restores.Plan report(List<VmCloneChange> changes) {
@@ -217,37 +240,13 @@ final class VmRestore implements OverlaySwitch.Host {
     return new Failback(replication, services, connector, spec, reader, point, machine);
   }
 
-  private void requireFreeNames() throws IOException {
-    String cure = "Restore it under another name with --as NAME, or in place with --failback.";
-    if (machine != null && connector.catalog().find(spec.name()).isPresent()) {
-      throw new AlreadyExistsException(
-          ProblemCode.VM_EXISTS, "VM '" + spec.name() + "' already exists", cure);
-    }
-    for (String disk : row.disks()) {
-      boolean taken =
-          context.read(tx ->
-              tx.disk(poolDir.row().id(), disk).isPresent()
-                  || RestoreRow.ROWS.in(tx, poolDir.row().id()).list().stream()
-                      .anyMatch(other -> other.disks().contains(disk)));
-      if (taken) {
-        throw new AlreadyExistsException(
-            ProblemCode.DISK_EXISTS,
-            "a disk '%s/%s' already exists".formatted(poolDir.row().name(), disk),
-            cure);
-      }
-    }
-    if (overlays.exist()) {
-      throw new AlreadyExistsException(
-          ProblemCode.FILE_EXISTS,
-          overlays.folder() + " has a guest's writes from a restore that the pool does not list",
-          "Move that directory away, or restore under another name with --as NAME.");
-    }
-  }
-
   /// @return the plan, including the losses caused by damage
   Restores.Plan run(Restores.Plan plan, boolean mayStart) throws IOException {
     store(row);
     context.step("restore", "begin");
+    if (replacement != null && row.target() == Target.EXISTING_VM) {
+      replace(replacement);
+    }
     if (!row.historyOnly()) {
       restoreSelected(plan, mayStart);
       new RestoredIdentity(context, spec, point.vm()).recordGeneration(point.disks());
@@ -283,8 +282,41 @@ final class VmRestore implements OverlaySwitch.Host {
     return row.historyOnly();
   }
 
+  /// Puts the VM on the restored disks, or on overlays.
+  private void replace(Replacement steps) throws IOException {
+    boolean live = spec.mode() == Mode.LIVE || overlays.exist();
+    steps.salvage(reader);
+    if (!live) {
+      fetch(reader);
+    }
+    steps.keepAndInstall(machine == null ? steps.firmwareOf(copies) : machine.files());
+    if (live) {
+      overlays.create(fence, point.disks());
+    }
+    List<Path> files = new ArrayList<>();
+    for (int i = 0; i < point.disks().size(); i++) {
+      files.add(live ? overlays.file(i) : reset(i));
+    }
+    context.step("restore", "define");
+    if (!definesDomain()) {
+      steps.pointAt(files, live);
+    } else if (live) {
+      factory().definePausing(newVm(files::get));
+    } else {
+      factory().define(newVm(files::get));
+      restoreAutostart(Objects.requireNonNull(machine));
+    }
+    context.step("restore", "replaced");
+    store(row.withTarget(Target.REPLACED_VM));
+  }
+
   private void restoreSelected(Restores.Plan plan, boolean mayStart) throws IOException {
-    List<Path> files = machine == null ? List.of() : domainFiles();
+    if (replacement != null && !overlays.exist()) {
+      replacement.vm().recordDisks();
+      overlays.delete(fence);
+      return;
+    }
+    List<Path> files = machine == null && replacement == null ? List.of() : domainFiles();
     boolean onOverlays = files.stream().anyMatch(file -> file.startsWith(overlays.folder()));
     if (onOverlays || (files.isEmpty() && (spec.mode() == Mode.LIVE || overlays.exist()))) {
       live(plan, files.isEmpty(), mayStart && spec.mode() == Mode.LIVE);
@@ -299,8 +331,10 @@ final class VmRestore implements OverlaySwitch.Host {
       }
     }
     context.step("restore", "register");
-    if (machine != null) {
+    if (machine != null || replacement != null) {
       register();
+    }
+    if (machine != null && Files.notExists(overlays.definition())) {
       restoreAutostart(machine);
     }
     overlays.delete(fence);
@@ -402,9 +436,10 @@ final class VmRestore implements OverlaySwitch.Host {
   }
 
   private RestoreFetch fetcher(ReplicaReader source) throws IOException {
+    TreeFetch tree = new TreeFetch(replication, services, source, poolDir);
     return new RestoreFetch(
         context,
-        new TreeFetch(replication, services, source, poolDir),
+        replacement == null ? tree : tree.into(replacement.targets()),
         source,
         spec,
         point,
@@ -412,7 +447,11 @@ final class VmRestore implements OverlaySwitch.Host {
   }
 
   private void fetch(ReplicaReader source) throws IOException {
-    copies = fetcher(source).selected();
+    RestoreFetch fetch = fetcher(source);
+    if (replacement != null) {
+      replacement.verifyBases(fetch.tree(), source);
+    }
+    copies = fetch.selected();
     context.step("restore", "fetched");
   }
 
@@ -424,6 +463,9 @@ final class VmRestore implements OverlaySwitch.Host {
           ProblemCode.SNAPSHOT_NOT_FOUND,
           "@" + point.name() + " was deleted from the replica during the restore",
           "Undelete it there, or discard the restore: varve vm restore --abort " + spec.name());
+    }
+    if (replacement != null) {
+      return replacement.revert(snapshot, overlays.exist());
     }
     services.snapshots().revert(snapshot, null);
     Path active = services.disks().path(snapshot.diskOnly());
@@ -437,7 +479,7 @@ final class VmRestore implements OverlaySwitch.Host {
   }
 
   private DiskAddress disk(int index) {
-    return DiskAddress.disk(poolDir.row().name(), point.disks().get(index).name());
+    return point.disks().get(index).address(spec);
   }
 
   @Override
@@ -476,11 +518,15 @@ final class VmRestore implements OverlaySwitch.Host {
       }
       if (overlays.exist()) {
         vm.moved(layers);
-        factory().resetErrorPolicy(newVm(overlays::file));
+        if (replacement == null || !replacement.vm().resetErrorPolicy()) {
+          factory().resetErrorPolicy(newVm(overlays::file));
+        }
       }
     }
     resumeIfPaused();
-    if (connector.catalog().find(spec.name()).isEmpty()) {
+    if (replacement != null) {
+      replacement.vm().recordDisks();
+    } else if (connector.catalog().find(spec.name()).isEmpty()) {
       new RestoredIdentity(context, spec, point.vm()).reserveId();
       services.vms().add(spec.name(), address);
     }
@@ -514,24 +560,6 @@ final class VmRestore implements OverlaySwitch.Host {
   }
 
   private NewVm newVm(IntFunction<Path> file) {
-    StoredMachine stored = Objects.requireNonNull(machine);
-    Map<String, Path> disks = new HashMap<>();
-    for (int i = 0; i < point.disks().size(); i++) {
-      String device = point.disks().get(i).device();
-      if (!device.matches("[a-z]+") || disks.put(device, file.apply(i)) != null) {
-        throw new RefusedException(
-            ProblemCode.VM_REFUSED,
-            "the replica does not record a valid device for " + point.disks().get(i).replica(),
-            "Restore its disks with --disks-only, and create the VM yourself.");
-      }
-    }
-    return new NewVm(
-        stored.definition(),
-        disks,
-        stored.files(),
-        spec.trusted(),
-        false,
-        stored.identity(),
-        spec.exclude());
+    return Objects.requireNonNull(machine).newVm(spec, point, file);
   }
 }

@@ -70,6 +70,14 @@ public final class ReturnFiles {
     }
   }
 
+  /// Replaces one file atomically, outside a revert.
+  public static void replace(Path saved, Path target) throws IOException {
+    requireUnused(target);
+    Files.deleteIfExists(copyOf(target));
+    StateFileCopy.create(saved, target, copyOf(target));
+    Directories.replace(copyOf(target), target);
+  }
+
   /// Renames the staged copies over their targets.
   public static void finish(Args args) throws IOException {
     for (Path target : targets(args)) {

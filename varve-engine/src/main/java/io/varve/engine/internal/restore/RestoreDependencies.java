@@ -1,0 +1,20 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.engine.internal.restore;
+
+import io.varve.engine.DiskData;
+/// The services that a restore is built on.
+import io.varve.engine.integrity.Integrity;
+import io.varve.engine.internal.machine.VmConnector;
+import io.varve.engine.internal.pool.Context;
+import io.varve.engine.internal.replication.ReplicationDependencies;
+import io.varve.engine.internal.schedule.EngineServices;
+import io.varve.engine.internal.snapshot.storage.DiskSnapshots;
+
+record RestoreDependencies(
+    Context context,
+    VmConnector connector,
+    ReplicationDependencies replication,
+    EngineServices services,
+    DiskData data,
+    Integrity integrity,
+    DiskSnapshots diskSnapshots) {}
