@@ -10,6 +10,7 @@ export type Operation = Schemas["OperationStatus"];
 const FIRST_POLL_MILLIS = 50;
 const POLL_MILLIS = 1000;
 const IDLE_POLL_MILLIS = 15_000;
+const LONG_HEADERS = { ...CSRF_HEADER, Prefer: "respond-async" };
 
 export const isActive = ({ state }: Operation) => state === "running" || state === "stopping";
 
@@ -53,9 +54,15 @@ async function fetchToEnd(request: Request): Promise<Response> {
  */
 export const longApi = createClient<paths>({
   baseUrl: BASE_PATH,
-  headers: { ...CSRF_HEADER, Prefer: "respond-async" },
+  headers: LONG_HEADERS,
   fetch: fetchToEnd,
 });
+
+/** Like `longApi`, for a route that is known only at run time. */
+export function longFetch(url: string, method: string, body: string | null): Promise<Response> {
+  const headers = { ...LONG_HEADERS, "Content-Type": "application/json" };
+  return fetchToEnd(new Request(url, { method, body, headers }));
+}
 
 /** The running and recent operations that the user may see. */
 export const operationsQuery = queryOptions({

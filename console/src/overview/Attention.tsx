@@ -16,7 +16,10 @@ const FIRST = 5;
 function subjectUrl({ subjectKind, subject }: Item): string {
   if (subjectKind === "vm") return vmUrl(subject);
   if (subjectKind === "disk") return diskUrl(subject);
-  return subjectKind === "job" ? "/activity" : "/settings/pools";
+  if (subjectKind === "job") return "/activity";
+  if (subjectKind === "pool") return "/settings/pools";
+  if (subjectKind === "host" || subject === "cluster") return "/cluster";
+  return subject === "hooks" ? "/settings/hooks" : "/protection";
 }
 
 /** The page on which a person resolves an item that has no automatic fix. */
@@ -43,11 +46,21 @@ export function Attention({ items }: { items: Item[] }) {
                 <Link className="name" href={subjectUrl(item)}>
                   {item.subject}
                 </Link>{" "}
-                <Tag tone={tone}>{sentence(item.kind)}</Tag>
+                <Tag tone={tone}>{sentence(item.code)}</Tag>
                 <div>{message(item.message)}</div>
                 <div className="muted small">{message(item.fix.description, sentence)}</div>
+                {item.alternatives.length > 0 && (
+                  <details className="small">
+                    <summary>Other fixes</summary>
+                    {item.alternatives.map((fix) => (
+                      <p key={fix.description}>
+                        {message(fix.description, sentence)} <FixButton item={item} fix={fix} />
+                      </p>
+                    ))}
+                  </details>
+                )}
               </div>
-              <FixButton fix={item.fix} fallback={reviewUrl(item)} />
+              <FixButton item={item} fix={item.fix} fallback={reviewUrl(item)} />
             </li>
           );
         })}

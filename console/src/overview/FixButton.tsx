@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import { Button } from "@mantine/core";
+import { useQuery } from "@tanstack/react-query";
 import { Link } from "wouter";
 import { JobButton } from "../activity/JobButton";
 import { result, type Schemas } from "../api/client";
@@ -13,6 +14,8 @@ import { ReplicateDialog } from "../settings/ReplicateDialog";
 import { runUpkeep } from "../settings/Schedules";
 import { ActionButton } from "../ui/ActionButton";
 import { perform } from "../ui/notices";
+import { contractQuery, FixDialog } from "./FixDialog";
+import { fixRequest } from "./fixRequest";
 
 async function runJobs(pool: string) {
   const { jobs, warnings = [] } = await result(longApi.POST("/job-runs", { body: { pool } }));
@@ -26,8 +29,33 @@ async function runJobs(pool: string) {
   };
 }
 
-/** Runs the fix of an attention item, or leads to the page where a person decides. */
-export function FixButton({ fix, fallback }: { fix: Schemas["Fix"]; fallback: string }) {
+type Props = { item: Schemas["AttentionItem"]; fix: Schemas["Fix"]; fallback?: string };
+
+/** For a fix without a dialog of its own. */
+function GeneralButton({ item, fix, fallback }: Props) {
+  const { data } = useQuery({ ...contractQuery, enabled: Boolean(fix.operationId) });
+  const request = data && fixRequest(data, fix);
+  if (request) {
+    return (
+      <ActionButton needs="admin" dialog={<FixDialog item={item} fix={fix} request={request} />}>
+        {fix.operationId === "restoreVm" ? "Restore" : "Apply"}
+      </ActionButton>
+    );
+  }
+  return (
+    fallback && (
+      <Button component={Link} href={fallback} variant="default" size="xs">
+        Review
+      </Button>
+    )
+  );
+}
+
+/** Runs a fix of an attention item, or leads to the page where a person decides. */
+export function FixButton(props: Props) {
+  const { fix } = props;
+  // The dialogs below would drop these options.
+  if (fix.discards || "follow" in fix.arguments) return <GeneralButton {...props} />;
   const { pool = "", job = "", what = "", to = "", repository = "", damaged } = fix.arguments;
   switch (fix.operationId) {
     case "examinePool":
@@ -71,11 +99,13 @@ export function FixButton({ fix, fallback }: { fix: Schemas["Fix"]; fallback: st
       return <JobButton job={job} action="run" />;
     case "resumeJob":
       return <JobButton job={job} action="resume" />;
-    default:
+    case "setHook":
       return (
-        <Button component={Link} href={fallback} variant="default" size="xs">
-          Review
+        <Button component={Link} href="/settings/hooks" variant="default" size="xs">
+          Add a hook
         </Button>
       );
+    default:
+      return <GeneralButton {...props} />;
   }
 }

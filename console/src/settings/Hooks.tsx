@@ -12,7 +12,13 @@ import { Card, Tag } from "../ui/page";
 import { useFlag, useText } from "../ui/state";
 import { Empty, Loaded, Note } from "../ui/states";
 
-const EVENTS: Schemas["HookEvent"][] = ["failure", "before-snapshot", "after-snapshot"];
+const EVENTS: Schemas["HookEvent"][] = [
+  "failure",
+  "resolved",
+  "upkeep-ok",
+  "before-snapshot",
+  "after-snapshot",
+];
 
 function HookDialog() {
   const [name, nameInput] = useText();

@@ -1,0 +1,62 @@
+// SPDX-License-Identifier: Apache-2.0
+import { queryOptions } from "@tanstack/react-query";
+import { api, BASE_PATH, result, type Schemas } from "../api/client";
+import { longFetch } from "../api/operations";
+import { STATIC } from "../api/queries";
+import { message } from "../format/message";
+import { ActionDialog } from "../ui/ActionDialog";
+import { Note } from "../ui/states";
+import type { Contract, fixRequest } from "./fixRequest";
+
+async function outcome<T>(pending: Promise<Response>) {
+  const response = await pending;
+  if (!response.ok) {
+    const error: Schemas["Problem"] = await response.json();
+    return { response, error };
+  }
+  const data: T = await response.json();
+  return { response, data };
+}
+
+export const contractQuery = queryOptions({
+  queryKey: ["contract"],
+  ...STATIC,
+  queryFn: () => result(outcome<Contract>(fetch(`${BASE_PATH}/openapi`))),
+});
+
+type Props = {
+  item: Schemas["AttentionItem"];
+  fix: Schemas["Fix"];
+  request: NonNullable<ReturnType<typeof fixRequest>>;
+};
+
+/** Runs any fix, and reports whether the finding has gone. */
+export function FixDialog({ item, fix, request: { url, method, body } }: Props) {
+  async function run() {
+    const { warnings = [] } = await result(
+      outcome<{ warnings?: string[] }>(longFetch(url, method, body)),
+    );
+    const { findings } = await result(api.GET("/health"));
+    const left = findings.filter(
+      (each) => each.code === item.code && each.subject === item.subject,
+    );
+    return {
+      text: left.length > 0 ? `${item.subject} still needs attention.` : `Fixed ${item.subject}.`,
+      warnings: [...left.map((each) => each.message), ...warnings],
+    };
+  }
+  return (
+    <ActionDialog
+      title={`Fix ${item.subject}`}
+      submitLabel="Run"
+      command={fix.command ?? ""}
+      destructive={Boolean(fix.discards)}
+      run={run}
+    >
+      <div>{message(item.message)}</div>
+      <Note tone={fix.discards ? "warn" : "info"}>
+        {fix.description.replace(`: ${fix.command}`, ".")}
+      </Note>
+    </ActionDialog>
+  );
+}
