@@ -112,7 +112,12 @@ record UpkeepChecks(OperationContext context, Inventory inventory, Findings foun
         finding
             .affecting(inventory.withDependents(subject))
             .replacing(
-                overdue.stream().filter(late -> late.subject.equals(subject.name())).toList());
+                overdue.stream()
+                    .filter(late ->
+                        late.code == FindingCode.SNAPSHOT_OVERDUE
+                            ? late.affects.contains(subject.argument())
+                            : late.subject.equals(subject.name()))
+                    .toList());
       }
     }
   }

@@ -12,14 +12,17 @@ import io.varve.api.hook.HookEvent;
 import io.varve.api.hook.HookOperations;
 import io.varve.api.hook.NameHook;
 import io.varve.api.hook.SetHook;
+import io.varve.api.protection.ProtectionOperations;
 import io.varve.api.schedule.RunUpkeep;
 import io.varve.api.schedule.ScheduleOperations;
 import io.varve.api.schedule.SetSchedule;
 import io.varve.api.schedule.UpkeepEvent;
 import io.varve.api.schedule.UpkeepEventKind;
+import io.varve.api.system.SystemRequest;
 import io.varve.engine.DiskAddress;
 import io.varve.engine.model.SnapshotView;
 import io.varve.engine.view.VmDirectory;
+import io.varve.ops.Enums;
 import io.varve.ops.OpsBed;
 import java.io.BufferedReader;
 import java.io.IOException;
@@ -216,5 +219,71 @@ class HooksTest {
     assertThat(List.of("VM web", "vm:web", "main/a", "main/a@s", "main/web", "VM db"))
         .filteredOn(subject -> HookPattern.parse("vm:web").matchesFailure(subject, vms))
         .containsExactly("VM web", "vm:web", "main/a", "main/a@s");
+  }
+
+  private boolean statusIsOk() {
+    return bed.call(ProtectionOperations.STATUS, new SystemRequest()).ok();
+  }
+
+  private void logEvents(HookEvent... events) {
+    for (HookEvent event : events) {
+      hook(Enums.word(event), event, "test ! -e down && echo $VARVE_HOOK_EVENT >> log", false);
+    }
+  }
+
+  private void upkeepWithoutWrites() {
+    bed.call(ScheduleOperations.UPKEEP, new RunUpkeep(null, false));
+  }
+
+  @Test
+  void aFindingIsSentWhenItBeginsEndsAndReturns() throws IOException {
+    logEvents(HookEvent.FAILURE, HookEvent.RESOLVED, HookEvent.UPKEEP_OK);
+    for (String command : List.of("true", "false", "false", "true", "false")) {
+      hook("a", HookEvent.BEFORE_SNAPSHOT, command, true);
+      upkeepIn(Duration.ofHours(1));
+      assertThat(statusIsOk()).isEqualTo(command.equals("true"));
+    }
+    assertThat(Files.readAllLines(log))
+        .containsExactly("upkeep-ok", "failure", "resolved", "upkeep-ok", "failure");
+  }
+
+  @Test
+  void aFindingIsNotResolvedWhileAnotherHidesItAndAnUndeliveredEndIsSentAgain() throws IOException {
+    logEvents(HookEvent.RESOLVED);
+    Path layer = bed.varve().disks().path(DiskAddress.parse("main/shop"));
+    Files.move(layer, folder.resolve("layer"));
+    upkeepWithoutWrites();
+    Files.move(folder.resolve("main"), folder.resolve("unplugged"));
+    upkeepWithoutWrites();
+    assertThat(log).isEmptyFile();
+
+    Files.move(folder.resolve("unplugged"), folder.resolve("main"));
+    Files.move(folder.resolve("layer"), layer);
+    Path down = Files.createFile(folder.resolve("home/down"));
+    upkeepWithoutWrites();
+    assertThat(statusIsOk()).as("after an undelivered notification").isFalse();
+    Files.delete(down);
+    upkeepWithoutWrites();
+    upkeepWithoutWrites();
+    assertThat(log).hasContent("resolved");
+    assertThat(statusIsOk()).isTrue();
+  }
+
+  @Test
+  void aHookForADiskGetsTheFailureOfItsPoolOnce() throws IOException {
+    bed.call(
+        HookOperations.SET,
+        new SetHook("shop", HookEvent.FAILURE, "main/shop", "cat >> log", null, null, false));
+    Files.move(folder.resolve("main"), folder.resolve("unplugged"));
+    upkeepWithoutWrites();
+    assertThat(log).content().containsOnlyOnce("\"code\"").contains("pool-unavailable");
+  }
+
+  @Test
+  void onlyACompleteUpkeepIsReportedAsClean() {
+    logEvents(HookEvent.UPKEEP_OK);
+    bed.call(ScheduleOperations.UPKEEP, new RunUpkeep(null, true));
+    bed.call(ScheduleOperations.UPKEEP, new RunUpkeep("main", false));
+    assertThat(log).isEmptyFile();
   }
 }
