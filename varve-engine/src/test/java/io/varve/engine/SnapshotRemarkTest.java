@@ -22,6 +22,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -64,7 +65,9 @@ class SnapshotRemarkTest {
   }
 
   private Map<UUID, SnapshotRemark> remarks() {
-    return bed.varve.schedules().remarks(at("a"));
+    Map<UUID, SnapshotRemark> all = new HashMap<>();
+    List.of("a", "b").forEach(disk -> all.putAll(bed.varve.schedules().remarks(at(disk))));
+    return all;
   }
 
   private void assertEachSnapshotHasItsRemark() {

@@ -33,6 +33,7 @@ import java.util.Map;
 import java.util.UUID;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -216,7 +217,9 @@ class UpkeepFileMigrationTest {
     migrate(bed, "p", StepHook.NONE);
     bed.varve.disks().finish(at("a"));
 
-    assertThat(bed.varve.schedules().remarks(at("a")).values())
+    assertThat(
+            Stream.of("a", "b")
+                .flatMap(disk -> bed.varve.schedules().remarks(at(disk)).values().stream()))
         .extracting(SnapshotRemark::scheduled)
         .containsExactly(true, true);
   }

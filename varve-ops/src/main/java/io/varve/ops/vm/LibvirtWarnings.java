@@ -58,7 +58,7 @@ public final class LibvirtWarnings {
   /// The layers of a disk that no schedule deletes, including the active one.
   public static long unscheduledLayers(Varve varve, String disk, int depth) {
     DiskAddress address = DiskAddress.parseDisk(disk);
-    // These include the remarks of other disks in the pool.
+    // On external storage, these include the remarks of other disks in the pool.
     Map<UUID, SnapshotRemark> remarks = varve.schedules().remarks(address);
     long scheduled =
         varve.snapshots().list(address).stream()

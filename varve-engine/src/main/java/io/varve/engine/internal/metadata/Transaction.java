@@ -83,6 +83,9 @@ final class Transaction {
                 ? logs.catalog().inTransaction(tx -> attempt(tx, tx.pools(), visible, work))
                 : attempt(null, logs.pools(), visible, work);
         catalog = null;
+        if (needsCatalog) {
+          logs.poolsChanged();
+        }
         commit(true);
         afterCommit.forEach(Runnable::run);
         return result;
@@ -190,7 +193,6 @@ final class Transaction {
   }
 
   void addedOrMoved(UUID pool) {
-    afterCommit(logs::poolsChanged);
     uncommitted.add(pool);
   }
 
