@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-import { chmodSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { chmodSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { type Cookie, expect, type Page } from "@playwright/test";
 import { Libvirt } from "./libvirt";
@@ -176,6 +176,18 @@ function editReplica(from: string, to: string) {
     chmodSync(file, 0o440);
   }
 }
+
+test("restores a VM in place after the loss of its file", async ({ page }) => {
+  if ((await libvirt.virsh("domstate", "web")) !== "shut off")
+    await libvirt.virsh("destroy", "web");
+  rmSync((await site.varve("disk", "path", "main/web")).trim());
+  await page.goto(`${origin}/vms/web`);
+  await button(page, "Restore in place").click();
+  await plan(page, "web continues from");
+  await submit(page);
+  await expect(notices(page)).toContainText("Restored web from");
+  await libvirt.virsh("start", "web");
+});
 
 test("discards a restore that damage has interrupted", async ({ page }) => {
   editReplica("login:", "LOGIN:");

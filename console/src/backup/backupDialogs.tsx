@@ -7,7 +7,7 @@ import { longApi } from "../api/operations";
 import { overviewQuery } from "../api/queries";
 import { command, option } from "../format/command";
 import { INTERVALS, useExcludedDisks, useLibvirtChoice, usePattern } from "../protection/choices";
-import { restoreRemarks, showPlan } from "../protection/RestoreDialog";
+import { REPLACE_EFFECT, restoreRemarks, showPlan } from "../protection/RestoreDialog";
 import { usePoolChoice } from "../settings/PoolChoice";
 import { ActionDialog } from "../ui/ActionDialog";
 import { useChoice } from "../ui/choice";
@@ -36,12 +36,13 @@ export function RestoreBackupDialog({ repository, backup }: Props) {
   const [wantsTrust, trustInput] = useFlag();
   const [allowDamage, damageInput] = useFlag();
   const [exclude, excludeOptions, excludeField] = useExcludedDisks();
+  const [wantsReplace, replaceInput] = useFlag();
+  const replaceable = exists === true && !disksOnly;
+  const replace = wantsReplace && replaceable;
   const body = {
     source,
     snapshot: backup.id,
-    as: name || undefined,
-    pool,
-    libvirt: libvirt || undefined,
+    ...(replace ? { replace } : { as: name || undefined, pool, libvirt: libvirt || undefined }),
     disksOnly,
     live: wantsLive && !disksOnly,
     trustDefinition: wantsTrust && !disksOnly,
@@ -63,29 +64,48 @@ export function RestoreBackupDialog({ repository, backup }: Props) {
     <ActionDialog
       title={`Restore ${backup.name}@${backup.snapshot}`}
       submitLabel="Restore"
+      destructive={replace}
       command={command(
         "vm restore",
         `${source}@${shortId(backup)}`,
-        ["--pool", pool || "POOL"],
-        option("--as", name),
-        option("--libvirt", libvirt),
+        ...(replace
+          ? ["--replace"]
+          : [["--pool", pool || "POOL"], option("--as", name), option("--libvirt", libvirt)]),
         disksOnly && "--disks-only",
         body.live && "--live",
         body.trustDefinition && "--trust-definition",
         allowDamage && "--allow-damage",
         excludeOptions,
       )}
-      ready={pool !== "" && libvirt !== undefined && exists !== undefined}
+      ready={replace || (pool !== "" && libvirt !== undefined && exists !== undefined)}
       plan={plan}
       run={run}
     >
-      <TextInput label="New name" name="as" placeholder="its own" data-autofocus {...nameInput} />
-      {poolField}
+      {replaceable && (
+        <Checkbox
+          label="Replace the registered VM"
+          description={REPLACE_EFFECT}
+          name="replace"
+          {...replaceInput}
+        />
+      )}
+      {!replace && (
+        <>
+          <TextInput
+            label="New name"
+            name="as"
+            placeholder="its own"
+            data-autofocus
+            {...nameInput}
+          />
+          {poolField}
+        </>
+      )}
       {excludeField}
       <Checkbox label="Restore only the disks" name="disksOnly" {...disksOnlyInput} />
       {!disksOnly && (
         <>
-          {libvirtField}
+          {!replace && libvirtField}
           <Checkbox label="Start it at once, and copy while it runs" name="live" {...liveInput} />
           <Checkbox
             label="Trust its definition"

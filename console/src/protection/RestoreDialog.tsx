@@ -19,6 +19,9 @@ import { type Preset, useReplicaChoice } from "./ReplicaChoice";
 
 type Restored = Schemas["RestoredVm"] & { warnings?: string[] };
 
+export const REPLACE_EFFECT =
+  "The VM must be off. It keeps its identity and protection, and what is readable stays as a snapshot.";
+
 export function restoreRemarks({ disks, changes, warnings = [] }: Restored): string[] {
   return [
     ...disks.flatMap(({ disk, damaged }) =>
@@ -60,6 +63,8 @@ export function RestoreDialog(preset: Preset) {
   const [live, liveInput] = useFlag();
   const [failback, failbackInput] = useFlag();
   const exists = useQuery(vmsQuery).data?.some((vm) => vm.name === replica?.vm);
+  const [wantsReplace, replaceInput] = useFlag();
+  const replace = wantsReplace && exists === true;
   const [name, nameInput] = useText(exists && !failback ? `${replica?.vm}-restored` : "");
   const [trustDefinition, trustInput] = useFlag();
   const [allowDamage, damageInput] = useFlag();
@@ -67,11 +72,10 @@ export function RestoreDialog(preset: Preset) {
   const body = {
     source,
     snapshot: snapshot || undefined,
-    as: name || undefined,
-    pool,
-    libvirt: libvirt || undefined,
+    ...(replace
+      ? { replace }
+      : { as: name || undefined, pool, libvirt: libvirt || undefined, failback }),
     live,
-    failback,
     trustDefinition,
     allowDamage,
     exclude,
@@ -91,35 +95,50 @@ export function RestoreDialog(preset: Preset) {
     <ActionDialog
       title="Restore a VM from its replica"
       submitLabel="Restore"
+      destructive={replace}
       command={command(
         "vm restore",
         `${source || "SOURCE"}${snapshot && `@${snapshot}`}`,
-        ["--pool", pool],
-        option("--as", name),
-        option("--libvirt", libvirt),
+        ...(replace
+          ? ["--replace"]
+          : [["--pool", pool], option("--as", name), option("--libvirt", libvirt)]),
         live && "--live",
-        failback && "--failback",
+        !replace && failback && "--failback",
         trustDefinition && "--trust-definition",
         allowDamage && "--allow-damage",
         excludeOptions,
       )}
-      ready={source !== "" && pool !== "" && libvirt !== undefined}
+      ready={source !== "" && (replace || (pool !== "" && libvirt !== undefined))}
       plan={plan}
       run={run}
     >
       {replicaFields}
       {snapshotField}
-      <TextInput label="New name" name="as" placeholder="its own" {...nameInput} />
-      {poolField}
-      {libvirtField}
+      {exists && (
+        <Checkbox
+          label="Replace the registered VM"
+          description={REPLACE_EFFECT}
+          name="replace"
+          {...replaceInput}
+        />
+      )}
+      {!replace && (
+        <>
+          <TextInput label="New name" name="as" placeholder="its own" {...nameInput} />
+          {poolField}
+          {libvirtField}
+        </>
+      )}
       {excludeField}
       <Checkbox label="Start it at once, and copy while it runs" name="live" {...liveInput} />
-      <Checkbox
-        label="Fail back"
-        description="Updates the disks that the VM had here, and keeps their state as a snapshot."
-        name="failback"
-        {...failbackInput}
-      />
+      {!replace && (
+        <Checkbox
+          label="Fail back"
+          description="Updates the disks that the VM had here, and keeps their state as a snapshot."
+          name="failback"
+          {...failbackInput}
+        />
+      )}
       <Checkbox
         label="Trust its definition"
         description="Keeps host paths and devices. Anyone who can write the replica then controls this host."

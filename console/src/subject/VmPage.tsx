@@ -6,6 +6,8 @@ import { count } from "../format/units";
 import { Attention } from "../overview/Attention";
 import { ProtectionSummary } from "../protection/ProtectionSummary";
 import { vmStatusQuery } from "../protection/queries";
+import { ReplaceDialog } from "../protection/ReplaceDialog";
+import { ActionButton } from "../ui/ActionButton";
 import { Card, PageTitle } from "../ui/page";
 import { useUrlState } from "../ui/state";
 import { Empty, Loaded, Note } from "../ui/states";
@@ -21,6 +23,10 @@ export function VmPage({ name, tab }: { name: string; tab: string | undefined })
   const vm = query.data;
   const disks = vm ? disksOf(vm) : [];
   const disk = disks.find((each) => each === params.get("disk")) ?? disks[0];
+  const troubled =
+    vm &&
+    ["off", "unreachable"].includes(vm.status) &&
+    (vm.problem || disks.length === 0 || Boolean(status.data?.attention.length));
   return (
     <>
       <PageTitle
@@ -33,6 +39,16 @@ export function VmPage({ name, tab }: { name: string; tab: string | undefined })
             .join(" · ")
         }
       >
+        {troubled && (
+          <ActionButton
+            needs="admin"
+            dialog={
+              <ReplaceDialog vm={name} destinations={status.data?.row?.protection.to ?? []} />
+            }
+          >
+            Restore in place
+          </ActionButton>
+        )}
         {vm && <VmActions vm={vm} disk={disk} protection={status.data?.row?.protection} />}
       </PageTitle>
       <Loaded query={query}>
