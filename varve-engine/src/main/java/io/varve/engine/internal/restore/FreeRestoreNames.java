@@ -2,7 +2,6 @@
 package io.varve.engine.internal.restore;
 
 import io.varve.engine.AlreadyExistsException;
-/// Refuses a restore whose VM, disks or overlays would get a name that is taken.
 import io.varve.engine.ProblemCode;
 import io.varve.engine.internal.lifecycle.RestoreRow;
 import io.varve.engine.internal.machine.VmConnector;
@@ -11,6 +10,7 @@ import io.varve.engine.internal.pool.PoolDirectory;
 import java.io.IOException;
 import java.util.List;
 
+/// Refuses a restore whose VM, disks or overlays would get a name that is taken.
 record FreeRestoreNames(VmConnector connector, Context context, RestoreOverlays overlays) {
   void require(RestoreRow row, boolean registers) throws IOException {
     PoolDirectory poolDir = overlays.poolDir();

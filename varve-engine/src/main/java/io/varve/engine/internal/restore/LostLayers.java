@@ -8,11 +8,7 @@ import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.catalog.SnapshotRow;
 import io.varve.engine.internal.merge.RetireLayer;
 import io.varve.engine.internal.pool.ChainIndexes;
-/// The layers of a disk that cannot be read: their files are missing or no valid images, or they
 // are backed by such a file.
-///
-/// @param broken those whose own file is at fault, including those of other disks in its chains
-/// @param lost the disk's own, children first
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.LayerFiles;
 import io.varve.engine.internal.pool.PoolDirectory;
@@ -31,6 +27,11 @@ import java.util.List;
 import java.util.Set;
 import java.util.UUID;
 
+/// The layers of a disk that cannot be read: their files are missing or no valid images, or they
+/// are backed by such a file.
+///
+/// @param broken those whose own file is at fault, including those of other disks in its chains
+/// @param lost the disk's own, children first
 record LostLayers(ResolvedDisk disk, Family family, Set<UUID> broken, List<LayerRow> lost) {
   /// Reads headers and tables, and no guest data. Nothing may write to the disk.
   static LostLayers of(Context context, ResolvedDisk disk) throws IOException {

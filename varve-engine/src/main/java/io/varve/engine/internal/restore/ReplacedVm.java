@@ -37,7 +37,6 @@ import io.varve.engine.vm.ServedDisk;
 import io.varve.engine.vm.VariablesFile;
 import io.varve.engine.vm.VmDisk;
 import io.varve.engine.vm.VmFactory;
-/// The registered VM that a restore replaces. Its definition, if it has one, only gets other files.
 import io.varve.engine.vm.VmFile;
 import io.varve.engine.vm.VmGoneException;
 import io.varve.engine.vm.VmState;
@@ -55,6 +54,7 @@ import java.util.Set;
 import java.util.UUID;
 import java.util.stream.Stream;
 
+/// The registered VM that a restore replaces. Its definition, if it has one, only gets other files.
 final class ReplacedVm {
   private final Context context;
   private final VmConnector connector;

@@ -18,9 +18,6 @@ import io.varve.engine.internal.snapshot.storage.RevertDisk;
 import io.varve.engine.internal.state.SavedVmState;
 import io.varve.engine.internal.state.VmStates;
 import io.varve.engine.internal.tree.AutomaticNames;
-/// The steps that a [VmRestore] adds if it replaces a registered VM. Each is idempotent.
-///
-/// The disks keep their ids, and with them their schedules, replicas and clones. The restored state
 // becomes another branch of each.
 import io.varve.engine.internal.tree.DiskChanges;
 import io.varve.engine.internal.tree.Layers;
@@ -49,6 +46,10 @@ import java.util.Set;
 import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 
+/// The steps that a [VmRestore] adds if it replaces a registered VM. Each is idempotent.
+///
+/// The disks keep their ids, and with them their schedules, replicas and clones. The restored state
+/// becomes another branch of each.
 record Replacement(
     RestoreDependencies dependencies, Restores.Spec spec, ReplacedVm vm, RestorePoint point) {
   private static final String KEPT = "before-restore";

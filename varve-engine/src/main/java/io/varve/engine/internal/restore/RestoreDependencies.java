@@ -2,7 +2,6 @@
 package io.varve.engine.internal.restore;
 
 import io.varve.engine.DiskData;
-/// The services that a restore is built on.
 import io.varve.engine.integrity.Integrity;
 import io.varve.engine.internal.machine.VmConnector;
 import io.varve.engine.internal.pool.Context;
@@ -10,6 +9,7 @@ import io.varve.engine.internal.replication.ReplicationDependencies;
 import io.varve.engine.internal.schedule.EngineServices;
 import io.varve.engine.internal.snapshot.storage.DiskSnapshots;
 
+/// The services that a restore is built on.
 record RestoreDependencies(
     Context context,
     VmConnector connector,

@@ -11,9 +11,9 @@ import java.util.HashMap;
 import java.util.Map;
 import java.util.UUID;
 import java.util.function.BooleanSupplier;
-/// Offers the source of a restore for the repair of local layers. For one thread.
 import org.jspecify.annotations.Nullable;
 
+/// Offers the source of a restore for the repair of local layers. For one thread.
 final class SourceBlocks implements RepairSource, AutoCloseable {
   private final ReplicaReader reader;
   private final Map<UUID, Copy> copies = new HashMap<>();
