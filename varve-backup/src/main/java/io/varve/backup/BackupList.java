@@ -13,9 +13,11 @@ import io.varve.engine.RefusedException;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Comparator;
+import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.UUID;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
@@ -89,6 +91,26 @@ public record BackupList(List<Backup> backups, List<String> damage) {
     json.set(TAG, manifest.encode());
     Id id = repository.write(ResticRepository.SNAPSHOTS, Json.bytes(json));
     return new Backup(id.toString(), now, tree.toString(), manifest);
+  }
+
+  /// Replaces a snapshot file by one that differs only in its manifest.
+  static void replace(ResticRepository repository, Backup backup, Manifest manifest) {
+    Map<Id, Long> files = repository.list(ResticRepository.SNAPSHOTS);
+    Set<Id> others = new HashSet<>(files.keySet());
+    others.remove(Id.parse(backup.id()));
+    repository.readAll(
+        ResticRepository.SNAPSHOTS,
+        files,
+        others,
+        (id, file) -> {
+          ObjectNode json = (ObjectNode) Json.MAPPER.readTree(file);
+          repository.write(
+              ResticRepository.SNAPSHOTS, Json.bytes(json.set(TAG, manifest.encode())));
+          repository.delete(ResticRepository.SNAPSHOTS, id);
+        },
+        damage -> {
+          throw repository.damaged(damage);
+        });
   }
 
   /// The backups of one VM or disk, oldest first.

@@ -71,7 +71,7 @@ final class BackupWriter {
     }
   }
 
-  Manifest manifest(long sequence, long generation, @Nullable Keep keep) {
+  Manifest manifest(UUID id, long sequence, long generation, @Nullable Keep keep) {
     List<Manifest.Disk> disks = new ArrayList<>();
     for (BackupTarget.Disk disk : source.disks()) {
       Earlier base = bases.get(disk.name());
@@ -92,8 +92,7 @@ final class BackupWriter {
                   own.description())));
     }
     Manifest manifest =
-        new Manifest(
-            source.name(), source.id(), sequence, keep, isScheduled(), disks, source.state());
+        new Manifest(source.name(), id, sequence, keep, isScheduled(), disks, source.state());
     try {
       // A backup that could not be listed must not be written.
       return Manifest.decode(manifest.encode());

@@ -62,6 +62,10 @@ public record Manifest(
     return disks.getFirst().snapshot.name();
   }
 
+  Manifest withKeep(@Nullable Keep changed) {
+    return new Manifest(name, source, sequence, changed, scheduled, disks, state);
+  }
+
   public Instant taken() {
     return disks.getFirst().snapshot.created();
   }

@@ -340,14 +340,15 @@ public final class Repository implements AutoCloseable {
       listing.damage().forEach(environment.warnings);
       listingCurrent = true;
     }
-    List<Backup> history = new ArrayList<>(listing.of(source.id()));
+    UUID id = Succession.identity(source, listing);
+    List<Backup> history = new ArrayList<>(listing.of(id));
     Backup previous = history.isEmpty() ? null : history.getLast();
     Succession succession = Succession.of(source, previous, entry.name());
     long generation = succession.generation();
     Keep keep = rule.choose(previous);
     BackupWriter writer = new BackupWriter(files, environment, source, history);
     long sequence = previous == null ? 0 : previous.manifest().sequence();
-    Manifest manifest = writer.manifest(sequence, generation, keep);
+    Manifest manifest = writer.manifest(id, sequence, generation, keep);
     boolean same = previous != null && previous.manifest().equals(manifest);
     Backup backup;
     List<Backup> expired = new ArrayList<>();
@@ -415,6 +416,13 @@ public final class Repository implements AutoCloseable {
       throw e;
     }
     List<String> notes = new ArrayList<>(succession.notes());
+    if (previous == null
+        && listing.backups().stream()
+            .anyMatch(each -> each.manifest().name().equals(source.name()))) {
+      notes.add(
+          "the repository also has backups of another VM or disk named '%s'; restore by ID"
+              .formatted(source.name()));
+    }
     expired.forEach(each -> notes.add("deleted the expired backup " + each.label()));
     return new Written(
         backup,
@@ -443,10 +451,30 @@ public final class Repository implements AutoCloseable {
     return backup.manifest().disks().stream().map(disk -> disk.snapshot().id()).toList();
   }
 
-  /// Deletes a backup's snapshot file. Its data stays until `restic prune`.
+  /// Deletes a backup's snapshot file. Its data stays until `restic prune`. The newest backup has
+  /// the retention in force, and passes it on to its predecessor.
   public void delete(Backup backup) throws IOException {
     try (SharedLock _ = lock()) {
+      List<Backup> history = list().of(backup.manifest().source());
+      Keep keep = backup.manifest().keep();
+      if (history.equals(List.of(backup))) {
+        environment.warnings.accept(
+            "the retention of '%s' ends with its last backup; give --keep with the next one"
+                .formatted(backup.manifest().name()));
+      } else if (history.size() > 1 && history.getLast().equals(backup)) {
+        setRetention(history.get(history.size() - 2), keep);
+      }
       losses.delete(backup);
+    }
+  }
+
+  /// Replaces a backup's snapshot file. Its tree stays, so no home reports a loss.
+  private void setRetention(Backup backup, @Nullable Keep keep) {
+    if (!Objects.equals(backup.manifest().keep(), keep)) {
+      if (retention != null) {
+        Objects.requireNonNull(connection.bucket).retainUploadsUntil(retention.nextDate());
+      }
+      BackupList.replace(files, backup, backup.manifest().withKeep(keep));
     }
   }
 

@@ -4,7 +4,11 @@ package io.varve.backup;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
 import io.varve.engine.replica.BackupTarget;
+import io.varve.engine.replica.ReplicaSnapshot;
 import java.util.List;
+import java.util.Set;
+import java.util.UUID;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /// Decides whether a source may continue its backups. After a restore, two hosts have a VM of one
@@ -14,6 +18,34 @@ import org.jspecify.annotations.Nullable;
 /// @param generation for the new backup
 /// @param notes for the user
 record Succession(long generation, List<String> notes) {
+  /// The id under which a source's backups are stored. A restored VM keeps its id. A restored disk
+  /// gets a new one, and is recognized by its higher generation and the snapshot that it came from.
+  static UUID identity(BackupTarget.Source source, BackupList listing) {
+    BackupTarget.Disk disk = source.disks().getFirst();
+    UUID id = source.id();
+    if (source.state() != null || disk.generation() == 0) {
+      return id;
+    }
+    Set<UUID> origins =
+        disk.history().stream().map(ReplicaSnapshot::origin).collect(Collectors.toSet());
+    for (Backup backup : listing.backups()) {
+      Manifest manifest = backup.manifest();
+      Manifest.Disk stored = manifest.disks().getFirst();
+      if (manifest.state() != null) {
+        continue;
+      }
+      if (stored.id().equals(disk.id())) {
+        return manifest.source();
+      }
+      if (stored.name().equals(disk.name())
+          && stored.generation() < disk.generation()
+          && origins.contains(stored.snapshot().origin())) {
+        id = manifest.source();
+      }
+    }
+    return id;
+  }
+
   /// @param previous the source's newest backup
   /// @throws RefusedException if the source was superseded
   static Succession of(BackupTarget.Source source, @Nullable Backup previous, String repository) {
@@ -30,18 +62,23 @@ record Succession(long generation, List<String> notes) {
     if (sameDisks || (own == 0 && last == 0)) {
       return new Succession(Math.max(own, last), List.of());
     }
+    String kind = source.state() == null ? "disk" : "VM";
+    String subject =
+        source.state() == null
+            ? "disk:" + source.disks().getFirst().address()
+            : "vm:" + source.name();
     if (own > last || source.takeOver()) {
       return new Succession(
           Math.max(own, last + 1),
           List.of(
-              "the earlier backups are of another copy of VM '%s', which can no longer add to them"
-                  .formatted(source.name())));
+              "the earlier backups are of another copy of %s '%s', which can no longer add to them"
+                  .formatted(kind, source.name())));
     }
     throw new RefusedException(
         ProblemCode.CONFLICT,
-        "VM '%s' was restored elsewhere, and its newest backup (%s) is of that copy"
-            .formatted(source.name(), previous.label()),
-        "To leave it there: varve replica forget vm:%s repo::%s. To make this host's state current instead: varve backup create vm:%1$s %2$s --take-over."
-            .formatted(source.name(), repository));
+        "%s '%s' was restored elsewhere, and its newest backup (%s) is of that copy"
+            .formatted(kind, source.name(), previous.label()),
+        "To leave it there: varve replica forget %s repo::%s. To make this host's state current instead: varve backup create %1$s %2$s --take-over."
+            .formatted(subject, repository));
   }
 }

@@ -16,16 +16,32 @@ public record AddRepository(
     @Doc("The repository's password; required the first time.") @Secret @Nullable String password,
     @Doc("For S3: the lines `AWS_ACCESS_KEY_ID=…` and `AWS_SECRET_ACCESS_KEY=…`.") @Secret
         @Nullable String credentials,
-    @Doc("For S3: certificates in PEM format, to trust instead of the system's.") @Secret
+    @Doc("For S3: certificates in PEM format, to trust instead of the system's; or `none`.") @Secret
         @Nullable String certificates,
-    @Doc("For S3: the bucket's region; by default from the host name, or `us-east-1`.")
+    @Doc(
+            "For S3: the bucket's region; by default, or with `none`, from the host name, or"
+                + " `us-east-1`.")
         @Nullable String region,
     @Doc("For S3: the least time under Object Lock, such as `30d`, or `none`.")
         @Nullable String lock,
     @Doc("The limit for uploads in bytes per second, such as `10M`; `0` for none.")
         @Nullable String rate,
     @Doc("For S3: read the bucket as it was at this time, and never write to it.")
-        @Nullable Instant asOf) {
+        @Nullable Instant asOf,
+    @Doc("Removes an earlier `asOf`.") @Nullable Boolean present) {
+  public AddRepository(
+      String repository,
+      String location,
+      @Nullable String password,
+      @Nullable String credentials,
+      @Nullable String certificates,
+      @Nullable String region,
+      @Nullable String lock,
+      @Nullable String rate,
+      @Nullable Instant asOf) {
+    this(repository, location, password, credentials, certificates, region, lock, rate, asOf, null);
+  }
+
   @Override
   public String toString() {
     return "AddRepository[" + repository + "]";

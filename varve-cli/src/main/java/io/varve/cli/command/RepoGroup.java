@@ -68,7 +68,8 @@ final class RepoGroup {
         "With --lock, every object stays under Object Lock in compliance mode for at least that"
             + " time. Nobody can delete it earlier, and it is billed until then.",
         "",
-        "Repeat the command to change a setting or the credentials.",
+        "Repeat the command to change a setting or the credentials. The value none removes"
+            + " --lock, --region, --cacert or --as-of.",
       },
       footerHeading = "%nExample:%n",
       footer = "  varve repo add offsite /srv/backups --password-file backup.password")
@@ -115,18 +116,20 @@ final class RepoGroup {
 
     @Override
     void run(Session session) throws IOException {
-      boolean remote = location.matches("(?s)[a-z0-9]+:.*");
+      boolean remote = location.matches("(?s)[^/]*:.*");
+      boolean present = "none".equals(asOf.text);
       AddRepository request =
           new AddRepository(
               name(name),
               remote ? location : session.serverPath(Path.of(location)),
               password(session.terminal()),
               credentials(session.terminal(), remote),
-              certificates == null ? null : read(certificates),
+              certificates(),
               region,
               lock,
               rate,
-              asOf.time(session));
+              present ? null : asOf.time(session),
+              present ? true : null);
       if (lock != null
           && remote
           && !lock.matches("none|0")
@@ -167,6 +170,13 @@ final class RepoGroup {
       return lines;
     }
 
+    private @Nullable String certificates() throws IOException {
+      if (certificates == null) {
+        return null;
+      }
+      return certificates.toString().equals("none") ? "none" : read(certificates);
+    }
+
     /// Like restic, it ignores the white space around a password in a file.
     private @Nullable String password(Terminal terminal) throws IOException {
       String named = terminal.variable("RESTIC_PASSWORD_FILE");
@@ -175,6 +185,14 @@ final class RepoGroup {
         return read(file).replaceFirst("^\uFEFF", "").replaceAll("(?U)\\A\\s+|\\s+\\z", "");
       }
       String password = terminal.variable("RESTIC_PASSWORD");
+      // Java replaces the bytes that the locale cannot decode, and restic does not.
+      if (password.indexOf(0xfffd) >= 0
+          || (!UTF_8.name().equals(System.getProperty("native.encoding"))
+              && password.chars().anyMatch(each -> each > 127))) {
+        throw new UsageException(
+            "RESTIC_PASSWORD cannot be read as UTF-8 in this locale",
+            "save it as UTF-8, and give --password-file");
+      }
       return password.isEmpty() ? null : password;
     }
 

@@ -42,6 +42,9 @@ final class RepositoryHandlers {
 
   private static final Duration SHORTEST_LOCK = Duration.ofHours(1);
 
+  /// Removes a setting.
+  private static final String NONE = "none";
+
   private RepositoryHandlers() {}
 
   static AddedRepository add(AddRepository request, OperationContext context) throws IOException {
@@ -102,7 +105,10 @@ final class RepositoryHandlers {
       throw ApiException.usage("`lock` must be between an hour and ten years", "write: `lock` 30d");
     }
     long rate = Objects.requireNonNullElse(rate(request.rate()), known == null ? 0L : known.rate());
-    Instant asOf = request.asOf() == null && known != null ? known.asOf() : request.asOf();
+    Instant asOf =
+        request.asOf() == null && known != null && !Boolean.TRUE.equals(request.present())
+            ? known.asOf()
+            : request.asOf();
     if (request.location().startsWith(S3Location.SCHEME)) {
       S3Settings s3 = s3(request, known == null ? null : known.s3());
       return new RepositorySettings(s3.location().toString(), s3, lock, rate, asOf);
@@ -145,6 +151,9 @@ final class RepositoryHandlers {
     String region =
         Objects.requireNonNullElse(
             request.region(), known == null ? location.defaultRegion() : known.region());
+    if (region.equals(NONE)) {
+      region = location.defaultRegion();
+    }
     if (!region.matches("[a-zA-Z0-9][a-zA-Z0-9-]{0,62}")) {
       throw ApiException.usage("`region` is not the name of a region", "write: `region` us-east-1");
     }
@@ -154,7 +163,7 @@ final class RepositoryHandlers {
         credentials,
         request.certificates() == null && known != null
             ? known.certificates()
-            : request.certificates());
+            : NONE.equals(request.certificates()) ? null : request.certificates());
   }
 
   static List<BackupRepository> list(OperationContext context) throws IOException {

@@ -348,4 +348,53 @@ class DirectoryBackupTest {
       assertThatThrownBy(() -> other.add(directory)).hasMessageContaining("'config' is missing");
     }
   }
+
+  @Test
+  void deletingTheNewestBackupKeepsItsRetention() throws IOException {
+    bed.add(directory);
+    bed.backUp("shop", "1", null, false);
+    bed.write("shop", 0, 512);
+    String id = bed.backUp("shop", "all", null, false).backup().id();
+    bed.ops.call(BackupOperations.DELETE, new DeleteBackup(BackupBed.REPO, "shop", id));
+
+    assertThat(bed.backUp("shop").expired()).isEmpty();
+    assertThat(bed.list()).hasSize(2);
+    assertThat(bed.losses()).isEmpty();
+  }
+
+  @Test
+  void aRestoredDiskContinuesItsBackups() throws IOException {
+    bed.add(directory);
+    bed.backUp("shop", "2", null, false);
+    try (BackupBed other = new BackupBed(folder.resolve("b"))) {
+      other.add(directory);
+      other.restore("shop", null, null, false, null);
+      for (int i = 0; i < 2; i++) {
+        other.write("shop", 0, 512);
+        other.backUp("shop");
+      }
+      assertThat(other.list()).extracting(StoredBackup::keep).containsExactly("2", "2");
+      assertThatThrownBy(() -> bed.backUp("shop")).hasMessageContaining("was restored elsewhere");
+      assertThat(bed.losses()).isEmpty();
+
+      other.restore("shop", null, "drill", false, null);
+      assertThat(other.content("drill")).isEqualTo(other.content("shop"));
+      assertThat(other.backUp("drill").backup().keep()).isNull();
+    }
+  }
+
+  @Test
+  void aNamesakeIsReportedAndHasItsOwnRetention() throws IOException {
+    bed.add(directory);
+    bed.backUp("shop");
+    try (BackupBed other = new BackupBed(folder.resolve("b"))) {
+      other.add(directory);
+      other.createDisk("shop", MIB);
+      CreateBackups request =
+          new CreateBackups(BackupBed.REPO, "shop", false, false, "1", null, false);
+      assertThat(other.ops.call(BackupOperations.CREATE, request).warnings())
+          .anyMatch(warning -> warning.contains("another VM or disk named 'shop'"));
+      assertThat(other.list()).hasSize(2);
+    }
+  }
 }

@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
+import io.varve.api.backup.AddRepository;
 import io.varve.api.backup.BackupOperations;
 import io.varve.api.backup.CreatedBackup;
 import io.varve.api.backup.DeleteBackup;
@@ -226,6 +227,22 @@ class S3BackupIT {
       assertThatThrownBy(() -> bed.add(server, proxy.location("lax"), "3d", null))
           .hasMessageContaining("it deleted a locked object");
     }
+  }
+
+  @Test
+  void settingsCanBeRemoved() throws IOException {
+    assumeTrue(server.certificate() == null, "it removes the certificate");
+    String location = server.bucket("settings", true);
+    bed.add(server, location, null, null);
+    bed.add(server, location, null, boundary());
+    bed.ops.call(
+        BackupOperations.ADD_REPOSITORY,
+        new AddRepository(
+            BackupBed.REPO, location, null, null, "none", "none", null, null, null, true));
+    assertThat(bed.folder.resolve("home/repositories/offsite.json"))
+        .content()
+        .doesNotContain("\"none\"");
+    assertThat(bed.backUp("shop").created()).isTrue();
   }
 
   @Test

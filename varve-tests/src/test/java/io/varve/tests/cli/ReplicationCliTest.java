@@ -52,6 +52,26 @@ class ReplicationCliTest {
   }
 
   @Test
+  void aLossIsAcceptedOnce() {
+    ok("replica send main/shop usb");
+    ok("disk delete usb/shop --with-snapshots --yes");
+    assertThat(ok("replica send main/shop usb").out()).contains("was missing");
+    assertThat(ok("replica accept-loss usb").out()).contains("main/shop was missing");
+    assertThat(ok("replica accept-loss usb").out()).contains("no loss");
+    assertThat(read("usb/shop")).isEqualTo("A");
+  }
+
+  @Test
+  void aRepositoryIsNotCreatedFromMisreadInput() {
+    Cli valid = new Cli(folder.resolve("home"), Map.of("RESTIC_PASSWORD", "secret"));
+    assertThat(valid.run("repo", "add", "offsite", "backup@nas.invalid:vault").err())
+        .contains("an absolute path or an S3 bucket");
+    Cli undecoded = new Cli(folder.resolve("home"), Map.of("RESTIC_PASSWORD", "a" + (char) 0xfffd));
+    assertThat(undecoded.run("repo", "add", "offsite", folder.resolve("repo").toString()).err())
+        .contains("--password-file");
+  }
+
+  @Test
   void upkeepFailsWhileAReplicaCannotFollow() {
     ok("disk send main/shop usb --follow");
     write("usb/shop", 'X');
