@@ -14,7 +14,7 @@ public record BackupVerification(OperationContext context) implements Verificati
   @Override
   public String select(Verifications.Spec spec, @Nullable String snapshot) throws IOException {
     String repository = Objects.requireNonNull(spec.repository());
-    return SelectedBackup.select(context, repository, spec.vm(), snapshot, null).toString();
+    return SelectedBackup.selectForTest(context, repository, spec.vm(), snapshot).toString();
   }
 
   @Override
