@@ -11,4 +11,4 @@ public record Examination(
     @Doc("The findings for each pool.") List<PoolFindings> pools,
     @Doc("VMs that are close to libvirt's limit on layers.") List<String> warnings,
     @Doc("File systems that are nearly full.") List<LowSpace> lowSpace,
-    @Doc("What `varve status` reports.") List<AttentionItem> findings) {}
+    @Doc("What 'varve status' reports.") List<AttentionItem> findings) {}

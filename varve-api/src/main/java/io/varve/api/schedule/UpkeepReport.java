@@ -24,5 +24,5 @@ public record UpkeepReport(
             "Space of all deleted layers that processes still have open. Null if unknown;"
                 + " `freedBytes` may then include it. 0 in a dry run.")
         @Nullable Long heldBytes,
-    @Doc("What `varve status` reports afterwards; empty in a dry run. It does not change `ok`.")
+    @Doc("What 'varve status' reports afterwards; empty in a dry run. It does not change `ok`.")
         List<AttentionItem> findings) {}

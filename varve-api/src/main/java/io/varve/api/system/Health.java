@@ -8,5 +8,5 @@ import java.util.List;
 public record Health(
     @Doc("The summary.") HealthStatus status,
     @Doc("Each pool that the caller may see.") List<PoolHealth> pools,
-    @Doc("What `varve status` reports. It does not change `status`.")
+    @Doc("What 'varve status' reports. It does not change `status`.")
         List<AttentionItem> findings) {}
