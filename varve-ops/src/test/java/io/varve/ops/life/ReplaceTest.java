@@ -191,6 +191,7 @@ class ReplaceTest {
       case DOMAIN -> {
         deleteLayers("main", "fast");
         Files.delete(web.variables);
+        Files.delete(folder.resolve("main/layers"));
         web.stored().delete();
       }
       case ACTIVE -> Files.delete(web.files.get("vda"));

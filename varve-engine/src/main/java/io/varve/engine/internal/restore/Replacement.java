@@ -149,6 +149,10 @@ record Replacement(
   /// Repairs from the source what keeps newer local data from being read, and discards the layers
   /// that are still unreadable then.
   void salvage(ReplicaReader source) throws IOException {
+    for (DiskAddress disk : targets().values()) {
+      Ownership.ensureSubfolder(
+          dependencies.replication().resolver().pool(Objects.requireNonNull(disk.pool())).folder());
+    }
     for (DiskAddress disk : existing()) {
       if (operations().onDiskOfNobody(disk, this::needsRepair)) {
         repair(disk, source);
