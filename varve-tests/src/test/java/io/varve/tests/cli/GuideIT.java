@@ -86,9 +86,10 @@ class GuideIT {
       assertThat(all.filter(page -> !page.endsWith("README.md")))
           .containsExactlyInAnyOrderElementsOf(pages);
     }
-    // The first four have hosts of their own, and a cluster needs several.
+    // The first five have hosts of their own, and a cluster needs several.
     Pattern elsewhere =
-        Pattern.compile("/(protect|backups|disaster-recovery|failback|cluster[\\w-]*)\\.md$");
+        Pattern.compile(
+            "/(protect|backups|disaster-recovery|failback|replace|cluster[\\w-]*)\\.md$");
     assertWork(
         "g", pages.stream().filter(page -> !elsewhere.matcher(page.toString()).find()).toList());
   }

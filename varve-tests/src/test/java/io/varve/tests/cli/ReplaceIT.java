@@ -18,6 +18,7 @@ import io.varve.ops.dispatch.Dispatcher;
 import io.varve.testkit.LibvirtDaemon;
 import io.varve.testkit.ToolRun;
 import io.varve.testkit.VirtInstall;
+import io.varve.tests.Checkout;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -30,7 +31,7 @@ import org.junit.jupiter.api.Test;
 
 /// `vm restore --replace` on a UEFI domain with two disks, as libvirt and QEMU see it.
 @Tag("libvirt")
-class ReplaceIT {
+class ReplaceIT implements GuideIT.Host {
   private LibvirtBed bed;
   private Cli varve;
 
@@ -72,19 +73,20 @@ class ReplaceIT {
       varve.ok("vm", "restore", "--abort", "web", "--yes");
       assertThat(bed.settings("web")).isEqualTo(settings);
       interruptLiveRestore();
-      replace("vault/web", "--live");
+      replaceLive("vault/web");
       assertThat(varve.ok("disk", "read", "p/web", "1M", "128K").bytes()).containsOnly(9);
       assertThat(varve.ok("disk", "read", "p/web@before-restore", "0", "1").bytes())
           .containsOnly(2);
       assertThat(bed.settings("web")).isEqualTo(settings);
       loseFiles();
-      replace("vault/web", "--start");
+      assertThat(GuideIT.run(this, Checkout.root().resolve("docs/guide/replace.md"))).isEmpty();
+      assertRunsAndStop();
 
       assertThat(bed.settings("web")).isEqualTo(settings);
 
       loseFiles();
       bed.virsh("undefine", "web", "--nvram");
-      replace("repo::offsite/web", "--live");
+      replaceLive("repo::offsite/web");
       assertThat(bed.stored("web")).doesNotContain("error_policy='stop'");
       loseFiles();
       bed.virsh("undefine", "web", "--nvram");
@@ -96,6 +98,18 @@ class ReplaceIT {
       varve.ok("vm", "delete", "web", "--undefine", "--yes");
       assertThat(varve.ok("disk", "list", "p").out()).doesNotContain("web");
     }
+  }
+
+  @Override
+  public GuideHost.Result run(String host, String printed) {
+    Cli.Result result = varve.run(printed.replace("varve ", "").split(" "));
+
+    return new GuideHost.Result(result.code(), result.err() + result.out());
+  }
+
+  @Override
+  public void guest(String action, String vm) {
+    throw new AssertionError("the page has no guest");
   }
 
   private void protect() throws IOException {
@@ -178,8 +192,12 @@ class ReplaceIT {
     varve.run("upkeep");
   }
 
-  private void replace(String source, String mode) throws IOException {
-    varve.ok("vm", "restore", source, "--replace", mode, "--trust-definition", "--yes");
+  private void replaceLive(String source) throws IOException {
+    varve.ok("vm", "restore", source, "--replace", "--live", "--trust-definition", "--yes");
+    assertRunsAndStop();
+  }
+
+  private void assertRunsAndStop() throws IOException {
     assertThat(bed.virsh("domstate", "web")).startsWith("running");
     bed.virsh("suspend", "web");
     for (String disk : List.of("p/web", "p/data")) {
