@@ -71,6 +71,12 @@ public final class VmOperations {
           .runs(Placement.VM_HOST)
           .returns(VmDefinition.class);
 
+  public static final Operation<DefineVm, DefinedVm> DEFINE =
+      Operation.post("defineVm", VM + "/define", DefineVm.class)
+          .requires(Permission.ADMINISTER, "Repairs the libvirt definition of a VM")
+          .runs(Placement.OWNER)
+          .returns(DefinedVm.class);
+
   public static final Operation<VmRequest, Vm> START =
       Operation.post("startVm", VM + "/start", VmRequest.class)
           .requires(Permission.OPERATE, "Starts a libvirt VM")

@@ -45,6 +45,7 @@ import picocli.CommandLine.Parameters;
       VmPower.Stop.class,
       VmSet.class,
       VmResume.class,
+      VmDefine.class,
       VmClone.class,
       VmServe.class,
       VmMigrate.class,

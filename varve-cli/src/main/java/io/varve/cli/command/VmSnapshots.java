@@ -246,7 +246,7 @@ final class VmSnapshots {
       session.answer(preview, lines);
     }
 
-    private static List<String> changes(List<DefinitionChange> changes) {
+    static List<String> changes(List<DefinitionChange> changes) {
       return changes.stream()
           .map(each -> "  %s %s: %s".formatted(Enums.word(each.kind()), each.item(), each.detail()))
           .toList();

@@ -72,4 +72,14 @@ public interface VmRollbacks {
 
   /// The libvirt XML or QEMU command line that was stored with a snapshot.
   String definition(String vm, String snapshot);
+
+  /// Defines a missing libvirt domain from the newest snapshot, or points the stored definition of
+  /// an existing one at the VM's disks. No disk changes.
+  ///
+  /// @param trusted see [Spec#trusted]
+  /// @return empty if nothing was changed
+  List<VmCloneChange> define(String vm, boolean trusted);
+
+  /// True if [#define] has something to repair, and the records for it.
+  boolean canDefine(String vm);
 }

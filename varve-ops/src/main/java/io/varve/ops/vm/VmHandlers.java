@@ -3,6 +3,8 @@ package io.varve.ops.vm;
 
 import io.varve.api.vm.AddVm;
 import io.varve.api.vm.Consistency;
+import io.varve.api.vm.DefineVm;
+import io.varve.api.vm.DefinedVm;
 import io.varve.api.vm.ListVms;
 import io.varve.api.vm.RemovedVm;
 import io.varve.api.vm.RenameVm;
@@ -78,6 +80,7 @@ public final class VmHandlers {
     handlers.add(VmOperations.START, VmHandlers::start);
     handlers.add(VmOperations.STOP, VmHandlers::stop);
     handlers.add(VmOperations.RESUME, VmHandlers::resume);
+    handlers.add(VmOperations.DEFINE, VmHandlers::define);
     handlers.add(VmOperations.REVERT, VmHandlers::revert);
     handlers.add(VmOperations.PREVIEW_REVERT, VmHandlers::previewRevert);
     handlers.add(VmOperations.CLONE, VmCloning::create);
@@ -229,6 +232,14 @@ public final class VmHandlers {
     }
     ClusterVms.recordPower(context, request.vm(), false);
     return VmResults.of(context.varve().vms().show(request.vm()), context.varve());
+  }
+
+  private static DefinedVm define(DefineVm request, OperationContext context) {
+    EngineViews.of(context.varve()).poolsOfVm(request.vm()).forEach(context::concerns);
+    return new DefinedVm(
+        request.vm(),
+        VmResults.changes(
+            VmRollbacks.of(context.varve()).define(request.vm(), request.trustDefinition())));
   }
 
   private static Vm resume(VmRequest request, OperationContext context) {

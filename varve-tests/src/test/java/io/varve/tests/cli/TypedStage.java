@@ -25,7 +25,7 @@ final class TypedStage implements AutoCloseable {
   private static final Pattern ELSEWHERE =
       Pattern.compile(
           "varve (demo|console|(copy|replica) serve|pool (un)?share|cluster (?!status)|host|vm"
-              + " (add|verify|restore|adopt|migrate|release|resume|serve|set|start|stop)|\\w+"
+              + " (add|verify|restore|adopt|define|migrate|release|resume|serve|set|start|stop)|\\w+"
               + " (receive|(send|vms|protect|replicate)"
               + " .*(nas|vmhost):)|.*(\\.ova|--memory|@lunch|vm snapshot web@|--undefine)).*");
 

@@ -333,14 +333,18 @@ public final class ColdRevert extends StepListOperation<ColdRevert.Reverting> {
         }
       }
     }
-    boolean local =
-        !state.isReceived()
-            && coverage.disks().stream().noneMatch(disk -> isShared(disk.poolDir()));
+    boolean local = isLocal(context, state, coverage.disks());
     return new NewVm(
         Objects.requireNonNull(state.definition()), layers, files, local || trusted, true);
   }
 
-  private boolean isShared(PoolDirectory poolDir) {
+  /// True if no other host can have written the state's definition.
+  static boolean isLocal(Context context, SavedVmState state, List<ResolvedDisk> disks) {
+    return !state.isReceived()
+        && disks.stream().noneMatch(disk -> isShared(context, disk.poolDir()));
+  }
+
+  private static boolean isShared(Context context, PoolDirectory poolDir) {
     UUID pool = poolDir.row().id();
     return context.read(tx -> ClusterRow.of(tx, pool).isPresent() || tx.members(pool).size() > 1);
   }

@@ -51,6 +51,32 @@ public record VmRollbacksImpl(
   }
 
   @Override
+  public List<VmCloneChange> define(String vm, boolean trusted) {
+    return Problems.guard(() -> {
+      connector.catalog().requireListed(vm);
+      connector.catalog().requireComplete(vm);
+      disks.settle(vm);
+      List<DiskAddress> own =
+          disks.recordedDisks(connector.catalog().require(vm)).stream()
+              .map(disk -> DiskAddress.parseDisk(disk.address()))
+              .toList();
+      if (own.isEmpty()) {
+        throw VmDisks.noneInPools(vm, List.of());
+      }
+      return operations.onDisks(own, _ -> repair().run(connector.catalog().require(vm), trusted));
+    });
+  }
+
+  @Override
+  public boolean canDefine(String vm) {
+    return Problems.reading(() -> repair().isPossible(connector.catalog().require(vm)));
+  }
+
+  private DefinitionRepair repair() {
+    return new DefinitionRepair(context, connector, disks, snapshots);
+  }
+
+  @Override
   public VmView inspect(String vm) {
     return Problems.guard(() -> {
       disks.settle(null);

@@ -1,0 +1,217 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.engine.internal.vm;
+
+import io.varve.engine.BusyException;
+import io.varve.engine.ProblemCode;
+import io.varve.engine.RefusedException;
+import io.varve.engine.catalog.LayerRow;
+import io.varve.engine.integrity.Damage;
+import io.varve.engine.internal.integrity.KnownDamage;
+import io.varve.engine.internal.machine.HostView;
+import io.varve.engine.internal.machine.RegisteredVm;
+import io.varve.engine.internal.machine.VmConnector;
+import io.varve.engine.internal.machine.VmDisks;
+import io.varve.engine.internal.machine.VmSession;
+import io.varve.engine.internal.pool.Context;
+import io.varve.engine.internal.pool.PoolDirectory;
+import io.varve.engine.internal.state.SavedVmState;
+import io.varve.engine.internal.state.StateRecord;
+import io.varve.engine.internal.tree.Layers;
+import io.varve.engine.internal.tree.OwnFiles;
+import io.varve.engine.internal.tree.ResolvedDisk;
+import io.varve.engine.model.VmCloneChange;
+import io.varve.engine.vm.DiskReference;
+import io.varve.engine.vm.NewLayer;
+import io.varve.engine.vm.NewVm;
+import io.varve.engine.vm.VmDescription;
+import io.varve.engine.vm.VmDisk;
+import io.varve.engine.vm.VmFile;
+import io.varve.engine.vm.VmGoneException;
+import io.varve.engine.vm.VmState;
+import io.varve.image.storage.ImageUse;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Optional;
+
+/// Makes libvirt's stored definition name a VM's disks. It changes no disk, and one call to libvirt
+/// stores the result, so it needs no intent.
+record DefinitionRepair(
+    Context context, VmConnector connector, VmDisks disks, VmSnapshots snapshots) {
+
+  boolean isPossible(RegisteredVm vm) throws IOException {
+    if (!vm.hasDefinition()) {
+      return false;
+    }
+    try {
+      return !corrections(vm).isEmpty();
+    } catch (VmGoneException _) {
+      return newestState(disks.recordedDisks(vm)).isPresent();
+    }
+  }
+
+  /// The caller holds the locks of the VM's disks.
+  List<VmCloneChange> run(RegisteredVm vm, boolean trusted) throws IOException {
+    if (!vm.hasDefinition()) {
+      throw new RefusedException(
+          ProblemCode.VM_REFUSED,
+          "VM '%s' is not a libvirt domain".formatted(vm.name()),
+          "Start it with the files that 'varve disk path DISK' prints.");
+    }
+    List<NewLayer> layers;
+    try {
+      layers = corrections(vm);
+    } catch (VmGoneException _) {
+      return define(vm, trusted);
+    }
+    if (!layers.isEmpty()) {
+      try (VmSession session = connector.hypervisor(vm)) {
+        session.vm().moved(layers);
+      }
+    }
+    return layers.stream()
+        .map(each ->
+            new VmCloneChange(
+                VmCloneChange.Kind.CHANGED,
+                "disk " + each.disk().device(),
+                "%s instead of %s".formatted(each.file(), each.disk().file())))
+        .toList();
+  }
+
+  /// A running VM shows which disk belongs on each device. Otherwise its newest snapshot does, and
+  /// only missing files are replaced.
+  private List<NewLayer> corrections(RegisteredVm vm) throws IOException {
+    HostView.Observation seen = connector.view().read(vm);
+    VmDescription description = seen.description();
+    if (description.managedSave() != null) {
+      return List.of();
+    }
+    boolean running = description.state() != VmState.OFF;
+    Map<String, ResolvedDisk> unnamed = new HashMap<>();
+    if (running) {
+      seen.disks().forEach((device, disk) -> unnamed.put(device.device(), disk));
+    } else {
+      List<ResolvedDisk> own = disks.recordedDisks(vm);
+      newestState(own).ifPresent(state -> unnamed.putAll(byDevice(state, own)));
+    }
+    List<VmDisk> stored = description.references().stream().map(DiskReference::disk).toList();
+    for (VmDisk device : stored) {
+      LayerRow layer = new OwnFiles(context).layer(device.file());
+      unnamed.values().removeIf(disk -> layer != null && disk.disk().id().equals(layer.disk()));
+    }
+    List<NewLayer> layers = new ArrayList<>();
+    for (VmDisk device : stored) {
+      ResolvedDisk disk = unnamed.get(device.device());
+      // The driver finds a device by its file.
+      boolean unique =
+          stored.stream().filter(each -> each.file().equals(device.file())).count() == 1;
+      if (disk != null
+          && unique
+          && device.writable()
+          && (running || Files.notExists(device.file()))) {
+        layers.add(new NewLayer(device, activeFile(disk), disk.disk().activeLayer()));
+      }
+    }
+    return layers;
+  }
+
+  private List<VmCloneChange> define(RegisteredVm vm, boolean trust) throws IOException {
+    List<ResolvedDisk> own = disks.look(vm.name()).found();
+    SavedVmState state =
+        newestState(own)
+            .orElseThrow(() ->
+                new RefusedException(
+                    ProblemCode.VM_REFUSED,
+                    "no snapshot of VM '%s' has a definition with all of its disks"
+                        .formatted(vm.name()),
+                    "Define it with 'virsh define', or with virt-install --import."));
+    for (ResolvedDisk disk : own) {
+      if (ImageUse.of(activeFile(disk)).written()) {
+        throw new BusyException(
+            ProblemCode.BUSY,
+            "a process writes to disk '%s'".formatted(disk.address()),
+            "Stop it first.");
+      }
+    }
+    Map<String, Path> layers = new HashMap<>();
+    byDevice(state, own).forEach((device, disk) -> layers.put(device, activeFile(disk)));
+    List<String> detached =
+        state.record().disks().stream()
+            .map(StateRecord.Member::device)
+            .filter(device -> !layers.containsKey(device))
+            .toList();
+    boolean trusted = trust || ColdRevert.isLocal(context, state, own);
+    String definition = Objects.requireNonNull(state.bootDefinition());
+    List<VmCloneChange> changes = new ArrayList<>();
+    changes.add(
+        new VmCloneChange(
+            VmCloneChange.Kind.CHANGED, "definition", "as of @" + state.record().name()));
+    List<VmFile> files = new ArrayList<>();
+    for (VmFile saved : state.files()) {
+      // A file that has outlasted the domain is newer than the snapshot's copy.
+      Optional<VmFile> present =
+          state.record().files().stream()
+              .filter(each ->
+                  trusted && each.name().equals(saved.name()) && Files.isRegularFile(each.file()))
+              .findFirst();
+      files.add(present.orElse(saved));
+      if (present.isEmpty()) {
+        changes.add(
+            new VmCloneChange(
+                VmCloneChange.Kind.CHANGED, saved.name(), "as of @" + state.record().name()));
+      }
+    }
+    changes.addAll(
+        VmConnector.factory(vm.guestAddress())
+            .define(new NewVm(definition, layers, files, trusted, false, definition, detached)));
+    if (vm.isServed()) {
+      disks.updateAddress(vm.name());
+      context
+          .config()
+          .progress()
+          .warning(
+              "it now opens its files itself; to serve them again: varve vm serve " + vm.name());
+    }
+    return changes;
+  }
+
+  /// The newest intact state that has a definition with all of these disks.
+  private Optional<SavedVmState> newestState(List<ResolvedDisk> own) throws IOException {
+    List<Damage> damage = new ArrayList<>();
+    for (PoolDirectory poolDir : own.stream().map(ResolvedDisk::poolDir).distinct().toList()) {
+      damage.addAll(new KnownDamage(context).all(poolDir));
+    }
+    for (SavedVmState state :
+        snapshots.byMember().values().stream()
+            .filter(each -> !own.isEmpty() && byDevice(each, own).size() == own.size())
+            .sorted(Comparator.comparingLong(each -> -each.record().takenMillis()))
+            .toList()) {
+      if (damage.stream().noneMatch(each -> each.file().startsWith(state.folder()))
+          && state.missingFile() == null
+          && state.bootDefinition() != null) {
+        return Optional.of(state);
+      }
+    }
+    return Optional.empty();
+  }
+
+  private static Map<String, ResolvedDisk> byDevice(SavedVmState state, List<ResolvedDisk> own) {
+    Map<String, ResolvedDisk> devices = new HashMap<>();
+    for (StateRecord.Member member : state.record().disks()) {
+      own.stream()
+          .filter(disk -> disk.disk().id().equals(member.disk()))
+          .forEach(disk -> devices.put(member.device(), disk));
+    }
+    return devices;
+  }
+
+  private Path activeFile(ResolvedDisk disk) {
+    return disk.poolDir().file(Layers.active(context, disk.disk()));
+  }
+}
