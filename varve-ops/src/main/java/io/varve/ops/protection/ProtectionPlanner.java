@@ -20,6 +20,7 @@ import io.varve.engine.model.Keep;
 import io.varve.engine.model.PoolKind;
 import io.varve.engine.model.PoolView;
 import io.varve.engine.model.Schedule;
+import io.varve.engine.model.ScheduleSubject;
 import io.varve.engine.model.UpkeepEvent;
 import io.varve.engine.model.VmView;
 import io.varve.engine.recovery.Verifications;
@@ -104,6 +105,9 @@ final class ProtectionPlanner {
       exclude(plan, known, request.to().isEmpty() ? current.to() : request.to());
     }
     requireDisks(plan.vm(), known);
+    if (known != null && changesOnlyDisks() && isProtectedOtherwise(current)) {
+      return plan;
+    }
 
     schedule(plan, current, known, adoption);
     scrub(plan, current);
@@ -112,6 +116,29 @@ final class ProtectionPlanner {
     new ReplicaSteps(context, plan, pools(), disks.size()).add(request.to(), current.to());
     bootTest(plan, current);
     return plan;
+  }
+
+  private boolean changesOnlyDisks() {
+    return (request.pool() != null || !request.exclude().isEmpty())
+        && request.keep() == null
+        && request.to().isEmpty()
+        && request.testBoot() == null
+        && request.pattern() == null;
+  }
+
+  /// True if it is protected, but not by a schedule of the whole VM.
+  private boolean isProtectedOtherwise(CurrentProtection current) {
+    if (!CurrentProtection.ofDisks(varve, List.copyOf(disks)).isEmpty()) {
+      return true;
+    }
+    Schedule own = current.schedule();
+    List<ScheduleSubject> pools = pools().stream().map(ScheduleSubject::pool).toList();
+    return (own == null || own.keep().isNone())
+        && (!current.to().isEmpty()
+            || VmSchedules.of(varve).stored().stream()
+                .anyMatch(each -> pools.contains(each.subject()) && !each.keep().isNone())
+            || varve.copies().list((_, why) -> context.warn(why.reason())).stream()
+                .anyMatch(each -> each.following() && disks.contains(each.disk())));
   }
 
   private @Nullable VmView registered(String name) {
