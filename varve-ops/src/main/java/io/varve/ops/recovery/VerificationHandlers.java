@@ -24,6 +24,7 @@ import io.varve.ops.OperationContext;
 import io.varve.ops.auth.Caller;
 import io.varve.ops.machine.VmResults;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.Collection;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -35,6 +36,7 @@ import org.jspecify.annotations.Nullable;
 public final class VerificationHandlers {
   private static final Duration DEFAULT_TIMEOUT = Duration.ofMinutes(5);
   private static final Duration LONGEST_TIMEOUT = Duration.ofHours(1);
+  private static final Duration CLOCK_SKEW = Duration.ofMinutes(5);
 
   private VerificationHandlers() {}
 
@@ -108,11 +110,16 @@ public final class VerificationHandlers {
         .toList();
   }
 
-  /// The latest result of each VM in each pool.
+  /// The latest result of each VM in each pool. One that is dated in the future hides no other.
   public static List<Verification> latest(OperationContext context) {
+    Instant limit = context.clock().instant().plus(CLOCK_SKEW);
     Map<List<String>, Verification> latest = new LinkedHashMap<>();
     for (Verifications.Result result : Verifications.of(context.varve()).results()) {
-      latest.put(List.of(result.pool(), result.vm()), of(result, context));
+      latest.merge(
+          List.of(result.pool(), result.vm()),
+          of(result, context),
+          (earlier, later) ->
+              later.time().isAfter(limit) && !earlier.time().isAfter(limit) ? earlier : later);
     }
     return List.copyOf(latest.values());
   }
