@@ -3,10 +3,13 @@ package io.varve.api.system;
 
 import io.varve.api.Doc;
 import java.time.Instant;
+import org.jspecify.annotations.Nullable;
 
-@Doc("The most recently updated replica of a disk.")
+@Doc("The replica of a disk that has the newest snapshot.")
 public record NewestReplica(
     @Doc("The destination.") String to,
     @Doc("When it was last updated.") Instant updated,
-    @Doc("The time since then.") long ageSeconds,
-    @Doc("Number of snapshots that it lacks.") int behind) {}
+    @Doc("The time since `snapshotCreated`, or without that since `updated`.") long ageSeconds,
+    @Doc("Number of snapshots that it lacks.") int behind,
+    @Doc("When its newest snapshot was taken; null if the source no longer has it.")
+        @Nullable Instant snapshotCreated) {}

@@ -4,6 +4,8 @@ package io.varve.engine.view;
 import io.varve.engine.Varve;
 import io.varve.engine.model.DiskView;
 import io.varve.engine.model.VmView;
+import io.varve.image.words.ShellWord;
+import java.nio.file.Path;
 import java.time.Instant;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
@@ -25,7 +27,10 @@ public interface Inspection {
       /// The doctor can repair it. The target is the pool.
       OUTDATED_DEFINITION,
       WRONG_DEFINITION,
-      /// It runs with a disk that it would lack after a restart.
+      /// Its server does not export a disk, which is the target.
+      NOT_ATTACHED,
+      /// It runs with a disk that it would lack after a restart. The target is the device if the
+      /// stored definition lacks that too, and otherwise empty.
       DEFINITIONS_DIFFER,
       /// The target is the directory of the server's sockets.
       SERVER_DOWN,
@@ -40,12 +45,18 @@ public interface Inspection {
   /// @param newestIntact when its newest snapshot without a missing file was taken; null if none
   /// @param removal the next command that gives up what depends on a missing file; null if none is
   ///   missing
+  /// @param missing the files that it or its family lacks
   record DiskFault(
       String disk,
       DiskFault.Kind kind,
       String problem,
       @Nullable Instant newestIntact,
-      @Nullable String removal) {
+      @Nullable Removal removal,
+      List<Path> missing) {
+    public DiskFault(String disk, DiskFault.Kind kind, String problem) {
+      this(disk, kind, problem, null, null, List.of());
+    }
+
     public enum Kind {
       DAMAGED,
       /// The disk itself is complete.
@@ -53,6 +64,33 @@ public interface Inspection {
       NEEDS_RESCAN,
       INTERRUPTED,
       RESTORING
+    }
+  }
+
+  /// One step in giving up what depends on a missing file.
+  ///
+  /// @param target the address of a snapshot or disk, or the name of a pool
+  /// @param skipGrace the pool has a grace period, which would keep the file listed
+  record Removal(Removal.Kind kind, String target, boolean skipGrace) {
+    public enum Kind {
+      REVERT,
+      DELETE_SNAPSHOT,
+      DELETE_DISK,
+      COLLECT,
+      RESCAN
+    }
+
+    public String command() {
+      String word = ShellWord.of(target);
+      String command =
+          switch (kind) {
+            case REVERT -> "varve snapshot revert " + word;
+            case DELETE_SNAPSHOT -> "varve snapshot delete " + word;
+            case DELETE_DISK -> "varve disk delete " + word + " --with-snapshots";
+            case COLLECT -> "varve pool collect " + word + " --now";
+            case RESCAN -> "varve pool rescan " + word;
+          };
+      return skipGrace ? command + " --grace none" : command;
     }
   }
 

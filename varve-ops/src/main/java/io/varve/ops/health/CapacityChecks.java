@@ -92,7 +92,7 @@ record CapacityChecks(OperationContext context, Inventory inventory, Findings fo
         job.state() == JobState.FAILED
             ? FixCommand.of(JobOperations.RESUME, "job resume")
             : FixCommand.of(JobOperations.RUN, "job run");
-    String disk = job.subject().replaceFirst("@.*", "");
+    String disk = view.pool() + "/" + job.subject().replaceAll("^.*/|@.*", "");
     ScheduleSubject subject =
         inventory.disks().containsKey(disk)
             ? ScheduleSubject.disk(disk)
@@ -109,7 +109,7 @@ record CapacityChecks(OperationContext context, Inventory inventory, Findings fo
                     .to("Remove the cause, then run"))
             .affecting(inventory.withDependents(subject))
             .folded =
-        found.explains(subject, "");
+        found.explains(subject, String.valueOf(job.reason()));
   }
 
   void chains() {
@@ -165,9 +165,6 @@ record CapacityChecks(OperationContext context, Inventory inventory, Findings fo
   }
 
   private static FixCommand list(DiskView disk) {
-    return FixCommand.of(SnapshotOperations.LIST, "snapshot list")
-        .word(disk.address())
-        .field("pool", disk.pool())
-        .field("disk", disk.name());
+    return FixCommand.of(SnapshotOperations.LIST, "snapshot list").address(disk.address());
   }
 }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.ops.health;
 
+import io.varve.api.copy.CopyOperations;
 import io.varve.api.pool.PoolOperations;
 import io.varve.api.recovery.RestoreOperations;
 import io.varve.api.scrub.ScrubOperations;
@@ -8,6 +9,8 @@ import io.varve.api.system.FindingCode;
 import io.varve.api.system.Fix;
 import io.varve.api.system.SubjectKind;
 import io.varve.engine.integrity.Damage;
+import io.varve.engine.integrity.IntegrityStatus;
+import io.varve.engine.model.CopyView;
 import io.varve.engine.model.DiskView;
 import io.varve.engine.model.PoolView;
 import io.varve.engine.model.ScheduleSubject;
@@ -18,6 +21,7 @@ import io.varve.ops.Addresses;
 import io.varve.ops.OperationContext;
 import io.varve.ops.machine.VmResults;
 import java.nio.file.Files;
+import java.nio.file.Path;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
@@ -25,9 +29,15 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.regex.MatchResult;
+import java.util.regex.Pattern;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 
 /// Pools, disks and snapshots that cannot be read, or do not match their checksums.
 record DamageChecks(OperationContext context, Inventory inventory, Findings found) {
+  private static final Pattern LAYER = Pattern.compile("[-0-9a-f]{36}\\.qcow2");
+
   void pools() {
     for (PoolView pool : inventory.pools()) {
       String name = pool.name();
@@ -98,14 +108,11 @@ record DamageChecks(OperationContext context, Inventory inventory, Findings foun
                   .add(fault);
           case SNAPSHOT_LOST ->
               found
-                  .add(
-                      FindingCode.SNAPSHOT_LOST,
-                      disk,
-                      fault.problem(),
-                      FixCommand.manual("Copy the file back, if you have it."))
+                  .add(FindingCode.SNAPSHOT_LOST, disk, fault.problem(), copyBack(fault))
                   .or(
-                      FixCommand.shell(Objects.requireNonNull(fault.removal()))
-                          .discarding("that snapshot", "Give it up"));
+                      giveUp(
+                          Objects.requireNonNull(fault.removal()), "that snapshot", "Give it up"))
+                  .explaining(files(fault));
           case NEEDS_RESCAN ->
               found
                   .add(
@@ -132,6 +139,7 @@ record DamageChecks(OperationContext context, Inventory inventory, Findings foun
         }
       }
     }
+    damaged.values().forEach(faults -> faults.forEach(each -> found.damagedDisks.add(each.disk())));
     damaged.forEach(this::damaged);
   }
 
@@ -148,7 +156,7 @@ record DamageChecks(OperationContext context, Inventory inventory, Findings foun
     DiskFault first = faults.getFirst();
     boolean isVm = owner.kind() == ScheduleSubject.Kind.VM;
     RestoreSource source =
-        RestoreSource.of(inventory, isVm ? inventory.disksOf(owner.name()) : List.of(first.disk()))
+        RestoreSource.of(found, isVm ? inventory.disksOf(owner.name()) : List.of(first.disk()))
             .orElse(null);
     boolean runs =
         isVm
@@ -178,16 +186,26 @@ record DamageChecks(OperationContext context, Inventory inventory, Findings foun
                 .replace(owner.name())
                 .flag("start")
                 .to("Restore the VM; what is readable stays as a snapshot"));
+      } else if (!isVm) {
+        fixes.add(
+            source
+                .beside(inventory, first.disk())
+                .to("Restore it under another name, before you give up the damaged disk"));
       }
     }
-    fixes.add(
-        FixCommand.doctor(Addresses.pool(first.disk()))
-            .to("Copy the file back, if you have it, and examine the pool"));
-    String removal = first.removal();
-    if (removal != null && !runs) {
+    fixes.add(copyBack(first));
+    Inspection.Removal removal = first.removal();
+    CopyView incoming = isVm ? null : replicationTo(first.disk());
+    if (incoming != null) {
+      facts.add("it is a replica of " + incoming.disk());
       fixes.add(
-          FixCommand.shell(removal)
-              .discarding("all data that depends on it", "Continue without the file"));
+          FixCommand.removal(
+                  new Inspection.Removal(Inspection.Removal.Kind.DELETE_DISK, first.disk(), true))
+              .discarding(
+                  "the snapshots that only the replica has",
+                  "Delete it, so that the next replication sends it again"));
+    } else if (removal != null && !runs) {
+      fixes.add(giveUp(removal, "all data that depends on it", "Continue without the file"));
     }
     Finding finding =
         found
@@ -198,6 +216,57 @@ record DamageChecks(OperationContext context, Inventory inventory, Findings foun
                 fixes.getFirst())
             .asCause();
     fixes.stream().skip(1).forEach(finding::or);
+    faults.forEach(each -> finding.explaining(files(each)));
+  }
+
+  /// If a scrub has recorded the loss, only another one clears it.
+  private Fix copyBack(DiskFault fault) {
+    String pool = Addresses.pool(fault.disk());
+    IntegrityStatus status = inventory.promises().checksums().get(pool);
+    boolean recorded =
+        status != null
+            && status.damage().stream()
+                .anyMatch(each -> files(fault).stream().anyMatch(each.file().toString()::endsWith));
+    FixCommand examine =
+        recorded
+            ? FixCommand.of(ScrubOperations.SCRUB, "scrub").operand("pool", pool).flag("damaged")
+            : FixCommand.doctor(pool);
+    return examine.to("Copy the file back, if you have it, and examine the pool");
+  }
+
+  /// A replication holds its base, so it must end before that can be deleted.
+  private Fix giveUp(Inspection.Removal removal, String data, String purpose) {
+    return inventory.replicasOf(removal.target().replaceFirst("@.*", "")).stream()
+        .filter(copy ->
+            switch (removal.kind()) {
+              case DELETE_DISK -> copy.base() != null;
+              case DELETE_SNAPSHOT -> removal.target().endsWith("@" + copy.base());
+              default -> false;
+            })
+        .findFirst()
+        .map(copy ->
+            FixCommand.of(CopyOperations.FORGET, "replica forget")
+                .operand("what", ScheduleSubject.disk(copy.disk()).argument())
+                .operand("to", copy.to())
+                .to("To give it up, first end its replication; what was sent stays"))
+        .orElseGet(() -> FixCommand.removal(removal).discarding(data, purpose));
+  }
+
+  /// The failures of scrubs, merges and transfers name the same files.
+  private static List<String> files(DiskFault fault) {
+    return Stream.concat(
+            fault.missing().stream().map(Path::toString),
+            LAYER.matcher(fault.problem()).results().map(MatchResult::group))
+        .toList();
+  }
+
+  /// Null unless the disk is the replica of a readable disk on this host.
+  private @Nullable CopyView replicationTo(String disk) {
+    return inventory.promises().replicas().stream()
+        .filter(copy -> Inventory.localReplica(copy).equals(disk))
+        .filter(copy -> !found.isUnreadable(copy.disk()))
+        .findFirst()
+        .orElse(null);
   }
 
   void checksums() {
@@ -212,7 +281,7 @@ record DamageChecks(OperationContext context, Inventory inventory, Findings foun
     String target = disk == null ? pool : pool + "/" + disk;
     ScheduleSubject subject =
         disk == null ? ScheduleSubject.pool(pool) : ScheduleSubject.disk(target);
-    if (Files.notExists(damage.file()) && found.explains(subject, "")) {
+    if (Files.notExists(damage.file()) && found.explains(subject, damage.file().toString())) {
       return;
     }
     FixCommand accept =

@@ -1,28 +1,39 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.ops.health;
 
+import io.varve.api.Problem;
 import io.varve.api.backup.BackupOperations;
 import io.varve.api.backup.RepositoryLock;
 import io.varve.api.copy.CopyOperations;
 import io.varve.api.system.FindingCode;
 import io.varve.api.system.Fix;
 import io.varve.api.system.SubjectKind;
+import io.varve.backup.Repositories;
+import io.varve.engine.DiskAddress;
+import io.varve.engine.VarveException;
 import io.varve.engine.model.CopyView;
 import io.varve.engine.model.Count;
 import io.varve.engine.model.DiskView;
 import io.varve.engine.model.ScheduleSubject;
+import io.varve.engine.model.SnapshotView;
 import io.varve.engine.view.ReplicationLapse;
 import io.varve.ops.OperationContext;
+import io.varve.ops.Problems;
+import io.varve.ops.copy.DestinationLosses;
 import io.varve.ops.peer.Destination;
 import io.varve.ops.repository.RepositoryAccess;
 import io.varve.ops.repository.RepositoryLocks;
+import java.io.IOException;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Set;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /// Replicas and repositories, as they were when they were last reached.
@@ -31,14 +42,38 @@ record DestinationChecks(
   /// A daily replication, with some slack.
   private static final Duration REPLICA_AGE = Duration.ofHours(26);
 
+  void repositoryRecords() throws IOException {
+    Repositories home = RepositoryAccess.of(context);
+    for (String name : context.caller().isLimitedToPools() ? List.<String>of() : home.names()) {
+      try {
+        home.get(name);
+      } catch (VarveException | IOException e) {
+        Problem problem = Problems.of(e);
+        found
+            .add(
+                FindingCode.NOT_CHECKED,
+                SubjectKind.REPOSITORY,
+                name,
+                problem.detail(),
+                FixCommand.manual(
+                    Objects.requireNonNullElse(problem.cure(), "Make that file readable.")))
+            .affecting(sourcesOf(name))
+            .explaining(problem.detail());
+      }
+    }
+  }
+
   void replicas() {
+    // Decided first, because the findings below explain each other.
+    Set<CopyView> explained =
+        inventory.promises().replicas().stream()
+            .filter(this::hasKnownCause)
+            .collect(Collectors.toSet());
     Map<Finding, CopyView> all = new HashMap<>();
     for (CopyView copy : inventory.promises().replicas()) {
       Finding finding = replica(copy);
       if (finding != null) {
-        finding.asConsequence().folded =
-            inventory.pools().stream()
-                .anyMatch(pool -> pool.problem() != null && pool.name().equals(copy.to()));
+        finding.asConsequence().folded = explained.contains(copy);
         all.put(finding, copy);
       }
     }
@@ -52,6 +87,12 @@ record DestinationChecks(
       }
     }
     byCause.values().forEach(same -> merge(same, Objects.requireNonNull(all.get(same.getFirst()))));
+  }
+
+  private boolean hasKnownCause(CopyView copy) {
+    String problem = copy.problem();
+    return found.isUnreadable(Inventory.localReplica(copy))
+        || (problem != null && found.explains(null, problem));
   }
 
   private void merge(List<Finding> same, CopyView copy) {
@@ -112,8 +153,33 @@ record DestinationChecks(
       return copy.following() && copy.behind() > 0;
     }
     DiskView disk = inventory.disks().get(copy.disk());
-    return !inventory.isRecent(copy.last(), REPLICA_AGE)
-        && (copy.behind() > 0 || (isAutomatic(copy) && disk != null && disk.changedSince()));
+    if (inventory.isRecent(copy.last(), REPLICA_AGE)) {
+      return copy.behind() > 0 && lacksOldSnapshot(copy);
+    }
+    return copy.behind() > 0 || (isAutomatic(copy) && disk != null && disk.changedSince());
+  }
+
+  /// An old base alone is no problem: the disk may have been idle until its newest snapshot.
+  private boolean lacksOldSnapshot(CopyView copy) {
+    Instant base = copy.baseCreated();
+    if (inventory.isRecent(base, REPLICA_AGE) || found.isUnreadable(copy.disk())) {
+      return false;
+    }
+    Map<String, SnapshotView> byName = new HashMap<>();
+    context
+        .varve()
+        .snapshots()
+        .list(DiskAddress.parseDisk(copy.disk()))
+        .forEach(each -> byName.put(each.name(), each));
+    DiskView disk = inventory.disks().get(copy.disk());
+    for (SnapshotView at = disk == null ? null : byName.remove(disk.parent());
+        at != null && (base == null || at.created().isAfter(base));
+        at = byName.remove(at.parent())) {
+      if (!inventory.isRecent(at.created(), REPLICA_AGE)) {
+        return true;
+      }
+    }
+    return false;
   }
 
   /// Begins with the fix that the failed transfer gave, if upkeep ran it.
@@ -205,6 +271,35 @@ record DestinationChecks(
                             "Back up again, which uploads the lost chunks that the VM still has."
                                 + " Then list the backups that stay damaged"))
                 .affecting(sourcesOf(repository)));
+  }
+
+  /// While a destination is failing, that finding comes first. The loss stays recorded.
+  void losses() {
+    List<Finding> earlier = found.fold();
+    for (DestinationLosses.Loss loss : DestinationLosses.list(context)) {
+      String to = loss.destination();
+      Finding finding =
+          found.add(
+              FindingCode.DESTINATION_LOSS,
+              SubjectKind.DESTINATION,
+              to,
+              loss.description(),
+              FixCommand.of(CopyOperations.ACCEPT_LOSS, "replica accept-loss")
+                  .operand("to", to)
+                  .to("Find out why. Then acknowledge the loss, which deletes nothing"));
+      loss.disks()
+          .forEach(disk -> finding.affecting(inventory.withDependents(ScheduleSubject.disk(disk))));
+      finding.folded =
+          inventory.promises().replicas().stream()
+                  .anyMatch(copy ->
+                      copy.to().equals(to)
+                          && copy.problem() != null
+                          && loss.disks().contains(copy.disk()))
+              || earlier.stream()
+                  .anyMatch(each ->
+                      each.code == FindingCode.BACKUP_DAMAGED
+                          && to.equals(RepositoryAccess.PREFIX + each.subject));
+    }
   }
 
   private List<String> sourcesOf(String repository) {

@@ -75,6 +75,11 @@ final class Finding {
     return this;
   }
 
+  Finding explaining(List<String> texts) {
+    evidence.addAll(texts);
+    return this;
+  }
+
   /// It is reported in place of these.
   Finding replacing(List<Finding> others) {
     for (Finding each : others) {

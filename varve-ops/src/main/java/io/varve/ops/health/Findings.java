@@ -23,6 +23,9 @@ public final class Findings {
   private final Inventory inventory;
   private final List<Finding> all = new ArrayList<>();
 
+  /// Their addresses. A finding names only one damaged disk of each VM.
+  final Set<String> damagedDisks = new HashSet<>();
+
   Findings(Inventory inventory) {
     this.inventory = inventory;
   }
@@ -39,6 +42,13 @@ public final class Findings {
 
   Inventory inventory() {
     return inventory;
+  }
+
+  /// True if a disk of this host is damaged, or its pool is unavailable.
+  boolean isUnreadable(String disk) {
+    return damagedDisks.contains(disk)
+        || inventory.pools().stream()
+            .anyMatch(pool -> pool.problem() != null && disk.startsWith(pool.name() + "/"));
   }
 
   /// Folds consequences into their causes, and returns the rest.

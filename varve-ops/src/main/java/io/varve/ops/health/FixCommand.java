@@ -2,9 +2,14 @@
 package io.varve.ops.health;
 
 import io.varve.api.Operation;
+import io.varve.api.disk.DiskOperations;
 import io.varve.api.doctor.DoctorOperations;
+import io.varve.api.pool.PoolOperations;
 import io.varve.api.schedule.ScheduleOperations;
+import io.varve.api.snapshot.SnapshotOperations;
 import io.varve.api.system.Fix;
+import io.varve.engine.DiskAddress;
+import io.varve.engine.view.Inspection;
 import io.varve.image.words.ShellWord;
 import java.util.List;
 import java.util.Locale;
@@ -44,6 +49,30 @@ final class FixCommand {
 
   static FixCommand doctor(String pool) {
     return of(DoctorOperations.EXAMINE_POOL, "doctor").operand("pool", pool);
+  }
+
+  static FixCommand removal(Inspection.Removal removal) {
+    String target = removal.target();
+    FixCommand command =
+        switch (removal.kind()) {
+          case REVERT -> of(SnapshotOperations.REVERT, "snapshot revert").address(target);
+          case DELETE_SNAPSHOT -> of(SnapshotOperations.DELETE, "snapshot delete").address(target);
+          case DELETE_DISK ->
+              of(DiskOperations.DELETE, "disk delete").address(target).flag("withSnapshots");
+          case COLLECT ->
+              of(PoolOperations.COLLECT, "pool collect").operand("pool", target).flag("now");
+          case RESCAN -> of(PoolOperations.RESCAN, "pool rescan").operand("pool", target);
+        };
+    return command.option("grace", removal.skipGrace() ? "none" : null);
+  }
+
+  /// Adds a disk or snapshot, which is one word and several fields.
+  FixCommand address(String text) {
+    DiskAddress address = DiskAddress.parse(text);
+    return word(text)
+        .field("pool", address.pool())
+        .field("disk", address.disk())
+        .field("snapshot", address.snapshot());
   }
 
   FixCommand operand(String field, String value) {

@@ -95,6 +95,21 @@ public record Inventory(
     return listing == null ? List.of() : listing.disks();
   }
 
+  /// The time of the state that a replica has; null if it has none. A snapshot that is dated after
+  /// its transfer was taken with a wrong clock.
+  public static @Nullable Instant stateTime(CopyView copy) {
+    Instant created = copy.baseCreated();
+    Instant sent = copy.last();
+    return created != null && sent != null && created.isBefore(sent) ? created : sent;
+  }
+
+  /// The address of the replica, if its destination is a pool of this host.
+  static String localReplica(CopyView copy) {
+    return copy.to().contains("/")
+        ? copy.to()
+        : copy.to() + copy.disk().substring(copy.disk().indexOf('/'));
+  }
+
   List<CopyView> replicasOf(String disk) {
     return replicas.getOrDefault(disk, List.of());
   }

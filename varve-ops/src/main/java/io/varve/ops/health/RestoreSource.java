@@ -2,8 +2,9 @@
 package io.varve.ops.health;
 
 import io.varve.api.recovery.RestoreOperations;
+import io.varve.engine.DiskAddress;
 import io.varve.engine.model.CopyView;
-import io.varve.engine.model.DiskView;
+import io.varve.ops.Addresses;
 import io.varve.ops.peer.Destination;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
@@ -12,6 +13,7 @@ import java.util.Collections;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.TreeMap;
 
@@ -19,12 +21,13 @@ import java.util.TreeMap;
 ///
 /// @param time when its snapshot was taken
 record RestoreSource(String destination, Instant time) {
-  static Optional<RestoreSource> of(Inventory inventory, List<String> disks) {
+  static Optional<RestoreSource> of(Findings found, List<String> disks) {
     Map<String, List<Instant>> times = new TreeMap<>();
     for (String disk : disks) {
-      for (CopyView copy : inventory.replicasOf(disk)) {
-        Instant time = copy.last();
-        if (time != null && !isDamagedHere(inventory, copy)) {
+      for (CopyView copy : found.inventory().replicasOf(disk)) {
+        Instant time = Inventory.stateTime(copy);
+        // A replica in a pool of this host may have been lost with the original.
+        if (time != null && !found.isUnreadable(Inventory.localReplica(copy))) {
           times.computeIfAbsent(copy.to(), _ -> new ArrayList<>()).add(time);
         }
       }
@@ -35,21 +38,35 @@ record RestoreSource(String destination, Instant time) {
         .max(Comparator.comparing(RestoreSource::time));
   }
 
-  /// A replica in a pool of this host may have been lost with the original.
-  private static boolean isDamagedHere(Inventory inventory, CopyView copy) {
-    DiskView replica =
-        inventory.disks().get(copy.to() + copy.disk().substring(copy.disk().indexOf('/')));
-    return replica != null && replica.problem() != null;
-  }
-
   String describe() {
     return "%s has its state of %s".formatted(destination, time.truncatedTo(ChronoUnit.SECONDS));
   }
 
   FixCommand replace(String vm) {
+    return replace(destination, vm);
+  }
+
+  static FixCommand replace(String destination, String vm) {
     Destination to = Destination.parse(destination);
     return FixCommand.of(RestoreOperations.RESTORE, "vm restore")
         .operand("source", new Destination(to.host(), to.port(), to.pool(), vm).toString())
         .flag("replace");
+  }
+
+  /// Restores a disk without a VM into its pool, under an unused name.
+  FixCommand beside(Inventory inventory, String disk) {
+    String pool = Addresses.pool(disk);
+    String name = DiskAddress.parse(disk).disk();
+    String unused = name + "-restored";
+    for (int i = 2; inventory.disks().containsKey(pool + "/" + unused); i++) {
+      unused = name + "-restored-" + i;
+    }
+    Destination to = Destination.parse(destination);
+    String replica = Objects.requireNonNullElse(to.disk(), name);
+    return FixCommand.of(RestoreOperations.RESTORE, "vm restore")
+        .operand("source", new Destination(to.host(), to.port(), to.pool(), replica).toString())
+        .option("pool", pool)
+        .option("as", unused)
+        .flag("disksOnly");
   }
 }

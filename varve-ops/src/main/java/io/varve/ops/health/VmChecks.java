@@ -3,18 +3,21 @@ package io.varve.ops.health;
 
 import io.varve.api.disk.DiskOperations;
 import io.varve.api.doctor.DoctorOperations;
+import io.varve.api.export.ExportOperations;
 import io.varve.api.protection.ProtectionOperations;
 import io.varve.api.system.FindingCode;
 import io.varve.api.system.Fix;
 import io.varve.api.system.SubjectKind;
 import io.varve.api.vm.VmOperations;
-import io.varve.engine.DiskAddress;
 import io.varve.engine.model.ExcludedDisk;
+import io.varve.engine.model.PoolView;
 import io.varve.engine.model.ScheduleSubject;
 import io.varve.engine.model.VmView;
 import io.varve.engine.view.Inspection;
 import io.varve.engine.view.Inspection.VmFault;
 import io.varve.engine.view.VmDirectory;
+import io.varve.engine.vm.VmRollbacks;
+import io.varve.image.words.ShellWord;
 import io.varve.ops.Addresses;
 import io.varve.ops.OperationContext;
 import io.varve.ops.machine.UncoveredDisks;
@@ -26,8 +29,10 @@ import java.io.UncheckedIOException;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashMap;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.stream.Collectors;
 
@@ -57,22 +62,59 @@ final class VmChecks {
       for (String disk : active.contains(vm.name()) ? List.<String>of() : vm.lost()) {
         if (inventory.pools().stream()
             .anyMatch(pool -> pool.problem() == null && disk.startsWith(pool.name() + "/"))) {
-          found
-              .add(
-                  FindingCode.DISK_DELETED,
-                  ScheduleSubject.vm(vm.name()),
-                  "it has lost its disk " + disk,
-                  FixCommand.of(DiskOperations.UNDELETE, "disk undelete")
-                      .word(disk)
-                      .field("pool", Addresses.pool(disk))
-                      .field("disk", DiskAddress.parse(disk).disk())
-                      .to("Recover it during its grace period"))
-              .or(FixCommand.manual("Start the VM without it, and take a snapshot."))
-              .or(remove(vm.name()))
-              .asCause();
+          deleted(vm.name(), disk);
         }
       }
     }
+  }
+
+  private void deleted(String vm, String disk) {
+    List<Fix> fixes = new ArrayList<>();
+    String message = "it has lost its disk " + disk;
+    if (context.varve().disks().deleted(Addresses.pool(disk)).stream()
+        .anyMatch(each -> each.disk().equals(disk))) {
+      fixes.add(
+          FixCommand.of(DiskOperations.UNDELETE, "disk undelete")
+              .address(disk)
+              .to("Recover it during its grace period"));
+    } else {
+      for (String destination : destinations(vm, disk)) {
+        fixes.add(
+            RestoreSource.replace(destination, vm)
+                .to(
+                    "Restore the VM from %s; its other disks stay as a snapshot"
+                        .formatted(destination)));
+      }
+    }
+    fixes.add(FixCommand.manual("Start the VM without it, and take a snapshot."));
+    fixes.add(remove(vm));
+    Finding finding =
+        found
+            .add(FindingCode.DISK_DELETED, ScheduleSubject.vm(vm), message, fixes.getFirst())
+            .affecting(List.of(ScheduleSubject.disk(disk).argument()))
+            .asCause();
+    fixes.stream().skip(1).forEach(finding::or);
+  }
+
+  /// A disk's record of its replicas is deleted with it. This returns the destinations of its VM,
+  /// and the local pools that have a disk of its name without a VM. The restore checks the VM's id.
+  private Set<String> destinations(String vm, String disk) {
+    Set<String> all = new LinkedHashSet<>();
+    RestoreSource.of(found, inventory.disksOf(vm))
+        .ifPresent(source -> all.add(source.destination()));
+    if (!context.caller().isLimitedToPools()) {
+      all.addAll(VmDirectory.of(context.varve()).destinations(vm));
+    }
+    for (PoolView pool : inventory.pools()) {
+      String namesake = pool.name() + disk.substring(disk.indexOf('/'));
+      if (!namesake.equals(disk)
+          && inventory.disks().containsKey(namesake)
+          && !inventory.vmsByDisk().containsKey(namesake)
+          && !found.isUnreadable(namesake)) {
+        all.add(pool.name());
+      }
+    }
+    return all;
   }
 
   void definitions() {
@@ -98,13 +140,9 @@ final class VmChecks {
                     FixCommand.doctor(fault.target()).flag("fix").to("Correct it"))
                 .asCause()
                 .asConsequence();
-        case WRONG_DEFINITION, DEFINITIONS_DIFFER ->
+        case WRONG_DEFINITION, NOT_ATTACHED, DEFINITIONS_DIFFER ->
             found
-                .add(
-                    FindingCode.DEFINITION_WRONG,
-                    vm,
-                    fault.problem(),
-                    FixCommand.manual(fault.cure()))
+                .add(FindingCode.DEFINITION_WRONG, vm, fault.problem(), correction(fault))
                 .asCause()
                 .asConsequence();
         case START_HAZARD ->
@@ -129,7 +167,7 @@ final class VmChecks {
 
   private boolean matters(VmFault fault) {
     return switch (fault.kind()) {
-      case HYPERVISOR_UNREACHABLE, OUTDATED_DEFINITION, WRONG_DEFINITION -> true;
+      case HYPERVISOR_UNREACHABLE, OUTDATED_DEFINITION, WRONG_DEFINITION, NOT_ATTACHED -> true;
       case SERVER_DOWN -> active.contains(fault.vm()) || isProtected(fault.vm());
       case NO_DEFINITION, DEFINITIONS_DIFFER -> isProtected(fault.vm());
       case START_HAZARD -> !context.caller().isLimitedToPools();
@@ -175,6 +213,43 @@ final class VmChecks {
     }
   }
 
+  private Fix correction(VmFault fault) {
+    if (fault.kind() == VmFault.Kind.NOT_ATTACHED) {
+      return FixCommand.of(ExportOperations.ATTACH, "attach")
+          .operand("disk", fault.target())
+          .to("Attach it");
+    }
+    return define(fault.vm())
+        .map(command -> command.to("Point the definition at the VM's disks"))
+        .or(() -> addDevice(fault))
+        .orElseGet(() -> FixCommand.manual(fault.cure()));
+  }
+
+  /// The command looks the file up, because each snapshot changes it.
+  private Optional<Fix> addDevice(VmFault fault) {
+    return inventory.vms().stream()
+        .filter(vm -> vm.name().equals(fault.vm()) && VmAddresses.isLibvirt(vm.address()))
+        .flatMap(vm ->
+            vm.disks().stream()
+                .filter(each -> each.disk() != null && each.device().equals(fault.target()))
+                .map(each ->
+                    "%s \"$(varve disk path %s)\" %s --config --subdriver qcow2"
+                        .formatted(
+                            VmAddresses.virsh(vm.address(), "attach-disk"),
+                            each.disk(),
+                            ShellWord.of(each.device()))))
+        .findFirst()
+        .map(line -> FixCommand.shell(line).to("Unless the disk is temporary, add it"));
+  }
+
+  /// Empty if it would not help.
+  private Optional<FixCommand> define(String vm) {
+    return !found.explains(ScheduleSubject.vm(vm), "")
+            && VmRollbacks.of(context.varve()).canDefine(vm)
+        ? Optional.of(FixCommand.of(VmOperations.DEFINE, "vm define").operand("vm", vm))
+        : Optional.empty();
+  }
+
   private void missing(VmFault fault) {
     String vm = fault.vm();
     Finding finding =
@@ -183,11 +258,14 @@ final class VmChecks {
                 FindingCode.DOMAIN_MISSING,
                 ScheduleSubject.vm(vm),
                 fault.problem(),
-                FixCommand.manual(
-                    "Define it again with 'virsh define', from a copy of its definition."))
+                define(vm)
+                    .map(command -> command.to("Define it again, on its present disks"))
+                    .orElseGet(() ->
+                        FixCommand.manual(
+                            "Define it again with 'virsh define', from a copy of its definition.")))
             .asCause()
             .asConsequence();
-    RestoreSource.of(inventory, inventory.disksOf(vm))
+    RestoreSource.of(found, inventory.disksOf(vm))
         .ifPresent(source ->
             finding.or(
                 source
@@ -233,34 +311,43 @@ final class VmChecks {
     // Such a caller cannot tell a disk in a hidden pool from one in no pool.
     for (VmView vm : context.caller().isLimitedToPools() ? List.<VmView>of() : local()) {
       if (isProtected(vm.name())) {
-        UncoveredDisks.all(context, vm).forEach(disk -> uncovered(vm, disk));
+        uncovered(vm, UncoveredDisks.all(context, vm));
       }
     }
   }
 
-  private void uncovered(VmView vm, ExcludedDisk disk) {
+  /// One finding, because `vm protect` needs a decision for all of them.
+  private void uncovered(VmView vm, List<ExcludedDisk> disks) {
+    if (disks.isEmpty()) {
+      return;
+    }
+    List<String> devices = disks.stream().map(ExcludedDisk::device).toList();
+    boolean one = disks.size() == 1;
     List<Fix> fixes = new ArrayList<>();
     if (VmAddresses.isLibvirt(vm.address())
-        && vm.disks().stream().anyMatch(each -> each.device().equals(disk.device()))) {
+        && vm.disks().stream().anyMatch(each -> devices.contains(each.device()))) {
       String pool =
           inventory.disksOf(vm.name()).stream().findFirst().map(Addresses::pool).orElse(null);
       fixes.add(
           protect(vm)
               .option("pool", pool)
               .list("exclude", UncoveredDisks.excluded(context, vm))
-              .to("Add it"));
+              .to(one ? "Add it" : "Add them"));
     }
-    fixes.add(protect(vm).list("exclude", List.of(disk.device())).to("Leave it out"));
+    fixes.add(protect(vm).list("exclude", devices).to(one ? "Leave it out" : "Leave them out"));
     Finding finding =
         found
             .add(
                 FindingCode.DISK_UNCOVERED,
                 ScheduleSubject.vm(vm.name()),
-                "its snapshots and replicas lack the disk %s, which is in no pool"
-                    .formatted(disk.label()),
+                "its snapshots and replicas lack the %s %s, which %s in no pool"
+                    .formatted(
+                        one ? "disk" : "disks",
+                        Findings.some(disks.stream().map(ExcludedDisk::label).toList()),
+                        one ? "is" : "are"),
                 fixes.getFirst())
-            .asConsequence()
-            .explaining(UncoveredDisks.problem(disk.device()));
+            .asConsequence();
+    devices.forEach(device -> finding.explaining(UncoveredDisks.problem(device)));
     fixes.stream().skip(1).forEach(finding::or);
   }
 

@@ -244,7 +244,7 @@ public final class Overviews {
       if (newest == null) {
         return null;
       }
-      if (worst == null || newest.updated().isBefore(worst.updated())) {
+      if (worst == null || newest.ageSeconds() > worst.ageSeconds()) {
         worst = newest;
       }
     }
@@ -255,8 +255,12 @@ public final class Overviews {
     NewestReplica newest = null;
     for (CopyView copy : inventory.replicas().getOrDefault(disk, List.of())) {
       Instant last = copy.last();
-      if (last != null && (newest == null || last.isAfter(newest.updated()))) {
-        newest = new NewestReplica(copy.to(), last, inventory.ageSeconds(last), copy.behind());
+      if (last != null) {
+        long age =
+            inventory.ageSeconds(Objects.requireNonNullElse(Inventory.stateTime(copy), last));
+        if (newest == null || age < newest.ageSeconds()) {
+          newest = new NewestReplica(copy.to(), last, age, copy.behind(), copy.baseCreated());
+        }
       }
     }
     return newest;

@@ -16,6 +16,7 @@ import io.varve.api.system.AttentionKind;
 import io.varve.api.system.FindingCode;
 import io.varve.api.system.Health;
 import io.varve.api.system.HealthStatus;
+import io.varve.api.system.NewestReplica;
 import io.varve.api.system.Overview;
 import io.varve.api.system.OverviewRow;
 import io.varve.api.system.PoolHealth;
@@ -133,6 +134,18 @@ class OverviewTest {
         .extracting(PoolSummary::name, PoolSummary::snapshotBytes)
         .containsExactly(tuple("main", 2L * BLOCK), tuple("usb", 0L));
     assertThat(attention()).isEmpty();
+  }
+
+  @Test
+  void aReplicaIsAsOldAsItsSnapshot() {
+    snapshot("old");
+    Instant taken = bed.varve().snapshots().show(SHOP.at("old")).created();
+    pass(Duration.ofHours(5));
+    bed.call(CopyOperations.SEND, new SendDisks("main/shop", "usb", false, true, null, false));
+
+    assertThat(bed.call(SystemOperations.OVERVIEW, ALL).rows().getFirst().newestReplica())
+        .isEqualTo(
+            new NewestReplica("usb", now, Duration.between(taken, now).toSeconds(), 0, taken));
   }
 
   @Test

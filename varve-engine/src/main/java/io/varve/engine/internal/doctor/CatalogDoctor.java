@@ -117,7 +117,8 @@ final class CatalogDoctor {
             "Restore it from a backup or from "
                 + SetAside.FOLDER
                 + "; if it is lost: "
-                + context.read(tx -> new RecoveryHint(tx, poolDir).without(row.id(), row.disk()))
+                + context.read(
+                    tx -> new RecoveryHint(tx, poolDir).without(row.id(), row.disk()).command())
                 + ".");
       }
     }

@@ -17,7 +17,7 @@ import io.varve.engine.model.Count;
 import io.varve.engine.model.DiskView;
 import io.varve.engine.view.Inspection.DiskFault;
 import io.varve.engine.view.Inspection.DiskFault.Kind;
-import io.varve.image.words.ShellWord;
+import io.varve.engine.view.Inspection.Removal;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -59,14 +59,14 @@ record DiskInspector(Context context, PoolDirectory poolDir) {
     boolean busy = context.read(tx -> !tx.intents(disk.pool(), disk.family()).isEmpty());
     if (busy) {
       return problem != null && problem.startsWith(EngineCall.UNFINISHED)
-          ? new DiskFault(view.address(), Kind.INTERRUPTED, problem, null, null)
+          ? new DiskFault(view.address(), Kind.INTERRUPTED, problem)
           : null;
     }
     if (problem != null && RestoreRow.problem(context, disk) != null) {
-      return new DiskFault(view.address(), Kind.RESTORING, problem, null, null);
+      return new DiskFault(view.address(), Kind.RESTORING, problem);
     }
     if (problem != null && problem.contains(DiskViews.RESCAN)) {
-      return new DiskFault(view.address(), Kind.NEEDS_RESCAN, problem, null, null);
+      return new DiskFault(view.address(), Kind.NEEDS_RESCAN, problem);
     }
     return context
         .read(tx -> Optional.ofNullable(damage(new RecoveryHint(tx, poolDir), view, disk, missing)))
@@ -75,6 +75,7 @@ record DiskInspector(Context context, PoolDirectory poolDir) {
 
   private @Nullable DiskFault damage(
       RecoveryHint hint, DiskView view, DiskRow disk, List<LayerRow> missing) {
+    List<Path> files = missing.stream().map(poolDir::file).toList();
     Optional<LayerRow> inChain =
         missing.stream().filter(layer -> hint.reads(disk, layer.id())).findFirst();
     if (view.problem() != null || inChain.isPresent()) {
@@ -86,18 +87,20 @@ record DiskInspector(Context context, PoolDirectory poolDir) {
               .map(layer -> "its layer %s is missing".formatted(poolDir.file(layer)))
               .orElseGet(() -> Objects.requireNonNull(view.problem())),
           intact == null || inChain.isEmpty() ? null : Instant.ofEpochMilli(intact.createdMillis()),
-          inChain.map(layer -> hint.without(layer.id(), disk.id())).orElse(null));
+          inChain.map(layer -> hint.without(layer.id(), disk.id())).orElse(null),
+          files);
     }
     for (LayerRow layer : missing) {
       List<String> names = hint.snapshotsOn(layer.id(), disk);
       if (!names.isEmpty()) {
-        return lost(disk, names, poolDir.file(layer), hint.without(layer.id(), disk.id()));
+        return lost(disk, names, poolDir.file(layer), hint.without(layer.id(), disk.id()), files);
       }
     }
     return null;
   }
 
-  private DiskFault lost(DiskRow disk, List<String> snapshots, Path file, String removal) {
+  private DiskFault lost(
+      DiskRow disk, List<String> snapshots, Path file, Removal removal, List<Path> missing) {
     String others =
         snapshots.size() == 1 ? "" : " and " + Count.of(snapshots.size() - 1L, "other snapshot");
     return new DiskFault(
@@ -105,7 +108,8 @@ record DiskInspector(Context context, PoolDirectory poolDir) {
         Kind.SNAPSHOT_LOST,
         "a file of @%s%s is missing: %s".formatted(snapshots.getFirst(), others, file),
         null,
-        removal);
+        removal,
+        missing);
   }
 
   /// By family.
@@ -134,7 +138,8 @@ record DiskInspector(Context context, PoolDirectory poolDir) {
                   disk,
                   List.of(row.name()),
                   file,
-                  "varve snapshot delete " + ShellWord.of(address)));
+                  new Removal(Removal.Kind.DELETE_SNAPSHOT, address, false),
+                  List.of(file)));
         }
       }
     }

@@ -366,7 +366,8 @@ final class LayerDoctor {
                 + PoolDirectory.fileName(parent)
                 + " is missing, so its data is incomplete",
             "Restore the backing file and run doctor again. If it is lost: "
-                + context.read(tx -> new RecoveryHint(tx, poolDir).without(parent, layer.disk()))
+                + context.read(
+                    tx -> new RecoveryHint(tx, poolDir).without(parent, layer.disk()).command())
                 + ".");
       }
       checkCycle(layer, sound);

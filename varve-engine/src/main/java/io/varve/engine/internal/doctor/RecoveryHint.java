@@ -7,6 +7,7 @@ import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.catalog.SnapshotRow;
 import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.model.SnapshotKind;
+import io.varve.engine.view.Inspection.Removal;
 import java.nio.file.Files;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
@@ -31,7 +32,7 @@ final class RecoveryHint {
   /// suggests the next step in removing what depends on it.
   ///
   /// @param owner the disk's ID
-  String without(UUID lost, UUID owner) {
+  Removal without(UUID lost, UUID owner) {
     DiskRow disk = poolDir.virtual() ? tx.disk(owner).orElse(null) : null;
     if (disk != null && reads(disk, lost)) {
       return leave(disk, lost);
@@ -60,7 +61,7 @@ final class RecoveryHint {
   }
 
   /// Removes the first of these layers that is a disk's active layer or a snapshot.
-  private Optional<String> removeFirst(List<LayerRow> layers, UUID lost) {
+  private Optional<Removal> removeFirst(List<LayerRow> layers, UUID lost) {
     for (LayerRow layer : layers) {
       DiskRow disk = tx.disk(layer.disk()).orElse(null);
       SnapshotRow name = tx.snapshotOfLayer(layer.id()).orElse(null);
@@ -68,14 +69,13 @@ final class RecoveryHint {
         return Optional.of(leave(disk, lost));
       }
       if (disk != null && name != null) {
-        return Optional.of(
-            "varve snapshot delete " + address(disk) + "@" + name.name() + permanently());
+        return Optional.of(delete(Removal.Kind.DELETE_SNAPSHOT, address(disk) + "@" + name.name()));
       }
     }
     return Optional.empty();
   }
 
-  private String leave(DiskRow disk, UUID lost) {
+  private Removal leave(DiskRow disk, UUID lost) {
     SnapshotRow beneath = intactBelow(disk, parent(lost));
     SnapshotRow intact = beneath == null ? newestIntact(disk) : beneath;
     if (intact != null) {
@@ -85,22 +85,21 @@ final class RecoveryHint {
     boolean owns = tx.layer(lost).filter(row -> row.disk().equals(disk.id())).isPresent();
     List<LayerRow> clones =
         branch(lost).stream().filter(row -> owns && !row.disk().equals(disk.id())).toList();
-    return removeFirst(clones, lost)
-        .orElse("varve disk delete " + address(disk) + " --with-snapshots" + permanently());
+    return removeFirst(clones, lost).orElse(delete(Removal.Kind.DELETE_DISK, address(disk)));
   }
 
-  private String permanently() {
-    return poolDir.row().undeleteMillis() > 0 ? " --grace none" : "";
+  private Removal delete(Removal.Kind kind, String target) {
+    return new Removal(kind, target, poolDir.row().undeleteMillis() > 0);
   }
 
-  private String collect() {
-    return "varve pool collect " + poolDir.row().name() + " --now";
+  private Removal collect() {
+    return new Removal(Removal.Kind.COLLECT, poolDir.row().name(), false);
   }
 
   /// The hint for a disk that has no active layer in the metadata. Null if no snapshot is intact.
   @Nullable String withoutActive(DiskRow disk) {
     SnapshotRow newest = newestIntact(disk);
-    return newest == null ? null : revert(disk, newest);
+    return newest == null ? null : revert(disk, newest).command();
   }
 
   /// The names of the disk's snapshots that depend on a layer, parents first.
@@ -146,15 +145,15 @@ final class RecoveryHint {
     return newest;
   }
 
-  private String revert(DiskRow disk, SnapshotRow snapshot) {
-    return "varve snapshot revert " + address(disk) + "@" + snapshot.name();
+  private Removal revert(DiskRow disk, SnapshotRow snapshot) {
+    return new Removal(Removal.Kind.REVERT, address(disk) + "@" + snapshot.name(), false);
   }
 
   private String address(DiskRow disk) {
     return poolDir.row().name() + "/" + disk.name();
   }
 
-  private String rescan() {
-    return "varve pool rescan " + poolDir.row().name();
+  private Removal rescan() {
+    return new Removal(Removal.Kind.RESCAN, poolDir.row().name(), false);
   }
 }

@@ -187,7 +187,7 @@ final class VmDoctor {
       cure = "With virsh edit, remove the device or correct its source.";
     } else if (disk.isVhost() ? !exports.words().contains(disk.name()) : !exports.has(address)) {
       problem = "is not attached";
-      cure = "Attach it: varve attach " + ShellWord.of(disk.name());
+      cure = attachCure(disk);
     } else {
       return;
     }
@@ -197,6 +197,10 @@ final class VmDoctor {
         "%s of VM '%s' is the served disk %s, which %s"
             .formatted(disk.device(), entry.name(), disk.name(), problem),
         cure);
+  }
+
+  static String attachCure(ServedDisk disk) {
+    return "Attach it: varve attach " + ShellWord.of(disk.name());
   }
 
   private boolean hadDiskHere(RegisteredVm entry) {

@@ -161,6 +161,9 @@ final class VmInspector {
     for (ServedDisk export : description.storedDevices().served()) {
       Optional.ofNullable(served.find(export)).ifPresent(disk -> named.add(disk.disk().id()));
     }
+    Set<String> devices = new HashSet<>();
+    description.references().forEach(each -> devices.add(each.disk().device()));
+    description.storedDevices().served().forEach(each -> devices.add(each.device()));
     attached.forEach((device, disk) -> {
       if (!named.contains(disk.disk().id())) {
         add(
@@ -170,7 +173,7 @@ final class VmInspector {
                 .formatted(disk.address(), device),
             "With virsh edit, give %s the source that 'virsh dumpxml' shows. If the change is intended, restart the VM."
                 .formatted(device),
-            "");
+            devices.contains(device) ? "" : device);
       }
     });
   }
@@ -193,7 +196,13 @@ final class VmInspector {
       }
     }
     for (DoctorReport.Ailment each : found.all()) {
-      if (each.repair() != null) {
+      Optional<ServedDisk> detached =
+          description.served().stream()
+              .filter(disk -> VmDoctor.attachCure(disk).equals(each.cure()))
+              .findFirst();
+      if (detached.isPresent()) {
+        add(vm, Kind.NOT_ATTACHED, each.problem(), "", detached.get().name());
+      } else if (each.repair() != null) {
         add(vm, Kind.OUTDATED_DEFINITION, each.problem(), "", poolDir.row().name());
       } else {
         add(
