@@ -308,6 +308,11 @@ public final class LibvirtDaemon implements Closeable {
     process = launch();
   }
 
+  /// Kills the daemon, until [#restart]. Domains keep running.
+  public void stop() {
+    end(process.toHandle());
+  }
+
   /// Makes the daemon hang, or go on. Domains go on all the time.
   public void hang(boolean now) throws IOException {
     ToolRun.of(List.of("kill", now ? "-STOP" : "-CONT", String.valueOf(process.pid()))).ok();

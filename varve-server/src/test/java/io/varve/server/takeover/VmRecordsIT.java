@@ -31,6 +31,7 @@ import io.varve.api.migration.MigrateVm;
 import io.varve.api.migration.MigrationOperations;
 import io.varve.api.migration.ShowMaintenancePlan;
 import io.varve.api.protection.ProtectionOperations;
+import io.varve.api.system.FindingCode;
 import io.varve.api.system.SystemRequest;
 import io.varve.api.vm.RevertVm;
 import io.varve.api.vm.SnapshotVm;
@@ -52,6 +53,7 @@ import io.varve.ops.cluster.ClusterView;
 import io.varve.ops.failover.VmRecord;
 import io.varve.ops.json.ApiJson;
 import io.varve.server.cluster.ClusterBed;
+import io.varve.server.cluster.HostFindings;
 import io.varve.server.takeover.TakeoverRecords.VmReport;
 import io.varve.server.takeover.TakeoverRecords.VmState;
 import io.varve.testkit.Extended;
@@ -169,7 +171,11 @@ class VmRecordsIT {
         .containsExactly(
             new Gauge.Sample(Map.of("vm", "db"), 0), new Gauge.Sample(Map.of("vm", "web"), 1));
 
-    bed.host(2).command(VmOperations.STOP, new StopVm("web", false, null));
+    HostFindings reported = new HostFindings(bed.host(2));
+    reported.follow(reported.only(FindingCode.VM_NOT_RUNNING).fix(), VmOperations.START);
+    bed.crash(1, "web");
+    reported.follow(
+        reported.only(FindingCode.VM_NOT_RUNNING).alternatives().getFirst(), VmOperations.STOP);
     assertThat(findings()).isEmpty();
     awaitRunning("db");
     bed.libvirt(1).virsh("destroy", "db").ok();
@@ -448,6 +454,8 @@ class VmRecordsIT {
     ClusterBed.await(
         "a finding",
         () -> findings().stream().anyMatch(each -> each.contains("voter 'h2' is failing")));
+    HostFindings reported = new HostFindings(bed.host(3));
+    ClusterBed.await("the status", () -> reported.has(FindingCode.MEMBER_DEGRADED));
     ClusterBed.await("the rebuild", () -> Files.notExists(marker));
     ClusterBed.await(
         "three healthy voters",
@@ -455,6 +463,7 @@ class VmRecordsIT {
           ClusterView view = bed.host(3).cluster().view();
           return view.voters().size() == 3 && view.etcdProblems().isEmpty();
         });
+    ClusterBed.await("the finding goes", () -> !reported.has(FindingCode.MEMBER_DEGRADED));
     bed.host(1).kill();
     bed.host(3).awaitSeeing(bed.host(1), false);
   }
