@@ -7,7 +7,7 @@ import io.varve.api.Problem;
 import io.varve.api.system.SystemOperations;
 import io.varve.api.system.SystemRequest;
 import io.varve.cli.Main;
-import io.varve.ops.system.SystemdUnit;
+import io.varve.ops.io.SystemdUnit;
 import io.varve.server.client.ServeLink;
 import io.varve.server.remote.ApiClient;
 import io.varve.server.remote.NotConnectedException;

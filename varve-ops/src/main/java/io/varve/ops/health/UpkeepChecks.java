@@ -12,7 +12,7 @@ import io.varve.engine.model.ScheduleSubject;
 import io.varve.ops.OperationContext;
 import io.varve.ops.hook.Failure;
 import io.varve.ops.hook.HookCoverage;
-import io.varve.ops.system.SystemdUnit;
+import io.varve.ops.io.SystemdUnit;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.HashMap;

@@ -20,9 +20,9 @@ import io.varve.engine.vm.VmRollbacks;
 import io.varve.image.words.ShellWord;
 import io.varve.ops.Addresses;
 import io.varve.ops.OperationContext;
+import io.varve.ops.io.SystemdUnit;
 import io.varve.ops.machine.UncoveredDisks;
 import io.varve.ops.machine.VmResults;
-import io.varve.ops.system.SystemdUnit;
 import io.varve.ops.vm.VmAddresses;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -205,7 +205,8 @@ final class VmChecks {
     try {
       return SystemdUnit.SERVER.existsFor(context.home())
           ? FixCommand.shell("systemctl restart " + SystemdUnit.SERVER.unit()).to("Start it")
-          : FixCommand.shell("varve serve --listen")
+          : FixCommand.shell("varve serve")
+              .word("--listen")
               .word(folder)
               .to("Start it, with the other options that it had");
     } catch (IOException e) {

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-package io.varve.ops.system;
+package io.varve.ops.io;
 
 import java.io.IOException;
 import java.nio.file.Files;
