@@ -1,12 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.machine;
 
-import io.varve.engine.vm.RunningVm;
-import io.varve.engine.vm.ServedDisk;
-import io.varve.engine.vm.VmException;
-import io.varve.engine.vm.VmState;
 import java.nio.file.Path;
-import java.util.List;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
@@ -35,20 +30,5 @@ public record GuestAddress(String server, String guest) {
   /// The server's API socket.
   Path socket() {
     return ServerAddress.socket(server);
-  }
-
-  /// @param disks those that the VM gets from the server
-  record Seen(VmState state, List<String> disks) {}
-
-  /// Queries the hypervisor for the VM's state and served disks.
-  Seen inspect() throws VmException {
-    try (RunningVm vm = VmConnector.hypervisor(guest, guest).vm()) {
-      return new Seen(
-          vm.state(),
-          vm.served().stream()
-              .filter(disk -> ServerAddress.serves(server, disk))
-              .map(ServedDisk::name)
-              .toList());
-    }
   }
 }

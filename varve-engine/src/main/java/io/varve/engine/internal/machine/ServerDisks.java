@@ -6,6 +6,7 @@ import io.varve.engine.vm.InsideSnapshots;
 import io.varve.engine.vm.NewLayer;
 import io.varve.engine.vm.RunningVm;
 import io.varve.engine.vm.SavedMemory;
+import io.varve.engine.vm.ServedDisk;
 import io.varve.engine.vm.ServingWriter;
 import io.varve.engine.vm.SwitchOrder;
 import io.varve.engine.vm.SwitchOutcome;
@@ -43,10 +44,8 @@ final class ServerDisks implements RunningVm {
   ///   open
   static RunningVm connect(DiskWriters writers, String address) throws VmException {
     GuestAddress guest = GuestAddress.parse(address);
-    GuestAddress.Seen seen =
-        guest == null
-            ? new GuestAddress.Seen(VmState.RUNNING, ServerAddress.disks(address))
-            : guest.inspect();
+    Seen seen =
+        guest == null ? new Seen(VmState.RUNNING, ServerAddress.disks(address)) : inspect(guest);
     List<String> wanted = seen.disks();
     if (guest != null && wanted.isEmpty()) {
       throw new VmGoneException("it has no disk from varve serve any more", null);
@@ -173,4 +172,19 @@ final class ServerDisks implements RunningVm {
 
   @Override
   public void close() {}
+
+  /// @param disks those that the VM gets from the server
+  private record Seen(VmState state, List<String> disks) {}
+
+  /// Queries the hypervisor for the VM's state and served disks.
+  private static Seen inspect(GuestAddress address) throws VmException {
+    try (RunningVm vm = VmConnector.hypervisor(address.guest(), address.guest()).vm()) {
+      return new Seen(
+          vm.state(),
+          vm.served().stream()
+              .filter(disk -> ServerAddress.serves(address.server(), disk))
+              .map(ServedDisk::name)
+              .toList());
+    }
+  }
 }
