@@ -145,7 +145,7 @@ class S3BackupIT {
     assertThat(bed.upkeep().exitCode()).isOne();
     assertThat(bed.folder.resolve("home/failures"))
         .content()
-        .contains("Object Lock was not extended")
+        .contains("repo::offsite: ", "were deleted or overwritten")
         .doesNotContain(S3Server.SECRET);
     assertThat(bed.status().attention())
         .anyMatch(item -> item.urgent() && item.message().contains("is missing"));
