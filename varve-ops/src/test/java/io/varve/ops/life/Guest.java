@@ -33,7 +33,7 @@ final class Guest {
   private static final int CELLS = 8;
 
   final Host host;
-  final SimulatedDomain domain;
+  SimulatedDomain domain;
 
   /// The name of each device's disk.
   final SortedMap<String, String> disks = new TreeMap<>();

@@ -3,6 +3,10 @@ package io.varve.ops.life;
 
 import io.varve.api.Observer;
 import io.varve.api.Operation;
+import io.varve.api.protection.ProtectionOperations;
+import io.varve.api.system.AttentionItem;
+import io.varve.api.system.Fix;
+import io.varve.api.system.SystemRequest;
 import io.varve.engine.EngineConfig;
 import io.varve.engine.ProgressListener;
 import io.varve.engine.Varve;
@@ -11,11 +15,14 @@ import io.varve.engine.model.PoolSpec;
 import io.varve.ops.OpsBed;
 import io.varve.ops.cluster.Membership;
 import io.varve.ops.dispatch.Dispatcher;
+import io.varve.ops.json.ApiJson;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.InstantSource;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.UUID;
 import java.util.function.Supplier;
 
@@ -72,6 +79,29 @@ final class Host implements AutoCloseable {
     } finally {
       ssh.settle();
     }
+  }
+
+  /// The findings that make `varve status` fail.
+  List<AttentionItem> problems() {
+    return call(ProtectionOperations.STATUS, new SystemRequest()).attention().stream()
+        .filter(AttentionItem::urgent)
+        .toList();
+  }
+
+  void apply(Fix fix) {
+    Map<String, String> arguments = new HashMap<>(fix.arguments());
+    // A simulated domain does not run.
+    arguments.remove("start");
+    apply(
+        dispatcher.operations().stream()
+            .filter(each -> each.id().equals(fix.operationId()))
+            .findFirst()
+            .orElseThrow(() -> new AssertionError("not an operation: " + fix)),
+        arguments);
+  }
+
+  private <Q extends Record> void apply(Operation<Q, ?> operation, Map<String, String> arguments) {
+    call(operation, ApiJson.mapper().convertValue(arguments, operation.requestType()));
   }
 
   @Override

@@ -14,6 +14,7 @@ import io.varve.api.schedule.SetSchedule;
 import io.varve.api.schedule.UpkeepReport;
 import io.varve.api.scrub.Scrub;
 import io.varve.api.scrub.ScrubOperations;
+import io.varve.api.system.AttentionItem;
 import io.varve.engine.DiskAddress;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.VarveException;
@@ -143,6 +144,7 @@ final class VmLife {
       case 10 -> flipInSource(pick(guests().toList()));
       case 11 -> scrubVault();
       case 12 -> repair(vm);
+      case 13, 14, 15 -> breakAndFix(host, pick(List.of(HostFault.values())));
       default -> upkeep(host, null);
     }
   }
@@ -271,6 +273,55 @@ final class VmLife {
     if (mustSucceed) {
       assertThat(report.exitCode()).as("upkeep with %s", report.jobs()).isZero();
     }
+    List<AttentionItem> problems = host.problems();
+    if (problems.isEmpty()) {
+      requireProtected(host);
+    }
+    problems.forEach(item -> log.add("  ! " + item));
+  }
+
+  /// The third invariant.
+  private void requireProtected(Host host) throws IOException {
+    for (ProtectedVm vm : vms) {
+      Guest guest = vm.source;
+      if (guest != null
+          && guest.host == host
+          && !rotten.contains(guest)
+          && vm.damage != Damage.UNREAD) {
+        guest
+            .disks
+            .keySet()
+            .forEach(device ->
+                assertThat(guest.domain.files)
+                    .containsEntry(device, host.varve.disks().path(guest.address(device))));
+        assertThat(SimulatedLibvirt.at(guest.domain.address).read()).isEqualTo(guest.state);
+        assertThat(site.trial(vm.name, vm.id)).isEqualTo(guest.state);
+      }
+    }
+  }
+
+  /// Returns false if the host has no VM, or a problem already.
+  boolean breakAndFix(Host host, HostFault fault) throws IOException {
+    upkeep(host, null);
+    ProtectedVm vm =
+        pick(vms, each -> isSound(each) && each.source.host == host && each.former == null);
+    if (vm == null || !host.problems().isEmpty() || !rotten.isEmpty()) {
+      return false;
+    }
+    Guest guest = vm.source;
+    log.add(fault + " for " + guest);
+    fault.inject(site, guest);
+    site.upkeep(host);
+    List<AttentionItem> problems = host.problems();
+    assertThat(problems).hasSize(1);
+    log.add("  " + problems.getFirst().fix().description());
+    host.apply(problems.getFirst().fix());
+    guest.domain = SimulatedLibvirt.at(guest.domain.address);
+    guest.snapshots.clear();
+    write(guest);
+    upkeep(host, null);
+    assertThat(host.problems()).as("after the fix").isEmpty();
+    return true;
   }
 
   /// The first invariant.

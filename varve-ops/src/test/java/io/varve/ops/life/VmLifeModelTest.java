@@ -15,6 +15,8 @@ import java.util.List;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.EnumSource;
 
 /// The lives of several VMs that share names, on two hosts with one backup host. After each step:
 ///
@@ -22,6 +24,9 @@ import org.junit.jupiter.api.io.TempDir;
 ///   definition. It may fail only if the replica is damaged.
 /// - Upkeep exits with 0 only if each VM of its host can be restored to its present state, apart
 ///   from damage that no scrub has read. Without a fault, it must exit with 0.
+/// - If the status is clean after an upkeep, each VM of the host is defined on its own disks, and a
+///   new home restores its present state with its firmware. A [HostFault] gives one finding, whose
+///   first fix makes the status clean again.
 ///
 /// `-Dvarve.iterations=N` runs random seeds for N minutes, and reports all that fail.
 final class VmLifeModelTest {
@@ -53,6 +58,15 @@ final class VmLifeModelTest {
     }
     System.out.printf("%d lives of %d steps from %s%n", lives, steps, new Seed(first));
     assertThat(failed).isEmpty();
+  }
+
+  @ParameterizedTest
+  @EnumSource
+  void eachFaultIsFoundAndFixed(HostFault fault) throws IOException {
+    try (Site site = new Site(root, 1)) {
+      VmLife life = new VmLife(site, new Seed(1).random(1), new ArrayList<>());
+      assertThat(life.breakAndFix(site.kvm1, fault)).isTrue();
+    }
   }
 
   private void live(Seed seed, int steps) throws IOException {
