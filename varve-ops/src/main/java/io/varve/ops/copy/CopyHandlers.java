@@ -16,6 +16,7 @@ import io.varve.api.copy.UnreadablePool;
 import io.varve.engine.Copies;
 import io.varve.engine.DiskAddress;
 import io.varve.engine.NotFoundException;
+import io.varve.engine.RefusedException;
 import io.varve.engine.Varve;
 import io.varve.engine.VarveException;
 import io.varve.engine.model.CopyOutcome;
@@ -35,8 +36,10 @@ import java.io.IOException;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.LinkedHashMap;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 
 /// The handlers of [CopyOperations].
 public final class CopyHandlers {
@@ -181,15 +184,24 @@ public final class CopyHandlers {
             .flatMap(vm -> vm.disks().stream())
             .toList();
     boolean followed = copies.follow(request.what(), to, false);
-    List<String> disks = List.of();
+    // A VM does not report a disk whose files are gone.
+    Set<String> disks = new LinkedHashSet<>();
     try {
-      disks = copies.disks(request.what());
+      ScheduleSubject subject = context.varve().schedules().subject(request.what());
+      VmDirectory.of(context.varve()).list().stream()
+          .filter(vm -> subject.equals(ScheduleSubject.vm(vm.name())))
+          .forEach(vm -> disks.addAll(vm.disks()));
+      disks.addAll(copies.disks(request.what()));
+    } catch (RefusedException e) {
+      if (disks.isEmpty()) {
+        throw e;
+      }
     } catch (NotFoundException e) {
       if (!followed) {
         throw e;
       }
       // A source that was followed and then deleted has no snapshots to release; a removed VM has.
-      disks = suspended;
+      disks.addAll(suspended);
     }
     for (String disk : disks) {
       context.concerns(Addresses.pool(disk));

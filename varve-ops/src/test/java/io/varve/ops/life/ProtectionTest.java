@@ -7,6 +7,8 @@ import io.varve.api.Observer;
 import io.varve.api.Role;
 import io.varve.api.backup.AddRepository;
 import io.varve.api.backup.BackupOperations;
+import io.varve.api.copy.CopyOperations;
+import io.varve.api.copy.ForgetReplicas;
 import io.varve.api.metrics.MetricsOperations;
 import io.varve.api.protection.Domain;
 import io.varve.api.protection.ProtectVm;
@@ -339,5 +341,16 @@ class ProtectionTest {
             bed.call(OpsBed.token(Role.VIEWER), ProtectionOperations.STATUS, new SystemRequest())
                 .domains())
         .isEmpty();
+  }
+
+  @Test
+  void theReplicationOfAVmWithoutFilesCanBeEnded() throws IOException {
+    protect("7d", "usb");
+    Files.delete(file("main/a"));
+    Files.delete(file("main/b"));
+
+    bed.call(CopyOperations.FORGET, new ForgetReplicas("vm:shop", "usb"));
+
+    assertThat(bed.varve().copies().list()).isEmpty();
   }
 }
