@@ -177,14 +177,22 @@ public final class ScheduleHandlers {
       }
     }
     Problem reason = blocked.reason();
-    throw new ApiException(
-        Problem.of(
-            reason.status(),
-            reason.code(),
-            "upkeep did not run in shared pools%s: %s"
-                .formatted(
-                    failed == 0 ? "" : ", and failed in " + Count.of(failed, "other pool"),
-                    reason.detail()),
-            reason.cure()));
+    ApiException failure =
+        new ApiException(
+            Problem.of(
+                reason.status(),
+                reason.code(),
+                "upkeep did not run in shared pools%s: %s"
+                    .formatted(
+                        failed == 0 ? "" : ", and failed in " + Count.of(failed, "other pool"),
+                        reason.detail()),
+                reason.cure()));
+    // It is stored for a shared pool, so that it does not replace the failures of the others.
+    String scope =
+        request.pool() != null
+            ? request.pool()
+            : blocked.pools().stream().sorted().findFirst().orElse(null);
+    new UpkeepLog(context, false).aborted(scope, failure);
+    throw failure;
   }
 }

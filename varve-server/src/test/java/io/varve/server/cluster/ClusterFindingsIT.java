@@ -69,7 +69,7 @@ class ClusterFindingsIT {
     bed.host(3).kill();
 
     findings.only(FindingCode.NO_QUORUM);
-    assertThatThrownBy(() -> h1.command(ScheduleOperations.UPKEEP, new RunUpkeep(null, false)))
+    assertThatThrownBy(() -> h1.command(ScheduleOperations.UPKEEP, new RunUpkeep("shared", false)))
         .hasMessageContaining("did not run in shared pools");
     assertThat(hookLog).content().containsOnlyOnce("no-quorum");
 
