@@ -101,7 +101,7 @@ function SubjectRow({ row }: { row: Row }) {
       <Table.Td className="wide-only">
         {replica ? (
           <>
-            <Time value={replica.updated} />{" "}
+            <Time value={replica.snapshotCreated ?? replica.updated} />{" "}
             {replica.behind > 0 && <Tag tone="warn">{replica.behind} behind</Tag>}
             <div className="muted small">{replica.to}</div>
           </>

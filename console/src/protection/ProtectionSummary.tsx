@@ -31,7 +31,7 @@ export function ProtectionSummary({ row }: { row: Schemas["OverviewRow"] }) {
         >
           {newestReplica && (
             <>
-              <Time value={newestReplica.updated} />{" "}
+              <Time value={newestReplica.snapshotCreated ?? newestReplica.updated} />{" "}
               {newestReplica.behind > 0 && <Tag tone="warn">{newestReplica.behind} behind</Tag>}
             </>
           )}
