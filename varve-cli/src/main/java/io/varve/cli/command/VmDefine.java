@@ -17,8 +17,9 @@ import picocli.CommandLine.Parameters;
       "Defines a VM's missing libvirt domain, or corrects the disks of its definition.",
       "A missing domain gets the definition of the newest snapshot, and the present disks. UEFI"
           + " variables and TPM state come from that snapshot only if they are missing. In an"
-          + " existing definition, each device gets the disk that the running VM has there; if the"
-          + " VM is off, only missing files are replaced. No disk is changed.",
+          + " existing definition, each device gets the disk that the running VM has there. If the"
+          + " VM is off, missing files, foreign images and wrong driver types are replaced, and"
+          + " lost UEFI variables and TPM state are copied back. No disk is changed.",
     },
     footerHeading = "%nExample:%n",
     footer = "  varve vm define shop")

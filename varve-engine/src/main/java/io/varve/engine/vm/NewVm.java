@@ -17,6 +17,8 @@ import org.jspecify.annotations.Nullable;
 ///   its files that `files` does not replace
 /// @param identity the definition whose UUID and MAC addresses a new VM gets; null for new ones
 /// @param excluded the devices of disks to remove, even from a trusted definition
+/// @param formerFiles null unless it is a VM of this host that has lost its definition. Its UEFI
+///   variables then keep their path, and `replace` may overwrite these files
 public record NewVm(
     String definition,
     Map<String, Path> disks,
@@ -24,7 +26,19 @@ public record NewVm(
     boolean trusted,
     boolean replace,
     @Nullable String identity,
-    List<String> excluded) {
+    List<String> excluded,
+    @Nullable List<VmFile> formerFiles) {
+  public NewVm(
+      String definition,
+      Map<String, Path> disks,
+      List<VmFile> files,
+      boolean trusted,
+      boolean replace,
+      @Nullable String identity,
+      List<String> excluded) {
+    this(definition, disks, files, trusted, replace, identity, excluded, null);
+  }
+
   /// A VM with the identity and all disks of its definition.
   public NewVm(
       String definition,

@@ -435,6 +435,62 @@ class ReplaceTest {
     assertThat(libvirt.find("web")).isNotNull();
   }
 
+  @Test
+  void anAbortLeavesTheFirmwareThatBelongsToTheDisks() throws IOException {
+    protectTo("vault");
+    GuestState present = web.read();
+    crashAt("installed");
+    crashAt("installed");
+    assertThat(web.variables).hasContent("variables 3");
+    call(RestoreOperations.ABORT, new RestoreRequest("web", null));
+    assertThat(web.read()).isEqualTo(present);
+
+    crashAt("replaced");
+    call(RestoreOperations.ABORT, new RestoreRequest("web", null));
+    assertThat(web.read()).isEqualTo(saved);
+  }
+
+  private void crashAt(String fatal) {
+    hook =
+        (operation, step) -> {
+          if (operation.equals("restore") && step.equals(fatal)) {
+            throw new Crash();
+          }
+        };
+    assertThatThrownBy(() -> replace("vault", null));
+  }
+
+  @Test
+  void aReplicaThatHasLostFirmwareNeedsAllowDamage() throws IOException {
+    protectTo("vault");
+    try (Stream<Path> files = Files.walk(folder.resolve("vault"))) {
+      for (Path file : files.filter(each -> each.endsWith("file-uefi-vars")).toList()) {
+        Files.delete(file);
+      }
+    }
+    assertThatThrownBy(() -> replace("vault", null)).hasMessageContaining("has lost its file");
+    assertThat(cell(B, 0)).isEqualTo(4);
+    RestoreVm allowing =
+        new RestoreVm(
+            "vault/web",
+            null,
+            null,
+            null,
+            null,
+            false,
+            false,
+            false,
+            false,
+            false,
+            false,
+            null,
+            true,
+            false,
+            null,
+            true);
+    assertThat(call(RestoreOperations.RESTORE, allowing).lost()).contains("uefi-vars");
+  }
+
   @ParameterizedTest
   @ValueSource(ints = {0, 1})
   void aLostVmIsDeletedAndItsNamesakeIsNotReplaced(int graceDays) throws IOException {

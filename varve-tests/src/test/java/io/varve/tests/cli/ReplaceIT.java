@@ -100,6 +100,89 @@ class ReplaceIT implements GuideIT.Host {
     }
   }
 
+  @Test
+  void customFirmwareAndAnExcludedDiskSurvive() throws IOException {
+    try (LibvirtDaemon libvirt = LibvirtDaemon.start();
+        LibvirtBed opened = new LibvirtBed(libvirt)) {
+      bed = opened;
+      varve = bed.cli;
+      Path variables = Files.writeString(bed.image("custom.fd"), "saved");
+      defineWithCustomFirmware(variables);
+      Path tpm = libvirt.tpmState("web");
+      Files.createDirectories(tpm.getParent());
+      Files.writeString(tpm, "saved");
+      varve.ok("pool", "create", "vault", bed.folder + "/vault");
+      varve.ok(
+          "vm", "protect", "web", "--keep", "7d", "--to", "vault", "--exclude", "vdb", "--yes");
+      String settings = bed.settings("web");
+      varve.ok("vm", "restore", "vault/web", "--replace", "--yes");
+      assertThat(bed.settings("web")).isEqualTo(settings);
+
+      Files.writeString(variables, "newer");
+      undefine();
+      varve.ok("vm", "define", "web");
+      assertThat(bed.settings("web")).isEqualTo(settings);
+
+      Files.delete(tpm);
+      bed.store(bed.stored("web").replaceFirst("type='qcow2'", "type='raw'"));
+      assertThat(varve.ok("vm", "define", "web").out()).contains("as of @", "driver type qcow2");
+      assertThat(tpm).hasContent("saved");
+      assertThat(variables).hasContent("newer");
+      Path foreign = bed.image("foreign");
+      bed.store(bed.stored("web").replace(bed.file("p/web").toString(), foreign.toString()));
+      varve.ok("vm", "define", "web");
+      assertThat(bed.settings("web")).isEqualTo(settings);
+      assertThat(foreign).exists();
+
+      Files.writeString(tpm, "newer");
+      undefine();
+      varve.ok("vm", "restore", "vault/web", "--replace", "--yes");
+      assertThat(bed.settings("web")).isEqualTo(settings);
+      assertThat(variables).hasContent("saved");
+      assertThat(tpm).hasContent("saved");
+      assertThat(bed.folder.resolve("pool/set-aside/web-" + tpm.getFileName())).hasContent("newer");
+
+      undefine();
+      try (Stream<Path> files = Files.walk(bed.folder.resolve("pool"))) {
+        for (Path file : files.filter(each -> each.endsWith("definition")).toList()) {
+          Files.delete(file);
+        }
+      }
+      assertThat(
+              varve
+                  .run("vm", "restore", "vault/web", "--replace", "--exclude", "vdb", "--yes")
+                  .err())
+          .contains("could not use uefi-vars", "--trust-definition");
+      varve.ok("vm", "restore", "vault/web", "--replace", "--trust-definition", "--yes");
+      assertThat(bed.settings("web")).isEqualTo(settings);
+    }
+  }
+
+  /// No descriptor names its loader, and `vdb` is outside the pools.
+  private void defineWithCustomFirmware(Path variables) throws IOException {
+    bed.store(
+        """
+        <domain type='qemu'>
+          <name>web</name><memory>32768</memory><features><acpi/></features>
+          <os>
+            <type arch='x86_64'>hvm</type>
+            <loader readonly='yes' type='pflash'>%s</loader><nvram>%s</nvram>
+          </os>
+          <devices>%s%s<tpm model='tpm-tis'><backend type='emulator' version='2.0'/></tpm></devices>
+        </domain>
+        """
+            .formatted(
+                bed.image("code.fd"),
+                variables,
+                bed.diskXml("web", "vda"),
+                LibvirtBed.diskXml(bed.image("outside"), "vdb").replace("'qcow2'", "'raw'")));
+    bed.add("web");
+  }
+
+  private void undefine() throws IOException {
+    bed.virsh("undefine", "web", "--keep-nvram", "--keep-tpm");
+  }
+
   @Override
   public GuideHost.Result run(String host, String printed) {
     Cli.Result result = varve.run(printed.replace("varve ", "").split(" "));

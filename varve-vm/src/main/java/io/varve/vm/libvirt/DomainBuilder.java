@@ -219,6 +219,27 @@ final class DomainBuilder {
     changes.removeIf(change -> List.of(kinds).contains(change.item().split("[ :]", 2)[0]));
   }
 
+  /// Where a domain that is defined again had its UEFI variables.
+  Optional<Path> formerVariables(StateFolders folders) throws LibvirtException {
+    List<VmFile> former = vm.formerFiles();
+    if (former == null) {
+      return Optional.empty();
+    }
+    List<FirmwareStore> defined =
+        vm.trusted() ? DefinedFiles.stores(built.root(), () -> folders) : List.of();
+    return Stream.concat(
+            former.stream().filter(file -> Kind.UEFI.includes(file.name())).map(VmFile::file),
+            defined.stream().flatMap(store -> store.placeOf(FirmwareStore.VARIABLES).stream()))
+        .findFirst();
+  }
+
+  boolean mayOverwrite(Path file) {
+    List<VmFile> former = vm.formerFiles();
+    return vm.replace()
+        && former != null
+        && former.stream().anyMatch(each -> each.file().equals(file));
+  }
+
   /// @param target the file for the domain's UEFI variables. It keeps its contents if none were
   ///   saved. If the format changes, so does its extension
   /// @param qcow2 false if this host's libvirt would open qcow2 variables as a raw file

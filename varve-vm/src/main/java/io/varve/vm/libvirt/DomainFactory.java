@@ -303,7 +303,7 @@ final class DomainFactory implements VmFactory {
             .filter(file -> file.name().equals(FirmwareStore.VARIABLES))
             .map(VmFile::file)
             .findFirst()
-            .orElse(folders.variables(name)),
+            .orElse(builder.formerVariables(folders).orElse(folders.variables(name))),
         connection.libraryVersion() >= QCOW2_VARIABLES);
     builder.tpm(folders, uuid);
     if (!builder.copies().isEmpty() && existing.filter(Existing::running).isPresent()) {
@@ -344,6 +344,7 @@ final class DomainFactory implements VmFactory {
     }
     for (Map.Entry<Path, DomainBuilder.Copy> copy : builder.copies().entrySet()) {
       if (!own
+          && !builder.mayOverwrite(copy.getKey())
           && Files.exists(copy.getKey())
           && !VariablesFile.isSame(copy.getKey(), copy.getValue().saved())) {
         throw new VmException(

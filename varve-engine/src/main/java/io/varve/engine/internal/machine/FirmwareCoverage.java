@@ -42,6 +42,12 @@ public final class FirmwareCoverage {
       return Optional.empty();
     }
     List<String> files = state.files().stream().map(VmFile::name).toList();
+    for (Kind kind : Kind.values()) {
+      if (state.record().files().stream()
+          .anyMatch(file -> kind.includes(file.name()) && !files.contains(file.name()))) {
+        return Optional.of(kind.label());
+      }
+    }
     return VmLinks.summarize(definition).flatMap(summary -> lacking(summary, reached, files));
   }
 }

@@ -322,7 +322,7 @@ final class LocalReader implements ReplicaReader {
               listed.containsKey(each.snapshot()) && state.equals(best.get(each.snapshot())))) {
         byId.put(state.record().id(), state);
         offers.add(
-            StateOffers.of(
+            StateOffers.listed(
                 state,
                 member -> {
                   Listed snapshot = listed.get(member.snapshot());

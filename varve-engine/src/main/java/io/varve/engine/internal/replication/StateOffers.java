@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.replication;
 
+import io.varve.engine.DamagedException;
 import io.varve.engine.NotFoundException;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
@@ -76,6 +77,36 @@ final class StateOffers {
         record.vmId());
   }
 
+  /// Like [#of], and lists lost firmware files as empty, so that a reader finds the damage in
+  /// [#copy]. A state that lacks one of its snapshots has given up its files on purpose.
+  static ReplicaState listed(SavedVmState state, Members members) throws IOException {
+    ReplicaState offer = of(state, members);
+    Map<String, Long> files = new TreeMap<>(offer.files());
+    if (offer.disks().size() == state.record().disks().size()
+        && files.containsKey(ReplicaState.DEFINITION)) {
+      recordedFiles(state).forEach(name -> files.putIfAbsent(name, 0L));
+    }
+    return new ReplicaState(
+        offer.id(),
+        offer.vm(),
+        offer.name(),
+        offer.taken(),
+        offer.asked(),
+        offer.reached(),
+        offer.program(),
+        offer.disks(),
+        offer.missingDisks(),
+        files,
+        offer.vmId());
+  }
+
+  private static List<String> recordedFiles(SavedVmState state) {
+    return state.record().files().stream()
+        .map(file -> ReplicaState.FILE + file.name())
+        .filter(FILE_NAME.asMatchPredicate())
+        .toList();
+  }
+
   /// The size of each file of a state, by its name.
   static Map<String, Long> sizes(SavedVmState state) throws IOException {
     Map<String, Long> files = new TreeMap<>();
@@ -129,6 +160,15 @@ final class StateOffers {
       Context context, SavedVmState state, String name, boolean writable, OutputStream out)
       throws IOException {
     Path file = state.contents().get(name);
+    if (file == null
+        && recordedFiles(state).contains(name)
+        && state.contents().containsKey(ReplicaState.DEFINITION)) {
+      throw new DamagedException(
+          ProblemCode.CORRUPT_IMAGE,
+          "the state of %s@%s has lost its file '%s'"
+              .formatted(state.record().vm(), state.record().name(), name),
+          "Choose another snapshot.");
+    }
     if (file == null) {
       throw new NotFoundException(
           ProblemCode.FILE_NOT_FOUND,

@@ -24,13 +24,15 @@ import org.jspecify.annotations.Nullable;
 /// variables or TPM state.
 ///
 /// @param machine null if only the disks are restored
+/// @param replacement null unless a registered VM is replaced
 record CompletenessCheck(
     Context context,
     ReplicaReader reader,
     ReplicaInventory inventory,
     Restores.Spec spec,
     RestorePoint point,
-    @Nullable StoredMachine machine) {
+    @Nullable StoredMachine machine,
+    @Nullable Replacement replacement) {
   void run() throws IOException {
     ReplicaState state = point.state();
     if (state == null) {
@@ -39,7 +41,8 @@ record CompletenessCheck(
     }
     List<String> present = state.disks().stream().map(ReplicaState.Member::device).toList();
     List<String> expected = new ArrayList<>(state.missingDisks());
-    if (!present.contains("")) {
+    // A domain that stays keeps the disks that its snapshots leave out.
+    if (!present.contains("") && (replacement == null || replacement.vm().lacksDomain())) {
       expected.addAll(definedDisks());
     }
     List<String> lacking = new DiskCoverage(present, expected).lacking(spec.exclude());
@@ -48,7 +51,10 @@ record CompletenessCheck(
           ProblemCode.DISK_NOT_FOUND,
           "the replica of %s@%s lacks these disks: %s"
               .formatted(spec.vm(), point.name(), String.join(", ", lacking)),
-          "Name another snapshot, or restore the VM without them: add "
+          (spec.replace() && !spec.trusted() && state.missingDisks().isEmpty()
+                  ? "--trust-definition keeps those that are still on this host. "
+                  : "")
+              + "Name another snapshot, or restore the VM without them: add "
               + DiskCoverage.options(lacking));
     }
     if (machine != null && !spec.allowDamage()) {
@@ -94,13 +100,22 @@ record CompletenessCheck(
   private List<String> definedDisks() throws IOException {
     try {
       String definition =
-          machine == null ? StoredMachine.definition(reader, point.state()) : machine.definition();
+          machine == null
+              ? StoredMachine.definition(reader, point.state())
+              : machine.effectiveDefinition();
       if (definition == null) {
         return List.of();
       }
       VmFactory.Summary summary = VmRestore.summarize(spec, definition);
+      // A disk that was outside the pools then may have been adopted since.
+      boolean local =
+          machine != null
+              && machine.localDefinition() != null
+              && replacement != null
+              && replacement.coversAllDisks();
       // A copy must not write to the disks of its original.
-      boolean keepsOthers = spec.trusted() && machine != null && machine.identity() != null;
+      boolean keepsOthers =
+          local || (spec.trusted() && machine != null && machine.identity() != null);
       return summary.disks().stream()
           .filter(device -> !keepsOthers || !summary.available().contains(device))
           .toList();

@@ -19,6 +19,7 @@ import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.Fence;
 import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.pool.SetAside;
+import io.varve.engine.internal.schedule.EngineServices;
 import io.varve.engine.internal.state.ReturnFiles;
 import io.varve.engine.internal.state.StateFileCopy;
 import io.varve.engine.internal.tree.Layers;
@@ -52,18 +53,21 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.UUID;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /// The registered VM that a restore replaces. Its definition, if it has one, only gets other files.
 final class ReplacedVm {
   private final Context context;
   private final VmConnector connector;
+  private final EngineServices services;
   private final RegisteredVm entry;
   private final RestoreOverlays overlays;
 
   ReplacedVm(RestoreDependencies dependencies, RestoreOverlays overlays) throws IOException {
     this.context = dependencies.context();
     this.connector = dependencies.connector();
+    this.services = dependencies.services();
     this.overlays = overlays;
     require(connector.catalog(), overlays.vm());
     // Records the new name of a renamed domain.
@@ -333,6 +337,50 @@ final class ReplacedVm {
     resetErrorPolicy();
   }
 
+  /// Saves the VM's UEFI variables and TPM state for [#undoFirmware].
+  void saveFirmware() throws IOException {
+    List<VmFile> files =
+        VmFirmware.of(connector, entry.name()).files().stream()
+            .filter(each -> Files.exists(each.file()))
+            .toList();
+    FirmwareUndo.of(context, overlays).save(files, activeLayers());
+  }
+
+  /// Reinstalls the files of [#saveFirmware], unless a disk has been reverted since.
+  void undoFirmware() throws IOException {
+    FirmwareUndo undo = FirmwareUndo.of(context, overlays);
+    if (undo.exists()) {
+      finishOperations();
+      List<VmFile> former = undo.saved(activeLayers());
+      if (!former.isEmpty()) {
+        requireOff();
+        installFirmware(former, false);
+      }
+    }
+  }
+
+  /// Recovers the interrupted operations on the VM's disks.
+  void finishOperations() {
+    disks().stream()
+        .filter(disk -> new Resolver(context).idOf(disk.toString()).isPresent())
+        .forEach(services.disks()::finish);
+  }
+
+  private String activeLayers() {
+    return entry.recordedDisks().stream()
+        .flatMap(disk -> row(disk).stream())
+        .map(disk -> disk.activeLayer().toString())
+        .sorted()
+        .collect(Collectors.joining(" "));
+  }
+
+  /// Records where the definition has the UEFI variables and TPM state now.
+  void recordFiles() throws IOException {
+    if (isDefined()) {
+      connector.catalog().paths().recordFiles(entry.name(), query(RunningVm::files, List.of()));
+    }
+  }
+
   /// Overwrites the VM's UEFI variables and TPM state.
   ///
   /// @param kept a snapshot has the present ones; otherwise they are set aside
@@ -356,7 +404,7 @@ final class ReplacedVm {
               .warning(file.name() + " is not restored, because the VM has no such file now");
         }
       } else if (Files.notExists(target)) {
-        // A new definition chooses its own paths.
+        // A new definition installs the files itself.
         if (!lacksDomain()) {
           ReturnFiles.replace(file.file(), target);
         }

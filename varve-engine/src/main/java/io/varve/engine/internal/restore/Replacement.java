@@ -18,7 +18,6 @@ import io.varve.engine.internal.snapshot.storage.RevertDisk;
 import io.varve.engine.internal.state.SavedVmState;
 import io.varve.engine.internal.state.VmStates;
 import io.varve.engine.internal.tree.AutomaticNames;
-// becomes another branch of each.
 import io.varve.engine.internal.tree.DiskChanges;
 import io.varve.engine.internal.tree.Layers;
 import io.varve.engine.internal.tree.Policy;
@@ -64,9 +63,7 @@ record Replacement(
       throws IOException {
     ReplacedVm vm = new ReplacedVm(dependencies, overlays);
     // An interrupted operation may have left the domain on a layer that has no row yet.
-    vm.disks().stream()
-        .filter(disk -> dependencies.replication().resolver().idOf(disk.toString()).isPresent())
-        .forEach(dependencies.services().disks()::finish);
+    vm.finishOperations();
     RestorePoint point =
         RestorePoint.select(
             inventory,
@@ -98,6 +95,10 @@ record Replacement(
     Map<String, DiskAddress> targets = new LinkedHashMap<>();
     point.disks().forEach(disk -> targets.put(disk.replica(), disk.address(spec)));
     return targets;
+  }
+
+  boolean coversAllDisks() {
+    return targets().values().containsAll(vm.disks());
   }
 
   /// A rescan drops a disk that has no files.
@@ -254,7 +255,9 @@ record Replacement(
   void keepAndInstall(List<VmFile> firmware) throws IOException {
     boolean whole = keep();
     context().step("restore", "firmware");
+    vm.saveFirmware();
     vm.installFirmware(firmware, whole);
+    context().step("restore", "installed");
   }
 
   /// Returns true if it took a snapshot of the whole VM.

@@ -268,7 +268,9 @@ public final class RestoresImpl implements Restores {
     PoolDirectory poolDir = fence.poolDir();
     RestoreOverlays overlays = new RestoreOverlays(poolDir, row.vm());
     if (row.replaces() && connector.catalog().find(row.vm()).isPresent()) {
-      new ReplacedVm(dependencies, overlays).leaveOverlays(row.disks());
+      ReplacedVm vm = new ReplacedVm(dependencies, overlays);
+      vm.leaveOverlays(row.disks());
+      vm.undoFirmware();
       context
           .config()
           .progress()
@@ -296,6 +298,7 @@ public final class RestoresImpl implements Restores {
     for (DiskAddress disk : disks) {
       services.disks().delete(disk, true, Duration.ZERO);
     }
+    FirmwareUndo.of(context, overlays).delete();
     overlays.delete(fence);
   }
 

@@ -8,6 +8,7 @@ import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
 import io.varve.engine.VarveException;
 import io.varve.engine.internal.pool.Fence;
+import io.varve.engine.model.VmCloneChange;
 import io.varve.engine.recovery.Restores;
 import io.varve.engine.replica.DamagedReads;
 import io.varve.engine.replica.ReplicaDisk;
@@ -26,6 +27,7 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.TreeSet;
 import java.util.function.IntFunction;
 import java.util.function.Predicate;
@@ -35,7 +37,9 @@ import org.jspecify.annotations.Nullable;
 ///
 /// @param files copies in the work folder of the restore's lock
 /// @param identity see [io.varve.engine.vm.NewVm#identity]
-record StoredMachine(String definition, List<VmFile> files, @Nullable String identity) {
+/// @param lost null unless the restore defines the domain of a registered VM again
+record StoredMachine(
+    String definition, List<VmFile> files, @Nullable String identity, @Nullable LostDomain lost) {
   private static final long LARGEST_DEFINITION = 4 << 20;
 
   /// The UEFI variables of an Arm guest have 64 MiB.
@@ -48,7 +52,8 @@ record StoredMachine(String definition, List<VmFile> files, @Nullable String ide
       @Nullable ReplicaState state,
       Restores.Spec spec,
       Fence fence,
-      RestoreLosses losses)
+      RestoreLosses losses,
+      @Nullable Replacement replacement)
       throws IOException {
     String definition = definition(reader, state);
     if (state == null || definition == null) {
@@ -78,7 +83,45 @@ record StoredMachine(String definition, List<VmFile> files, @Nullable String ide
         files,
         spec.name().equals(spec.vm())
             ? definition(reader, ownState(inventory, state, spec.vm()))
-            : null);
+            : null,
+        replacement != null && replacement.vm().lacksDomain() ? LostDomain.of(replacement) : null);
+  }
+
+  /// The trusted definition that is used instead of the source's, or null.
+  @Nullable String localDefinition() {
+    return lost == null ? null : lost.definition();
+  }
+
+  String effectiveDefinition() {
+    return Objects.requireNonNullElse(localDefinition(), definition);
+  }
+
+  /// The names of the files that a definition with these changes uses.
+  List<String> usedFiles(List<VmCloneChange> changes) {
+    return files.stream()
+        .map(VmFile::name)
+        .filter(name ->
+            changes.stream()
+                .noneMatch(
+                    each -> each.kind() == VmCloneChange.Kind.DROPPED && each.item().equals(name)))
+        .toList();
+  }
+
+  /// Refuses to replace a VM by one without the saved UEFI variables or TPM state.
+  void requireFilesUsed(Restores.Spec spec, List<VmCloneChange> changes) {
+    List<String> used = usedFiles(changes);
+    List<String> dropped =
+        files.stream().map(VmFile::name).filter(name -> !used.contains(name)).toList();
+    if (!dropped.isEmpty() && spec.replace() && !spec.allowDamage()) {
+      throw new RefusedException(
+          ProblemCode.VM_REFUSED,
+          "the new domain of VM '%s' could not use %s, so the guest may not boot"
+              .formatted(spec.name(), String.join(", ", dropped)),
+          spec.trusted()
+              ? "Add --allow-damage to start from the defaults."
+              : "If you trust the source, add --trust-definition to use its firmware settings."
+                  + " Or add --allow-damage to start from the defaults.");
+    }
   }
 
   /// @param file of each disk, by its position
@@ -93,8 +136,16 @@ record StoredMachine(String definition, List<VmFile> files, @Nullable String ide
             "Restore its disks with --disks-only, and create the VM yourself.");
       }
     }
+    String local = localDefinition();
     return new NewVm(
-        definition, disks, files, spec.trusted(), spec.replace(), identity, spec.exclude());
+        effectiveDefinition(),
+        disks,
+        files,
+        spec.trusted() || local != null,
+        spec.replace(),
+        local == null ? identity : local,
+        spec.exclude(),
+        lost == null ? null : lost.files());
   }
 
   /// A state with the VM's own identity, or null. The replica of a copy also has the snapshots that

@@ -35,7 +35,6 @@ import io.varve.engine.vm.RunningVm;
 import io.varve.engine.vm.VmDisk;
 import io.varve.engine.vm.VmException;
 import io.varve.engine.vm.VmFactory;
-import io.varve.engine.vm.VmFile;
 import io.varve.engine.vm.VmGoneException;
 import java.io.Closeable;
 import java.io.IOException;
@@ -133,7 +132,8 @@ final class VmRestore implements OverlaySwitch.Host {
     this.machine =
         spec.mode() == Mode.DISKS_ONLY && !overlays.exist()
             ? null
-            : StoredMachine.read(reader, inventory, point.state(), spec, fence, losses);
+            : StoredMachine.read(
+                reader, inventory, point.state(), spec, fence, losses, replacement);
     String identity = machine == null ? null : machine.identity();
     String domain = identity == null ? null : summarize(spec, identity).name();
     this.row =
@@ -173,7 +173,9 @@ final class VmRestore implements OverlaySwitch.Host {
       throw new RefusedException(
           ProblemCode.VM_REFUSED,
           "the replica of %s@%s has no libvirt definition".formatted(spec.vm(), point.name()),
-          "Restore its disks with --disks-only, and create the VM yourself.");
+          spec.replace()
+              ? "Name an older snapshot, or define the domain first: varve vm define " + spec.name()
+              : "Restore its disks with --disks-only, and create the VM yourself.");
     }
     if (replacement != null && row.target() == Target.EXISTING_VM) {
       if (replacement.vm().isOnOverlays()) {
@@ -185,7 +187,7 @@ final class VmRestore implements OverlaySwitch.Host {
     }
     if (!resumed) {
       new FreeRestoreNames(connector, context, overlays).require(row, machine != null);
-      new CompletenessCheck(context, reader, inventory, spec, point, machine).run();
+      new CompletenessCheck(context, reader, inventory, spec, point, machine, replacement).run();
     }
     if (spec.mode() == Mode.LIVE) {
       overlays.requireUsableSocket();
@@ -201,8 +203,12 @@ final class VmRestore implements OverlaySwitch.Host {
     reader.limitations().forEach(context.config().progress()::warning);
     point.warnings().forEach(context.config().progress()::warning);
     boolean defined = !definesDomain() || (machine != null && resumed && !domainFiles().isEmpty());
-    return report(
-        machine == null || defined ? List.of() : factory().preview(newVm(overlays::file)));
+    if (machine == null || defined) {
+      return report(List.of());
+    }
+    List<VmCloneChange> changes = factory().preview(newVm(overlays::file));
+    machine.requireFilesUsed(spec, changes);
+    return report(changes);
   }
 
   private boolean definesDomain() throws IOException {
@@ -220,7 +226,7 @@ final class VmRestore implements OverlaySwitch.Host {
                     .noneMatch(disk -> losses.isLost(disk.replica() + "@" + name)))
             .toList(),
         machine == null ? null : address,
-        machine == null ? List.of() : machine.files().stream().map(VmFile::name).toList(),
+        machine == null ? List.of() : machine.usedFiles(changes),
         changes,
         losses.lost(),
         losses.damaged());
@@ -236,12 +242,15 @@ final class VmRestore implements OverlaySwitch.Host {
 
   /// The same selection, for disks that exist.
   Failback failback() throws IOException {
-    new CompletenessCheck(context, reader, inventory, spec, point, machine).run();
+    new CompletenessCheck(context, reader, inventory, spec, point, machine, replacement).run();
     return new Failback(replication, services, connector, spec, reader, point, machine);
   }
 
   /// @return the plan, including the losses caused by damage
   Restores.Plan run(Restores.Plan plan, boolean mayStart) throws IOException {
+    if (!resumed) {
+      FirmwareUndo.of(context, overlays).delete();
+    }
     store(row);
     context.step("restore", "begin");
     if (replacement != null && row.target() == Target.EXISTING_VM) {
@@ -250,6 +259,7 @@ final class VmRestore implements OverlaySwitch.Host {
     if (!row.historyOnly()) {
       restoreSelected(plan, mayStart);
       new RestoredIdentity(context, spec, point.vm()).recordGeneration(point.disks());
+      FirmwareUndo.of(context, overlays).delete();
       store(row.withHistoryOnly());
     }
     if (mayStart && spec.mode() == Mode.START) {
@@ -306,6 +316,7 @@ final class VmRestore implements OverlaySwitch.Host {
       factory().define(newVm(files::get));
       restoreAutostart(Objects.requireNonNull(machine));
     }
+    steps.vm().recordFiles();
     context.step("restore", "replaced");
     store(row.withTarget(Target.REPLACED_VM));
   }
@@ -533,7 +544,7 @@ final class VmRestore implements OverlaySwitch.Host {
   }
 
   private void restoreAutostart(StoredMachine stored) throws VmException {
-    if (stored.identity() == null || !summarize(spec, stored.definition()).autostart()) {
+    if (stored.identity() == null || !summarize(spec, stored.effectiveDefinition()).autostart()) {
       return;
     }
     if (ClusterRow.isShared(context, poolDir)) {

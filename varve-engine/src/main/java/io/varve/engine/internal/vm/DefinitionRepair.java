@@ -7,13 +7,16 @@ import io.varve.engine.RefusedException;
 import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.integrity.Damage;
 import io.varve.engine.internal.integrity.KnownDamage;
+import io.varve.engine.internal.lifecycle.RestoreRow;
 import io.varve.engine.internal.machine.HostView;
 import io.varve.engine.internal.machine.RegisteredVm;
 import io.varve.engine.internal.machine.VmConnector;
 import io.varve.engine.internal.machine.VmDisks;
+import io.varve.engine.internal.machine.VmFirmware;
 import io.varve.engine.internal.machine.VmSession;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.PoolDirectory;
+import io.varve.engine.internal.state.ReturnFiles;
 import io.varve.engine.internal.state.SavedVmState;
 import io.varve.engine.internal.state.StateRecord;
 import io.varve.engine.internal.tree.Layers;
@@ -21,6 +24,7 @@ import io.varve.engine.internal.tree.OwnFiles;
 import io.varve.engine.internal.tree.ResolvedDisk;
 import io.varve.engine.model.VmCloneChange;
 import io.varve.engine.vm.DiskReference;
+import io.varve.engine.vm.FirmwareStore;
 import io.varve.engine.vm.NewLayer;
 import io.varve.engine.vm.NewVm;
 import io.varve.engine.vm.VmDescription;
@@ -28,10 +32,12 @@ import io.varve.engine.vm.VmDisk;
 import io.varve.engine.vm.VmFile;
 import io.varve.engine.vm.VmGoneException;
 import io.varve.engine.vm.VmState;
+import io.varve.engine.vm.VmStorage;
 import io.varve.image.storage.ImageUse;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashMap;
@@ -39,9 +45,11 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 
-/// Makes libvirt's stored definition name a VM's disks. It changes no disk, and one call to libvirt
-/// stores the result, so it needs no intent.
+/// Makes libvirt's stored definition name a VM's disks, and copies lost firmware files back. It
+/// changes no disk, and each step is atomic, so it needs no intent.
 record DefinitionRepair(
     Context context, VmConnector connector, VmDisks disks, VmSnapshots snapshots) {
 
@@ -50,7 +58,7 @@ record DefinitionRepair(
       return false;
     }
     try {
-      return !corrections(vm).isEmpty();
+      return !corrections(vm).isEmpty() || !lostFiles(vm).isEmpty();
     } catch (VmGoneException _) {
       return newestState(disks.recordedDisks(vm)).isPresent();
     }
@@ -75,17 +83,89 @@ record DefinitionRepair(
         session.vm().moved(layers);
       }
     }
-    return layers.stream()
-        .map(each ->
-            new VmCloneChange(
-                VmCloneChange.Kind.CHANGED,
-                "disk " + each.disk().device(),
-                "%s instead of %s".formatted(each.file(), each.disk().file())))
-        .toList();
+    List<VmCloneChange> changes = new ArrayList<>();
+    for (NewLayer each : layers) {
+      changes.add(
+          new VmCloneChange(
+              VmCloneChange.Kind.CHANGED,
+              "disk " + each.disk().device(),
+              each.file().equals(each.disk().file())
+                  ? "driver type qcow2"
+                  : "%s instead of %s".formatted(each.file(), each.disk().file())));
+    }
+    for (LostFile file : lostFiles(vm)) {
+      ReturnFiles.replace(file.saved.file(), file.target);
+      changes.add(
+          new VmCloneChange(
+              VmCloneChange.Kind.CHANGED,
+              file.saved.name(),
+              "as of @%s (%s)"
+                  .formatted(
+                      file.state.name(), Instant.ofEpochSecond(file.state.takenMillis() / 1000))));
+    }
+    recordFiles(vm);
+    return changes;
+  }
+
+  /// Also warns of the files that are still missing.
+  private void recordFiles(RegisteredVm vm) throws IOException {
+    VmFirmware firmware = VmFirmware.of(connector, vm.name());
+    connector.catalog().paths().addFiles(vm.name(), firmware.files());
+    for (VmFirmware.Missing missing : firmware.missing()) {
+      context.config().progress().warning(missing.kind().label() + ": " + missing.reason());
+    }
+  }
+
+  private record LostFile(VmFile saved, Path target, StateRecord state) {}
+
+  /// The firmware files that a stopped domain has lost, from the newest snapshot that has them.
+  private List<LostFile> lostFiles(RegisteredVm vm) throws IOException {
+    VmFirmware firmware;
+    try (VmSession session = connector.hypervisor(vm)) {
+      if (session.vm().state() != VmState.OFF || session.vm().managedSave() != null) {
+        return List.of();
+      }
+      firmware = VmFirmware.of(connector.catalog(), vm.name(), session.vm());
+    }
+    // A file at a former path is newer than any snapshot's copy.
+    List<VmFile> known = new ArrayList<>(connector.catalog().paths().recordedFiles(vm.name()));
+    known.addAll(firmware.files());
+    List<LostFile> lost = new ArrayList<>();
+    for (FirmwareStore.Kind kind :
+        firmware.missing().stream().map(VmFirmware.Missing::kind).distinct().toList()) {
+      if (known.stream()
+          .filter(file -> kind.includes(file.name()))
+          .allMatch(file -> Files.notExists(file.file()))) {
+        lost.addAll(newestCopies(vm, firmware, kind));
+      }
+    }
+    return lost;
+  }
+
+  private List<LostFile> newestCopies(RegisteredVm vm, VmFirmware firmware, FirmwareStore.Kind kind)
+      throws IOException {
+    List<ResolvedDisk> own = disks.recordedDisks(vm);
+    for (SavedVmState state : intactStates(own)) {
+      // One of its disks may have belonged to another VM.
+      boolean ofVm =
+          hasAll(state, own) || (vm.vmId() != null && vm.vmId().equals(state.record().vmId()));
+      List<VmFile> saved =
+          state.files().stream().filter(file -> kind.includes(file.name())).toList();
+      if (ofVm && !saved.isEmpty()) {
+        List<LostFile> copies = new ArrayList<>();
+        for (VmFile place : firmware.placesFor(saved)) {
+          saved.stream()
+              .filter(file -> file.name().equals(place.name()) && Files.notExists(place.file()))
+              .forEach(file -> copies.add(new LostFile(file, place.file(), state.record())));
+        }
+        return copies;
+      }
+    }
+    return List.of();
   }
 
   /// A running VM shows which disk belongs on each device. Otherwise its newest snapshot does, and
-  /// only missing files are replaced.
+  /// only missing files and foreign images are replaced.
   private List<NewLayer> corrections(RegisteredVm vm) throws IOException {
     HostView.Observation seen = connector.view().read(vm);
     VmDescription description = seen.description();
@@ -106,6 +186,15 @@ record DefinitionRepair(
       unnamed.values().removeIf(disk -> layer != null && disk.disk().id().equals(layer.disk()));
     }
     List<NewLayer> layers = new ArrayList<>();
+    List<String> foreign = new ArrayList<>();
+    for (VmStorage.Drive drive : running ? List.<VmStorage.Drive>of() : drives(vm)) {
+      ResolvedDisk active = new OwnFiles(context).disk(drive.disk().file());
+      if (active != null && !drive.format().equals("qcow2")) {
+        layers.add(new NewLayer(drive.disk(), drive.disk().file(), active.disk().activeLayer()));
+      } else if (isForeign(vm, drive, unnamed.get(drive.disk().device()))) {
+        foreign.add(drive.disk().device());
+      }
+    }
     for (VmDisk device : stored) {
       ResolvedDisk disk = unnamed.get(device.device());
       // The driver finds a device by its file.
@@ -114,11 +203,31 @@ record DefinitionRepair(
       if (disk != null
           && unique
           && device.writable()
-          && (running || Files.notExists(device.file()))) {
+          && (running || foreign.contains(device.device()) || Files.notExists(device.file()))) {
         layers.add(new NewLayer(device, activeFile(disk), disk.disk().activeLayer()));
       }
     }
     return layers;
+  }
+
+  private List<VmStorage.Drive> drives(RegisteredVm vm) throws IOException {
+    try (VmSession session = connector.hypervisor(vm)) {
+      VmStorage storage = session.vm().storage();
+      return storage == null ? List.of() : storage.drives();
+    }
+  }
+
+  /// False for an overlay of a live restore or of libvirt, which has the guest's newest writes.
+  private boolean isForeign(RegisteredVm vm, VmStorage.Drive drive, @Nullable ResolvedDisk expected)
+      throws IOException {
+    Path file = drive.disk().file();
+    return expected != null
+        && context.respondingPools().stream()
+            .allMatch(pool ->
+                context.read(tx -> RestoreRow.ROWS.in(tx, pool.id()).get(vm.name())).isEmpty())
+        && !disks.isLayer(file)
+        && new OwnFiles(context).layer(file) == null
+        && !drive.backingFiles().contains(activeFile(expected));
   }
 
   private List<VmCloneChange> define(RegisteredVm vm, boolean trust) throws IOException {
@@ -152,14 +261,15 @@ record DefinitionRepair(
     changes.add(
         new VmCloneChange(
             VmCloneChange.Kind.CHANGED, "definition", "as of @" + state.record().name()));
+    List<VmFile> former = connector.catalog().paths().recordedFiles(vm.name());
     List<VmFile> files = new ArrayList<>();
     for (VmFile saved : state.files()) {
       // A file that has outlasted the domain is newer than the snapshot's copy.
       Optional<VmFile> present =
-          state.record().files().stream()
-              .filter(each ->
-                  trusted && each.name().equals(saved.name()) && Files.isRegularFile(each.file()))
-              .findFirst();
+          Stream.concat(former.stream(), state.record().files().stream())
+              .filter(each -> each.name().equals(saved.name()))
+              .findFirst()
+              .filter(each -> trusted && Files.isRegularFile(each.file()));
       files.add(present.orElse(saved));
       if (present.isEmpty()) {
         changes.add(
@@ -169,7 +279,10 @@ record DefinitionRepair(
     }
     changes.addAll(
         VmConnector.factory(vm.guestAddress())
-            .define(new NewVm(definition, layers, files, trusted, false, definition, detached)));
+            .define(
+                new NewVm(
+                    definition, layers, files, trusted, false, definition, detached, former)));
+    recordFiles(vm);
     if (vm.isServed()) {
       disks.updateAddress(vm.name());
       context
@@ -183,22 +296,30 @@ record DefinitionRepair(
 
   /// The newest intact state that has a definition with all of these disks.
   private Optional<SavedVmState> newestState(List<ResolvedDisk> own) throws IOException {
-    List<Damage> damage = new ArrayList<>();
-    for (PoolDirectory poolDir : own.stream().map(ResolvedDisk::poolDir).distinct().toList()) {
-      damage.addAll(new KnownDamage(context).all(poolDir));
-    }
-    for (SavedVmState state :
-        snapshots.byMember().values().stream()
-            .filter(each -> !own.isEmpty() && byDevice(each, own).size() == own.size())
-            .sorted(Comparator.comparingLong(each -> -each.record().takenMillis()))
-            .toList()) {
-      if (damage.stream().noneMatch(each -> each.file().startsWith(state.folder()))
-          && state.missingFile() == null
-          && state.bootDefinition() != null) {
+    for (SavedVmState state : intactStates(own)) {
+      if (hasAll(state, own) && state.bootDefinition() != null) {
         return Optional.of(state);
       }
     }
     return Optional.empty();
+  }
+
+  private static boolean hasAll(SavedVmState state, List<ResolvedDisk> own) {
+    return byDevice(state, own).size() == own.size();
+  }
+
+  /// The intact states that have any of these disks, newest first.
+  private List<SavedVmState> intactStates(List<ResolvedDisk> own) throws IOException {
+    List<Damage> damage = new ArrayList<>();
+    for (PoolDirectory poolDir : own.stream().map(ResolvedDisk::poolDir).distinct().toList()) {
+      damage.addAll(new KnownDamage(context).all(poolDir));
+    }
+    return snapshots.byMember().values().stream()
+        .distinct()
+        .filter(state -> !byDevice(state, own).isEmpty() && state.missingFile() == null)
+        .filter(state -> damage.stream().noneMatch(each -> each.file().startsWith(state.folder())))
+        .sorted(Comparator.comparingLong(state -> -state.record().takenMillis()))
+        .toList();
   }
 
   private static Map<String, ResolvedDisk> byDevice(SavedVmState state, List<ResolvedDisk> own) {
