@@ -208,6 +208,7 @@ class LayeringTest {
             .filter(type ->
                 type.isTopLevelClass() && type.getPackageName().startsWith("io.varve.engine."))
             .filter(type -> !type.getPackageName().equals("io.varve.engine.model"))
+            .filter(type -> !type.getSimpleName().equals("package-info"))
             .collect(Collectors.groupingBy(JavaClass::getPackageName, Collectors.counting()));
     assertThat(files)
         .isNotEmpty()
