@@ -40,7 +40,7 @@ final class FindingText {
         .filter(AttentionItem::urgent)
         .forEach(item -> lines(item).forEach(line -> lines.add("  " + line)));
     if (!lines.isEmpty()) {
-      lines.addFirst("'varve status' reports:");
+      lines.addFirst("'varve status' reports these causes; apply their fixes first:");
       if (session.script()) {
         lines.forEach(session::note);
       } else {

@@ -155,9 +155,8 @@ record DamageChecks(OperationContext context, Inventory inventory, Findings foun
   private void damaged(ScheduleSubject owner, List<DiskFault> faults) {
     DiskFault first = faults.getFirst();
     boolean isVm = owner.kind() == ScheduleSubject.Kind.VM;
-    RestoreSource source =
-        RestoreSource.of(found, isVm ? inventory.disksOf(owner.name()) : List.of(first.disk()))
-            .orElse(null);
+    List<RestoreSource> sources =
+        RestoreSource.all(found, isVm ? inventory.disksOf(owner.name()) : List.of(first.disk()));
     boolean runs =
         isVm
             && inventory.vms().stream()
@@ -169,16 +168,16 @@ record DamageChecks(OperationContext context, Inventory inventory, Findings foun
     }
     Instant intact = first.newestIntact();
     if (intact != null) {
-      facts.add("its newest intact snapshot is of " + intact.truncatedTo(ChronoUnit.SECONDS));
+      facts.add("its newest intact snapshot is from " + intact.truncatedTo(ChronoUnit.SECONDS));
     }
     List<Fix> fixes = new ArrayList<>();
     if (runs) {
       fixes.add(
           FixCommand.manual(
-              "VM %s may still have the file open. Copy its newest data out of the guest, and only then shut it down."
+              "VM %s may still have the file open. Copy its newest data out of the guest, and only then shut it down. 'varve status' then shows the next step."
                   .formatted(owner.name())));
     }
-    if (source != null) {
+    for (RestoreSource source : sources) {
       facts.add(source.describe());
       if (isVm && !runs) {
         fixes.add(
@@ -248,7 +247,9 @@ record DamageChecks(OperationContext context, Inventory inventory, Findings foun
             FixCommand.of(CopyOperations.FORGET, "replica forget")
                 .operand("what", ScheduleSubject.disk(copy.disk()).argument())
                 .operand("to", copy.to())
-                .to("To give it up, first end its replication; what was sent stays"))
+                .to(
+                    "To continue without the file, end this replication, and run 'varve status'"
+                        + " again; what was sent stays"))
         .orElseGet(() -> FixCommand.removal(removal).discarding(data, purpose));
   }
 

@@ -11,20 +11,32 @@ import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.Comparator;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.Set;
 import java.util.TreeMap;
 
-/// The newest replica or backup that has all of some disks.
+/// A replica or backup that has all of some disks.
 ///
 /// @param time when its snapshot was taken
-record RestoreSource(String destination, Instant time) {
+/// @param failing the last transfer to it has failed, so it may no longer have that snapshot
+record RestoreSource(String destination, Instant time, boolean failing) {
   static Optional<RestoreSource> of(Findings found, List<String> disks) {
+    return all(found, disks).stream().findFirst();
+  }
+
+  /// Best first. Of two with the same snapshot that is the replica, which restores the history too.
+  static List<RestoreSource> all(Findings found, List<String> disks) {
+    Set<String> failing = new HashSet<>();
     Map<String, List<Instant>> times = new TreeMap<>();
     for (String disk : disks) {
       for (CopyView copy : found.inventory().replicasOf(disk)) {
+        if (copy.problem() != null) {
+          failing.add(copy.to());
+        }
         Instant time = Inventory.stateTime(copy);
         // A replica in a pool of this host may have been lost with the original.
         if (time != null && !found.isUnreadable(Inventory.localReplica(copy))) {
@@ -34,12 +46,22 @@ record RestoreSource(String destination, Instant time) {
     }
     return times.entrySet().stream()
         .filter(each -> each.getValue().size() == disks.size())
-        .map(each -> new RestoreSource(each.getKey(), Collections.min(each.getValue())))
-        .max(Comparator.comparing(RestoreSource::time));
+        .map(each ->
+            new RestoreSource(
+                each.getKey(), Collections.min(each.getValue()), failing.contains(each.getKey())))
+        .sorted(
+            Comparator.comparing(RestoreSource::failing)
+                .thenComparing(RestoreSource::time, Comparator.reverseOrder())
+                .thenComparing(each -> Destination.parse(each.destination).isRepository()))
+        .toList();
   }
 
   String describe() {
-    return "%s has its state of %s".formatted(destination, time.truncatedTo(ChronoUnit.SECONDS));
+    return "%s got a snapshot from %s%s"
+        .formatted(
+            destination,
+            time.truncatedTo(ChronoUnit.SECONDS),
+            failing ? ", but its last transfer failed" : "");
   }
 
   FixCommand replace(String vm) {
