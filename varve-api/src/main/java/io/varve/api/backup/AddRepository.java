@@ -28,7 +28,8 @@ public record AddRepository(
         @Nullable String rate,
     @Doc("For S3: read the bucket as it was at this time, and never write to it.")
         @Nullable Instant asOf,
-    @Doc("Removes an earlier `asOf`.") @Nullable Boolean present) {
+    @Doc("Removes an earlier `asOf`.") @Nullable Boolean present,
+    @Doc("Create it again if the location has lost it. Needs `password`.") boolean recreate) {
   public AddRepository(
       String repository,
       String location,
@@ -39,7 +40,18 @@ public record AddRepository(
       @Nullable String lock,
       @Nullable String rate,
       @Nullable Instant asOf) {
-    this(repository, location, password, credentials, certificates, region, lock, rate, asOf, null);
+    this(
+        repository,
+        location,
+        password,
+        credentials,
+        certificates,
+        region,
+        lock,
+        rate,
+        asOf,
+        null,
+        false);
   }
 
   @Override

@@ -66,7 +66,8 @@ public final class DirectoryStore implements ObjectStore {
       throw new StoreException(
           ProblemCode.IO_ERROR,
           root + " is missing or unreadable, or has no repository",
-          "Check that its file system is mounted.");
+          "Check that its file system is mounted. If the backups are lost, repeat its 'varve repo"
+              + " add' with --recreate.");
     }
   }
 

@@ -94,6 +94,9 @@ final class RepoGroup {
     @Option(names = "--region", paramLabel = "NAME", description = "the bucket's region")
     @Nullable String region;
 
+    @Option(names = "--recreate", description = "create it again if the location has lost it")
+    boolean recreate;
+
     @Option(
         names = "--cacert",
         paramLabel = "FILE",
@@ -129,7 +132,8 @@ final class RepoGroup {
               lock,
               rate,
               present ? null : asOf.time(session),
-              present ? true : null);
+              present ? true : null,
+              recreate);
       if (lock != null
           && remote
           && !lock.matches("none|0")

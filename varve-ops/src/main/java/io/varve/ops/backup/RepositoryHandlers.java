@@ -59,14 +59,15 @@ final class RepositoryHandlers {
           "Choose another name, or remove it first: varve repo remove " + name);
     }
     String password = request.password();
-    if (password == null ? known == null : password.isEmpty()) {
+    Repositories.Entry expected = request.recreate() ? null : known;
+    if (password == null ? expected == null : password.isEmpty()) {
       throw ApiException.usage(
           "a repository needs a password that is not empty",
           "put it into a file for --password-file, or into RESTIC_PASSWORD");
     }
     Repository.Added added =
-        Repository.add(name, settings, password, known, RepositoryAccess.environment(context));
-    if (known != null && !known.id().equals(added.entry().id())) {
+        Repository.add(name, settings, password, expected, RepositoryAccess.environment(context));
+    if (expected != null && !expected.id().equals(added.entry().id())) {
       throw new AlreadyExistsException(
           ProblemCode.REPOSITORY_EXISTS,
           "%s now has another repository than '%s'".formatted(settings.location(), name),
@@ -80,6 +81,9 @@ final class RepositoryHandlers {
           "%s is under Object Lock until %s, and this host has no period for it"
               .formatted(settings.location(), lockedUntil),
           "add `lock` with the period, such as 30d; or `lock` none, to leave new backups unlocked");
+    }
+    if (known != null && !known.id().equals(added.entry().id())) {
+      home.remove(known);
     }
     home.put(added.entry());
     if (RepositoryLocks.isLocked(added.entry())) {
@@ -198,7 +202,7 @@ final class RepositoryHandlers {
       if (followed.to().equals(label)) {
         throw new RefusedException(
             ProblemCode.CONFLICT,
-            "upkeep backs up %s to '%s'".formatted(followed.what(), entry.name()),
+            "cannot remove '%s': upkeep backs up %s to it".formatted(entry.name(), followed.what()),
             "End that first: varve replica forget %s %s"
                 .formatted(ShellWord.of(followed.what()), label));
       }

@@ -238,7 +238,7 @@ class S3BackupIT {
     bed.ops.call(
         BackupOperations.ADD_REPOSITORY,
         new AddRepository(
-            BackupBed.REPO, location, null, null, "none", "none", null, null, null, true));
+            BackupBed.REPO, location, null, null, "none", "none", null, null, null, true, false));
     assertThat(bed.folder.resolve("home/repositories/offsite.json"))
         .content()
         .doesNotContain("\"none\"");

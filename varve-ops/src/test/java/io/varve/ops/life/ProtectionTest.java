@@ -40,8 +40,10 @@ import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.UUID;
 import java.util.concurrent.CancellationException;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -352,5 +354,58 @@ class ProtectionTest {
     bed.call(CopyOperations.FORGET, new ForgetReplicas("vm:shop", "usb"));
 
     assertThat(bed.varve().copies().list()).isEmpty();
+  }
+
+  private List<String> restoreSources() {
+    AttentionItem lost = status().attention().getFirst();
+    return Stream.concat(Stream.of(lost.fix()), lost.alternatives().stream())
+        .map(fix -> fix.arguments().get("source"))
+        .filter(Objects::nonNull)
+        .toList();
+  }
+
+  private void addRepository(boolean recreate) {
+    bed.call(
+        BackupOperations.ADD_REPOSITORY,
+        ApiJson.mapper()
+            .convertValue(
+                Map.of(
+                    "repository",
+                    "safe",
+                    "location",
+                    folder + "/safe",
+                    "password",
+                    "secret",
+                    "recreate",
+                    recreate),
+                AddRepository.class));
+  }
+
+  @Test
+  void aLostVmIsOfferedEverySourceAndAFailingOneLast() throws IOException {
+    addRepository(false);
+    protect("7d", "repo::safe", "usb");
+    Files.delete(file("main/a"));
+    assertThat(restoreSources()).containsExactly("usb/shop", "repo::safe/shop");
+
+    bed.varve().copies().failed(DiskAddress.parse("main/b"), "usb", "it is empty");
+    assertThat(restoreSources()).containsExactly("repo::safe/shop", "usb/shop");
+  }
+
+  @Test
+  void anEmptiedRepositoryIsRecreatedOnlyOnRequest() throws IOException {
+    addRepository(false);
+    protect("7d", "repo::safe");
+    Files.move(folder.resolve("safe"), folder.resolve("gone"));
+    Files.createDirectory(folder.resolve("safe"));
+    bed.call(ScheduleOperations.UPKEEP, new RunUpkeep(null, false));
+    assertThat(status().attention().getFirst().fix().description()).contains("--recreate");
+    OpsBed.refusal(() -> addRepository(false));
+
+    addRepository(true);
+    upkeep();
+
+    assertThat(status().ok()).isTrue();
+    assertThat(folder.resolve("safe/snapshots")).isNotEmptyDirectory();
   }
 }
