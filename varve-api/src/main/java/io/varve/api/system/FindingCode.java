@@ -67,8 +67,11 @@ public enum FindingCode {
   DOMAIN_MISSING(AttentionKind.VM_PROBLEM),
   /// A definition names a frozen or merged layer, which `doctor` can repair.
   DEFINITION_OUTDATED(AttentionKind.VM_PROBLEM),
-  /// A live or stored definition does not name the VM's disks.
+  /// A live or stored definition does not name the VM's disks, or has a wrong format or a missing
+  /// medium.
   DEFINITION_WRONG(AttentionKind.VM_PROBLEM),
+  /// The UEFI variables or the TPM state of a protected VM are gone.
+  FIRMWARE_LOST(AttentionKind.VM_PROBLEM),
   /// A disk of a VM was deleted.
   DISK_DELETED(AttentionKind.VM_PROBLEM),
   /// A protected VM has a disk in no pool that was not excluded.

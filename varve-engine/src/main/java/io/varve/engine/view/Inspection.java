@@ -32,6 +32,9 @@ public interface Inspection {
       /// It runs with a disk that it would lack after a restart. The target is the device if the
       /// stored definition lacks that too, and otherwise empty.
       DEFINITIONS_DIFFER,
+      /// A read-only drive names a missing file. The target is its device.
+      MEDIUM_MISSING,
+      FIRMWARE_LOST,
       /// The target is the directory of the server's sockets.
       SERVER_DOWN,
       /// The hypervisor could start it with an outdated definition.

@@ -9,4 +9,11 @@ import java.util.List;
 /// @param saved true if its [ManagedSave] names the file, false if its stored definition does
 /// @param backingFiles those that are named with it. The VM fails to start once one of them has
 ///   been merged away
-public record DiskReference(VmDisk disk, boolean saved, List<Path> backingFiles) {}
+/// @param format as which the VM opens the file
+/// @param optional the VM also starts without the file
+public record DiskReference(
+    VmDisk disk, boolean saved, List<Path> backingFiles, String format, boolean optional) {
+  public DiskReference(VmDisk disk, boolean saved, List<Path> backingFiles) {
+    this(disk, saved, backingFiles, "qcow2", false);
+  }
+}

@@ -131,6 +131,25 @@ final class VmChecks {
                 .computeIfAbsent(List.of(fault.kind(), fault.target()), _ -> service(fault))
                 .affecting(inventory.withDependents(vm));
         case NO_DEFINITION -> missing(fault);
+        case MEDIUM_MISSING ->
+            found
+                .add(
+                    FindingCode.DEFINITION_WRONG,
+                    vm,
+                    fault.problem(),
+                    FixCommand.manual(fault.cure()))
+                .asConsequence();
+        case FIRMWARE_LOST ->
+            found
+                .add(
+                    FindingCode.FIRMWARE_LOST,
+                    vm,
+                    fault.problem(),
+                    FixCommand.of(VmOperations.DEFINE, "vm define")
+                        .operand("vm", fault.vm())
+                        .to("With the VM off, copy that state back from the newest snapshot"))
+                .asCause()
+                .asConsequence();
         case OUTDATED_DEFINITION ->
             found
                 .add(
@@ -169,7 +188,8 @@ final class VmChecks {
     return switch (fault.kind()) {
       case HYPERVISOR_UNREACHABLE, OUTDATED_DEFINITION, WRONG_DEFINITION, NOT_ATTACHED -> true;
       case SERVER_DOWN -> active.contains(fault.vm()) || isProtected(fault.vm());
-      case NO_DEFINITION, DEFINITIONS_DIFFER -> isProtected(fault.vm());
+      case NO_DEFINITION, DEFINITIONS_DIFFER, MEDIUM_MISSING, FIRMWARE_LOST ->
+          isProtected(fault.vm());
       case START_HAZARD -> !context.caller().isLimitedToPools();
     };
   }

@@ -60,6 +60,53 @@ final class VmRows {
               VmRows::defineUefi,
               RUN),
           row(
+              FindingCode.DOMAIN_MISSING,
+              "for longer than the retention",
+              bed -> {
+                undefineUefi(bed);
+                Files.delete(bed.daemon.variables("efi"));
+                outlastRetention(bed);
+              },
+              RUN.then(VmRows::assertRecovered),
+              RUN),
+          row(
+              FindingCode.FIRMWARE_LOST,
+              "for longer than the retention",
+              bed -> {
+                undefineUefi(bed);
+                bed.ok("vm define efi");
+                Files.delete(bed.daemon.variables("efi"));
+                outlastRetention(bed);
+              },
+              RUN.then(VmRows::assertRecovered)),
+          row(
+              FindingCode.DEFINITION_WRONG,
+              "the raw format",
+              bed -> {
+                bed.protect("none", "web");
+                bed.libvirt.store(bed.libvirt.stored("web").replace("type='qcow2'", "type='raw'"));
+              },
+              RUN.then(bed -> bed.assertStarts("web"))),
+          row(
+              FindingCode.DEFINITION_WRONG,
+              "a foreign image",
+              bed -> {
+                bed.protect("vault", "web");
+                pointAt(bed, bed.libvirt.image("old.img"));
+              },
+              RUN.then(bed -> bed.assertStarts("web")).then(FindingBed::upkeep)),
+          row(
+              FindingCode.DEFINITION_WRONG,
+              "a missing medium",
+              bed -> {
+                bed.protect("none", "web");
+                Path medium = bed.libvirt.image("setup.iso");
+                bed.libvirt.virsh(
+                    "attach-disk web %s vdb --mode readonly --config".formatted(medium));
+                bed.hide(medium);
+              },
+              byHand(FindingBed::unhide)),
+          row(
               FindingCode.DEFINITION_OUTDATED,
               "an old copy",
               bed -> {
@@ -285,5 +332,21 @@ final class VmRows {
   private static void setProperty(FindingBed bed, String name, Path value) {
     String before = System.setProperty(name, value.toString());
     bed.atEnd(() -> System.getProperties().compute(name, (_, _) -> before));
+  }
+
+  private static void outlastRetention(FindingBed bed) throws IOException {
+    bed.ok("schedule set vm:efi --keep 1d");
+    for (int day = 0; day < 3; day++) {
+      bed.passHours(24);
+      // The hook gets the finding once a day.
+      Files.writeString(bed.hookLog, "");
+      bed.upkeep();
+    }
+  }
+
+  private static void assertRecovered(FindingBed bed) throws IOException {
+    assertThat(bed.daemon.variables("efi")).isNotEmptyFile();
+    bed.ok("upkeep");
+    bed.assertStarts("efi");
   }
 }

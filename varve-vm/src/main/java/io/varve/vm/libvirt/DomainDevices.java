@@ -69,7 +69,18 @@ record DomainDevices(Domain domain) {
       Definition definition, boolean saved, List<DiskReference> references) {
     for (DefinedDisk disk : definition.disks()) {
       List<Path> backing = disk.chain().stream().skip(1).toList();
-      file(disk).ifPresent(file -> references.add(new DiskReference(file, saved, backing)));
+      String format =
+          Xml.child(disk.element(), "driver")
+              .map(driver -> driver.getAttribute("type"))
+              .filter(type -> !type.isEmpty())
+              .orElse("raw");
+      boolean optional =
+          Xml.child(disk.element(), "source")
+              .filter(source -> source.getAttribute("startupPolicy").equals("optional"))
+              .isPresent();
+      file(disk)
+          .ifPresent(
+              file -> references.add(new DiskReference(file, saved, backing, format, optional)));
     }
   }
 

@@ -45,7 +45,8 @@ public record InspectionImpl(Context context, VmConnector connector, Disks listi
 
   private static boolean mayBeTransient(VmFault fault) {
     return switch (fault.kind()) {
-      case OUTDATED_DEFINITION, WRONG_DEFINITION, NOT_ATTACHED, DEFINITIONS_DIFFER -> true;
+      case OUTDATED_DEFINITION, WRONG_DEFINITION, NOT_ATTACHED, DEFINITIONS_DIFFER, FIRMWARE_LOST ->
+          true;
       default -> false;
     };
   }

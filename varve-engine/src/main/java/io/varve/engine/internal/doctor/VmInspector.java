@@ -11,6 +11,7 @@ import io.varve.engine.internal.machine.RecordedDisk;
 import io.varve.engine.internal.machine.RegisteredVm;
 import io.varve.engine.internal.machine.ServedFiles;
 import io.varve.engine.internal.machine.VmConnector;
+import io.varve.engine.internal.machine.VmFirmware;
 import io.varve.engine.internal.machine.VmSession;
 import io.varve.engine.internal.metadata.ClusterRow;
 import io.varve.engine.internal.pool.Context;
@@ -32,6 +33,7 @@ import io.varve.engine.vm.VmException;
 import io.varve.engine.vm.VmGoneException;
 import io.varve.engine.vm.VmState;
 import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.HashMap;
 import java.util.HashSet;
@@ -130,6 +132,59 @@ final class VmInspector {
         doctor(vm, seen, new PoolDirectory(pool));
       }
     }
+    sources(vm, description);
+    if (description.state() == VmState.OFF && !context.rows().isRestricted()) {
+      disks.stream()
+          .filter(disk ->
+              attached.values().stream().noneMatch(each -> each.disk().id().equals(disk.id())))
+          .forEach(disk -> displaced(vm, seen, disk));
+    }
+    for (VmFirmware.Missing lost : VmFirmware.deleted(connector, vm.name())) {
+      add(
+          vm,
+          Kind.FIRMWARE_LOST,
+          "it has lost its %s: %s".formatted(lost.kind().label(), lost.reason()),
+          lost.cure(),
+          "");
+    }
+  }
+
+  private void sources(RegisteredVm vm, VmDescription description) throws IOException {
+    for (DiskReference reference : description.references()) {
+      VmDisk device = reference.disk();
+      if (!reference.format().equals("qcow2") && files.layer(device.file()) != null) {
+        add(
+            vm,
+            Kind.WRONG_DEFINITION,
+            "%s is defined as %s, so the guest would overwrite the image's metadata"
+                .formatted(device.device(), reference.format()),
+            "With virsh edit, set its driver's type to qcow2.",
+            "");
+      } else if (!device.writable() && !reference.optional() && Files.notExists(device.file())) {
+        add(
+            vm,
+            Kind.MEDIUM_MISSING,
+            "the file of %s is missing, so the VM would not start".formatted(device.device()),
+            "Copy the file back, or remove it from the definition with virsh edit.",
+            device.device());
+      }
+    }
+  }
+
+  /// A recorded disk has left the definition, which names an image outside the pools.
+  private void displaced(RegisteredVm vm, HostView.Observation seen, DiskRow disk) {
+    seen.description().disks().stream()
+        .filter(device -> device.writable() && !seen.disks().containsKey(device))
+        .findFirst()
+        .ifPresent(device ->
+            add(
+                vm,
+                Kind.DEFINITIONS_DIFFER,
+                "its definition lacks its disk '%s', and names %s"
+                    .formatted(disk.name(), device.file()),
+                "Correct it with virsh edit. If the change is intended: varve vm snapshot "
+                    + vm.name(),
+                ""));
   }
 
   private void live(RegisteredVm vm, VmDescription description) throws IOException {

@@ -66,6 +66,18 @@ public record VmFirmware(
     return new VmFirmware(vm, stores, files, missing);
   }
 
+  /// What the VM had and still needs, but is gone. It asks the hypervisor only if a file is
+  /// missing.
+  public static List<Missing> deleted(VmConnector connector, String vm) throws IOException {
+    List<VmFile> gone =
+        connector.catalog().paths().recordedFiles(vm).stream()
+            .filter(each -> Files.notExists(each.file()))
+            .toList();
+    return gone.isEmpty()
+        ? List.of()
+        : of(connector, vm).missing.stream().filter(each -> has(gone, each.kind)).toList();
+  }
+
   /// For a VM that is off and has no stored definition: the files that it had when it last ran.
   public static VmFirmware recorded(VmCatalog catalog, String vm) throws IOException {
     List<VmFile> recorded = catalog.paths().recordedFiles(vm);

@@ -72,7 +72,11 @@ public record VmSnapshotter(
           Machine machine = disks.of(name);
           VmSnapshotOutcome outcome =
               new FirmwareGuard(context, connector, name)
-                  .around(spec, remark, () -> takeAll(machine, snapshot, spec, excluded, remark));
+                  .around(
+                      machine,
+                      spec,
+                      remark,
+                      () -> takeAll(machine, snapshot, spec, excluded, remark));
           if (spec.memory()) {
             watchLayers(machine, outcome.name());
           }

@@ -75,7 +75,10 @@ public record VmViews(
           entry = connector.catalog().require(name);
         }
         machine = disks.read(entry, seen.description());
-        if (mode != Mode.PREVIEW && entry.hasDefinition() && !entry.isServed()) {
+        if (mode != Mode.PREVIEW
+            && entry.hasDefinition()
+            && !entry.isServed()
+            && !isDisplaced(entry, machine)) {
           disks.recordDisks(machine);
         }
       }
@@ -103,6 +106,14 @@ public record VmViews(
           e instanceof VmGoneException,
           states);
     }
+  }
+
+  /// An outside image may have taken the place of a recorded disk. The record then stays for the
+  /// checks, until an operation on the VM accepts the change.
+  private boolean isDisplaced(RegisteredVm entry, Machine machine) throws IOException {
+    return !machine.runs()
+        && !machine.outside().isEmpty()
+        && disks.recordedDisks(entry).stream().anyMatch(disk -> machine.disk(disk).isEmpty());
   }
 
   private static boolean isRecorded(RegisteredVm entry, Machine machine) {
