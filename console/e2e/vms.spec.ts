@@ -189,6 +189,17 @@ test("restores a VM in place after the loss of its file", async ({ page }) => {
   await libvirt.virsh("start", "web");
 });
 
+test("runs the fix of a finding from the overview", async ({ page }) => {
+  await libvirt.virsh("destroy", "web");
+  rmSync((await site.varve("disk", "path", "main/web")).trim());
+  await page.goto(origin);
+  await button(region(page, "Needs attention"), "Restore").click();
+  await expect(dialog(page)).toContainText("varve vm restore backup/web --replace --start");
+  await submit(page);
+  await expect(notices(page)).toContainText("Fixed main/web.");
+  expect(await libvirt.virsh("domstate", "web")).toBe("running");
+});
+
 test("discards a restore that damage has interrupted", async ({ page }) => {
   editReplica("login:", "LOGIN:");
   const target = ["--pool", "main", "--as", "web-drill", "--libvirt", libvirt.uri];
