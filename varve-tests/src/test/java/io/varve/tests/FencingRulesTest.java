@@ -31,6 +31,7 @@ class FencingRulesTest {
           "CloneVm",
           "DiskWriters",
           "ExportConfig",
+          "FirmwareUndo",
           "FollowFiles",
           "GuestMarker",
           "HomeRecords",

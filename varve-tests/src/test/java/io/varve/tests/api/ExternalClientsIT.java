@@ -107,7 +107,8 @@ class ExternalClientsIT extends ApiTest {
     // ClusterCommandsIT checks the series that only a cluster has.
     assertThat(Pattern.compile("varve_(?!cluster_)\\w+").matcher(Files.readString(RULES)).results())
         .isNotEmpty()
-        .allSatisfy(name -> assertThat(withoutServer).contains("\n" + name.group() + "{"));
+        .allSatisfy(
+            name -> assertThat(withoutServer).containsPattern("\n" + name.group() + "[{ ]"));
   }
 
   @Test
