@@ -325,7 +325,8 @@ final class VmChecks {
               ScheduleSubject.vm(vm.name()),
               vm.describe(),
               FixCommand.manual(
-                  "To resume it, add the VM again under the same name with 'varve vm add'."))
+                  "To resume it: varve vm add %s --libvirt DOMAIN, or --qmp SOCKET"
+                      .formatted(vm.name())))
           .or(unprotect(vm.name()))
           .advice();
     }
