@@ -119,6 +119,21 @@ class BackupRestoreIT {
     };
   }
 
+  /// Like [#stallDownloads] for up to 45 s, by a write lease. The pack keeps its size, which a boot
+  /// test checks.
+  private static Closeable leaseData() throws IOException {
+    // 1024 is F_SETLEASE.
+    String script =
+        "$SIG{IO} = 'IGNORE'; open(F, '<', shift) && fcntl(F, 1024, F_WRLCK) or die $!;"
+            + " syswrite(STDOUT, 'x'); <STDIN>";
+    Process holder =
+        new ProcessBuilder("perl", "-MFcntl", "-e", script, largestPack().toString())
+            .redirectError(ProcessBuilder.Redirect.INHERIT)
+            .start();
+    assertThat(holder.getInputStream().read()).isEqualTo('x');
+    return holder::destroy;
+  }
+
   private static Path largestPack() throws IOException {
     try (Stream<Path> files = Files.walk(repository.resolve("data"))) {
       return files.max(Comparator.comparingLong(file -> file.toFile().length())).orElseThrow();
@@ -220,7 +235,7 @@ class BackupRestoreIT {
 
   @Test
   void upkeepDeletesTheDisksOfAKilledBootTestButNotOfARunningOne() throws Exception {
-    try (Closeable _ = stallDownloads()) {
+    try (Closeable _ = leaseData()) {
       killBootTest("vm", "restore", "--list");
     }
     killBootTest("disk", "list");
