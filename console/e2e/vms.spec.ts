@@ -83,6 +83,7 @@ test("protects a running domain with one dialog", async ({ page }) => {
   await page.getByLabel("Domain", { exact: true }).selectOption(`${libvirt.uri}#web`);
   await page.getByLabel("Pool", { exact: true }).selectOption("main");
   await page.getByRole("checkbox", { name: "backup" }).check();
+  await page.getByLabel("History at the destinations").fill("30d");
   await dialog(page).getByLabel("Boot test").selectOption("Every week");
   await page.getByLabel("Pattern").fill("(");
   await page.keyboard.press("Enter");
@@ -91,6 +92,7 @@ test("protects a running domain with one dialog", async ({ page }) => {
   await page.getByLabel("Pattern").fill("login:");
   await page.keyboard.press("Enter");
   await expect(dialog(page)).toContainText("Replica: replicate to backup");
+  await expect(dialog(page)).toContainText("Retention: backup keeps 30 daily");
   await page.keyboard.press("Enter");
   await expect(notices(page)).toContainText("web is protected.", { timeout: 180_000 });
   await expect(region(page, "Protection")).toContainText(/keeps 7d.*to backup.*booted.*every 1w/);
@@ -212,6 +214,23 @@ test("discards a restore that damage has interrupted", async ({ page }) => {
   await submit(page);
   await expect(region(page, "Unfinished restores")).toHaveCount(0);
   expect(await site.varve("disk", "list")).not.toContain("web-drill");
+});
+
+test("reverts to a state that only the replica has", async ({ page }) => {
+  for (const name of ["old", "new"]) await site.varve("vm", "snapshot", `web@${name}`);
+  await site.varve("replica", "send", "vm:web", "backup", "--no-snapshot");
+  await site.varve("vm", "delete", "web@old", "--yes");
+
+  await page.goto(`${origin}/vms/web/timeline`);
+  const row = region(page, "Timeline")
+    .getByRole("listitem")
+    .filter({ has: button(page, "Revert to old") });
+  await expect(row).toContainText("backup");
+  await expect(row).not.toContainText("on the VM");
+  await button(page, "Revert to old").click();
+  await expect(dialog(page)).toContainText("first fetched from backup");
+  await submit(page);
+  await expect(row).toContainText("on the VM");
 });
 
 test("reports a step of a protection that fails, and ends the protection", async ({ page }) => {

@@ -59,6 +59,8 @@ export function ProtectDialog({ vm, current }: Props) {
   const [keep, keepInput] = useText(current?.keep ?? "7d");
   const oldTo = current?.to ?? [];
   const [to, toFields] = useDestinationChoices(oldTo, adopts ? [pool] : pools);
+  const oldDestKeep = current?.destKeep ?? "";
+  const [destKeep, destKeepInput] = useText(oldDestKeep);
   const oldTestBoot = current?.testBoot ?? NEVER;
   const [testBoot, testBootField] = useChoice({
     label: "Boot test",
@@ -78,6 +80,7 @@ export function ProtectDialog({ vm, current }: Props) {
     vm: vm?.name ?? domain,
     keep,
     to: to.join() === oldTo.join() ? [] : to.length > 0 ? to : ["none"],
+    destKeep: to.length === 0 || destKeep === oldDestKeep ? undefined : destKeep || "unset",
     testBoot: testBoot === oldTestBoot ? undefined : testBoot,
     pattern: tests && pattern && pattern !== oldPattern ? pattern : undefined,
     pool: adopts ? pool : undefined,
@@ -104,6 +107,7 @@ export function ProtectDialog({ vm, current }: Props) {
         body.vm || "DOMAIN",
         option("--keep", keep),
         body.to.flatMap((each) => option("--to", each)),
+        option("--dest-keep", body.destKeep),
         option("--test-boot", body.testBoot),
         option("--pattern", body.pattern),
         option("--pool", body.pool),
@@ -125,6 +129,15 @@ export function ProtectDialog({ vm, current }: Props) {
       />
       <RetentionTimeline keep={keep} every="" />
       {toFields}
+      {to.length > 0 && (
+        <TextInput
+          label="History at the destinations"
+          name="destKeep"
+          description="A retention rule such as 24h,30d,12m, or all. It covers only this VM."
+          placeholder="Each destination's own rule"
+          {...destKeepInput}
+        />
+      )}
       {testBootField}
       {tests && patternField}
       {(adopts || tests) && excludeField}

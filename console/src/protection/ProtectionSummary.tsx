@@ -19,6 +19,7 @@ function Part(props: { label: string; setting: string | null; children: ReactNod
 /** The newest snapshot, replica and boot test of a VM, each with the setting that renews it. */
 export function ProtectionSummary({ row }: { row: Schemas["OverviewRow"] }) {
   const { protection, newestSnapshot, newestReplica, bootTest } = row;
+  const history = protection.destKeep ? `; keeps ${protection.destKeep}` : "";
   return (
     <section className="card" aria-label="Protection">
       <dl className="summary">
@@ -27,7 +28,7 @@ export function ProtectionSummary({ row }: { row: Schemas["OverviewRow"] }) {
         </Part>
         <Part
           label="Last replica"
-          setting={protection.to.length > 0 ? `to ${protection.to.join(", ")}` : null}
+          setting={protection.to.length > 0 ? `to ${protection.to.join(", ")}${history}` : null}
         >
           {newestReplica && (
             <>

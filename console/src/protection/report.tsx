@@ -15,6 +15,7 @@ const PARTS: Record<Schemas["ProtectionPart"], string> = {
   timer: "Timer",
   snapshot: "Snapshot",
   replica: "Replica",
+  retention: "Retention",
   "boot-test": "Boot test",
 };
 

@@ -5,6 +5,7 @@ import { useQuery } from "@tanstack/react-query";
 import { diskPath, snapshotPath } from "../api/address";
 import { ApiError, api, result, resultWith, type Schemas } from "../api/client";
 import { longApi } from "../api/operations";
+import { STATIC } from "../api/queries";
 import { command, option } from "../format/command";
 import { size, span } from "../format/units";
 import { useRoleBlock } from "../shell/session";
@@ -23,7 +24,7 @@ type Preview = Omit<Schemas["RevertPreview"], "snapshot">;
 type Options = { restart: boolean; resume: boolean; restoreDefinition: boolean };
 
 /** `omitted` has a line for each part of the VM that the revert does not restore. */
-type Prediction = { disks: Preview[]; omitted: string[] };
+type Prediction = { disks: Preview[]; omitted: string[]; fetchFrom?: string | null };
 
 /** What the revert does. It fails if the revert would be refused. */
 async function preview(subject: Subject, snapshot: string, options: Options): Promise<Prediction> {
@@ -43,7 +44,7 @@ async function preview(subject: Subject, snapshot: string, options: Options): Pr
   }
   const running = isRunning(subject);
   const disks = await Promise.all(
-    disksWith(subject, snapshot).map(async (address) => {
+    (plan.fetchFrom ? plan.disks : disksWith(subject, snapshot)).map(async (address) => {
       const now = await result(
         api.GET("/pools/{pool}/disks/{disk}", { params: { path: diskPath(address) } }),
       );
@@ -64,7 +65,7 @@ async function preview(subject: Subject, snapshot: string, options: Options): Pr
     ...plan.definitionChanges.map(({ item, detail }) => `${item}: ${detail}`),
     ...(plan.problem ? [plan.problem] : []),
   ];
-  return { disks, omitted };
+  return { disks, omitted, fetchFrom: plan.fetchFrom };
 }
 
 function Consequence({ previews, keep }: { previews: Preview[]; keep: boolean }) {
@@ -103,6 +104,8 @@ export function RevertDialog({ subject, name }: { subject: Subject; name: string
   const query = useQuery({
     queryKey: ["revert-preview", subjectName(subject), name, resume, restoreDefinition],
     gcTime: 0,
+    // The preview of a state that the VM lacks lists its destinations.
+    ...(vm && !vmSnapshot(subject, name) ? STATIC : {}),
     queryFn: () => preview(subject, name, { restart, resume, restoreDefinition }),
   });
   const [keep, keepInput] = useFlag(true);
@@ -148,6 +151,9 @@ export function RevertDialog({ subject, name }: { subject: Subject; name: string
           This disk belongs to the VM {owner}. Only this disk is reverted.
         </Note>
       ))}
+      {query.data?.fetchFrom && (
+        <Note tone="info">This state is first fetched from {query.data.fetchFrom}.</Note>
+      )}
       <Loaded query={query}>{({ disks }) => <Consequence previews={disks} keep={keep} />}</Loaded>
       {query.data && query.data.omitted.length > 0 && (
         <Note tone="warn" title="Not restored as in the snapshot">

@@ -9,6 +9,7 @@ import { TreeTab } from "../tree/TreeTab";
 import { Links } from "../ui/page";
 import { useUrlState } from "../ui/state";
 import { disksOf, type Subject, subjectName } from "./subject";
+import { TimelineTab } from "./TimelineTab";
 
 /** The tabs that show one disk. The default is its snapshots. */
 const DISK_TABS = new Map<string | undefined, typeof TreeTab>([
@@ -31,12 +32,14 @@ export function SubjectTabs({ subject, tab }: { subject: Subject; tab: string | 
     [href("files"), "Files"],
     [href("serving"), "Serving"],
   ];
-  if (vm) links.splice(1, 0, [href("protection"), "Protection"]);
+  if (vm) links.splice(1, 0, [href("timeline"), "Timeline"], [href("protection"), "Protection"]);
   return (
     <>
       <Links label={`Views of ${subjectName(subject)}`} current={href(tab)} links={links} />
       {vm && tab === "protection" ? (
         <ProtectionTab vm={vm} />
+      ) : vm && tab === "timeline" ? (
+        <TimelineTab vm={vm} disk={disk} />
       ) : (
         <>
           {disks.length > 1 && (

@@ -25,4 +25,20 @@ public record ProtectVm(
                 + " one.")
         @Nullable String pool,
     @Doc("Devices to leave out of the pool and of boot tests, such as `vdb`.") List<String> exclude,
-    @Doc("Only check the request, and return its plan.") boolean dryRun) {}
+    @Doc("Only check the request, and return its plan.") boolean dryRun,
+    @Doc(
+            "The retention at its destinations, such as `24h,30d,12m`; `all` deletes nothing there,"
+                + " and `unset` leaves each its own rule.")
+        @Nullable String destKeep) {
+  public ProtectVm(
+      String vm,
+      @Nullable String keep,
+      List<String> to,
+      @Nullable String testBoot,
+      @Nullable String pattern,
+      @Nullable String pool,
+      List<String> exclude,
+      boolean dryRun) {
+    this(vm, keep, to, testBoot, pattern, pool, exclude, dryRun, null);
+  }
+}

@@ -11,5 +11,6 @@ public enum ProtectionPart {
   TIMER,
   SNAPSHOT,
   REPLICA,
-  BOOT_TEST
+  BOOT_TEST,
+  RETENTION
 }

@@ -49,6 +49,11 @@ public enum FindingCode {
   REPLICA_BEHIND(AttentionKind.REPLICA_STALE),
   /// A destination has lost something that was sent there.
   DESTINATION_LOSS(AttentionKind.REPLICA_STALE),
+  /// Retained snapshots were deleted from a full chain although no destination keeps them.
+  HISTORY_THINNED(AttentionKind.REPLICA_STALE),
+  /// Advice: no retention is set for the replica of a VM. A failure if a replica on this host keeps
+  /// less than its VM relies on.
+  REPLICA_RETENTION(AttentionKind.REPLICA_STALE),
   /// The last check of a repository failed.
   BACKUP_DAMAGED(AttentionKind.REPLICA_STALE),
   /// The Object Lock of a repository was not extended.

@@ -10,4 +10,10 @@ public record Protection(
     @Doc("The retention of its schedule; null unless all its disks have one.")
         @Nullable String keep,
     @Doc("The destinations that all its disks are replicated to.") List<String> to,
-    @Doc("The interval of its boot tests.") @Nullable String testBoot) {}
+    @Doc("The interval of its boot tests.") @Nullable String testBoot,
+    @Doc("The retention at its destinations, or `all`; null if each has its own rule.")
+        @Nullable String destKeep) {
+  public Protection(@Nullable String keep, List<String> to, @Nullable String testBoot) {
+    this(keep, to, testBoot, null);
+  }
+}

@@ -17,7 +17,32 @@ public record RevertVm(
     @Doc("Also restore the libvirt definition that was stored with the snapshot.") @AdminOnly
         boolean restoreDefinition,
     @Doc("Keep host paths and devices in a definition from a replica or a shared pool.") @AdminOnly
-        boolean trustDefinition) {
+        boolean trustDefinition,
+    @Doc(
+            "Where to fetch a snapshot that the VM lacks: `POOL`, `HOST:POOL` or `repo::NAME`. By"
+                + " default, the nearest of its destinations that has it.")
+        @Nullable String fetchFrom) {
+  public RevertVm(
+      String vm,
+      String snapshot,
+      boolean restart,
+      @Nullable String keepAs,
+      boolean background,
+      boolean resume,
+      boolean restoreDefinition,
+      boolean trustDefinition) {
+    this(
+        vm,
+        snapshot,
+        restart,
+        keepAs,
+        background,
+        resume,
+        restoreDefinition,
+        trustDefinition,
+        null);
+  }
+
   public RevertVm(
       String vm, String snapshot, boolean restart, @Nullable String keepAs, boolean background) {
     this(vm, snapshot, restart, keepAs, background, false, false, false);

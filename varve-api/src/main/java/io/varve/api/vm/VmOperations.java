@@ -30,6 +30,13 @@ public final class VmOperations {
           .runs(Placement.VM_HOST)
           .returns(VmDetails.class);
 
+  /// Only an administrator sees the states on other hosts and in repositories.
+  public static final Operation<VmRequest, VmTimeline> TIMELINE =
+      Operation.get("showVmTimeline", VM + "/timeline", VmRequest.class)
+          .requires(Permission.VIEW, "Lists the states of a VM in its pools, replicas and backups")
+          .runs(Placement.VM_HOST)
+          .returns(VmTimeline.class);
+
   /// Only an administrator could register it again.
   public static final Operation<VmRequest, RemovedVm> REMOVE =
       Operation.delete("removeVm", VM, VmRequest.class)

@@ -26,7 +26,40 @@ public record VmRevertPreview(
     @Doc("The firmware state that the snapshot has, such as `uefi-vars`.") List<String> files,
     @Doc("The warning that the revert would return about that state.") @Nullable String problem,
     @Doc("The error that the revert would return, if `effect` is `refused`.")
-        @Nullable Problem refusal) {
+        @Nullable Problem refusal,
+    @Doc("The destination that the snapshot would be fetched from; null if the VM has it.")
+        @Nullable String fetchFrom) {
+  public VmRevertPreview(
+      String vm,
+      String snapshot,
+      VmRevertEffect effect,
+      boolean needsConfirmation,
+      long recoverableSeconds,
+      long memoryPauseBytes,
+      List<DefinitionChange> definitionChanges,
+      boolean discardsChanges,
+      List<String> disks,
+      List<ExcludedDisk> excluded,
+      List<String> files,
+      @Nullable String problem,
+      @Nullable Problem refusal) {
+    this(
+        vm,
+        snapshot,
+        effect,
+        needsConfirmation,
+        recoverableSeconds,
+        memoryPauseBytes,
+        definitionChanges,
+        discardsChanges,
+        disks,
+        excluded,
+        files,
+        problem,
+        refusal,
+        null);
+  }
+
   public VmRevertPreview(
       String vm,
       String snapshot,

@@ -224,6 +224,9 @@ final class VmGroup {
         "FILE is what the VM has open, and DISK is its disk in a pool, or '-'. Snapshots form a"
             + " tree that ends in \"you are here\"; STATE is their consistency. With -H, prints one"
             + " line per disk: device, disk, file.",
+        "",
+        "For a VM with replicas or backups, it then asks each destination, and lists all states"
+            + " with where they are stored. 'varve vm revert' takes any of them.",
       },
       footerHeading = "%nExamples:%n",
       footer = {"  varve vm show shop", "  varve vm show shop --definition before-upgrade"})
@@ -237,12 +240,23 @@ final class VmGroup {
         description = "print the definition that was stored with this snapshot")
     @Nullable String snapshot;
 
+    @Option(
+        names = "--timeline",
+        negatable = true,
+        description =
+            "print only the list of all states, also for --json and -H; or contact no destination")
+    @Nullable Boolean timeline;
+
     @Override
     void run(Session session) {
       if (snapshot != null) {
         ShowVmDefinition request = new ShowVmDefinition(name, snapshot.replaceFirst("^@", ""));
         VmDefinition stored = session.call(VmOperations.SHOW_DEFINITION, request);
         session.answer(stored, stored.definition().lines().toList());
+        return;
+      }
+      if (Boolean.TRUE.equals(timeline)) {
+        TimelineText.answer(session, name);
         return;
       }
       VmDetails details = session.call(VmOperations.SHOW, new VmRequest(name));
@@ -255,6 +269,9 @@ final class VmGroup {
       lines.addAll(VmVerify.lines(session, details.verifications()));
       lines.addAll(VmText.oldPaths(details.vm(), details.outdatedDevices()));
       session.answer(details, lines);
+      if (timeline == null && !session.json()) {
+        TimelineText.append(session, name);
+      }
     }
   }
 }

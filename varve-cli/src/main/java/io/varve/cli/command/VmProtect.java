@@ -27,6 +27,9 @@ import picocli.CommandLine.Parameters;
           + " pool, sets the schedule and the pool's scrub, enables the upkeep timer, and takes and"
           + " sends the first snapshot. The VM keeps running.",
       "",
+      "If libvirt cannot start the VM with as many snapshots as --keep needs, the VM keeps the"
+          + " newest that fit, and its destinations keep the others.",
+      "",
       "Repeat the command to change a setting, or to retry a step that failed. Settings that are"
           + " left out stay as they are. 'varve status' shows whether the protection works.",
     },
@@ -34,6 +37,7 @@ import picocli.CommandLine.Parameters;
     footer = {
       "  varve vm protect shop --keep 7d",
       "  varve vm protect shop --keep 24h,7d --to backup@nas:vault --test-boot 1w",
+      "  varve vm protect shop --keep 24h --to backup@nas:vault --dest-keep 24h,30d",
       "  varve vm protect shop --off",
     })
 final class VmProtect extends Action {
@@ -54,6 +58,14 @@ final class VmProtect extends Action {
       description =
           "replicate to POOL, HOST:POOL or repo::NAME, and nowhere else; may be repeated; or none")
   List<String> to = new ArrayList<>();
+
+  @Option(
+      names = "--dest-keep",
+      paramLabel = "RULE",
+      description =
+          "what the destinations keep of this VM, such as 24h,30d,12m; all; or unset, which leaves"
+              + " each its own rule")
+  @Nullable String destKeep;
 
   @Option(
       names = "--test-boot",
@@ -90,7 +102,7 @@ final class VmProtect extends Action {
   @Override
   void run(Session session) {
     if (off
-        && (Stream.of(keep, testBoot, pattern, pool).anyMatch(Objects::nonNull)
+        && (Stream.of(keep, destKeep, testBoot, pattern, pool).anyMatch(Objects::nonNull)
             || !to.isEmpty()
             || !exclude.isEmpty())) {
       throw new UsageException(
@@ -124,7 +136,7 @@ final class VmProtect extends Action {
         ? session.call(ProtectionOperations.UNPROTECT, new UnprotectVm(vm, planOnly))
         : session.call(
             ProtectionOperations.PROTECT,
-            new ProtectVm(vm, keep, to, testBoot, pattern, pool, exclude, planOnly));
+            new ProtectVm(vm, keep, to, testBoot, pattern, pool, exclude, planOnly, destKeep));
   }
 
   private List<String> steps(ProtectionReport report) {

@@ -133,6 +133,9 @@ final class VmSnapshots {
             + " save is refused. In a pool of --kind external, a running guest is resumed from the"
             + " snapshot's memory, if it has any.",
         "",
+        "A snapshot that only a replica or a backup has is fetched first, while the VM keeps"
+            + " running. 'varve vm show' lists those too.",
+        "",
         "The UEFI variables and the TPM state are reverted with the disks. --resume checks the"
             + " definition before it stops the guest, and then sets the guest's clock through its"
             + " agent.",
@@ -173,6 +176,12 @@ final class VmSnapshots {
     boolean trust;
 
     @Option(
+        names = "--fetch-from",
+        paramLabel = "DEST",
+        description = "where to fetch a snapshot that the VM lacks: POOL, HOST:POOL or repo::NAME")
+    @Nullable String fetchFrom;
+
+    @Option(
         names = {"--background", "--no-wait"},
         description = "queue the resulting merges for 'varve job run'")
     boolean background;
@@ -188,7 +197,15 @@ final class VmSnapshots {
       // The merges run after the result is printed, because they may take long.
       RevertVm request =
           new RevertVm(
-              point.vm(), point.snapshot(), restart, keepAs, true, resume, definition, trust);
+              point.vm(),
+              point.snapshot(),
+              restart,
+              keepAs,
+              true,
+              resume,
+              definition,
+              trust,
+              fetchFrom);
       if (dryRun) {
         preview(session, request);
         return;
@@ -227,6 +244,9 @@ final class VmSnapshots {
                                 "the revert would be refused",
                                 "check the VM: varve vm show " + preview.vm()));
                   }));
+      if (preview.fetchFrom() != null) {
+        lines.add("  it would be fetched from " + preview.fetchFrom());
+      }
       lines.add("  disks: " + String.join(", ", preview.disks()));
       if (!preview.files().isEmpty()) {
         lines.add("  firmware state: " + String.join(", ", preview.files()));
@@ -290,7 +310,10 @@ final class VmSnapshots {
       return what
           + " @"
           + preview.snapshot()
-          + "."
+          + (preview.fetchFrom() == null ? "." : ", fetched from " + preview.fetchFrom() + ".")
+          + (preview.fetchFrom() == null || preview.problem() == null
+              ? ""
+              : " " + preview.problem())
           + (definition ? replaced : "")
           + (keepAs == null ? lost : "");
     }

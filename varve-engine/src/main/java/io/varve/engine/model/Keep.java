@@ -132,6 +132,45 @@ public record Keep(int last, int hourly, int daily, int weekly, int monthly, int
         .toList();
   }
 
+  /// The most snapshots that it keeps.
+  public int count() {
+    return last + hourly + daily + weekly + monthly + yearly;
+  }
+
+  /// The rule that keeps what either of them keeps.
+  public Keep union(Keep other) {
+    return new Keep(
+        Math.max(last, other.last),
+        Math.max(hourly, other.hourly),
+        Math.max(daily, other.daily),
+        Math.max(weekly, other.weekly),
+        Math.max(monthly, other.monthly),
+        Math.max(yearly, other.yearly));
+  }
+
+  /// True if it is certain to keep every snapshot that the other rule keeps, as `30d` does for
+  /// `4w`.
+  public boolean covers(Keep other) {
+    // A day has 25 hours when daylight saving time ends.
+    int days = Math.max(daily, hourly / 25);
+    int months = Math.max(monthly, days / 31);
+    Keep implied = union(new Keep(0, 0, days, days / 7, months, months / 12));
+    return implied.union(other).equals(implied);
+  }
+
+  /// Lowers the largest count first, so that the rule still reaches as far back as possible.
+  public Keep reducedTo(long snapshots) {
+    int[] counts = {last, hourly, daily, weekly, monthly, yearly};
+    for (long total = count(); total > Math.max(0, snapshots); total--) {
+      int largest = 0;
+      for (int i = 1; i < counts.length; i++) {
+        largest = counts[i] > counts[largest] ? i : largest;
+      }
+      counts[largest]--;
+    }
+    return new Keep(counts[0], counts[1], counts[2], counts[3], counts[4], counts[5]);
+  }
+
   public boolean isNone() {
     return equals(NONE);
   }

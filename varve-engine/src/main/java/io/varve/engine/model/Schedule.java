@@ -11,13 +11,15 @@ import org.jspecify.annotations.Nullable;
 /// @param stopAt the file system usage, in percent, at which snapshots stop; 100 for no limit
 /// @param quiesce the guest's agent flushes and freezes the file systems of a VM that runs
 /// @param freezeTimeout see [VmSnapshotSpec#freezeTimeout()]
+/// @param history applies only to the schedule of a VM
 public record Schedule(
     ScheduleSubject subject,
     Keep keep,
     Cadence every,
     int stopAt,
     boolean quiesce,
-    @Nullable Duration freezeTimeout) {
+    @Nullable Duration freezeTimeout,
+    HistoryPolicy history) {
   public static final int USUAL_STOP = 90;
 
   /// @throws IllegalArgumentException unless the percentage is 1 to 100, and the timeout is one
@@ -31,6 +33,20 @@ public record Schedule(
 
   public Schedule(ScheduleSubject subject, Keep keep, Cadence every, int stopAt, boolean quiesce) {
     this(subject, keep, every, stopAt, quiesce, null);
+  }
+
+  public Schedule(
+      ScheduleSubject subject,
+      Keep keep,
+      Cadence every,
+      int stopAt,
+      boolean quiesce,
+      @Nullable Duration freezeTimeout) {
+    this(subject, keep, every, stopAt, quiesce, freezeTimeout, HistoryPolicy.NONE);
+  }
+
+  public Schedule withHistory(HistoryPolicy changed) {
+    return new Schedule(subject, keep, every, stopAt, quiesce, freezeTimeout, changed);
   }
 
   /// True if a schedule names its snapshots like this. Among the snapshots that no user took, that

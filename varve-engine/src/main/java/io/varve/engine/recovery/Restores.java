@@ -189,6 +189,8 @@ public interface Restores {
   /// @param spec neither live, nor with another name, nor with damage allowed
   Plan failback(Spec spec, Transport transport, boolean dryRun);
 
+  Histories histories();
+
   List<Pending> pending();
 
   /// The restores of this home that no process is working on. Reads no pool if there are none.

@@ -8,7 +8,9 @@ import io.varve.engine.model.ScheduleView;
 import io.varve.engine.model.UpkeepEvent;
 import io.varve.engine.model.VmView;
 import java.util.List;
+import java.util.Set;
 import java.util.function.Consumer;
+import java.util.stream.Collectors;
 
 /// The operations on schedules that depend on VMs.
 public interface VmSchedules {
@@ -31,6 +33,14 @@ public interface VmSchedules {
 
   /// The readable schedules, without their state. It asks no VM.
   List<Schedule> stored();
+
+  /// The names of the VMs with [io.varve.engine.model.HistoryPolicy#offload].
+  default Set<String> offloading() {
+    return stored().stream()
+        .filter(each -> each.history().offload())
+        .map(each -> each.subject().name())
+        .collect(Collectors.toSet());
+  }
 
   /// Like [Schedules#run], for the disks of one VM. Snapshots do not expire in this run.
   void runFor(String vm, Consumer<UpkeepEvent> events, Schedules.Hooks hooks);

@@ -6,6 +6,7 @@ import io.varve.api.copy.AcceptedLoss;
 import io.varve.api.copy.CopyOperations;
 import io.varve.backup.Inventory;
 import io.varve.backup.Repositories;
+import io.varve.engine.recovery.Histories;
 import io.varve.engine.replica.Replicas;
 import io.varve.ops.Addresses;
 import io.varve.ops.OperationContext;
@@ -75,8 +76,9 @@ public final class DestinationLosses {
 
   static AcceptedLoss accept(AcceptLoss request, OperationContext context) throws IOException {
     Destination to = ReplicaLinks.authorized(Destination.parse(request.to()), context);
-    List<String> accepted = new ArrayList<>();
-    if (to.isRepository()) {
+    List<String> accepted = acceptThinned(to, context);
+    if (to.isRepository()
+        && (accepted.isEmpty() || RepositoryAccess.of(context).names().contains(to.repository()))) {
       Repositories home = RepositoryAccess.of(context);
       home.inventory(home.get(to.repository()))
           .accept()
@@ -92,5 +94,19 @@ public final class DestinationLosses {
       }
     }
     return new AcceptedLoss(to.toString(), accepted);
+  }
+
+  /// The snapshots that never reached a destination, which may have been removed since.
+  private static List<String> acceptThinned(Destination to, OperationContext context) {
+    Histories histories = Histories.of(context.varve());
+    List<String> accepted = new ArrayList<>();
+    for (Histories.Thinned each : histories.thinned()) {
+      if (each.to().equals(to.toString())) {
+        context.concerns(Addresses.pool(each.disk()));
+        histories.accept(each);
+        accepted.add("%s@%s was deleted from a full chain".formatted(each.disk(), each.name()));
+      }
+    }
+    return accepted;
   }
 }

@@ -132,16 +132,14 @@ record CapacityChecks(OperationContext context, Inventory inventory, Findings fo
             .asConsequence();
       }
     }
-    for (VmLayerCount count : context.varve().vms().layerCounts()) {
-      if (LibvirtWarnings.isNearLimit(count)) {
-        found
-            .add(
-                FindingCode.CHAIN_NEAR_LIMIT,
-                ScheduleSubject.disk(count.disk()),
-                LibvirtWarnings.limit(count),
-                FixCommand.manual(LibvirtWarnings.remedy(count)))
-            .urgentIf(count.depth() > count.safe());
-      }
+    for (VmLayerCount count : LibvirtWarnings.nearLimit(context.varve())) {
+      found
+          .add(
+              FindingCode.CHAIN_NEAR_LIMIT,
+              ScheduleSubject.disk(count.disk()),
+              LibvirtWarnings.limit(count),
+              FixCommand.manual(LibvirtWarnings.remedy(count)))
+          .urgentIf(count.depth() > count.safe());
     }
   }
 

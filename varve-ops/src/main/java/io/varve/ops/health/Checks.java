@@ -51,6 +51,7 @@ public final class Checks {
     VmChecks vms = new VmChecks(context, inventory, found);
     ScheduleChecks schedules = new ScheduleChecks(context, inventory, found);
     DestinationChecks destinations = new DestinationChecks(context, inventory, found, failures);
+    HistoryChecks histories = new HistoryChecks(context, inventory, found);
     CapacityChecks capacity = new CapacityChecks(context, inventory, found);
     UpkeepChecks upkeep = new UpkeepChecks(context, inventory, found);
     // A cause comes before its consequences.
@@ -74,6 +75,8 @@ public final class Checks {
             new Check("replicas", destinations::replicas),
             new Check("repositories", destinations::repositories),
             new Check("replicas", destinations::losses),
+            new Check("replicas", histories::thinned),
+            new Check("replicas", histories::retention),
             new Check("jobs", capacity::jobs),
             new Check("pools", capacity::space),
             new Check("layer counts", capacity::chains),

@@ -5,14 +5,17 @@ import io.varve.api.recovery.Verification;
 import io.varve.api.recovery.VerificationSchedule;
 import io.varve.api.system.Protection;
 import io.varve.engine.model.CopyView;
+import io.varve.engine.model.HistoryPolicy;
 import io.varve.engine.model.Keep;
 import io.varve.engine.model.ScheduleSubject;
 import io.varve.engine.model.ScheduleView;
 import io.varve.ops.Addresses;
+import io.varve.ops.repository.RepositoryTarget;
 import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.TreeMap;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
@@ -20,6 +23,7 @@ import org.jspecify.annotations.Nullable;
 /// Looks up the protection of a VM or disk, in a time that does not depend on the others.
 public final class ProtectionIndex {
   private final Map<ScheduleSubject, Keep> rules = new HashMap<>();
+  private final Map<String, String> destRules = new HashMap<>();
   private final Map<String, String> bootIntervals = new HashMap<>();
   private final Map<String, List<Verification>> bootTests;
   private final Map<String, List<CopyView>> replicas;
@@ -28,6 +32,12 @@ public final class ProtectionIndex {
     Promises promises = inventory.promises();
     for (ScheduleView view : promises.schedules()) {
       rules.put(view.schedule().subject(), view.schedule().keep());
+      HistoryPolicy history = view.schedule().history();
+      if (history.destKeep() != null) {
+        destRules.put(
+            view.schedule().subject().name(),
+            Objects.toString(history.limit(), RepositoryTarget.KEEP_ALL));
+      }
     }
     for (VerificationSchedule test : promises.bootSchedules()) {
       bootIntervals.putIfAbsent(test.vm(), test.every());
@@ -48,7 +58,8 @@ public final class ProtectionIndex {
     return new Protection(
         kept.isEmpty() || kept.contains(Keep.NONE) ? null : kept.getFirst().toString(),
         List.copyOf(followed.keySet()),
-        vm == null ? null : bootIntervals.get(vm));
+        vm == null ? null : bootIntervals.get(vm),
+        vm == null ? null : destRules.get(vm));
   }
 
   /// The most specific schedule applies.

@@ -2,6 +2,7 @@
 package io.varve.ops.protection;
 
 import io.varve.engine.Varve;
+import io.varve.engine.model.HistoryPolicy;
 import io.varve.engine.model.Schedule;
 import io.varve.engine.model.ScheduleSubject;
 import io.varve.engine.recovery.Verifications;
@@ -28,6 +29,10 @@ record CurrentProtection(
             .filter(each -> each.spec().subject().equals(vm))
             .findFirst()
             .orElse(null));
+  }
+
+  HistoryPolicy history() {
+    return schedule == null ? HistoryPolicy.NONE : schedule.history();
   }
 
   /// How schedules and replication name a VM.

@@ -16,6 +16,7 @@ import io.varve.api.vm.ExcludedDisk;
 import io.varve.engine.Varve;
 import io.varve.engine.integrity.Integrity;
 import io.varve.engine.model.Cadence;
+import io.varve.engine.model.HistoryPolicy;
 import io.varve.engine.model.Keep;
 import io.varve.engine.model.PoolKind;
 import io.varve.engine.model.PoolView;
@@ -109,18 +110,44 @@ final class ProtectionPlanner {
       return plan;
     }
 
-    schedule(plan, current, known, adoption);
+    Keep keep = keep(plan, current);
+    HistorySteps history =
+        new HistorySteps(
+            context, plan, List.copyOf(disks), ReplicaSteps.wanted(request.to(), current.to()));
+    HistorySteps.Division division =
+        changesHistory(current, keep)
+            ? history.divide(
+                keep,
+                request.destKeep(),
+                current.history(),
+                LayerBudget.of(varve, plan.vm(), known, request.vm(), adoption))
+            : new HistorySteps.Division(current.history(), null);
+    schedule(plan, current, keep, division);
     scrub(plan, current);
     timer(plan);
     plan.attempt(ProtectionPart.SNAPSHOT, "take a snapshot if one is due", () -> snapshot(plan));
     new ReplicaSteps(context, plan, pools(), disks.size()).add(request.to(), current.to());
+    history.add(keep, division);
     bootTest(plan, current);
     return plan;
+  }
+
+  /// A request for something else is not refused because of a rule that is already in force.
+  private boolean changesHistory(CurrentProtection current, Keep keep) {
+    Schedule before = current.schedule();
+    boolean namesRule = request.keep() != null || !request.to().isEmpty();
+    return before == null
+        || !before.keep().equals(keep)
+        || request.destKeep() != null
+        || (namesRule
+            && !(before.history().equals(HistoryPolicy.NONE)
+                && ReplicaSteps.wanted(request.to(), current.to()).isEmpty()));
   }
 
   private boolean changesOnlyDisks() {
     return (request.pool() != null || !request.exclude().isEmpty())
         && request.keep() == null
+        && request.destKeep() == null
         && request.to().isEmpty()
         && request.testBoot() == null
         && request.pattern() == null;
@@ -257,11 +284,7 @@ final class ProtectionPlanner {
     }
   }
 
-  private void schedule(
-      ProtectionPlan plan,
-      CurrentProtection current,
-      @Nullable VmView known,
-      @Nullable RelocationReport adoption) {
+  private Keep keep(ProtectionPlan plan, CurrentProtection current) {
     Schedule before = current.schedule();
     Keep keep =
         request.keep() != null
@@ -281,33 +304,47 @@ final class ProtectionPlanner {
           "Remove that schedule; its snapshots stay: varve schedule remove disk:"
               + own.subject().name());
     }
+    return keep;
+  }
+
+  private void schedule(
+      ProtectionPlan plan, CurrentProtection current, Keep keep, HistorySteps.Division division) {
+    Schedule before = current.schedule();
+    HistoryPolicy history = division.policy();
+    if (history.limit() != null
+        && !Objects.equals(history.limit(), current.history().limit())
+        && !current.to().isEmpty()) {
+      plan.notes.add("the destinations delete the states that their new rule does not keep");
+    }
     boolean same = before != null && before.keep().equals(keep);
     if (!same && before != null) {
       plan.notes.add("scheduled snapshots that the new rule does not keep are deleted");
       for (String each : current.to()) {
         Destination to = Destination.parse(each);
-        if (to.isRepository()) {
+        if (to.isRepository() && history.destKeep() == null) {
           plan.notes.add(
               "%s has its own retention; to change that too: varve backup create vm:%s %s --keep %s"
                   .formatted(to, plan.vm(), to.repository(), keep));
         }
       }
     }
-    if (!same) {
-      new LayerBudget(context, plan.vm(), keep).require(known, request.vm(), adoption);
-    }
+    Long fitting = division.shortenedTo();
     String text =
         "a snapshot every %s; keep %s"
-            .formatted(
-                (same && before != null ? before.every() : Cadence.of(keep)).words(), keep.words());
+                .formatted(
+                    (same && before != null ? before.every() : Cadence.of(keep)).words(),
+                    keep.words())
+            + (fitting == null ? "" : ", of which the VM keeps the newest " + fitting);
     plan.require(
         ProtectionPart.SCHEDULE,
         text,
         () -> {
-          if (!same) {
+          if (!same || !history.equals(current.history())) {
             String what = CurrentProtection.subject(plan.vm());
-            ScheduleHandlers.set(
-                new SetSchedule(what, keep.toString(), null, null, null, null), context);
+            ScheduleHandlers.setWithHistory(
+                new SetSchedule(what, same ? null : keep.toString(), null, null, null, null),
+                history,
+                context);
           }
           return text;
         });

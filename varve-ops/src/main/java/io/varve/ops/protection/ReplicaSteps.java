@@ -32,17 +32,21 @@ import java.util.Set;
 record ReplicaSteps(OperationContext context, ProtectionPlan plan, List<String> pools, int disks) {
   static final List<String> NONE = List.of("none");
 
+  /// The destinations after a request.
+  ///
+  /// @param requested empty to keep the current ones
+  static List<String> wanted(List<String> requested, List<String> current) {
+    if (requested.isEmpty()) {
+      return current;
+    }
+    return requested.equals(NONE)
+        ? List.of()
+        : requested.stream().map(to -> Destination.parse(to).toString()).distinct().toList();
+  }
+
   /// @param requested empty to keep the current destinations
   void add(List<String> requested, List<String> current) throws IOException {
-    List<String> wanted =
-        requested.isEmpty()
-            ? current
-            : requested.equals(NONE)
-                ? List.of()
-                : requested.stream()
-                    .map(to -> Destination.parse(to).toString())
-                    .distinct()
-                    .toList();
+    List<String> wanted = wanted(requested, current);
     Set<String> sent = new HashSet<>();
     for (String to : wanted) {
       if (!current.contains(to)) {

@@ -9,6 +9,7 @@ import io.varve.backup.Repository;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
 import io.varve.engine.replica.ReplicaReader;
+import io.varve.engine.replica.ReplicaState;
 import io.varve.ops.OperationContext;
 import io.varve.ops.auth.Authorization;
 import java.io.IOException;
@@ -16,7 +17,9 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Instant;
 import java.util.List;
+import java.util.UUID;
 import java.util.function.Function;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /// Opens the repositories of a request's home.
@@ -80,6 +83,22 @@ public final class RepositoryAccess {
   public static ReplicaReader readDisk(
       OperationContext context, String name, String disk, String snapshot) throws IOException {
     return read(open(context, name, null), list -> List.of(list.selectDisk(disk, snapshot)));
+  }
+
+  /// Reads the newest backup of a VM state.
+  public static ReplicaReader readState(OperationContext context, String name, UUID state)
+      throws IOException {
+    return read(
+        open(context, name, null),
+        list ->
+            list.backups().stream()
+                .filter(each ->
+                    Stream.ofNullable(each.manifest().state())
+                        .map(ReplicaState::id)
+                        .anyMatch(state::equals))
+                .max(Backup.ORDER)
+                .stream()
+                .toList());
   }
 
   /// Closes the repository if that fails.

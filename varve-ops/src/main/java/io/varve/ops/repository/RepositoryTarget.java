@@ -4,15 +4,20 @@ package io.varve.ops.repository;
 import io.varve.backup.Backup;
 import io.varve.backup.Repositories;
 import io.varve.backup.Repository;
+import io.varve.engine.Copies;
+import io.varve.engine.ProblemCode;
+import io.varve.engine.RefusedException;
 import io.varve.engine.model.Keep;
 import io.varve.engine.model.Schedule;
 import io.varve.engine.model.ScheduleSubject;
 import io.varve.engine.replica.BackupTarget;
+import io.varve.engine.replica.Replicas;
 import io.varve.engine.view.VmSchedules;
 import io.varve.ops.OperationContext;
 import java.io.IOException;
 import java.time.ZoneId;
 import java.util.List;
+import java.util.Objects;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
@@ -23,6 +28,7 @@ public final class RepositoryTarget implements BackupTarget, AutoCloseable {
   private final OperationContext context;
   private final Repository repository;
   private final Options options;
+  private final String label;
   private @Nullable List<Schedule> schedules;
 
   /// @param keep a retention rule or [#KEEP_ALL]; null for that of the previous backup
@@ -47,6 +53,7 @@ public final class RepositoryTarget implements BackupTarget, AutoCloseable {
     Long rate = options.rate;
     this.context = context;
     this.options = options;
+    this.label = RepositoryAccess.PREFIX + name;
     this.repository =
         RepositoryAccess.open(
             context, rate == null ? entry : entry.with(entry.settings().withRate(rate)));
@@ -61,22 +68,41 @@ public final class RepositoryTarget implements BackupTarget, AutoCloseable {
     return written.stored();
   }
 
-  /// The rule is stored in the backups, so that it follows a VM to another host.
+  /// The rule is stored in the backups, so that it follows a VM to another host. One from `vm
+  /// protect` takes precedence, because the VM's own retention relies on it.
   private @Nullable Keep keep(Source source, @Nullable Backup previous) {
-    String given = options.keep;
-    if (given != null) {
-      return given.equals(KEEP_ALL) ? null : Keep.parse(given);
+    Schedule schedule = source.state() == null ? null : scheduleOf(source.name());
+    String text = options.keep;
+    Keep given = text == null || text.equals(KEEP_ALL) ? null : Keep.parse(text);
+    if (schedule != null
+        && schedule.history().destKeep() != null
+        && Replicas.of(context.varve())
+            .isFollowed(new Copies.Followed(schedule.subject().argument(), label, List.of()))) {
+      Keep set = schedule.history().limit();
+      if (text != null && !Objects.equals(given, set)) {
+        throw new RefusedException(
+            ProblemCode.CONFLICT,
+            "the protection of VM '%s' sets the retention of its backups".formatted(source.name()),
+            "Change it there: varve vm protect %s --dest-keep %s"
+                .formatted(source.name(), Objects.toString(given, KEEP_ALL)));
+      }
+      return set;
+    }
+    if (text != null) {
+      return given;
     }
     if (previous != null) {
       return previous.manifest().keep();
     }
+    return schedule == null || schedule.keep().isNone() ? null : schedule.keep();
+  }
+
+  private @Nullable Schedule scheduleOf(String vm) {
     if (schedules == null) {
       schedules = VmSchedules.of(context.varve()).stored();
     }
     return schedules.stream()
-        .filter(each -> source.state() != null && each.subject().kind() == ScheduleSubject.Kind.VM)
-        .filter(each -> each.subject().name().equals(source.name()) && !each.keep().isNone())
-        .map(each -> each.keep())
+        .filter(each -> each.subject().equals(ScheduleSubject.vm(vm)))
         .findFirst()
         .orElse(null);
   }

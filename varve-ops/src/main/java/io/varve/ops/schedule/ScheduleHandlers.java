@@ -18,6 +18,7 @@ import io.varve.api.schedule.UpkeepReport;
 import io.varve.engine.Schedules;
 import io.varve.engine.model.Cadence;
 import io.varve.engine.model.Count;
+import io.varve.engine.model.HistoryPolicy;
 import io.varve.engine.model.Keep;
 import io.varve.engine.model.PoolView;
 import io.varve.engine.model.Schedule;
@@ -68,6 +69,12 @@ public final class ScheduleHandlers {
   }
 
   public static SavedSchedule set(SetSchedule request, OperationContext context) {
+    return setWithHistory(request, null, context);
+  }
+
+  /// @param history null to leave it as it is
+  public static SavedSchedule setWithHistory(
+      SetSchedule request, @Nullable HistoryPolicy history, OperationContext context) {
     Schedules schedules = context.varve().schedules();
     ScheduleSubject subject = subject(request.what(), context);
     Schedule before =
@@ -75,7 +82,10 @@ public final class ScheduleHandlers {
             .filter(each -> each.subject().equals(subject))
             .findFirst()
             .orElse(null);
-    Schedule after = schedules.set(merged(request, subject, before));
+    HistoryPolicy former = before == null ? HistoryPolicy.NONE : before.history();
+    Schedule after =
+        schedules.set(
+            merged(request, subject, before).withHistory(history == null ? former : history));
     if (before == null) {
       UpkeepRecord.write(context, false);
     }
@@ -84,7 +94,7 @@ public final class ScheduleHandlers {
     }
     return new SavedSchedule(
         ScheduleResults.of(after),
-        after.keep().isNone()
+        after.keep().isNone() || after.history().offload()
             ? List.of()
             : LibvirtWarnings.ofSchedule(context.varve(), subject, after.keep()),
         before == null);

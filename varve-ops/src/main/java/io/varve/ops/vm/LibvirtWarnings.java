@@ -9,6 +9,7 @@ import io.varve.engine.model.SnapshotRemark;
 import io.varve.engine.model.VmLayerCount;
 import io.varve.engine.model.VmView;
 import io.varve.engine.view.EngineViews;
+import io.varve.engine.view.VmSchedules;
 import io.varve.image.words.ShellWord;
 import io.varve.ops.Addresses;
 import io.varve.ops.machine.VmResults;
@@ -25,23 +26,30 @@ import java.util.stream.Stream;
 public final class LibvirtWarnings {
   private LibvirtWarnings() {}
 
-  /// True if a disk has used half of the limit on layers. At 200 layers, that leaves an hourly
-  /// schedule four days.
-  public static boolean isNearLimit(VmLayerCount count) {
-    return count.counted() >= count.safe() / 2;
+  /// The disks that have used half of the limit on layers. At 200 layers, that leaves an hourly
+  /// schedule four days. A VM that offloads its history counts only once it has reached the limit.
+  public static List<VmLayerCount> nearLimit(Varve varve) {
+    List<VmLayerCount> deep =
+        varve.vms().layerCounts().stream()
+            .filter(each -> each.counted() >= each.safe() / 2)
+            .toList();
+    Set<String> offloading = deep.isEmpty() ? Set.of() : VmSchedules.of(varve).offloading();
+    return deep.stream()
+        .filter(each -> !offloading.contains(each.vm()) || each.counted() >= each.safe())
+        .toList();
   }
 
   /// For upkeep and doctor: the VMs with a disk in these pools that is near the limit.
   public static List<String> nearLimit(Varve varve, Predicate<String> pools) {
-    return deepestOfEachVm(
-            varve, each -> pools.test(Addresses.pool(each.disk())) && isNearLimit(each))
+    return deepestOfEachVm(nearLimit(varve), each -> pools.test(Addresses.pool(each.disk())))
         .map(LibvirtWarnings::text)
         .toList();
   }
 
-  private static Stream<VmLayerCount> deepestOfEachVm(Varve varve, Predicate<VmLayerCount> among) {
+  private static Stream<VmLayerCount> deepestOfEachVm(
+      List<VmLayerCount> counts, Predicate<VmLayerCount> among) {
     Map<String, VmLayerCount> deepest = new LinkedHashMap<>();
-    for (VmLayerCount count : varve.vms().layerCounts()) {
+    for (VmLayerCount count : counts) {
       if (among.test(count)) {
         deepest.merge(count.vm(), count, (a, b) -> b.counted() > a.counted() ? b : a);
       }
@@ -52,7 +60,7 @@ public final class LibvirtWarnings {
   /// The most layers that a disk has under a schedule: those that no schedule deletes, those that
   /// this one keeps, and the one that it adds before it deletes any.
   private static long peak(Varve varve, Keep keep, VmLayerCount count) {
-    return unscheduledLayers(varve, count.disk(), count.depth()) + kept(keep) + 1;
+    return unscheduledLayers(varve, count.disk(), count.depth()) + keep.count() + 1;
   }
 
   /// The layers of a disk that no schedule deletes, including the active one.
@@ -67,16 +75,6 @@ public final class LibvirtWarnings {
     return Math.max(1, depth - scheduled);
   }
 
-  /// The most snapshots that a rule keeps.
-  public static int kept(Keep keep) {
-    return keep.last()
-        + keep.hourly()
-        + keep.daily()
-        + keep.weekly()
-        + keep.monthly()
-        + keep.yearly();
-  }
-
   private static String ofRetention(Varve varve, Keep keep, VmLayerCount count) {
     return ("This schedule takes %s to as many as %d layers, and libvirt cannot start VM %s with"
             + " more than %d. Snapshots beyond that are refused, so keep fewer. %s")
@@ -87,7 +85,7 @@ public final class LibvirtWarnings {
   public static List<String> ofSchedule(Varve varve, ScheduleSubject subject, Keep keep) {
     List<String> warnings = new ArrayList<>();
     deepestOfEachVm(
-            varve,
+            varve.vms().layerCounts(),
             each ->
                 covers(subject, each.vm(), each.disk()) && peak(varve, keep, each) > each.safe())
         .forEach(each -> warnings.add(ofRetention(varve, keep, each)));
@@ -123,7 +121,8 @@ public final class LibvirtWarnings {
   public static List<String> ofFollowed(Varve varve, List<String> disks) {
     Set<String> scheduled = varve.schedules().dailyDisks();
     return deepestOfEachVm(
-            varve, each -> disks.contains(each.disk()) && !scheduled.contains(each.disk()))
+            varve.vms().layerCounts(),
+            each -> disks.contains(each.disk()) && !scheduled.contains(each.disk()))
         .map(each ->
             ("While VM %s runs, every upkeep adds a layer to %s, unless it has a daily schedule"
                     + " (varve schedule set vm:%1$s --keep 7d). %s")

@@ -67,6 +67,10 @@ public final class VmHandlers {
     handlers.add(VmOperations.LIST, VmHandlers::list);
     handlers.add(VmOperations.ADD, VmHandlers::add);
     handlers.add(VmOperations.SHOW, VmHandlers::show);
+    handlers.add(
+        VmOperations.TIMELINE,
+        (q, context) ->
+            new Timeline(context, VmRollbacks.of(context.varve()).inspect(q.vm()), null).result());
     handlers.add(VmOperations.RENAME, VmHandlers::rename);
     handlers.add(VmOperations.REMOVE, VmHandlers::remove);
     handlers.add(VmOperations.SNAPSHOT, VmHandlers::snapshot);
@@ -190,7 +194,8 @@ public final class VmHandlers {
         taken.troubles());
   }
 
-  private static VmRevertPreview previewRevert(RevertVm request, OperationContext context) {
+  private static VmRevertPreview previewRevert(RevertVm request, OperationContext context)
+      throws IOException {
     VmMoves.requireReachable(context, request.vm());
     VmReverts revert = new VmReverts(request, context);
     VmRevertPreview preview = revert.preview();
@@ -200,9 +205,9 @@ public final class VmHandlers {
     return preview;
   }
 
-  private static RevertedVm revert(RevertVm request, OperationContext context) {
+  private static RevertedVm revert(RevertVm request, OperationContext context) throws IOException {
     VmMoves.fetch(context, request.vm(), false);
-    VmReverts revert = new VmReverts(request, context);
+    VmReverts revert = new VmReverts(request, context).withSnapshot();
     BitmapWarnings bitmaps = revert.bitmaps();
     RevertedVm reverted = revert.run();
     bitmaps.report(context);

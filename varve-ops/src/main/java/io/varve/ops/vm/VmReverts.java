@@ -24,6 +24,7 @@ import io.varve.ops.Stopwatch;
 import io.varve.ops.job.QueuedJobs;
 import io.varve.ops.machine.VmResults;
 import io.varve.ops.snapshot.PreRevertState;
+import java.io.IOException;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -33,6 +34,7 @@ import java.util.stream.Stream;
 /// One revert of a VM, or its preview.
 final class VmReverts {
   private final RevertVm request;
+  private final OperationContext context;
   private final Varve varve;
   private final VmView before;
   private final List<DiskView> disks;
@@ -48,6 +50,7 @@ final class VmReverts {
           "`trustDefinition` needs `restoreDefinition`", "give both, or neither");
     }
     this.request = request;
+    this.context = context;
     this.varve = context.varve();
     this.before = VmHandlers.audited(VmRollbacks.of(varve).inspect(request.vm()), context);
     this.disks = disks(before);
@@ -89,7 +92,17 @@ final class VmReverts {
         request.trustDefinition());
   }
 
-  VmRevertPreview preview() {
+  /// Fetches the snapshot if only a destination has it, and returns the revert to run.
+  VmReverts withSnapshot() throws IOException {
+    StateFetch fetch = StateFetch.of(context, request, before);
+    return fetch == null ? this : new VmReverts(fetch.run(), context);
+  }
+
+  VmRevertPreview preview() throws IOException {
+    StateFetch fetch = StateFetch.of(context, request, before);
+    if (fetch != null) {
+      return fetch.preview(disks.stream().anyMatch(DiskView::changedSince), state.recoverableFor());
+    }
     VmRollbacks.Preview plan =
         VmRollbacks.of(varve).preview(request.vm(), request.snapshot(), spec());
     VmRevertEffect effect = VmRevertEffect.valueOf(plan.effect().name());

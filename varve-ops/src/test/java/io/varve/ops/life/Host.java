@@ -13,6 +13,7 @@ import io.varve.engine.Varve;
 import io.varve.engine.catalog.MemoryCatalog;
 import io.varve.engine.model.PoolSpec;
 import io.varve.ops.OpsBed;
+import io.varve.ops.auth.Caller;
 import io.varve.ops.cluster.Membership;
 import io.varve.ops.dispatch.Dispatcher;
 import io.varve.ops.json.ApiJson;
@@ -74,8 +75,12 @@ final class Host implements AutoCloseable {
 
   /// Runs a command as the administrator, and waits for the other hosts to finish their part.
   <Q extends Record, R> R call(Operation<Q, R> operation, Q request) {
+    return call(OpsBed.ADMIN, operation, request);
+  }
+
+  <Q extends Record, R> R call(Caller caller, Operation<Q, R> operation, Q request) {
     try {
-      return dispatcher.client(OpsBed.ADMIN).call(operation, request, Observer.NONE).result();
+      return dispatcher.client(caller).call(operation, request, Observer.NONE).result();
     } finally {
       ssh.settle();
     }

@@ -52,6 +52,9 @@ final class SimulatedDomain implements RunningVm {
   /// The setting that an edit changes.
   volatile int memory;
 
+  /// The deepest chain with which it starts.
+  volatile int layerLimit = Integer.MAX_VALUE;
+
   private final Consumer<SimulatedDomain> undefine;
 
   SimulatedDomain(
@@ -211,6 +214,11 @@ final class SimulatedDomain implements RunningVm {
   @Override
   public String program() {
     return "simulated";
+  }
+
+  @Override
+  public int mostLayers() {
+    return layerLimit;
   }
 
   @Override

@@ -145,7 +145,12 @@ final class FindingBed implements AutoCloseable {
     }
     for (String vm : vms) {
       vm(vm);
-      ok("vm protect " + vm + " --keep 7d --to " + to);
+      ok(
+          "vm protect "
+              + vm
+              + " --keep 7d --to "
+              + to
+              + (to.equals("vault") ? " --dest-keep all" : ""));
     }
   }
 

@@ -56,7 +56,8 @@ class FindingTableIT {
   }
 
   private static Stream<FindingRow> rows() {
-    return Stream.of(DamageRows.ALL, VmRows.ALL, UpkeepRows.ALL, DestinationRows.ALL)
+    return Stream.of(
+            DamageRows.ALL, VmRows.ALL, UpkeepRows.ALL, DestinationRows.ALL, HistoryRows.ALL)
         .flatMap(List::stream);
   }
 

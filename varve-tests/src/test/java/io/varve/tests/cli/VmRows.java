@@ -305,7 +305,7 @@ final class VmRows {
             .formatted(bed.libvirt.diskXml("web", "vda"), bed.libvirt.diskXml("data", "vdb")));
     bed.write("p/web", 1);
     bed.write("p/data", 2);
-    bed.ok("vm protect web --keep 7d --to vault");
+    bed.ok("vm protect web --keep 7d --to vault --dest-keep all");
     bed.ok("replica forget vm:web vault");
     bed.ok("disk delete p/data --with-snapshots --yes --grace " + grace);
   }

@@ -2,6 +2,7 @@
 package io.varve.engine.internal.lifecycle;
 
 import io.varve.engine.model.Cadence;
+import io.varve.engine.model.HistoryPolicy;
 import io.varve.engine.model.Keep;
 import io.varve.engine.model.Schedule;
 import io.varve.engine.model.ScheduleSubject;
@@ -17,13 +18,16 @@ public final class ScheduleRule {
 
   public static String encode(Schedule schedule, CreatorRights rights) {
     Duration timeout = schedule.freezeTimeout();
-    return "keep=%s every=%s stop=%d%s%s%s"
+    HistoryPolicy history = schedule.history();
+    return "keep=%s every=%s stop=%d%s%s%s%s%s"
         .formatted(
             schedule.keep(),
             schedule.every(),
             schedule.stopAt(),
             schedule.quiesce() ? " quiesce=yes" : "",
             timeout == null ? "" : " freeze-timeout=" + timeout.toSeconds(),
+            history.destKeep() == null ? "" : " dest-keep=" + history.destKeep(),
+            history.offload() ? " offload=yes" : "",
             rights.pools() == null ? "" : " pools=" + rights.encode());
   }
 
@@ -50,12 +54,15 @@ public final class ScheduleRule {
     Map<String, String> values = settings(rule);
     String stop = values.get("stop");
     String timeout = values.get("freeze-timeout");
+    String destKeep = values.get("dest-keep");
     return new Schedule(
         subject,
         Keep.parse(values.getOrDefault("keep", "")),
         Cadence.parse(values.getOrDefault("every", "")),
         stop == null ? Schedule.USUAL_STOP : Integer.parseInt(stop),
         "yes".equals(values.get("quiesce")),
-        timeout == null ? null : Duration.ofSeconds(Integer.parseInt(timeout)));
+        timeout == null ? null : Duration.ofSeconds(Integer.parseInt(timeout)),
+        new HistoryPolicy(
+            destKeep == null ? null : Keep.parse(destKeep), "yes".equals(values.get("offload"))));
   }
 }

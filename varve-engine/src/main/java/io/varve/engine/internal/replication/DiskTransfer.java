@@ -183,6 +183,11 @@ final class DiskTransfer {
     return head != null && head.id().equals(snapshot);
   }
 
+  /// Call it once the receiver has the VM states too.
+  void recordDeliveries() {
+    replication.delivered(disk, to, own, entries.keySet());
+  }
+
   boolean sentAny() {
     return !sent.isEmpty();
   }

@@ -108,17 +108,19 @@ record GroupBackup(
   /// Backs up the scheduled snapshots that were missed, and then the selected one.
   ///
   /// @param pin is released before unneeded snapshots are deleted
+  /// @param backfill see [SourceSnapshots#missed]
   /// @return the outcome for each disk
   List<CopyOutcome> store(
       SourceSnapshots.Selection selection,
       SourceSnapshots snapshots,
       TransferPin pin,
-      BackupTarget target)
+      BackupTarget target,
+      boolean backfill)
       throws IOException {
     List<String> warnings = new ArrayList<>(group.leftOut());
     List<Written> written = new ArrayList<>();
     for (SourceSnapshots.Selection missed :
-        EngineCall.withCachedRows(() -> snapshots.missed(selection, to))) {
+        EngineCall.withCachedRows(() -> snapshots.missed(selection, to, backfill))) {
       try {
         written.add(write(missed, target));
       } catch (DamagedException | RefusedException e) {
@@ -251,6 +253,8 @@ record GroupBackup(
         history.besides(history.find(disk.snapshot().id())).stream().map(SnapshotView::id).toList();
     new ReplicationState(dependencies.context())
         .replicated(found, to, disk.name(), disk.snapshot().id(), others, true, null);
+    Set<UUID> stored = Set.of(disk.snapshot().id());
+    new ReplicationState(dependencies.context()).delivered(found, to, stored, stored);
     dependencies.replicaHolds().afterTransfer(address(found));
   }
 }

@@ -33,6 +33,7 @@ import io.varve.engine.model.VmDiskView;
 import io.varve.engine.model.VmView;
 import io.varve.engine.replica.BackupTarget;
 import io.varve.engine.replica.Replicas;
+import io.varve.engine.view.VmSchedules;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -73,6 +74,7 @@ final class ReplicationRun implements Copies.Run {
   private @Nullable Map<String, VmView> vmsByDisk;
   private long listedNanos;
   private @Nullable Set<String> dailyDisks;
+  private @Nullable Set<String> offloadingVms;
   private HookRunner hooks = HookRunner.NONE;
 
   /// @param selected addresses of all disks that the run replicates
@@ -146,7 +148,8 @@ final class ReplicationRun implements Copies.Run {
     SourceSnapshots snapshots = new SourceSnapshots(dependencies.context(), services, group);
     SourceSnapshots.Selection selection =
         snapshots.pin(pin, to, () -> select(group, snapshots, to, false));
-    List<CopyOutcome> outcomes = backup.store(selection, snapshots, pin, target);
+    List<CopyOutcome> outcomes =
+        backup.store(selection, snapshots, pin, target, offloads(group.vm()));
     VarveException noSnapshot = selection.failure();
     if (noSnapshot != null) {
       throw GroupTransfer.stale(noSnapshot);
@@ -293,6 +296,16 @@ final class ReplicationRun implements Copies.Run {
         : Copies.Snapshotting.IF_CHANGED;
   }
 
+  private synchronized boolean offloads(@Nullable VmView vm) {
+    if (vm == null) {
+      return false;
+    }
+    if (offloadingVms == null) {
+      offloadingVms = ((VmSchedules) schedules).offloading();
+    }
+    return offloadingVms.contains(vm.name());
+  }
+
   private long cloneDepth(ResolvedDisk disk) {
     return originals(disk).size();
   }
@@ -431,6 +444,7 @@ final class ReplicationRun implements Copies.Run {
       together(states::run);
       each((_, transfer) -> transfer.sendBranches());
       together(states::run);
+      together(() -> transfers.values().forEach(DiskTransfer::recordDeliveries));
       warnings.addAll(states.warnings());
     }
 

@@ -19,6 +19,7 @@ import io.varve.engine.internal.state.VmStates;
 import io.varve.engine.internal.tree.FreeNames;
 import io.varve.engine.internal.tree.Layers;
 import io.varve.engine.model.SnapshotKind;
+import io.varve.engine.model.SnapshotRemark;
 import io.varve.engine.replica.ReplicaDisk;
 import io.varve.engine.replica.ReplicaInventory;
 import io.varve.engine.replica.ReplicaReader;
@@ -28,6 +29,7 @@ import io.varve.engine.replica.SnapshotChanges;
 import io.varve.image.op.Progress;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.HashSet;
@@ -46,6 +48,8 @@ import org.jspecify.annotations.Nullable;
 ///
 /// It keeps no state of its own: each copied snapshot records its origin in its header.
 public final class TreeFetch {
+  private static final String SALVAGED = "restored with zeros in place of damaged blocks";
+
   private final ReplicationDependencies dependencies;
   private final Context context;
   private final EngineServices services;
@@ -288,6 +292,33 @@ public final class TreeFetch {
 
   /// Copies a snapshot as its difference from the nearest ancestor that has a copy.
   public void copy(ReplicaSnapshot next) throws IOException {
+    copy(next, PendingRemark.copied(next.description(), retentionTime(next)));
+  }
+
+  /// The same under another name, as a manual snapshot that expires.
+  public void copyAs(ReplicaSnapshot next, String name, Instant expires) throws IOException {
+    copy(
+        new ReplicaSnapshot(
+            next.id(),
+            next.origin(),
+            name,
+            next.parent(),
+            next.created(),
+            next.size(),
+            next.description(),
+            false,
+            next.formerNames()),
+        PendingRemark.of(
+            new SnapshotRemark(next.description(), expires, false),
+            Instant.ofEpochMilli(context.now())));
+  }
+
+  /// Null for a snapshot that retention must not delete.
+  private @Nullable Instant retentionTime(ReplicaSnapshot next) {
+    return next.automatic() ? SnapshotIntake.plausible(context, next.created()) : null;
+  }
+
+  private void copy(ReplicaSnapshot next, PendingRemark remark) throws IOException {
     Target target = targetOf(next);
     Replica disk = Replica.find(dependencies, target.to);
     // Without such an ancestor, any other snapshot of the disk has much of its data.
@@ -298,7 +329,8 @@ public final class TreeFetch {
             .findFirst()
             .orElse(null);
     try (SnapshotChanges changes = source.changes(target.from.name(), base, next.id())) {
-      store(next, disk == null && base != null ? cloneOf(base, target) : disk, base, changes);
+      store(
+          next, disk == null && base != null ? cloneOf(base, target) : disk, base, changes, remark);
     }
   }
 
@@ -333,12 +365,13 @@ public final class TreeFetch {
             next.parent(),
             next.created(),
             next.size(),
-            "restored with zeros in place of damaged blocks",
+            SALVAGED,
             next.automatic(),
             next.formerNames()),
         Replica.find(dependencies, targetOf(next).to),
         null,
-        whole);
+        whole,
+        PendingRemark.copied(SALVAGED, retentionTime(next)));
     salvaged.add(next.id());
   }
 
@@ -353,16 +386,17 @@ public final class TreeFetch {
   }
 
   private void store(
-      ReplicaSnapshot next, @Nullable Replica disk, @Nullable UUID base, SnapshotChanges changes)
+      ReplicaSnapshot next,
+      @Nullable Replica disk,
+      @Nullable UUID base,
+      SnapshotChanges changes,
+      PendingRemark remark)
       throws IOException {
     Target target = targetOf(next);
     String name = Replica.freeName(disk, next.name());
     SnapshotRow parent =
         base != null ? copies.get(base) : disk == null ? null : parentOfWhole(disk);
-    PendingRemark remark =
-        PendingRemark.copied(
-            next.description(),
-            next.automatic() ? SnapshotIntake.plausible(context, next.created()) : null);
+
     intake(target.to)
         .store(
             new SnapshotIntake.Incoming(

@@ -26,6 +26,7 @@ import io.varve.engine.internal.schedule.EngineServices;
 import io.varve.engine.internal.snapshot.storage.DiskSnapshots;
 import io.varve.engine.internal.tree.Plan;
 import io.varve.engine.internal.tree.Resolver;
+import io.varve.engine.recovery.Histories;
 import io.varve.engine.recovery.Restores;
 import io.varve.engine.replica.ReplicaReader;
 import io.varve.engine.vm.RunningVm;
@@ -158,6 +159,11 @@ public final class RestoresImpl implements Restores {
 
       return plan;
     });
+  }
+
+  @Override
+  public Histories histories() {
+    return new HistoriesImpl(context, replication, services);
   }
 
   private static String unfinished(Spec spec, PoolDirectory poolDir) {

@@ -310,7 +310,8 @@ final class ScheduleAssignments {
       return schedule;
     }
     beyondRights(subject, "the guest is not quiesced: it has a disk", disk);
-    return new Schedule(subject, schedule.keep(), schedule.every(), schedule.stopAt(), false);
+    return new Schedule(subject, schedule.keep(), schedule.every(), schedule.stopAt(), false)
+        .withHistory(schedule.history());
   }
 
   /// The text names no other pool, because the schedule's creator may read it.

@@ -16,6 +16,7 @@ import io.varve.engine.model.Count;
 import io.varve.engine.model.DeleteOutcome;
 import io.varve.engine.model.Keep;
 import io.varve.engine.model.UpkeepEvent.Kind;
+import io.varve.engine.model.VmLayerCount;
 import io.varve.engine.model.VmView;
 import java.io.IOException;
 import java.time.Duration;
@@ -29,11 +30,14 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.OptionalInt;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.UUID;
+import java.util.function.Predicate;
 import java.util.function.Supplier;
 import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
 
 /// Deletes the snapshots that retention does not keep, and those that have expired.
 final class SnapshotPruner {
@@ -44,6 +48,7 @@ final class SnapshotPruner {
 
   private final UpkeepReporter events;
   private final boolean dryRun;
+  private @Nullable List<VmLayerCount> layerCounts;
 
   SnapshotPruner(Context context, EngineServices services, UpkeepReporter events, boolean dryRun) {
     this.context = context;
@@ -57,8 +62,13 @@ final class SnapshotPruner {
   /// keeps it.
   ///
   /// @param clocks by pool id
+  /// @param mayThin false if the VM's destinations have not yet had a chance to catch up
   void ofSchedule(
-      ScheduleTarget unit, Retention retention, Map<UUID, ClockJumps> clocks, Instant now) {
+      ScheduleTarget unit,
+      Retention retention,
+      Map<UUID, ClockJumps> clocks,
+      Instant now,
+      boolean mayThin) {
     if (unit.schedule().keep().isNone()) {
       return;
     }
@@ -97,11 +107,16 @@ final class SnapshotPruner {
         List.copyOf(postponed),
         "for another "
             + Count.of(Math.ceilDiv(wait.toSeconds(), Duration.ofHours(1).toSeconds()), "hour"));
-    past.values()
-        .forEach(all ->
-            all.removeIf(each -> kept.contains(each.name()) || postponed.contains(each.name())));
-
+    kept.addAll(postponed);
     String why = "beyond retention (" + unit.schedule().keep() + ")";
+    if (unit.schedule().history().offload() && unit.isVirtual()) {
+      Offload offload = new Offload(context, unit, retention, now);
+      if (offload.hasDestination()) {
+        offload(offload, past, kept, why, mayThin);
+        return;
+      }
+    }
+    past.values().forEach(all -> all.removeIf(each -> kept.contains(each.name())));
     VmView vm = unit.vm();
     if (vm != null
         && unit.isVm()
@@ -109,7 +124,54 @@ final class SnapshotPruner {
         && unit.disks().stream().noneMatch(disk -> disk.poolDir().virtual())) {
       deleteOnAll(vm.name(), List.copyOf(past.values()), Kind.DELETED, why);
     }
-    past.forEach((disk, each) -> delete(ScheduleTarget.address(disk), each, Kind.DELETED, why));
+    past.forEach(
+        (disk, each) -> delete(ScheduleTarget.address(disk), each, Kind.DELETED, why, null));
+  }
+
+  private void offload(
+      Offload offload,
+      Map<ResolvedDisk, List<RetentionCandidate>> all,
+      Set<String> kept,
+      String why,
+      boolean mayThin) {
+    OptionalInt limit = layerLimit(all.keySet());
+    Offload.Plan plan = offload.plan(kept, limit.orElse(Integer.MAX_VALUE));
+    // A snapshot that can be undeleted keeps its layer in the chain.
+    Duration grace = limit.isPresent() ? Duration.ZERO : null;
+    deleteNamed(all, name -> !kept.contains(name) && !plan.waiting().contains(name), why, grace);
+    deleteNamed(all, plan.moved()::contains, "stored at a destination", grace);
+    if (mayThin && !plan.lost().isEmpty()) {
+      if (!dryRun) {
+        offload.recordLost(plan.lost());
+      }
+      deleteNamed(all, plan.lost()::contains, "lost because the chain is full", grace);
+    }
+  }
+
+  private void deleteNamed(
+      Map<ResolvedDisk, List<RetentionCandidate>> all,
+      Predicate<String> names,
+      String why,
+      @Nullable Duration grace) {
+    all.forEach((disk, ofDisk) ->
+        delete(
+            ScheduleTarget.address(disk),
+            ofDisk.stream().filter(each -> names.test(each.name())).toList(),
+            Kind.DELETED,
+            why,
+            grace));
+  }
+
+  /// Empty unless libvirt opens the files of these disks, and answers.
+  private OptionalInt layerLimit(Set<ResolvedDisk> disks) {
+    if (layerCounts == null) {
+      layerCounts = services.vms().layerCounts();
+    }
+    List<String> addresses = disks.stream().map(ResolvedDisk::address).toList();
+    return layerCounts.stream()
+        .filter(each -> addresses.contains(each.disk()))
+        .mapToInt(VmLayerCount::safe)
+        .min();
   }
 
   private void postpone(String subject, List<String> names, String howLong) {
@@ -208,7 +270,7 @@ final class SnapshotPruner {
       }
     }
     past.forEach(
-        (disk, each) -> delete(DiskAddress.parseDisk(disk), each, Kind.EXPIRED, "expired"));
+        (disk, each) -> delete(DiskAddress.parseDisk(disk), each, Kind.EXPIRED, "expired", null));
   }
 
   /// An expiring snapshot of a VM stays on all its disks, in any pool, while one of them needs it.
@@ -227,7 +289,12 @@ final class SnapshotPruner {
     }
   }
 
-  private void delete(DiskAddress disk, List<RetentionCandidate> past, Kind kind, String why) {
+  private void delete(
+      DiskAddress disk,
+      List<RetentionCandidate> past,
+      Kind kind,
+      String why,
+      @Nullable Duration grace) {
     if (past.isEmpty()) {
       return;
     }
@@ -237,7 +304,7 @@ final class SnapshotPruner {
         names,
         kind,
         why,
-        () -> List.of(services.snapshots().delete(names.stream().map(disk::at).toList())));
+        () -> List.of(services.snapshots().delete(names.stream().map(disk::at).toList(), grace)));
   }
 
   private void delete(

@@ -319,7 +319,8 @@ final class UpkeepRun {
             if (!dryRun) {
               retention.claim(unit);
             }
-            delete.ofSchedule(unit, retention, clocks, after);
+            // A run for one VM has no pools, and precedes the first transfer of `vm protect`.
+            delete.ofSchedule(unit, retention, clocks, after, !poolDirs.isEmpty());
           });
     }
     for (PoolDirectory poolDir : poolDirs) {

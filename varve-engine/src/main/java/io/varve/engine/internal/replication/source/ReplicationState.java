@@ -3,12 +3,15 @@ package io.varve.engine.internal.replication.source;
 
 import io.varve.engine.Names;
 import io.varve.engine.catalog.CatalogTx;
+import io.varve.engine.catalog.DiskRow;
 import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.catalog.PoolRow;
 import io.varve.engine.catalog.SnapshotRow;
+import io.varve.engine.internal.lifecycle.DeliveryRow;
 import io.varve.engine.internal.lifecycle.RemarkRow;
 import io.varve.engine.internal.lifecycle.ReplicaLossRow;
 import io.varve.engine.internal.lifecycle.ReplicationRow;
+import io.varve.engine.internal.lifecycle.ThinnedRow;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.HiddenPools;
 import io.varve.engine.internal.pool.LayerFiles;
@@ -30,6 +33,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.UUID;
+import java.util.function.Function;
 import java.util.function.UnaryOperator;
 import org.jspecify.annotations.Nullable;
 
@@ -172,7 +176,46 @@ public record ReplicationState(Context context) {
   }
 
   public void forget(ResolvedDisk disk, String to) {
-    context.write(tx -> table(tx, disk).delete(ReplicationRow.key(disk.disk().id(), to)));
+    context.write(tx -> {
+      table(tx, disk).delete(ReplicationRow.key(disk.disk().id(), to));
+      for (SnapshotRow row : tx.snapshots(disk.disk().id())) {
+        DeliveryRow.ROWS.in(tx, disk.disk().pool()).delete(DeliveryRow.key(row.id(), to));
+      }
+    });
+  }
+
+  /// Updates the [DeliveryRow]s of the snapshots that the schedule of a VM manages.
+  ///
+  /// @param asked the snapshots of which it is known whether the destination has them
+  /// @param present those that it has
+  public void delivered(ResolvedDisk disk, String to, Set<UUID> asked, Set<UUID> present) {
+    DiskRow row = disk.disk();
+    Function<CatalogTx, List<DeliveryRow>> changes =
+        tx ->
+            asked.stream()
+                .filter(id -> !RemarkRow.of(tx, row, id).mark().vm().isEmpty())
+                .filter(id ->
+                    present.contains(id)
+                        != DeliveryRow.of(tx, row, id, to).filter(DeliveryRow::present).isPresent())
+                .map(id -> new DeliveryRow(id, to, present.contains(id)))
+                .toList();
+    if (!context.read(changes::apply).isEmpty()) {
+      context.write(tx -> {
+        for (DeliveryRow each : changes.apply(tx)) {
+          DeliveryRow.ROWS.in(tx, row.pool()).put(each);
+          if (each.present()) {
+            ThinnedRow.ROWS.in(tx, row.pool()).delete(each.snapshot());
+          }
+        }
+      });
+    }
+  }
+
+  /// True for a snapshot of a VM's schedule that has no [DeliveryRow].
+  boolean isUndelivered(ResolvedDisk disk, String to, SnapshotView snapshot) {
+    return context.read(tx ->
+        !remark(tx, disk, snapshot).mark().vm().isEmpty()
+            && DeliveryRow.of(tx, disk.disk(), snapshot.id(), to).isEmpty());
   }
 
   /// Those of `snapshots` that were taken only to be replicated.

@@ -247,17 +247,22 @@ public final class SourceSnapshots {
 
   /// The scheduled snapshots between a followed destination's last backup and the selected one,
   /// oldest first. Their own backups have failed.
-  public List<Selection> missed(Selection selection, String to) {
+  ///
+  /// @param backfill also those from before its first backup
+  public List<Selection> missed(Selection selection, String to, boolean backfill) {
     ResolvedDisk first = group.disks().getFirst();
     SourceHistory history = SourceHistory.of(services, address(first));
     SnapshotView selected = selection.snapshots().get(first.address());
-    if (!replication.isFollowed(first, to) || history.find(replication.base(first, to)) == null) {
+    if (!replication.isFollowed(first, to)
+        || (!backfill && history.find(replication.base(first, to)) == null)) {
       return List.of();
     }
     Set<UUID> sent = replication.everSent(first, to, history);
     Map<String, List<SnapshotView>> branches = branches();
     return history.upTo(selected).stream()
-        .filter(view -> !view.equals(selected) && !sent.contains(view.id()))
+        .filter(view -> !view.equals(selected))
+        .filter(view ->
+            backfill ? replication.isUndelivered(first, to, view) : !sent.contains(view.id()))
         .filter(view -> replication.isScheduled(first, view))
         .map(view -> new Selection(named(branches, view.name()), false, List.of(), null))
         .toList();

@@ -1,0 +1,37 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.ops.copy;
+
+import io.varve.engine.DiskAddress;
+import io.varve.engine.Varve;
+import io.varve.engine.model.Keep;
+import io.varve.engine.model.Schedule;
+import io.varve.engine.model.ScheduleSubject;
+import io.varve.engine.recovery.Histories;
+import io.varve.ops.Addresses;
+import io.varve.ops.peer.Destination;
+import java.util.List;
+import java.util.Objects;
+import java.util.stream.Stream;
+
+/// The retention of replicas in pools, which is the schedule of the replica or else of its pool.
+///
+/// @param schedules of this host
+public record ReplicaRetention(Varve varve, List<Schedule> schedules) {
+  /// The address of a disk's replica on its host, or the one that it will get.
+  public String address(String disk, Destination to) {
+    return to.pool()
+        + "/"
+        + Histories.of(varve)
+            .replicaName(disk, to.toString())
+            .orElse(Objects.requireNonNullElse(to.disk(), DiskAddress.parseDisk(disk).disk()));
+  }
+
+  /// The rule of a replica on this host; [Keep#NONE] if it keeps everything.
+  public Keep rule(String replica) {
+    return Stream.of(ScheduleSubject.disk(replica), ScheduleSubject.pool(Addresses.pool(replica)))
+        .flatMap(subject -> schedules.stream().filter(each -> each.subject().equals(subject)))
+        .map(Schedule::keep)
+        .findFirst()
+        .orElse(Keep.NONE);
+  }
+}

@@ -1,0 +1,174 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.ops.protection;
+
+import io.varve.api.ApiException;
+import io.varve.api.protection.ProtectVm;
+import io.varve.api.protection.ProtectionPart;
+import io.varve.api.schedule.SetSchedule;
+import io.varve.backup.Backup;
+import io.varve.backup.Repository;
+import io.varve.engine.model.HistoryPolicy;
+import io.varve.engine.model.Keep;
+import io.varve.engine.model.ScheduleSubject;
+import io.varve.engine.recovery.Histories;
+import io.varve.engine.view.VmDirectory;
+import io.varve.engine.view.VmSchedules;
+import io.varve.ops.OperationContext;
+import io.varve.ops.copy.ReplicaRetention;
+import io.varve.ops.peer.Destination;
+import io.varve.ops.repository.RepositoryAccess;
+import io.varve.ops.repository.RepositoryTarget;
+import io.varve.ops.schedule.ScheduleHandlers;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Objects;
+import java.util.UUID;
+import org.jspecify.annotations.Nullable;
+
+/// Checks and plans how a VM's history is divided between its chain and its destinations.
+///
+/// @param disks their addresses once they are all adopted
+/// @param destinations all that the VM will have
+record HistorySteps(
+    OperationContext context, ProtectionPlan plan, List<String> disks, List<String> destinations) {
+  private static final String UNSET = "unset";
+  private static final String SYNTAX = "write: `destKeep` 24h,30d,12m, or all, or unset";
+
+  /// @param shortenedTo the number of snapshots that the VM keeps; null if its rule fits
+  record Division(HistoryPolicy policy, @Nullable Long shortenedTo) {}
+
+  /// @param requested see [ProtectVm#destKeep]
+  Division divide(Keep keep, @Nullable String requested, HistoryPolicy before, LayerBudget budget)
+      throws IOException {
+    Keep destKeep = requested == null ? before.destKeep() : parse(requested);
+    boolean tooLong = keep.count() > budget.snapshots();
+    if (destinations.isEmpty() && requested != null && destKeep != null) {
+      throw ApiException.usage(
+          "`destKeep` needs a destination", "add: `to` POOL, HOST:POOL or repo::NAME");
+    }
+    if (tooLong && (destinations.isEmpty() || budget.whileOffloading() < 1)) {
+      throw budget.refusal(keep);
+    }
+    if (destinations.isEmpty()) {
+      return new Division(HistoryPolicy.NONE, null);
+    }
+    HistoryPolicy policy =
+        new HistoryPolicy(destKeep, tooLong || (destKeep != null && !destKeep.isNone()));
+    long fitting = Math.max(1, budget.whileOffloading());
+    if (!policy.offload() || keep.count() <= fitting) {
+      return new Division(policy, null);
+    }
+    for (String to : destinations) {
+      for (Keep rule : destKeep == null ? ownRules(Destination.parse(to)) : List.of(destKeep)) {
+        if (!rule.isNone() && !rule.covers(keep)) {
+          throw ProtectionPlan.failure(
+              "VM '%s' can keep only its newest %d snapshots, and the rule %s at %s would not keep the rest of %s"
+                  .formatted(plan.vm(), fitting, rule, to, keep),
+              "Use `destKeep` %s, or `keep` %s"
+                  .formatted(rule.union(keep), keep.reducedTo(fitting)));
+        }
+      }
+    }
+    return new Division(policy, fitting);
+  }
+
+  private static @Nullable Keep parse(String text) {
+    if (text.equals(UNSET)) {
+      return null;
+    }
+    if (text.equals(RepositoryTarget.KEEP_ALL)) {
+      return Keep.NONE;
+    }
+    try {
+      Keep keep = Keep.parse(text);
+      if (keep.isNone()) {
+        throw ApiException.usage("`destKeep` must keep at least one snapshot", SYNTAX);
+      }
+      return keep;
+    } catch (IllegalArgumentException e) {
+      throw ApiException.usage("`destKeep`: " + e.getMessage(), SYNTAX);
+    }
+  }
+
+  private ReplicaRetention replicas() {
+    return new ReplicaRetention(context.varve(), VmSchedules.of(context.varve()).stored());
+  }
+
+  /// The rules that a destination applies to this VM now. Those of another host are not known.
+  private List<Keep> ownRules(Destination to) throws IOException {
+    if (to.isRepository()) {
+      UUID id = VmDirectory.of(context.varve()).id(plan.vm()).orElse(null);
+      try (Repository repository = RepositoryAccess.open(context, to.repository(), null)) {
+        List<Backup> history = id == null ? List.of() : repository.list().of(id);
+        return history.isEmpty()
+            ? List.of()
+            : List.of(Objects.requireNonNullElse(history.getLast().manifest().keep(), Keep.NONE));
+      }
+    }
+    ReplicaRetention replicas = replicas();
+    return to.host() != null
+        ? List.of()
+        : disks.stream().map(disk -> replicas.rule(replicas.address(disk, to))).distinct().toList();
+  }
+
+  /// Adds a step for each destination. They follow the transfers, which create the replicas.
+  void add(Keep keep, Division division) throws IOException {
+    Keep destKeep = division.policy.destKeep();
+    for (String each : destinations) {
+      Destination to = Destination.parse(each);
+      if (destKeep != null) {
+        String text =
+            (isBackupHost(to) ? "print the command that makes %s keep %s" : "%s keeps %s")
+                .formatted(to, words(destKeep));
+        // A backup takes its rule from the VM's schedule.
+        plan.attempt(
+            ProtectionPart.RETENTION,
+            text,
+            () -> to.isRepository() ? text : set(to, destKeep, text));
+      } else if (division.shortenedTo != null) {
+        String text =
+            isBackupHost(to)
+                ? "%s must keep at least %s; it keeps everything unless it has a schedule"
+                    .formatted(to, keep.words())
+                : "%s keeps %s"
+                    .formatted(to, words(ownRules(to).stream().findFirst().orElse(keep)));
+        plan.attempt(ProtectionPart.RETENTION, text, () -> text);
+      }
+    }
+  }
+
+  private static boolean isBackupHost(Destination to) {
+    return to.host() != null && !to.isRepository();
+  }
+
+  private static String words(Keep rule) {
+    return rule.isNone() ? "everything" : rule.words();
+  }
+
+  /// Gives each replica a schedule, so that the rule covers no other VM.
+  private String set(Destination to, Keep rule, String text) {
+    ReplicaRetention replicas = replicas();
+    List<String> commands = new ArrayList<>();
+    for (String disk : disks) {
+      // Until then, a disk of that name may be somebody else's.
+      if (Histories.of(context.varve()).replicaName(disk, to.toString()).isEmpty()) {
+        throw ProtectionPlan.failure("%s has no replica in %s yet".formatted(disk, to), "");
+      }
+      String replica = replicas.address(disk, to);
+      if (isBackupHost(to)) {
+        commands.add("varve schedule set %s --keep %s".formatted(replica, rule));
+      } else if (!rule.isNone() || !replicas.rule(replica).isNone()) {
+        ScheduleHandlers.set(
+            new SetSchedule(
+                ScheduleSubject.disk(replica).argument(), rule.toString(), null, "100", null, null),
+            context);
+      }
+    }
+    if (commands.isEmpty()) {
+      return text;
+    }
+    plan.notes.add("on %s, run: %s".formatted(to.host(), String.join(" && ", commands)));
+    return "%s needs the command below, and its own upkeep timer".formatted(to);
+  }
+}

@@ -1,0 +1,159 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.ops.vm;
+
+import io.varve.api.vm.RevertVm;
+import io.varve.api.vm.VmRevertEffect;
+import io.varve.api.vm.VmRevertPreview;
+import io.varve.engine.AlreadyExistsException;
+import io.varve.engine.Names;
+import io.varve.engine.ProblemCode;
+import io.varve.engine.RefusedException;
+import io.varve.engine.model.ExcludedDisk;
+import io.varve.engine.model.VmStatus;
+import io.varve.engine.model.VmView;
+import io.varve.engine.recovery.Histories;
+import io.varve.engine.replica.ReplicaReader;
+import io.varve.engine.replica.ReplicaState;
+import io.varve.ops.OperationContext;
+import io.varve.ops.Problems;
+import io.varve.ops.machine.VmResults;
+import io.varve.ops.peer.Destination;
+import io.varve.ops.peer.ReplicaLinks;
+import io.varve.ops.repository.RepositoryAccess;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/// The first part of a revert to a state that only a destination has. It leaves the VM running and
+/// its disks as they are.
+record StateFetch(OperationContext context, RevertVm request, VmView vm, Timeline.Copy copy) {
+  /// Null if the VM has the snapshot, or if nobody has it.
+  static @Nullable StateFetch of(OperationContext context, RevertVm request, VmView vm)
+      throws IOException {
+    if (VmResults.disksInPools(vm).isEmpty()
+        || Histories.of(context.varve()).isLocal(vm, request.snapshot())) {
+      return null;
+    }
+    Timeline.Copy copy = new Timeline(context, vm, request.fetchFrom()).find(request.snapshot());
+    if (copy == null
+        && vm.snapshots().stream()
+            .anyMatch(each -> each.name().equals(request.snapshot()) && each.problem() == null)) {
+      throw new RefusedException(
+          ProblemCode.VM_REFUSED,
+          "%s@%s was fetched without its firmware state, and no destination has it now"
+              .formatted(vm.name(), request.snapshot()),
+          "Name its source with --fetch-from, or revert the disks one by one with varve snapshot"
+              + " revert.");
+    }
+    return copy == null ? null : new StateFetch(context, request, vm, copy);
+  }
+
+  /// The refusals that are certain before the transfer. The revert itself checks the rest.
+  private @Nullable RefusedException refusal() {
+    String keepAs = request.keepAs();
+    if (keepAs != null) {
+      Names.check("snapshot", keepAs);
+      if (keepAs.equals(request.snapshot())
+          || vm.snapshots().stream().anyMatch(each -> each.name().equals(keepAs))) {
+        throw new AlreadyExistsException(
+            ProblemCode.SNAPSHOT_EXISTS,
+            "VM '%s' already has a snapshot '%s'".formatted(vm.name(), keepAs),
+            "Choose another name.");
+      }
+    }
+    if (vm.status() == VmStatus.SAVED) {
+      return new RefusedException(
+          ProblemCode.VM_REFUSED,
+          "VM '%s' has a managed save".formatted(vm.name()),
+          "Start it first: varve vm start " + vm.name());
+    }
+    if (request.resume() && !copy.state().files().containsKey(ReplicaState.MEMORY)) {
+      return new RefusedException(
+          ProblemCode.VM_REFUSED,
+          "%s has no memory for %s@%s".formatted(copy.from(), vm.name(), request.snapshot()),
+          "Boot the guest instead, with --restart.");
+    }
+    if (VmResults.isActive(vm) && !request.restart() && !request.resume()) {
+      return new RefusedException(
+          ProblemCode.VM_RUNS,
+          "VM '%s' is running, and a revert requires a shutdown or a restart".formatted(vm.name()),
+          "Shut it down, or reboot it from the snapshot (--restart).");
+    }
+    return null;
+  }
+
+  /// @param changed a disk has changed since its last snapshot
+  VmRevertPreview preview(boolean changed, Duration recoverable) {
+    List<String> disks =
+        Histories.of(context.varve()).previewFetch(vm, copy.inventory(), copy.state());
+    List<ExcludedDisk> excluded = new ArrayList<>(vm.excluded());
+    VmResults.disksInPools(vm).stream()
+        .filter(disk -> !disks.contains(disk))
+        .forEach(disk ->
+            excluded.add(new ExcludedDisk("", disk + ", which is not part of the snapshot", true)));
+    List<String> files =
+        copy.state().files().keySet().stream()
+            .filter(name ->
+                name.startsWith(ReplicaState.FILE) && !name.equals(ReplicaState.BOOT_DEFINITION))
+            .map(name -> name.substring(ReplicaState.FILE.length()))
+            .sorted()
+            .toList();
+    RefusedException refusal = refusal();
+    boolean active = VmResults.isActive(vm);
+    boolean discards = request.keepAs() == null && (changed || active);
+    return new VmRevertPreview(
+        vm.name(),
+        request.snapshot(),
+        refusal == null ? effect() : VmRevertEffect.REFUSED,
+        refusal == null && (active || discards || request.restoreDefinition()),
+        recoverable.toSeconds(),
+        0,
+        List.of(),
+        discards,
+        disks,
+        VmResults.excluded(excluded),
+        files,
+        request.restoreDefinition() && !request.trustDefinition()
+            ? "A fetched definition loses its host paths and devices unless it is trusted."
+            : null,
+        refusal == null ? null : Problems.of(refusal),
+        copy.from().toString());
+  }
+
+  private VmRevertEffect effect() {
+    if (request.resume()) {
+      return VmRevertEffect.RESUME;
+    }
+    return VmResults.isActive(vm) ? VmRevertEffect.RESTART : VmRevertEffect.NONE;
+  }
+
+  /// Returns the request that reverts to the fetched snapshot.
+  RevertVm run() throws IOException {
+    RefusedException refusal = refusal();
+    if (refusal != null) {
+      throw refusal;
+    }
+    Destination from = copy.from();
+    String name;
+    try (ReplicaReader reader =
+        from.isRepository()
+            ? RepositoryAccess.readState(context, from.pool(), copy.state().id())
+            : ReplicaLinks.read(context, from, true)) {
+      name = Histories.of(context.varve()).fetch(vm, reader, copy.state(), request.resume());
+    }
+    context.warn(
+        "@%s was fetched from %s; the local snapshot expires in %d days"
+            .formatted(name, from, Histories.FETCHED_FOR.toDays()));
+    return new RevertVm(
+        request.vm(),
+        name,
+        request.restart(),
+        request.keepAs(),
+        request.background(),
+        request.resume(),
+        request.restoreDefinition(),
+        request.trustDefinition());
+  }
+}

@@ -1,0 +1,75 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.tests.cli;
+
+import static io.varve.tests.cli.FindingRow.RUN;
+import static io.varve.tests.cli.FindingRow.row;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.varve.api.system.FindingCode;
+import io.varve.engine.DiskAddress;
+import io.varve.engine.Varve;
+import io.varve.engine.model.SnapshotKindChoice;
+import io.varve.engine.model.VmLayerCount;
+import io.varve.tests.cli.FindingRow.Trait;
+import java.io.IOException;
+import java.util.List;
+import java.util.stream.IntStream;
+
+/// The rows of [FindingTableIT] for the history that a VM keeps at its destinations.
+final class HistoryRows {
+  static final List<FindingRow> ALL =
+      List.of(
+          row(
+                  FindingCode.REPLICA_RETENTION,
+                  "no rule",
+                  bed -> {
+                    bed.protect("vault", "web");
+                    bed.ok("vm protect web --dest-keep unset");
+                  },
+                  RUN,
+                  RUN.discarding(
+                      bed -> assertThat(bed.ok("schedule list")).contains("vault/web", "30d,12m")))
+              .with(Trait.ADVICE),
+          row(
+              FindingCode.REPLICA_RETENTION,
+              "a shorter rule",
+              bed -> {
+                bed.protect("vault", "web");
+                bed.ok("vm protect web --dest-keep 30d");
+                bed.ok("schedule set vault/web --keep 3d");
+              },
+              RUN),
+          row(
+              FindingCode.HISTORY_THINNED,
+              "an outage with a full chain",
+              HistoryRows::fillChain,
+              RUN));
+
+  private HistoryRows() {}
+
+  private static void fillChain(FindingBed bed) throws IOException {
+    bed.protect("repo::store", "web");
+    bed.ok("vm protect web --keep 1h --dest-keep 24h");
+    bed.hide(bed.folder.resolve("store"));
+    for (int value = 2; value <= 3; value++) {
+      bed.write("p/web", value);
+      bed.passHours(1);
+      bed.upkeep();
+    }
+    try (Varve engine = Varve.open(bed.config())) {
+      VmLayerCount layers = engine.vms().layerCounts().getFirst();
+      DiskAddress disk = DiskAddress.parse("p/web");
+      List<DiskAddress> manual =
+          IntStream.range(layers.depth(), layers.safe() - 1)
+              .mapToObj(i -> disk.at("s" + i))
+              .toList();
+      manual.forEach(
+          each -> engine.snapshots().create(disk, each.snapshot(), SnapshotKindChoice.AUTO));
+      engine.schedules().run(null, false, _ -> {});
+      engine.snapshots().delete(manual);
+    }
+    bed.unhide();
+    bed.ok("job run");
+    bed.ok("backup create vm:web store");
+  }
+}
