@@ -26,6 +26,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
 import java.util.regex.Pattern;
+import java.util.stream.Stream;
 
 /// Compares what the commands, the API, the metrics and the failure hook report.
 ///
@@ -154,10 +155,15 @@ record FindingReporters(FindingBed bed, FindingCode expected) {
             if (operation.inPath(name)) {
               path.put(name, value);
             } else {
-              query.put(name, List.of(value.split(",")));
+              query.put(name, isList(operation, name) ? List.of(value.split(",")) : List.of(value));
             }
           });
       assertThat(RequestCodec.decode(operation, path, RequestCodec.fields(query, ""))).isNotNull();
     }
+  }
+
+  private static boolean isList(Operation<?, ?> operation, String field) {
+    return Stream.of(operation.requestType().getRecordComponents())
+        .anyMatch(each -> each.getName().equals(field) && each.getType() == List.class);
   }
 }

@@ -12,6 +12,7 @@ import io.varve.engine.model.SnapshotKindChoice;
 import io.varve.engine.model.VmLayerCount;
 import io.varve.tests.cli.FindingRow.Trait;
 import java.io.IOException;
+import java.nio.file.Files;
 import java.util.List;
 import java.util.stream.IntStream;
 
@@ -71,5 +72,7 @@ final class HistoryRows {
     bed.unhide();
     bed.ok("job run");
     bed.ok("backup create vm:web store");
+    // The hook has reported the outage.
+    Files.writeString(bed.hookLog, "");
   }
 }
