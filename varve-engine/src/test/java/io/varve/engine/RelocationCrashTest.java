@@ -84,10 +84,22 @@ class RelocationCrashTest {
       try (TestBed bed = new TestBed(root).withPool();
           FakeVm vm = vm(running, images(root))) {
         // Without a record, the backing file would count as a template and not be moved.
-        var base = new VmStorage.Member("vda", false, root.resolve("images/base.qcow2"), "qcow2");
+        var base =
+            new VmStorage.Member(
+                "vda", false, root.resolve("images/base.qcow2"), "qcow2", List.of());
         vm.records.add(
             new VmStorage.Snapshot(
-                "base", "", Instant.EPOCH, null, true, true, false, null, List.of(base)));
+                "base",
+                "",
+                Instant.EPOCH,
+                null,
+                true,
+                true,
+                false,
+                null,
+                List.of(base),
+                null,
+                true));
         died = bed.diesAt(cut, adopt(vm, copy));
         if (running) {
           vm.write("vda", 2 * BLOCK, 4, BLOCK);

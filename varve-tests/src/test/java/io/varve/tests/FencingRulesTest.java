@@ -33,6 +33,7 @@ class FencingRulesTest {
           "ExportConfig",
           "FirmwareUndo",
           "FollowFiles",
+          "ForeignFiles",
           "GuestMarker",
           "HomeRecords",
           "ImageFiles",

@@ -32,5 +32,12 @@ public final class RelocateOperations {
           .runs(Placement.QUORUM)
           .returns(RelocationReport.class);
 
+  public static final Operation<TakeInVm, IntakeReport> TAKE_IN =
+      Operation.post("takeInVm", "/vms/{vm}/take-in", TakeInVm.class)
+          .requires(
+              Permission.ADMINISTER, "Takes in what other programs have done to the disks of a VM")
+          .runs(Placement.OWNER)
+          .returns(IntakeReport.class);
+
   private RelocateOperations() {}
 }

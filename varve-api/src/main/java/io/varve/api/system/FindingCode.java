@@ -77,6 +77,17 @@ public enum FindingCode {
   DEFINITION_WRONG(AttentionKind.VM_PROBLEM),
   /// The UEFI variables or the TPM state of a protected VM are gone.
   FIRMWARE_LOST(AttentionKind.VM_PROBLEM),
+  /// libvirt has a snapshot of a VM's disks that has not been taken in.
+  FOREIGN_SNAPSHOT(AttentionKind.VM_PROBLEM),
+  /// A disk has an overlay that libvirt has no record of, or that is in use. Advice until work is
+  /// overdue.
+  FOREIGN_OVERLAY(AttentionKind.VM_PROBLEM),
+  /// A device has another image in place of its disk.
+  DISK_DISPLACED(AttentionKind.VM_PROBLEM),
+  /// Another program has pulled, committed, rebased or replaced a layer of a VM.
+  CHAIN_CHANGED(AttentionKind.VM_PROBLEM),
+  /// Advice: a libvirt storage pool is in a pool's directory.
+  LIBVIRT_STORAGE_POOL(AttentionKind.VM_PROBLEM),
   /// A disk of a VM was deleted.
   DISK_DELETED(AttentionKind.VM_PROBLEM),
   /// A protected VM has a disk in no pool that was not excluded.

@@ -46,6 +46,7 @@ import picocli.CommandLine.Parameters;
       VmSet.class,
       VmResume.class,
       VmDefine.class,
+      VmTakeIn.class,
       VmClone.class,
       VmServe.class,
       VmMigrate.class,

@@ -29,7 +29,9 @@ import io.varve.engine.internal.cluster.TakeoversImpl;
 import io.varve.engine.internal.diff.DiffsImpl;
 import io.varve.engine.internal.disk.DataImpl;
 import io.varve.engine.internal.doctor.InspectionImpl;
+import io.varve.engine.internal.guard.DomainLayers;
 import io.varve.engine.internal.guard.NextStartGuard;
+import io.varve.engine.internal.intake.VmIntakesImpl;
 import io.varve.engine.internal.integrity.IntegrityImpl;
 import io.varve.engine.internal.machine.VmCatalog;
 import io.varve.engine.internal.machine.VmConnector;
@@ -66,6 +68,7 @@ import io.varve.engine.view.EngineViews;
 import io.varve.engine.view.Hypervisors;
 import io.varve.engine.view.Inspection;
 import io.varve.engine.view.VmDirectory;
+import io.varve.engine.vm.VmIntakes;
 import io.varve.engine.vm.VmRollbacks;
 import java.util.List;
 import java.util.Set;
@@ -74,6 +77,7 @@ import java.util.Set;
 public final class Engine
     implements Varve,
         VmRollbacks.Provider,
+        VmIntakes.Provider,
         Integrity.Provider,
         EngineViews,
         DiskHost.Provider,
@@ -210,7 +214,9 @@ public final class Engine
   /// See [Varve#open].
   public static Varve open(EngineConfig config) {
     return new Engine(
-        EngineComponents.of(MetadataLogs.context(config, MigrationSteps.all())), false);
+        EngineComponents.of(
+            MetadataLogs.context(config, MigrationSteps.all()).withDomains(DomainLayers::needed)),
+        false);
   }
 
   @Override
@@ -276,6 +282,17 @@ public final class Engine
   @Override
   public VmRollbacks rollbacks() {
     return vms.rollbacks();
+  }
+
+  @Override
+  public VmIntakes intakes() {
+    return new VmIntakesImpl(
+        parts.context(),
+        parts.journal(),
+        parts.operations(),
+        parts.connector(),
+        parts.vmDisks(),
+        parts.reaper());
   }
 
   @Override
@@ -426,5 +443,10 @@ public final class Engine
       parts.spaces().close();
       parts.context().rows().close();
     }
+  }
+
+  @Override
+  public void renewHostView() {
+    parts.context().cache().clear();
   }
 }

@@ -24,6 +24,8 @@ import io.varve.engine.internal.disk.UnregisterImage;
 import io.varve.engine.internal.disk.WithdrawDisk;
 import io.varve.engine.internal.doctor.Rescan;
 import io.varve.engine.internal.guard.Definitions;
+import io.varve.engine.internal.intake.AddSnapshot;
+import io.varve.engine.internal.intake.SwitchIntake;
 import io.varve.engine.internal.job.JobRunner;
 import io.varve.engine.internal.job.OperationRunner;
 import io.varve.engine.internal.journal.Journal;
@@ -288,6 +290,8 @@ public record EngineComponents(
     journal.register(new MoveFamily(context, journal, connector));
     journal.register(new ReleaseDisks(context, journal, connector));
     journal.register(new ReopenChain(context, journal, connector));
+    journal.register(new AddSnapshot(context, journal));
+    journal.register(new SwitchIntake(context, journal, connector));
     journal.register(parts.rename);
     journal.register(parts.promote);
     journal.register(parts.cloneVm());

@@ -30,6 +30,9 @@ public interface EngineViews {
   /// The names of the pools of a VM's recorded disks; empty for an unknown VM. Does not ask the VM.
   List<String> poolsOfVm(String name);
 
+  /// Discards what this command has read about the host.
+  void renewHostView();
+
   /// The names of all pools. Reads none of them.
   List<String> poolNames();
 

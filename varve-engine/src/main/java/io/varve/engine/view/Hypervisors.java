@@ -4,6 +4,7 @@ package io.varve.engine.view;
 import io.varve.engine.Varve;
 import java.time.Duration;
 import java.util.List;
+import java.util.Optional;
 
 /// Asks the hypervisors that store VM definitions, about VMs that need not be registered. Every
 /// method may be called from any thread and throws [io.varve.engine.VarveException].
@@ -27,4 +28,7 @@ public interface Hypervisors {
 
   /// Stops the VM as a power failure does. Does nothing if it is off.
   void powerOff(String vm);
+
+  /// The name of the first pool whose directory has a file of the domain at an address.
+  Optional<String> poolOf(String address);
 }

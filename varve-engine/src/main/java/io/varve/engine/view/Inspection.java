@@ -20,10 +20,23 @@ public interface Inspection {
   /// @param cure the manual fix; may be empty
   /// @param target see each kind
   record VmFault(String vm, VmFault.Kind kind, String problem, String cure, String target) {
+    public static final String FORMER = "former";
+
     public enum Kind {
       /// The target is the hypervisor's address.
       HYPERVISOR_UNREACHABLE,
       NO_DEFINITION,
+      /// libvirt has a snapshot of its disks. The target lists what an intake would lose.
+      FOREIGN_SNAPSHOT,
+      /// Another program's overlay has no record, or is in use.
+      FOREIGN_OVERLAY,
+      /// A device has another image than its disk. The target is [#FORMER] for one that it had
+      /// before.
+      DISPLACED,
+      /// Its chain was changed. There is a cure if an intake cannot follow that.
+      CHAIN_CHANGED,
+      /// A libvirt storage pool contains layers. The cure is a command, and the target the pool.
+      STORAGE_POOL,
       /// The doctor can repair it. The target is the pool.
       OUTDATED_DEFINITION,
       WRONG_DEFINITION,

@@ -60,4 +60,14 @@ public interface VmLink {
 
   /// Closes the connections that the driver keeps for reuse.
   default void closeIdle() {}
+
+  /// The files in the stored definitions of all VMs of the hypervisor that an address refers to.
+  default List<DomainFile> definedFiles(String where) throws VmException {
+    return List.of();
+  }
+
+  /// The storage pools of the hypervisor that an address refers to.
+  default List<StoragePool> storagePools(String where) throws VmException {
+    return List.of();
+  }
 }

@@ -33,6 +33,8 @@ public interface VmStorage {
   /// @param off the VM was shut down when it was taken
   /// @param memory it includes the guest's memory
   /// @param definition of the VM at that time; null if it was not recorded
+  /// @param memoryFile null unless the memory is in a file of its own
+  /// @param whole it includes every disk that the guest could write to
   record Snapshot(
       String name,
       String description,
@@ -42,14 +44,18 @@ public interface VmStorage {
       boolean off,
       boolean memory,
       @Nullable String definition,
-      List<Member> disks) {}
+      List<Member> disks,
+      @Nullable Path memoryFile,
+      boolean whole) {}
 
   /// One disk of a [Snapshot].
   ///
   /// @param internal the snapshot is inside an image. Otherwise it is the content of `file`
   /// @param file the device's top file when the snapshot was taken; null if that is unknown
   /// @param format of that file
-  record Member(String device, boolean internal, @Nullable Path file, String format) {}
+  /// @param overlays the files that were put on it, by the snapshot and by a revert to it
+  record Member(
+      String device, boolean internal, @Nullable Path file, String format, List<Path> overlays) {}
 
   /// A block copy in progress.
   ///
@@ -97,4 +103,18 @@ public interface VmStorage {
   /// Removes the files that the VM has closed from the host's security policy. The VM must have no
   /// block copy.
   default void pruneAccessRules() throws VmException {}
+
+  /// The bytes that make the memory of an internal snapshot a file for [RunningVm#loadMemory], if
+  /// they precede it.
+  default byte[] memoryHeader(String definition) throws VmException {
+    throw new VmException("the hypervisor cannot load the memory of an internal snapshot", "");
+  }
+
+  /// Makes the hypervisor's hook refuse to start this VM on these files.
+  ///
+  /// @param vm its name in Varve
+  /// @return the record, whose deletion ends that; null if there is no hook
+  default @Nullable Path refuseStartOn(String vm, List<Path> files) throws VmException {
+    return null;
+  }
 }

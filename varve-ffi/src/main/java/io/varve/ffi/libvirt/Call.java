@@ -41,6 +41,9 @@ enum Call {
   /// `virStoragePoolPtr virStoragePoolLookupByName(virConnectPtr conn, const char *name)`, for
   /// [#FREE_POOL]
   LOOKUP_POOL("virStoragePoolLookupByName", 2),
+  /// `int virConnectListAllStoragePools(virConnectPtr conn, virStoragePoolPtr **pools, unsigned int
+  /// flags)`; each entry is for [#FREE_POOL], the array for [#FREE]
+  POOLS("virConnectListAllStoragePools", 3),
   /// `char *virStoragePoolGetXMLDesc(virStoragePoolPtr pool, unsigned int flags)`, for [#FREE]
   POOL_XML("virStoragePoolGetXMLDesc", 2),
   /// `int virStoragePoolFree(virStoragePoolPtr pool)`

@@ -11,6 +11,8 @@ public final class LibvirtException extends IOException {
   /// `VIR_ERR_INTERNAL_ERROR`
   static final int INTERNAL_ERROR = 1;
 
+  static final int NO_SUPPORT = 3;
+
   /// `VIR_ERR_XML_ERROR`: a definition that is none.
   public static final int XML_ERROR = 27;
 

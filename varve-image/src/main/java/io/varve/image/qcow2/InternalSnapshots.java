@@ -2,7 +2,10 @@
 package io.varve.image.qcow2;
 
 import io.varve.image.BitmapException;
+import io.varve.image.ExtentKind;
+import io.varve.image.GuestOffset;
 import io.varve.image.Layer;
+import io.varve.image.LayerExtent;
 import io.varve.image.ReadOnlyImageException;
 import io.varve.image.UnsupportedImageException;
 import io.varve.image.qcow2.InternalSnapshot.Lineage;
@@ -15,9 +18,12 @@ import io.varve.image.qcow2.metadata.EntryTable;
 import io.varve.image.qcow2.snapshot.SnapshotL1;
 import io.varve.image.qcow2.snapshot.SnapshotStore;
 import java.io.IOException;
+import java.io.OutputStream;
+import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.time.Instant;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.List;
 import java.util.NoSuchElementException;
 
@@ -229,6 +235,30 @@ public final class InternalSnapshots {
               SnapshotL1.loadWhole(layer.storage(), layer.area().header().geometry(), entry);
           return new SnapshotView(layer, layer.mapOf(l1), layer.size(), entry.name());
         });
+  }
+
+  /// Writes the VM state of an entry of [#list()], which is a QEMU migration stream.
+  public void copyVmState(InternalSnapshot snapshot, OutputStream out) throws IOException {
+    Geometry geometry = layer.area().header().geometry();
+    long start = geometry.l1EntriesFor(snapshot.diskSize()) * geometry.bytesPerL2Table();
+    long end = start + snapshot.vmStateSize();
+    EntryTable l1 =
+        layer
+            .lock()
+            .shared(
+                () -> SnapshotL1.loadWhole(layer.storage(), geometry, same(entries(), snapshot)));
+    Layer state = new SnapshotView(layer, layer.mapOf(l1), end, snapshot.name());
+    ByteBuffer buffer = ByteBuffer.allocate(1 << 20);
+    for (long at = start; at < end; at += buffer.limit()) {
+      LayerExtent extent = state.lookup(GuestOffset.of(at), buffer.capacity());
+      buffer.clear().limit((int) extent.length());
+      if (extent.kind() == ExtentKind.NONE) {
+        Arrays.fill(buffer.array(), (byte) 0);
+      } else {
+        state.readHeld(GuestOffset.of(at), buffer.duplicate());
+      }
+      out.write(buffer.array(), 0, buffer.limit());
+    }
   }
 
   /// Computes a snapshot's space usage by walking its tables. A writable layer is flushed first.

@@ -40,6 +40,10 @@ public final class Findings {
         .affecting(inventory.withDependents(subject));
   }
 
+  List<Finding> all() {
+    return all;
+  }
+
   Inventory inventory() {
     return inventory;
   }
@@ -67,9 +71,12 @@ public final class Findings {
   /// True if an urgent finding reports the cause of this failure.
   boolean explains(@Nullable ScheduleSubject subject, String text) {
     return all.stream()
-        .filter(each -> each.urgent)
+        .filter(each -> each.urgent || each.code == FindingCode.FOREIGN_OVERLAY)
         .anyMatch(each ->
-            (each.cause && subject != null && each.affects.contains(subject.argument()))
+            (each.cause
+                    && each.urgent
+                    && subject != null
+                    && each.affects.contains(subject.argument()))
                 || each.evidence.stream().anyMatch(text::contains));
   }
 

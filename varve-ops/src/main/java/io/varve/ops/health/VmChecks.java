@@ -131,6 +131,8 @@ final class VmChecks {
                 .computeIfAbsent(List.of(fault.kind(), fault.target()), _ -> service(fault))
                 .affecting(inventory.withDependents(vm));
         case NO_DEFINITION -> missing(fault);
+        case FOREIGN_SNAPSHOT, FOREIGN_OVERLAY, DISPLACED, CHAIN_CHANGED, STORAGE_POOL ->
+            new DriftChecks(inventory, found).add(fault, active.contains(fault.vm()));
         case MEDIUM_MISSING ->
             found
                 .add(
@@ -190,7 +192,8 @@ final class VmChecks {
       case SERVER_DOWN -> active.contains(fault.vm()) || isProtected(fault.vm());
       case NO_DEFINITION, DEFINITIONS_DIFFER, MEDIUM_MISSING, FIRMWARE_LOST ->
           isProtected(fault.vm());
-      case START_HAZARD -> !context.caller().isLimitedToPools();
+      case FOREIGN_SNAPSHOT, FOREIGN_OVERLAY, DISPLACED, CHAIN_CHANGED -> true;
+      case START_HAZARD, STORAGE_POOL -> !context.caller().isLimitedToPools();
     };
   }
 
@@ -283,7 +286,9 @@ final class VmChecks {
                     .map(command -> command.to("Define it again, on its present disks"))
                     .orElseGet(() ->
                         FixCommand.manual(
-                            "Define it again with 'virsh define', from a copy of its definition.")))
+                            "Define it again with 'virsh define', from a copy of its definition. If"
+                                + " another domain has its name, first rename that one with 'virsh"
+                                + " domrename'.")))
             .asCause()
             .asConsequence();
     RestoreSource.of(found, inventory.disksOf(vm))

@@ -16,6 +16,7 @@ import io.varve.engine.model.DiskView;
 import io.varve.engine.model.Relocation;
 import io.varve.engine.model.VmAdoptSpec;
 import io.varve.engine.view.EngineViews;
+import io.varve.engine.view.Hypervisors;
 import io.varve.ops.Addresses;
 import io.varve.ops.BitmapWarnings;
 import io.varve.ops.Handlers;
@@ -35,6 +36,7 @@ public final class RelocateHandlers {
 
   public static void register(Handlers handlers) {
     handlers.add(RelocateOperations.ADOPT_VM, RelocateHandlers::adopt);
+    handlers.add(RelocateOperations.TAKE_IN, IntakeHandler::takeIn);
     handlers.add(RelocateOperations.RELEASE_VM, RelocateHandlers::release);
     handlers.add(RelocateOperations.MOVE_VM, RelocateHandlers::moveVm);
     handlers.add(RelocateOperations.MOVE_DISK, RelocateHandlers::moveDisk);
@@ -61,6 +63,13 @@ public final class RelocateHandlers {
     String pool = request.pool();
     if (pool == null) {
       List<String> pools = EngineViews.of(context.varve()).poolNames();
+      if (pools.size() > 1) {
+        pools =
+            Hypervisors.of(context.varve())
+                .poolOf(VmAddresses.LIBVIRT + request.domain())
+                .map(List::of)
+                .orElse(pools);
+      }
       if (pools.size() != 1) {
         throw ApiException.usage(
             "`pool` is missing",

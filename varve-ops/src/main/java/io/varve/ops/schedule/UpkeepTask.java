@@ -111,7 +111,12 @@ final class UpkeepTask {
         findings);
   }
 
-  private List<UpkeepEvent> runSchedules() {
+  private List<UpkeepEvent> runSchedules() throws IOException {
+    // A long upkeep runs the schedules repeatedly.
+    EngineViews.of(varve).renewHostView();
+    if (!dryRun) {
+      log.attempt("VMs", new DriftUpkeep(context, pool, log)::run);
+    }
     List<UpkeepEvent> events = new ArrayList<>();
     varve
         .schedules()

@@ -5,6 +5,11 @@ import io.varve.engine.DiskAddress;
 import io.varve.engine.model.SnapshotView;
 import io.varve.engine.replica.ReplicaDisk;
 import io.varve.engine.replica.ReplicaReader;
+import io.varve.image.BackingReference;
+import io.varve.image.qcow2.Qcow2Create;
+import io.varve.image.qcow2.Qcow2CreateOptions;
+import io.varve.image.storage.FileStorage;
+import io.varve.image.storage.LockMode;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -17,6 +22,8 @@ enum HostFault {
   ALL_LAYERS_LOST,
   DOMAIN_UNDEFINED,
   OLD_DEFINITION,
+  FOREIGN_OVERLAY,
+  COPIED_LAYER,
   REPLICA_LOST;
 
   /// The guest must have a snapshot and a complete replica.
@@ -33,6 +40,22 @@ enum HostFault {
       case OLD_DEFINITION ->
           guest.domain.files.put(
               device, guest.host.varve.snapshots().list(guest.address(device)).getLast().file());
+      case FOREIGN_OVERLAY, COPIED_LAYER -> {
+        Path active = guest.domain.files.get(device);
+        Path other = active.resolveSibling(active.getFileName() + ".other");
+        if (this == COPIED_LAYER) {
+          Files.copy(active, other);
+        } else {
+          try (FileStorage file = FileStorage.createPrivate(other, LockMode.WRITER)) {
+            long size = guest.host.varve.disks().show(guest.address(device)).size();
+            Qcow2Create.create(
+                file,
+                Qcow2CreateOptions.ofSize(size)
+                    .withBacking(new BackingReference(active.toString(), "qcow2")));
+          }
+        }
+        guest.domain.files.put(device, other);
+      }
       case REPLICA_LOST -> {
         List<ReplicaDisk> disks;
         try (ReplicaReader reader = site.replicas()) {

@@ -311,7 +311,13 @@ final class VmLife {
     Guest guest = vm.source;
     log.add(fault + " for " + guest);
     fault.inject(site, guest);
-    site.upkeep(host);
+    if (fault == HostFault.FOREIGN_OVERLAY || fault == HostFault.COPIED_LAYER) {
+      write(guest);
+    }
+    // Upkeep would correct that definition.
+    if (fault != HostFault.OLD_DEFINITION) {
+      site.upkeep(host);
+    }
     List<AttentionItem> problems = host.problems();
     assertThat(problems).hasSize(1);
     log.add("  " + problems.getFirst().fix().description());

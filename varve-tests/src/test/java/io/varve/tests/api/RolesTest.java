@@ -43,7 +43,7 @@ class RolesTest extends ApiTest {
           completeMigration announceMigration describeMigratingVm confirmArrival
           unregisterMigratedVm handOverDisks
           acceptDamage listHooks removeHook scrub setHook setScrubSchedule showVmDefinition testHook
-          defineVm
+          defineVm takeInVm
           scheduleVerification unscheduleVerification restoreVm resumeRestore abortRestore
           addRepository listRepositories removeRepository lockRepository
           createBackups listBackups checkBackups deleteBackup

@@ -57,7 +57,7 @@ class FindingTableIT {
 
   private static Stream<FindingRow> rows() {
     return Stream.of(
-            DamageRows.ALL, VmRows.ALL, UpkeepRows.ALL, DestinationRows.ALL, HistoryRows.ALL)
+            DamageRows.ALL, VmRows.ALL, DriftRows.ALL, UpkeepRows.ALL, DestinationRows.ALL, HistoryRows.ALL)
         .flatMap(List::stream);
   }
 

@@ -156,7 +156,9 @@ final class LibvirtBed implements AutoCloseable {
   public void close() throws IOException {
     for (String vm : virsh("list", "--all", "--name").strip().lines().toList()) {
       // The first command fails for a domain that is off; the second runs regardless.
-      daemon.virsh("destroy %s; undefine %s --managed-save --nvram".formatted(vm, vm));
+      daemon.virsh(
+          "destroy %s; undefine %s --managed-save --nvram --snapshots-metadata --checkpoints-metadata"
+              .formatted(vm, vm));
     }
   }
 }

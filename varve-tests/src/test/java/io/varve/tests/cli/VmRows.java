@@ -89,14 +89,6 @@ final class VmRows {
               RUN.then(bed -> bed.assertStarts("web"))),
           row(
               FindingCode.DEFINITION_WRONG,
-              "a foreign image",
-              bed -> {
-                bed.protect("vault", "web");
-                pointAt(bed, bed.libvirt.image("old.img"));
-              },
-              RUN.then(bed -> bed.assertStarts("web")).then(FindingBed::upkeep)),
-          row(
-              FindingCode.DEFINITION_WRONG,
               "a missing medium",
               bed -> {
                 bed.protect("none", "web");
@@ -107,16 +99,17 @@ final class VmRows {
               },
               byHand(FindingBed::unhide)),
           row(
-              FindingCode.DEFINITION_OUTDATED,
-              "an old copy",
-              bed -> {
-                bed.protect("none", "web");
-                String old = bed.libvirt.stored("web");
-                bed.ok("vm snapshot web@later");
-                bed.write("p/web", 2);
-                bed.libvirt.store(old);
-              },
-              RUN.then(bed -> bed.assertStarts("web"))),
+                  FindingCode.DEFINITION_OUTDATED,
+                  "an old copy",
+                  bed -> {
+                    bed.protect("none", "web");
+                    String old = bed.libvirt.stored("web");
+                    bed.ok("vm snapshot web@later");
+                    bed.write("p/web", 2);
+                    bed.libvirt.store(old);
+                  },
+                  RUN.then(bed -> bed.assertStarts("web")))
+              .with(Trait.CLEARED_BY_UPKEEP),
           row(
               FindingCode.DEFINITION_WRONG,
               "a missing file",

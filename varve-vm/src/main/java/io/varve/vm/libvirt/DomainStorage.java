@@ -16,6 +16,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.w3c.dom.Document;
 import org.w3c.dom.Element;
@@ -120,7 +121,8 @@ final class DomainStorage implements VmStorage {
                 device,
                 kind.equals("internal"),
                 disk.flatMap(DefinedDisk::file).orElse(null),
-                disk.map(DomainStorage::format).orElse("")));
+                disk.map(DomainStorage::format).orElse(""),
+                overlays(root, device)));
       }
     }
     return new Snapshot(
@@ -134,7 +136,35 @@ final class DomainStorage implements VmStorage {
             .filter(it -> !it.getAttribute("snapshot").equals("no"))
             .isPresent(),
         definition,
-        members);
+        members,
+        Xml.child(root, "memory")
+            .map(memory -> memory.getAttribute("file"))
+            .filter(file -> !file.isEmpty())
+            .map(Path::of)
+            .orElse(null),
+        then != null
+            && then.disks().stream()
+                .filter(DefinedDisk::writable)
+                .allMatch(disk ->
+                    members.stream().anyMatch(each -> each.device().equals(disk.device()))));
+  }
+
+  private static List<Path> overlays(Element snapshot, String device) {
+    return Stream.of("disks", "revertDisks")
+        .flatMap(list -> Xml.descendants(snapshot, list, "disk").stream())
+        .filter(disk -> disk.getAttribute("name").equals(device))
+        .flatMap(disk -> new DefinedDisk(disk).file().stream())
+        .toList();
+  }
+
+  @Override
+  public byte[] memoryHeader(String definition) {
+    return SavedImage.header(definition, 0);
+  }
+
+  @Override
+  public @Nullable Path refuseStartOn(String vm, List<Path> files) throws VmException {
+    return caller.answer(() -> new StartRecord(domain).write(vm, files)).orElse(null);
   }
 
   private static String text(Element parent, String child) {

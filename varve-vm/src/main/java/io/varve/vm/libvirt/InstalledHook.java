@@ -17,7 +17,7 @@ import java.util.Optional;
 /// Checks that libvirt has Varve's hook, which refuses to start a domain on a frozen layer.
 final class InstalledHook {
   /// A line of the script. Hooks of earlier releases lack it.
-  private static final String MARKER = "# varve-hook: checks-saved-memory";
+  private static final String MARKER = "# varve-hook: refuses-former-files";
 
   private InstalledHook() {}
 

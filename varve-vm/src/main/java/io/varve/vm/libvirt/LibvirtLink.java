@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.vm.libvirt;
 
+import io.varve.engine.vm.DomainFile;
 import io.varve.engine.vm.NoAnswerException;
 import io.varve.engine.vm.RunningVm;
+import io.varve.engine.vm.StoragePool;
 import io.varve.engine.vm.VmException;
 import io.varve.engine.vm.VmFactory;
 import io.varve.engine.vm.VmGoneException;
@@ -135,19 +137,38 @@ public final class LibvirtLink implements VmLink {
 
   @Override
   public List<VmIdentity> identities(String where) throws VmException {
+    return list(where, "domains", LibvirtConnection::domainNames).entrySet().stream()
+        .map(each -> new VmIdentity(each.getKey(), each.getValue()))
+        .toList();
+  }
+
+  @Override
+  public List<DomainFile> definedFiles(String where) throws VmException {
+    String uri = DomainAddress.parse(where).uri();
+    return list(
+        where, "domains", connection -> new DaemonInventory(uri, connection).definedFiles());
+  }
+
+  @Override
+  public List<StoragePool> storagePools(String where) throws VmException {
+    String uri = DomainAddress.parse(where).uri();
+    return list(
+        where, "storage pools", connection -> new DaemonInventory(uri, connection).storagePools());
+  }
+
+  private <T> T list(String where, String what, Query<T> query) throws VmException {
     Daemon daemon = daemon(DomainAddress.parse(where));
     try {
       return begin(
           daemon,
           connection -> {
-            Map<String, String> names = connection.domainNames();
+            T result = query.run(connection);
             idle.add(daemon.uri(), connection);
-            return names.entrySet().stream()
-                .map(each -> new VmIdentity(each.getKey(), each.getValue()))
-                .toList();
+            return result;
           });
     } catch (LibvirtException e) {
-      throw new VmException("cannot list libvirt's domains: " + e.getMessage(), Refusal.cure(e), e);
+      throw new VmException(
+          "cannot list libvirt's %s: %s".formatted(what, e.getMessage()), Refusal.cure(e), e);
     }
   }
 

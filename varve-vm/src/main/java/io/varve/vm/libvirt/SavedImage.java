@@ -45,8 +45,13 @@ final class SavedImage {
       throws VmException, LibvirtException {
     String xml = Objects.requireNonNullElse(definition(memory.file()), memory.definition());
     requireKnownEmulator(xml, domain);
+    return header(xml, 2 * domain.xml().length());
+  }
+
+  /// What precedes an uncompressed migration stream.
+  static byte[] header(String xml, int spareBytes) {
     byte[] text = xml.getBytes(UTF_8);
-    int length = text.length + 2 * domain.xml().length() + PADDING;
+    int length = text.length + spareBytes + PADDING;
     return ByteBuffer.allocate(HEADER + length)
         .order(ByteOrder.nativeOrder())
         .put(MAGIC.getBytes(UTF_8))

@@ -387,7 +387,11 @@ public record DisksImpl(
   @Override
   public boolean isUnchanged(DiskAddress disk) {
     return operations.opening(
-        disk.diskOnly(), found -> DiskChanges.isUnchanged(context, found) && hasOwnParent(found));
+        disk.diskOnly(),
+        found ->
+            DiskChanges.isUnchanged(context, found)
+                && hasOwnParent(found)
+                && operations.drift().find(found).isEmpty());
   }
 
   private boolean hasOwnParent(ResolvedDisk found) {

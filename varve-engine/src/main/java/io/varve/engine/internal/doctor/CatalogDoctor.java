@@ -177,7 +177,7 @@ final class CatalogDoctor {
         differs(file.file(), "the metadata does not list it: " + describe(file));
       } else if (file.role().name().equals(NodeRole.RETIRED.name())
           && !read.contains(file.id())
-          && !unknown.read(file.id())) {
+          && !unknown.readByFile(file.id())) {
         findings.report(
             Kind.UNREAD,
             file.file(),

@@ -45,7 +45,14 @@ public record InspectionImpl(Context context, VmConnector connector, Disks listi
 
   private static boolean mayBeTransient(VmFault fault) {
     return switch (fault.kind()) {
-      case OUTDATED_DEFINITION, WRONG_DEFINITION, NOT_ATTACHED, DEFINITIONS_DIFFER, FIRMWARE_LOST ->
+      case FOREIGN_SNAPSHOT,
+          DISPLACED,
+          CHAIN_CHANGED,
+          OUTDATED_DEFINITION,
+          WRONG_DEFINITION,
+          NOT_ATTACHED,
+          DEFINITIONS_DIFFER,
+          FIRMWARE_LOST ->
           true;
       default -> false;
     };

@@ -42,6 +42,9 @@ import org.jspecify.annotations.Nullable;
 
 /// Checks each layer file of a pool, and the backing references between them.
 final class LayerDoctor {
+  private static final String TAKE_IN =
+      "If a registered libvirt VM uses it, run 'varve vm take-in VM'. ";
+
   private final Context context;
   private final PoolDirectory poolDir;
   private final DoctorSpec spec;
@@ -110,8 +113,9 @@ final class LayerDoctor {
           file,
           "another program created it as an overlay of a layer, as 'virsh snapshot-create' does; it"
               + " may contain a VM's newest data",
-          "Shut that VM down, convert the file to a standalone image, and import that: qemu-img"
-              + " convert -f qcow2 -O qcow2 "
+          TAKE_IN
+              + "Otherwise shut that VM down, convert the file to a standalone image, and import"
+              + " that: qemu-img convert -f qcow2 -O qcow2 "
               + ShellWord.of(file)
               + " NEW.qcow2. Then move it out of the pool.");
     } else {
@@ -154,8 +158,10 @@ final class LayerDoctor {
             file,
             "it has no Varve identity; another program created it",
             poolDir.virtual()
-                ? "Move it out of the pool and import it. If it is backed by a layer of the pool,"
-                    + " first convert it to a standalone image (qemu-img convert)."
+                ? TAKE_IN
+                    + "For a domain that virt-clone made, run 'varve vm adopt DOMAIN'. Otherwise"
+                    + " move it out of the pool and import it. If it is backed by a layer of the"
+                    + " pool, first convert it to a standalone image (qemu-img convert)."
                 : "Restore the disk's own file, or register this one.");
         return null;
       }
@@ -166,7 +172,9 @@ final class LayerDoctor {
             Kind.WRONG_BASE,
             file,
             "its header names the backing file " + named + ", but its identity names " + parent,
-            "Another program rebased it. If its identity names the right backing file: qemu-img"
+            "Another program rebased it. "
+                + TAKE_IN
+                + "If its identity names the right backing file: qemu-img"
                 + " rebase -u -b '"
                 + (parent == null ? "" : parent)
                 + "' -F qcow2 '"

@@ -5,6 +5,7 @@ import io.varve.engine.AlreadyExistsException;
 import io.varve.engine.InvalidRequestException;
 import io.varve.engine.Names;
 import io.varve.engine.ProblemCode;
+import io.varve.engine.RefusedException;
 import io.varve.engine.VarveException;
 import io.varve.engine.catalog.CatalogConflictException;
 import io.varve.engine.catalog.CatalogTx;
@@ -16,6 +17,8 @@ import io.varve.engine.catalog.PoolRow;
 import io.varve.engine.catalog.SnapshotRow;
 import io.varve.engine.internal.disk.RenameDisk;
 import io.varve.engine.internal.journal.Journal;
+import io.varve.engine.internal.machine.RegisteredVm;
+import io.varve.engine.internal.machine.VmCatalog;
 import io.varve.engine.internal.merge.MergeJob;
 import io.varve.engine.internal.pool.ChainIndexes;
 import io.varve.engine.internal.pool.Context;
@@ -26,6 +29,7 @@ import io.varve.engine.internal.pool.Problems;
 import io.varve.engine.internal.pool.Rows;
 import io.varve.engine.internal.tree.ComputeSnapshots;
 import io.varve.engine.internal.tree.DevicePools;
+import io.varve.engine.internal.tree.ResolvedDisk;
 import io.varve.engine.model.DiskIo;
 import io.varve.engine.model.PoolKind;
 import io.varve.engine.model.QuorumProfile;
@@ -197,7 +201,33 @@ public record Rescan(Context context, Journal journal, RenameDisk rename) {
           "pool '" + poolDir.row().name() + "' is on external storage, where a disk is one file",
           "Rescan it without choices: varve pool rescan " + poolDir.row().name() + ".");
     }
+    requireNotRewritten(poolDir);
     return run(poolDir, spec, new LeftAlone(poolDir));
+  }
+
+  /// A rescan would drop such a layer, and with it the VM's disk.
+  private void requireNotRewritten(PoolDirectory poolDir) throws IOException {
+    if (!poolDir.virtual() || context.rows().damage(poolDir) != null) {
+      return;
+    }
+    VmCatalog vms = new VmCatalog(context);
+    if (vms.all().stream().noneMatch(RegisteredVm::hasDefinition)) {
+      return;
+    }
+    for (DiskRow row : context.read(tx -> tx.disksOfPool(poolDir.row().id()))) {
+      for (RegisteredVm vm : vms.having(List.of(row.id()))) {
+        if (vm.hasDefinition()
+            && !vm.isServed()
+            && vm.drifts(context).isRewritten(new ResolvedDisk(poolDir, row))) {
+          throw new RefusedException(
+              ProblemCode.VM_REFUSED,
+              "another program has changed the backing chain of VM '%s', and a rescan would drop its disk"
+                  .formatted(vm.name()),
+              "First run: varve vm take-in %s. If the VM no longer exists: varve vm remove %1$s"
+                  .formatted(vm.name()));
+        }
+      }
+    }
   }
 
   /// Like [#run(PoolDirectory)], but treats a skipped disk as an error.

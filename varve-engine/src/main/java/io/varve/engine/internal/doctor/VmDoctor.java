@@ -4,6 +4,7 @@ package io.varve.engine.internal.doctor;
 import io.varve.engine.DiskAddress;
 import io.varve.engine.catalog.DiskRow;
 import io.varve.engine.catalog.LayerRow;
+import io.varve.engine.internal.drift.Drift;
 import io.varve.engine.internal.machine.RegisteredVm;
 import io.varve.engine.internal.machine.VmConnector;
 import io.varve.engine.internal.machine.VmMembership;
@@ -36,6 +37,7 @@ import io.varve.image.words.ShellWord;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
@@ -102,7 +104,29 @@ final class VmDoctor {
       @Nullable ManagedSave save,
       List<ServedDisk> served)
       throws IOException {
+    List<VmDisk> diverted = new ArrayList<>();
+    for (Drift drift :
+        entry
+            .drifts(context)
+            .ofFiles(references.stream().map(DiskReference::disk).distinct().toList())) {
+      // Another image in the definition does not concern the pool's files.
+      boolean inPool =
+          drift.kind() == Drift.Kind.DISPLACED
+              ? files.layer(drift.device().file()) != null
+              : drift.kind() == Drift.Kind.OVERLAY;
+      if (inPool && drift.disk().disk().pool().equals(poolDir.row().id())) {
+        diverted.add(drift.device());
+        found.report(
+            Kind.VM_DEFINITION,
+            drift.device().file(),
+            drift.refusal(entry.name()).reason(),
+            drift.cure(entry.name()));
+      }
+    }
     for (DiskReference reference : references) {
+      if (diverted.contains(reference.disk())) {
+        continue;
+      }
       // A repair changes both definitions if they name the same file.
       boolean saved =
           references.stream()

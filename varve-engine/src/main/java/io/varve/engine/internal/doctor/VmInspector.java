@@ -59,6 +59,7 @@ final class VmInspector {
   private final Map<String, Optional<VmException>> failures = new HashMap<>();
 
   private final Set<String> hookChecked = new HashSet<>();
+  private final Set<String> storageChecked = new HashSet<>();
 
   /// @param reread ignore what the host view has cached
   VmInspector(Context context, VmConnector connector, boolean reread) {
@@ -119,6 +120,13 @@ final class VmInspector {
         context.read(tx -> ids.stream().flatMap(id -> tx.disk(id).stream()).toList());
     if (context.read(
         tx -> disks.stream().anyMatch(disk -> !tx.intents(disk.pool(), disk.family()).isEmpty()))) {
+      return;
+    }
+    if (vm.hasDefinition() && storageChecked.add(hypervisorOf(vm))) {
+      faults.addAll(new DriftInspector(context, connector, vm).storagePools());
+    }
+    List<VmFault> drift = new DriftInspector(context, connector, vm).inspect(description);
+    if (faults.addAll(drift)) {
       return;
     }
     if (description.state() != VmState.OFF) {

@@ -58,6 +58,10 @@ public final class Definitions {
     new MigrationGuard(context, connector).requireNotMigrating(disks);
   }
 
+  public DriftGuard drift() {
+    return new DriftGuard(context, connector);
+  }
+
   private interface Visitor {
     void visit(VmSession vm) throws IOException;
   }
@@ -86,6 +90,9 @@ public final class Definitions {
   ///   restore` would resume on it
   public void requireNotSaved(List<ResolvedDisk> disks) throws IOException {
     List<ResolvedDisk> idle = anyDefined() ? idle(disks) : List.of();
+    for (ResolvedDisk disk : idle) {
+      drift().requireNoOverlay(disk);
+    }
     for (RegisteredVm entry : defined(connector.view().defining(idle))) {
       visit(
           entry,

@@ -39,4 +39,9 @@ public record AcceptedChange(UUID snapshot, RangeSet ranges, boolean resized) {
             StoredRanges.widened(ranges.plus(earlier.ranges)),
             resized || earlier.resized));
   }
+
+  /// Records that any part of a snapshot may have changed.
+  public static void addUnknown(CatalogTx tx, UUID pool, UUID snapshot) {
+    new AcceptedChange(snapshot, RangeSet.NONE, true).add(tx, pool);
+  }
 }

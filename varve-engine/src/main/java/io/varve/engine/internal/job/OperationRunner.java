@@ -4,6 +4,7 @@ package io.varve.engine.internal.job;
 import io.varve.engine.DiskAddress;
 import io.varve.engine.internal.guard.AttachmentGuard;
 import io.varve.engine.internal.guard.Definitions;
+import io.varve.engine.internal.guard.DriftGuard;
 import io.varve.engine.internal.guard.SaveRecords;
 import io.varve.engine.internal.journal.Journal;
 import io.varve.engine.internal.machine.DiskWriters;
@@ -145,6 +146,10 @@ public final class OperationRunner {
     for (ResolvedDisk disk : disks) {
       saves.beforeChange(disk);
     }
+  }
+
+  public DriftGuard drift() {
+    return definitions.drift();
   }
 
   /// See [AttachmentGuard#requireNameUnused].

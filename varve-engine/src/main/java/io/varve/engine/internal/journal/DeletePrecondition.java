@@ -7,6 +7,7 @@ import io.varve.engine.internal.pool.JobWaitException;
 import io.varve.engine.internal.pool.LayerFiles;
 import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.pool.UnknownReaders;
+import io.varve.engine.model.NodeRole;
 import io.varve.image.ImageException;
 import io.varve.image.WrongFormatException;
 import io.varve.image.qcow2.format.VarveIdentity;
@@ -40,7 +41,8 @@ public final class DeletePrecondition {
       Context context, PoolDirectory poolDir, Collection<LayerRow> family) throws IOException {
     UnknownReaders readers = UnknownReaders.of(context, poolDir);
     for (LayerRow row : family) {
-      if (readers.read(row.id())) {
+      // Data that a disk or a snapshot reads is never punched.
+      if (row.role() == NodeRole.RETIRED ? readers.read(row.id()) : readers.readByFile(row.id())) {
         throw JobWaitException.blocked(readers.why(row.id()) + ". " + readers.cure(row.id()));
       }
     }

@@ -4,6 +4,7 @@ package io.varve.engine.internal.machine;
 import io.varve.engine.DiskAddress;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
+import io.varve.engine.internal.drift.Drift;
 import io.varve.engine.internal.tree.ResolvedDisk;
 import io.varve.engine.model.Consistency;
 import io.varve.engine.model.ExcludedDisk;
@@ -11,6 +12,7 @@ import io.varve.engine.vm.ManagedSave;
 import io.varve.engine.vm.ServedDisk;
 import io.varve.engine.vm.VmDisk;
 import io.varve.engine.vm.VmState;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
@@ -128,6 +130,19 @@ public record Machine(
         state,
         covered.stream().flatMap(found -> disk(found).stream()).toList(),
         Stream.concat(unmanaged.stream(), omitted.stream()).toList());
+  }
+
+  /// For listings, in which a disk still belongs to its device while another program has diverted
+  /// that.
+  public Machine including(List<Drift> drifts) {
+    List<MachineDisk> all = new ArrayList<>(disks);
+    List<ExcludedDisk> others = new ArrayList<>(unmanaged);
+    for (Drift drift : drifts.stream().filter(Drift::isDiverted).toList()) {
+      all.add(
+          new MachineDisk(drift.device().device(), drift.disk(), MachineDisk.Writer.HYPERVISOR));
+      others.removeIf(each -> each.device().equals(drift.device().device()));
+    }
+    return with(state, all, others);
   }
 
   Machine with(VmState newState, List<MachineDisk> newDisks, List<ExcludedDisk> others) {

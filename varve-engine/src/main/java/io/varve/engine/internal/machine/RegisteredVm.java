@@ -1,8 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.machine;
 
+import io.varve.engine.internal.drift.Drifts;
+import io.varve.engine.internal.pool.Context;
 import io.varve.engine.vm.VmException;
 import java.util.List;
+import java.util.Objects;
 import java.util.UUID;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
@@ -66,5 +69,14 @@ public record RegisteredVm(
                   + " record: varve vm remove %s.")
               .formatted(name, name));
     }
+  }
+
+  /// Compares devices with its recorded disks.
+  public Drifts drifts(Context context) {
+    return new Drifts(
+        context,
+        hasDefinition()
+            ? recordedDisks().stream().map(RecordedDisk::id).filter(Objects::nonNull).toList()
+            : List.of());
   }
 }

@@ -13,6 +13,7 @@ import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Objects;
 import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
@@ -94,7 +95,9 @@ final class VmConnections {
     deletePaths(newName);
     copy(ownFiles(name), ownFiles(newName));
     copy(clone(name), clone(newName));
+    copy(startRecord(name), startRecord(newName));
     AtomicFile.of(folder.file(name)).renameTo(newName);
+    AtomicFile.of(startRecord(name)).delete();
     changed();
     deletePaths(name);
   }
@@ -111,7 +114,29 @@ final class VmConnections {
     changed();
   }
 
+  void setStartRecord(String name, @Nullable Path record) throws IOException {
+    String old = readOrEmpty(startRecord(name)).textOrNull("file");
+    if (Objects.equals(old, Objects.toString(record, null))) {
+      return;
+    }
+    if (old != null
+        && Files.exists(Path.of(old))
+        && (record == null || !Files.isSameFile(Path.of(old), record))) {
+      AtomicFile.of(Path.of(old)).delete();
+    }
+    if (record == null) {
+      AtomicFile.of(startRecord(name)).delete();
+    } else {
+      AtomicFile.of(startRecord(name)).write(new Args().with("file", record).encode());
+    }
+  }
+
+  private Path startRecord(String name) {
+    return folder.file(".start-record-of-" + name);
+  }
+
   void deletePaths(String name) throws IOException {
+    setStartRecord(name, null);
     AtomicFile.of(ownFiles(name)).delete();
     AtomicFile.of(clone(name)).delete();
   }

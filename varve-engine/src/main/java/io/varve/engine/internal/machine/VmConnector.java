@@ -7,7 +7,9 @@ import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.EngineCall;
 import io.varve.engine.internal.tree.OwnFiles;
 import io.varve.engine.internal.tree.ResolvedDisk;
+import io.varve.engine.vm.DomainFile;
 import io.varve.engine.vm.RunningVm;
+import io.varve.engine.vm.StoragePool;
 import io.varve.engine.vm.StoredVm;
 import io.varve.engine.vm.VmDisk;
 import io.varve.engine.vm.VmException;
@@ -55,6 +57,16 @@ public final class VmConnector {
   /// Every VM of the hypervisor that an address refers to.
   public static List<VmIdentity> identities(String address) throws VmException {
     return VmLinks.identities(address);
+  }
+
+  /// See [io.varve.engine.vm.VmLink#definedFiles].
+  public static List<DomainFile> definedFiles(String address) throws VmException {
+    return VmLinks.of(address).definedFiles(address.substring(address.indexOf(':') + 1));
+  }
+
+  /// See [io.varve.engine.vm.VmLink#storagePools].
+  public static List<StoragePool> storagePools(String address) throws VmException {
+    return VmLinks.of(address).storagePools(address.substring(address.indexOf(':') + 1));
   }
 
   /// Deletes a VM's stored definition from its hypervisor, if it has one.

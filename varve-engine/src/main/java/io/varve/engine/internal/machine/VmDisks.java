@@ -8,6 +8,7 @@ import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
 import io.varve.engine.catalog.CatalogTx;
 import io.varve.engine.catalog.PoolRow;
+import io.varve.engine.internal.drift.Drift;
 import io.varve.engine.internal.journal.Args;
 import io.varve.engine.internal.journal.Journal;
 import io.varve.engine.internal.pool.Context;
@@ -158,6 +159,7 @@ public final class VmDisks {
         List<MachineDisk> recorded = reader.withoutDevices(entry, recordedDisks(entry));
         return machine.with(machine.state(), recorded, List.of());
       }
+      requireNoDrift(machine);
       requireNoHiddenDisk(machine);
       return requireDisks(machine);
     });
@@ -178,6 +180,7 @@ public final class VmDisks {
         return ofGone(connector.catalog().require(vm), e);
       }
       connector.catalog().publisher().joinByDisks(vm, addresses(machine));
+      requireNoDrift(machine);
       requireNoHiddenDisk(machine);
       recordAddress(machine);
       connector.catalog().recordDisks(vm, addresses(machine));
@@ -271,6 +274,22 @@ public final class VmDisks {
         entry, recorded.stream().map(disk -> resolveRecorded(entry.name(), disk)).toList());
   }
 
+  /// An operation on the recorded disks would miss the guest's data.
+  private void requireNoDrift(Machine machine) throws IOException {
+    for (Drift drift : drifts(machine)) {
+      if (drift.isDiverted() || !isLayer(drift.device().file())) {
+        throw drift.refusal(machine.name());
+      }
+    }
+  }
+
+  /// The devices that have another file in place of a recorded disk.
+  public List<Drift> drifts(Machine machine) throws IOException {
+    return machine.outside().isEmpty()
+        ? List.of()
+        : connector.catalog().require(machine.name()).drifts(context).ofFiles(machine.devices());
+  }
+
   /// An unrecognized file or export may be a disk in a pool that is not available to this caller.
   private void requireNoHiddenDisk(Machine machine) throws IOException {
     for (VmDisk file : machine.outside()) {
@@ -338,6 +357,7 @@ public final class VmDisks {
     List<VmDisk> outside = machine.outside();
     if (outside.isEmpty()
         || (catalog.unavailable(machine.name()) == null
+            && drifts(machine).isEmpty()
             && outside.stream()
                 .allMatch(each ->
                     Files.exists(each.file())

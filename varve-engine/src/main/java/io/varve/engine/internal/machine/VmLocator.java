@@ -2,6 +2,8 @@
 package io.varve.engine.internal.machine;
 
 import io.varve.engine.catalog.LayerRow;
+import io.varve.engine.internal.drift.Drift;
+import io.varve.engine.internal.drift.Drifts;
 import io.varve.engine.internal.tree.OwnFiles;
 import io.varve.engine.vm.RunningVm;
 import io.varve.engine.vm.VmDisk;
@@ -18,7 +20,7 @@ import org.jspecify.annotations.Nullable;
 /// | record | the VM is |
 /// |---|---|
 /// | has an id that exists | the one with that id, whatever its name |
-/// | has an id that is gone | the one with the recorded name, if it has a recorded disk |
+/// | has an id that is gone | the one with the recorded name, if it has a recorded disk or a former file of one |
 /// | has no id | the one that has a recorded disk; if none has, the one with the recorded name |
 final class VmLocator {
   private static final System.Logger LOGGER = System.getLogger("io.varve.engine");
@@ -108,6 +110,13 @@ final class VmLocator {
     for (VmDisk disk : vm.disks()) {
       LayerRow layer = disk.writable() ? files.layer(disk.file()) : null;
       if (layer != null && catalog.had(entry, layer.disk())) {
+        return true;
+      }
+    }
+    Drifts drifts = entry.drifts(files.context());
+    for (Drift drift : drifts.ofFiles(vm.disks())) {
+      if (drift.kind() == Drift.Kind.OUTDATED
+          || drifts.belongsTo(drift.device().file(), drift.disk())) {
         return true;
       }
     }

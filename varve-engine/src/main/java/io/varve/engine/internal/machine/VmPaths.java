@@ -12,6 +12,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.TreeMap;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 
 /// The host paths of a VM's files other than its disks. They are stored in the home.
 public final class VmPaths {
@@ -85,5 +86,11 @@ public final class VmPaths {
     return Optional.ofNullable(
             VmConnections.readOrEmpty(connections.ownFiles(name)).textOrNull(file))
         .map(Path::of);
+  }
+
+  /// Remembers the record that the libvirt hook has for a VM, and deletes the previous one. It is
+  /// deleted when the VM is unregistered.
+  public void setStartRecord(String name, @Nullable Path record) throws IOException {
+    connections.setStartRecord(name, record);
   }
 }

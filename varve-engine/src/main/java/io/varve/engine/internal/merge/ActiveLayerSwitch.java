@@ -68,13 +68,20 @@ public record ActiveLayerSwitch(
   ///
   /// @throws JobWaitException if that fails, and the job has nothing else to merge
   void freeze(JobRun job) throws IOException {
+    freeze(job, Set.of());
+  }
+
+  /// @param needed retired layers that stay
+  void freeze(JobRun job, Set<UUID> needed) throws IOException {
     deleteOwnSnapshot(job);
     UUID requested = job.args().idOrNull(REQUESTED);
     if (requested != null) {
       freezeRequested(job, requested);
     }
     for (MergeRange run : runs(job)) {
-      if (run.top().role() == NodeRole.ACTIVE && !DeferredMerges.isFrozenFor(job, run)) {
+      if (run.top().role() == NodeRole.ACTIVE
+          && !needed.contains(run.top().parent())
+          && !DeferredMerges.isFrozenFor(job, run)) {
         try {
           freeze(job, run);
         } catch (RefusedException _) {

@@ -100,7 +100,7 @@ public record MergeJob(
   @Override
   public void run(JobRun job) throws IOException {
     for (int round = 0; round < MAX_ROUNDS; round++) {
-      activeLayers.freeze(job);
+      activeLayers.freeze(job, context.domains().read(context, false).keySet());
       Optional<OpenRun> claimed = job.alone(() -> claim(job));
       if (claimed.isEmpty()) {
         return;
@@ -171,7 +171,7 @@ public record MergeJob(
       if (run.holds(wanted) && !DeferredMerges.leave(job, run)) {
         requireMergeable(job.poolDir(), run.top());
         List<LayerRow> changed = new ArrayList<>(run.gone());
-        changed.add(run.top());
+        changed.addFirst(run.top());
         requireKnown(job.poolDir(), changed);
         job.step("claim");
         return Optional.of(claim(job.poolDir(), EarlierMerge.of(job).next(job.poolDir(), run)));
@@ -180,11 +180,18 @@ public record MergeJob(
     return Optional.empty();
   }
 
-  private Plan plan(JobRun job) {
+  /// A retired layer that a domain needs counts as a snapshot, so the others are merged around it.
+  private Plan plan(JobRun job) throws IOException {
+    Set<UUID> needed = context.domains().read(context, false).keySet();
+    List<LayerRow> layers =
+        context.read(tx -> tx.layersOfFamily(job.row().family())).stream()
+            .map(row ->
+                row.role() == NodeRole.RETIRED && needed.contains(row.id())
+                    ? row.withRole(NodeRole.SNAPSHOT, row.frozenMillis())
+                    : row)
+            .toList();
     return Plan.of(
-        Family.of(context.read(tx -> tx.layersOfFamily(job.row().family()))),
-        MergeQueue.layers(job.args()),
-        MergeQueue.intoClones(job.args()));
+        Family.of(layers), MergeQueue.layers(job.args()), MergeQueue.intoClones(job.args()));
   }
 
   /// If the active layer is in use, which may last for months, locks only the layers below it.
@@ -205,7 +212,8 @@ public record MergeJob(
   private void requireKnown(PoolDirectory poolDir, List<LayerRow> changed) throws IOException {
     UnknownReaders unknown = UnknownReaders.of(context, poolDir);
     for (LayerRow row : changed) {
-      if (unknown.read(row.id())) {
+      // The top layer keeps its name and its content.
+      if (row.equals(changed.getFirst()) ? unknown.readByFile(row.id()) : unknown.read(row.id())) {
         throw JobWaitException.blocked(unknown.why(row.id()) + ". " + unknown.cure(row.id()));
       }
     }

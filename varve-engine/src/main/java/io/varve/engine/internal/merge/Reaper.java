@@ -7,6 +7,7 @@ import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.catalog.SnapshotRow;
 import io.varve.engine.internal.journal.Args;
 import io.varve.engine.internal.pool.Context;
+import io.varve.engine.internal.pool.DomainNeeds;
 import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.pool.StateMismatch;
 import io.varve.engine.internal.pool.UnknownReaders;
@@ -117,6 +118,11 @@ public final class Reaper {
     Family tree = context.read(tx -> Family.of(tx.layersOfFamily(family)));
     List<LayerRow> left = tree.layers().stream().filter(row -> layers.contains(row.id())).toList();
     for (LayerRow row : left) {
+      DomainNeeds.Need need =
+          tree.readers(row) == 1 ? context.domains().read(context, false).get(row.id()) : null;
+      if (need != null) {
+        notes.add("kept as a retired layer: " + need.problem());
+      }
       if (tree.readers(row) > 1) {
         notes.add("kept as a retired layer: " + tree.readers(row) + " layers depend on it");
       }

@@ -4,6 +4,7 @@ package io.varve.engine.internal.metadata;
 import io.varve.engine.EngineConfig;
 import io.varve.engine.VarveException;
 import io.varve.engine.internal.pool.Context;
+import io.varve.engine.internal.pool.DomainNeeds;
 import io.varve.engine.internal.pool.Fence;
 import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.pool.PoolLocks;
@@ -49,7 +50,8 @@ public final class MetadataLogs implements Rows {
             locks,
             new MetadataLogs(new OpenLogs(config, locks, migration), null),
             new AtomicReference<>(),
-            null);
+            null,
+            DomainNeeds.NONE);
     context.set(created);
     return created;
   }

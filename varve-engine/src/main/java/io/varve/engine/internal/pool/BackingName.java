@@ -7,15 +7,21 @@ import io.varve.image.storage.LockMode;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 
 /// Reads the backing file name of a qcow2 image from the fixed fields of its header. This also
 /// works for an image that Varve cannot open: an encrypted one, or one with unknown features.
-final class BackingName {
+public final class BackingName {
   private static final int MAGIC = 0x514649fb;
   private static final int OFFSET_AT = 8;
   private static final int LENGTH_AT = 16;
   private static final int LONGEST = 1023;
+  private static final Pattern JSON_FILE = Pattern.compile("^json:.*filename\": ?\"([^\"]+)");
 
   private BackingName() {}
 
@@ -32,5 +38,22 @@ final class BackingName {
       storage.read(offset, name);
       return new String(name.array(), StandardCharsets.UTF_8);
     }
+  }
+
+  /// The real paths of a file and its backing files, as far as they exist and can be read.
+  public static List<Path> chain(Path top) throws IOException {
+    List<Path> chain = new ArrayList<>();
+    Path file = top;
+    while (Files.exists(file) && !chain.contains(file.toRealPath())) {
+      chain.add(file.toRealPath());
+      String name = Files.isReadable(file) && !Files.isDirectory(file) ? of(file) : "";
+      Matcher json = JSON_FILE.matcher(name);
+      name = json.find() ? json.group(1) : name.replaceFirst("^file:", "");
+      if (name.isEmpty() || name.indexOf(0) >= 0) {
+        break;
+      }
+      file = file.resolveSibling(name);
+    }
+    return chain;
   }
 }

@@ -28,14 +28,19 @@ public record Context(
     PoolLocks locks,
     Rows rows,
     AtomicReference<@Nullable OtherHosts> otherHosts,
-    @Nullable CommandCache command) {
+    @Nullable CommandCache command,
+    DomainNeeds domains) {
+
+  public Context withDomains(DomainNeeds needs) {
+    return new Context(config, locks, rows, otherHosts, command, needs);
+  }
 
   public CommandCache cache() {
     return command == null ? EngineCall.cache() : command;
   }
 
   public Context forCommand() {
-    return new Context(config, locks, rows, otherHosts, new CommandCache());
+    return new Context(config, locks, rows, otherHosts, new CommandCache(), domains);
   }
 
   /// Runs a transaction. If `work` changes rows that are outdated by then, it starts over.
@@ -57,7 +62,7 @@ public record Context(
   /// @param pools the names of the only pools that it sees; empty for all
   public Context forRequest(ProgressListener progress, Set<String> pools) {
     Rows visible = pools.isEmpty() ? rows : rows.restrictedTo(Set.copyOf(pools)::contains);
-    return new Context(config.withProgress(progress), locks, visible, otherHosts, null);
+    return new Context(config.withProgress(progress), locks, visible, otherHosts, null, domains);
   }
 
   /// The pools for a listing that will also read their files. Warns about each pool whose file

@@ -406,7 +406,15 @@ public final class LayerFiles {
               + parent
               + ", but its backing file is "
               + (base == null ? "none" : base.name() + ", which is a different layer"),
-          "Restore the right file. To recover what does not depend on it: " + rescan(layer) + ".");
+          base instanceof Qcow2Layer other
+                  && other.identity().isPresent()
+                  && parent != null
+                  && base.name().endsWith(PoolDirectory.fileName(parent))
+              ? "Restore the right file. To recover what does not depend on it: "
+                  + rescan(layer)
+                  + "."
+              : "If another program has changed the chain of a libvirt VM, run 'varve vm take-in"
+                    + " VM'. Otherwise restore the right file; 'varve doctor' lists the choices.");
     }
   }
 

@@ -34,6 +34,7 @@ import java.util.UUID;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import org.jspecify.annotations.Nullable;
 
 /// Finds the files in a pool that the metadata does not list, and their backing files, which must
 /// not be deleted, merged or punched. Such a file comes from another program, or the metadata was
@@ -73,11 +74,14 @@ public final class UnknownReaders {
   private final Set<UUID> comparedFamilies = new HashSet<>();
   private final Set<UUID> comparedLayers = new HashSet<>();
   private boolean compared;
+  private final Context context;
+  private @Nullable Map<UUID, DomainNeeds.Need> needs;
 
   private UnknownReaders(Context context, PoolDirectory poolDir, Map<String, Path> readers) {
     this.agreeing =
         context.cache().get(Agreeing.class, () -> new Agreeing(ConcurrentHashMap.newKeySet()));
     this.poolDir = poolDir;
+    this.context = context;
     this.readers = readers;
   }
 
@@ -256,8 +260,23 @@ public final class UnknownReaders {
                 || (other.parentId() != null && layers.contains(other.parentId())));
   }
 
-  /// Returns true if an unlisted file reads this layer.
+  /// Returns true if an unlisted file or a libvirt domain reads this layer.
   public boolean read(UUID layer) {
+    return readByFile(layer) || need(layer) != null;
+  }
+
+  /// A cached need is confirmed, because this command may have ended it.
+  private DomainNeeds.@Nullable Need need(UUID layer) {
+    if (needs == null
+        && poolDir.virtual()
+        && Problems.guard(() -> context.domains().read(context, false)).containsKey(layer)) {
+      needs = Problems.guard(() -> context.domains().read(context, true));
+    }
+    return needs == null ? null : needs.get(layer);
+  }
+
+  /// Returns true if an unlisted file of the pool reads this layer.
+  public boolean readByFile(UUID layer) {
     LayerRow row = known.get(layer);
     // Metadata that lists a layer as active predates all its overlays, so none of them has a row.
     if (row == null) {
@@ -283,6 +302,10 @@ public final class UnknownReaders {
   public String why(UUID layer) {
     String name = PoolDirectory.fileName(layer);
     Path file = poolDir.file(name);
+    DomainNeeds.Need need = need(layer);
+    if (need != null) {
+      return file + " must stay: " + need.problem();
+    }
     UUID reader = PoolDirectory.layerOf(readers.getOrDefault(name, file)).orElse(null);
     if (reader != null && RefusedLayers.has(poolDir, reader)) {
       return RefusedLayers.why(poolDir, reader);
@@ -294,6 +317,10 @@ public final class UnknownReaders {
   }
 
   public String cure(UUID layer) {
+    DomainNeeds.Need need = need(layer);
+    if (need != null) {
+      return need.cure();
+    }
     Path reader = readers.get(PoolDirectory.fileName(layer));
     return reader == null
             || others.contains(reader)

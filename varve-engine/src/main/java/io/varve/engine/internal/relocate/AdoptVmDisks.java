@@ -3,6 +3,7 @@ package io.varve.engine.internal.relocate;
 
 import io.varve.engine.internal.disk.CopySource;
 import io.varve.engine.internal.disk.MakeDisk;
+import io.varve.engine.internal.drift.FormerFiles;
 import io.varve.engine.internal.journal.Journal;
 import io.varve.engine.internal.journal.StepListOperation;
 import io.varve.engine.internal.journal.Steps;
@@ -238,6 +239,12 @@ public final class AdoptVmDisks extends StepListOperation<VmDiskPlan> {
           Published adopted = Published.of(poolDir, plan.ids());
           return tx -> {
             adopted.insert(tx, poolDir, plan.family());
+            FormerFiles.add(tx, poolDir.row().id(), plan.disk(), plan.source());
+            for (VmDiskPlan.Frozen layer : plan.layers()) {
+              if (PoolDirectory.layerOf(layer.file()).isEmpty()) {
+                FormerFiles.add(tx, poolDir.row().id(), plan.disk(), layer.file());
+              }
+            }
             for (VmDiskPlan.Frozen layer : plan.layers()) {
               RemarkRow.empty(layer.snapshotId(), plan.disk())
                   .withDescription(layer.description())

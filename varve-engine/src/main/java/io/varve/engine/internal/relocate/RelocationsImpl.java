@@ -114,7 +114,8 @@ public record RelocationsImpl(
 
   /// Recovers the interrupted operations of a VM. A dry run refuses instead, since the plan depends
   /// on what recovery finds.
-  static void requireFinished(VmDisks vmDisks, String vm, boolean dryRun) throws IOException {
+  public static void requireFinished(VmDisks vmDisks, String vm, boolean dryRun)
+      throws IOException {
     VmDisks disks = vmDisks;
     if (!dryRun) {
       disks.requireFinished(vm);

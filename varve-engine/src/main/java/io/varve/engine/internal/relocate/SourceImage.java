@@ -1,12 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.relocate;
 
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.image.BackingReference;
 import io.varve.image.Layer;
 import io.varve.image.chain.Chain;
 import io.varve.image.qcow2.InternalSnapshot;
 import io.varve.image.qcow2.Qcow2Layer;
 import io.varve.image.qcow2.Qcow2Options;
+import io.varve.image.qcow2.format.VarveIdentity;
 import io.varve.image.raw.RawLayer;
 import io.varve.image.storage.FileAccess;
 import io.varve.image.storage.FileStorage;
@@ -21,7 +23,7 @@ import org.jspecify.annotations.Nullable;
 
 /// An open image file of a VM that is being adopted. Its lock keeps other programs from writing to
 /// it, unless it is the file that the running VM writes to.
-final class SourceImage implements Closeable {
+public final class SourceImage implements Closeable {
   /// A smaller first cluster has no space for a backing file name and an identity.
   private static final int SMALLEST_CLUSTER = 4096;
 
@@ -38,7 +40,7 @@ final class SourceImage implements Closeable {
 
   /// @param raw otherwise it is qcow2
   /// @param written the running VM writes to it
-  static SourceImage open(Path file, boolean raw, boolean written) throws IOException {
+  public static SourceImage open(Path file, boolean raw, boolean written) throws IOException {
     LockMode lock = written ? LockMode.FORCE_SHARE : LockMode.SHARED_READER;
     FileStorage storage = FileStorage.open(file, FileAccess.READ_ONLY, lock);
     try {
@@ -51,37 +53,37 @@ final class SourceImage implements Closeable {
     }
   }
 
-  Path file() {
+  public Path file() {
     return file;
   }
 
-  FileStorage storage() {
+  public FileStorage storage() {
     return storage;
   }
 
   /// Null for a raw file.
-  @Nullable Qcow2Layer qcow2() {
+  public @Nullable Qcow2Layer qcow2() {
     return layer instanceof Qcow2Layer qcow2 ? qcow2 : null;
   }
 
-  long size() {
+  public long size() {
     return layer.size();
   }
 
-  @Nullable BackingReference backing() {
+  public @Nullable BackingReference backing() {
     return layer.backing().orElse(null);
   }
 
-  @Nullable SourceImage base() {
+  public @Nullable SourceImage base() {
     return base;
   }
 
-  void setBase(SourceImage image) {
+  public void setBase(SourceImage image) {
     base = image;
   }
 
   /// Oldest first.
-  List<InternalSnapshot> internalSnapshots() throws IOException {
+  public List<InternalSnapshot> internalSnapshots() throws IOException {
     return layer instanceof Qcow2Layer qcow2
         ? qcow2.snapshots().list().stream()
             .sorted(Comparator.comparing(InternalSnapshot::takenAt))
@@ -94,6 +96,9 @@ final class SourceImage implements Closeable {
     if (!(layer instanceof Qcow2Layer qcow2)) {
       return "it is raw";
     }
+    if (isLayer()) {
+      return "it is a layer of another disk";
+    }
     if (!internalSnapshots().isEmpty()) {
       return "it has internal snapshots";
     }
@@ -103,7 +108,7 @@ final class SourceImage implements Closeable {
   /// The content of the file with its backing files. The result must not be closed.
   ///
   /// @param internalId of one of its snapshots; null for its present state
-  Chain view(@Nullable String internalId) throws IOException {
+  public Chain view(@Nullable String internalId) throws IOException {
     List<Layer> layers = new ArrayList<>(List.of(layer));
     for (InternalSnapshot snapshot : internalSnapshots()) {
       if (snapshot.id().equals(internalId)) {
@@ -119,5 +124,12 @@ final class SourceImage implements Closeable {
   @Override
   public void close() throws IOException {
     layer.close();
+  }
+
+  /// True for a layer of a pool, and false for a copy of one under another name.
+  boolean isLayer() throws IOException {
+    return layer instanceof Qcow2Layer qcow2
+        && qcow2.identity().isPresent()
+        && qcow2.identity().map(VarveIdentity::layerId).equals(PoolDirectory.layerOf(file));
   }
 }

@@ -5,6 +5,7 @@ import io.varve.engine.RefusedException;
 import io.varve.engine.internal.disk.Resize;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.tree.DevicePools;
+import io.varve.engine.internal.tree.OwnFiles;
 import io.varve.engine.vm.VmStorage;
 import io.varve.image.BackingChainException;
 import io.varve.image.BackingReference;
@@ -102,8 +103,14 @@ final class SourceTree implements Closeable {
     byKey.put(key, image);
     Qcow2Layer qcow2 = image.qcow2();
     Resize.requireSize(image.size());
-    if (qcow2 != null && qcow2.identity().isPresent()) {
-      throw unsupported(named, "it is a Varve layer of a pool that this home does not have");
+    if (above.size() == 1 && image.isLayer()) {
+      throw new OwnFiles(context).layer(named) == null
+          ? unsupported(named, "it is a Varve layer of a pool that this home does not have")
+          : AdoptScan.refused(
+              named,
+              "it is a frozen layer, so the domain's definition is outdated",
+              "Register the domain with 'varve vm add NAME --libvirt DOMAIN', and run 'varve doctor"
+                  + " --fix'.");
     }
     if (qcow2 != null && !written) {
       AdoptScan.requireSound(context, named, qcow2);

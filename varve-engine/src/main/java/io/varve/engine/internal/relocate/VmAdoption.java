@@ -8,6 +8,7 @@ import io.varve.engine.NotFoundException;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.VarveException;
 import io.varve.engine.Vms;
+import io.varve.engine.internal.guard.StartRecords;
 import io.varve.engine.internal.job.OperationRunner;
 import io.varve.engine.internal.journal.Journal;
 import io.varve.engine.internal.machine.RegisteredVm;
@@ -65,6 +66,9 @@ record VmAdoption(
     }
     if (known != null) {
       RelocationsImpl.requireFinished(vmDisks, name, spec.dryRun());
+      for (ResolvedDisk disk : vmDisks.recordedDisks(known)) {
+        operations.drift().requireNone(disk);
+      }
     }
     boolean registered = false;
     try (VmScan scan = new VmScan(context, poolDir, spec)) {
@@ -87,6 +91,7 @@ record VmAdoption(
           adopt(poolDir, name, scan, scan.families());
         }
         finish(name, scan);
+        new StartRecords(context, connector).publish(name);
         return scan.report(name, true);
       }
     } catch (IOException | RuntimeException e) {

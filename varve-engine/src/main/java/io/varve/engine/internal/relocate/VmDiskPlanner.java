@@ -83,6 +83,9 @@ final class VmDiskPlanner {
 
   private @Nullable String reasonToKeep(
       PoolDirectory poolDir, SourceImage image, Map<FileKey, String> shared) throws IOException {
+    if (image.isLayer()) {
+      return image.needsConversion();
+    }
     Path file = image.file();
     String other = shared.get(FileKey.of(file));
     if (other != null) {
@@ -112,6 +115,9 @@ final class VmDiskPlanner {
     Map<SourceImage, State> present = new HashMap<>();
     State last = null;
     for (SourceImage image : tree.images()) {
+      if (backsLayer(image)) {
+        continue;
+      }
       SourceImage base = image.base();
       State parent = addInternal(image, base == null ? null : present.get(base));
       boolean top = image.equals(tree.top());
@@ -135,6 +141,16 @@ final class VmDiskPlanner {
         mirrored,
         Math.max(context.now(), last == null ? 0 : last.when + 1),
         states.stream().map(this::frozen).toList());
+  }
+
+  /// The layers of another disk become a single snapshot, because the lower ones may be retired.
+  boolean backsLayer(SourceImage image) throws IOException {
+    for (SourceImage other : tree.images()) {
+      if (image.equals(other.base()) && other.isLayer()) {
+        return true;
+      }
+    }
+    return false;
   }
 
   /// Adds the snapshots inside a file, and returns the state that the file descends from. Without a
@@ -175,7 +191,7 @@ final class VmDiskPlanner {
     } else if (record != null) {
       describe(state, record);
     } else {
-      String file = String.valueOf(image.file().getFileName());
+      String file = image.isLayer() ? "base" : String.valueOf(image.file().getFileName());
       state.name = FreeNames.derive(file.replaceFirst("\\.(qcow2?|img|raw|disk)$", ""), names);
       state.when = Files.getLastModifiedTime(image.file()).toMillis();
       state.recorded = false;

@@ -88,6 +88,9 @@ final class VmRelease {
   Relocation run(boolean dryRun) throws IOException {
     connector.catalog().requireListed(vm);
     RelocationsImpl.requireFinished(vmDisks, vm, dryRun);
+    for (ResolvedDisk disk : vmDisks.recordedDisks(connector.catalog().require(vm))) {
+      operations.drift().requireNoOverlay(disk);
+    }
     findDevices();
     requireDirectory();
     List<DiskAddress> addresses =

@@ -213,8 +213,10 @@ public final class VmScan implements Closeable {
     for (Map.Entry<SourceImage, String> kept : planner.kept().entrySet()) {
       SourceImage image = kept.getKey();
       bytes += Files.isRegularFile(image.file()) ? image.storage().allocatedBytes() : image.size();
-      notes.add(
-          "%s is copied and stays in place, because %s".formatted(image.file(), kept.getValue()));
+      if (!planner.backsLayer(image)) {
+        notes.add(
+            "%s is copied and stays in place, because %s".formatted(image.file(), kept.getValue()));
+      }
     }
     if (plan.mirrored() && !tree.top().internalSnapshots().isEmpty()) {
       // The block copy cannot leave out what the snapshots already have.

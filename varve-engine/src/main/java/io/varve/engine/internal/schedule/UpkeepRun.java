@@ -78,8 +78,7 @@ final class UpkeepRun {
   /// @param only the pool to work on, or null for all. A VM that has a disk in it is handled with
   ///   its disks in other pools.
   void run(@Nullable PoolDirectory only) throws IOException {
-    // A long upkeep runs the schedules repeatedly.
-    context.cache().clear();
+
     if (!dryRun) {
       events.attempt("VMs", "interrupted operations were not recovered", services.vms()::recover);
     }

@@ -49,6 +49,12 @@ public record DiskMoments(
       RestoreRow.requireComplete(context, resolver.disk(source).disk());
     }
     if (source.snapshot() != null || !operations.opening(source, this::isWritten)) {
+      if (source.snapshot() == null) {
+        operations
+            .drift()
+            .find(resolver.disk(source))
+            .ifPresent(why -> context.warn("the disk may lack its VM's newest data", why));
+      }
       return new Unchanged(source);
     }
     ResolvedDisk disk = resolver.disk(source);

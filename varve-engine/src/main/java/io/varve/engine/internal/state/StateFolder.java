@@ -174,6 +174,14 @@ public record StateFolder(
     return unfinished(id).resolve(SavedVmState.MEMORY);
   }
 
+  /// Writes the memory of an unfinished state.
+  public void addMemory(UUID id, Content memory) throws IOException {
+    try (OutputStream out =
+        Files.newOutputStream(createFile(unfinished(id), SavedVmState.MEMORY))) {
+      memory.writeTo(out);
+    }
+  }
+
   /// Copies a file of the VM into an unfinished state, and retries if the VM wrote to it meanwhile.
   public void add(UUID id, VmFile file) throws IOException {
     Path copy = unfinished(id).resolve(SavedVmState.FILE + file.name());

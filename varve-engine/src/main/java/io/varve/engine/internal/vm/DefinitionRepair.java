@@ -6,6 +6,8 @@ import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
 import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.integrity.Damage;
+import io.varve.engine.internal.drift.Drift;
+import io.varve.engine.internal.intake.DefinitionUpkeep;
 import io.varve.engine.internal.integrity.KnownDamage;
 import io.varve.engine.internal.lifecycle.RestoreRow;
 import io.varve.engine.internal.machine.HostView;
@@ -60,7 +62,11 @@ record DefinitionRepair(
     try {
       return !corrections(vm).isEmpty() || !lostFiles(vm).isEmpty();
     } catch (VmGoneException _) {
-      return newestState(disks.recordedDisks(vm)).isPresent();
+      return newestState(disks.recordedDisks(vm)).isPresent()
+          && VmConnector.identities(vm.guestAddress()).stream()
+              .noneMatch(other ->
+                  VmConnector.addressBeside(vm.guestAddress(), other.name())
+                      .equals(vm.guestAddress()));
     }
   }
 
@@ -77,6 +83,23 @@ record DefinitionRepair(
       layers = corrections(vm);
     } catch (VmGoneException _) {
       return define(vm, trusted);
+    }
+    VmDescription seen = connector.view().of(vm).description();
+    for (Drift drift : vm.drifts(context).ofFiles(seen.disks())) {
+      if (drift.kind() == Drift.Kind.OVERLAY) {
+        throw drift.refusal(vm.name());
+      }
+      if (seen.state() == VmState.OFF && Files.exists(drift.activeFile())) {
+        try (VmSession session = connector.hypervisor(vm)) {
+          new DefinitionUpkeep(context, connector, vm).requireNoOverlay(session, drift);
+        }
+      }
+      if (drift.isDiverted() && seen.state() != VmState.OFF) {
+        throw new RefusedException(
+            ProblemCode.VM_RUNS,
+            "VM '%s' is running, and %s".formatted(vm.name(), drift.problem()),
+            "Shut it down first. Or keep its current data: varve vm take-in " + vm.name());
+      }
     }
     if (!layers.isEmpty()) {
       try (VmSession session = connector.hypervisor(vm)) {
@@ -187,6 +210,14 @@ record DefinitionRepair(
     }
     List<NewLayer> layers = new ArrayList<>();
     List<String> foreign = new ArrayList<>();
+    for (Drift drift : running ? List.<Drift>of() : vm.drifts(context).ofFiles(stored)) {
+      unnamed.values().remove(drift.disk());
+      unnamed.remove(drift.device().device());
+      if (drift.kind() != Drift.Kind.OVERLAY && Files.exists(drift.activeFile())) {
+        layers.add(
+            new NewLayer(drift.device(), drift.activeFile(), drift.disk().disk().activeLayer()));
+      }
+    }
     for (VmStorage.Drive drive : running ? List.<VmStorage.Drive>of() : drives(vm)) {
       ResolvedDisk active = new OwnFiles(context).disk(drive.disk().file());
       if (active != null && !drive.format().equals("qcow2")) {
@@ -217,7 +248,7 @@ record DefinitionRepair(
     }
   }
 
-  /// False for an overlay of a live restore or of libvirt, which has the guest's newest writes.
+  /// False for the overlay of a live restore, which has the guest's newest writes.
   private boolean isForeign(RegisteredVm vm, VmStorage.Drive drive, @Nullable ResolvedDisk expected)
       throws IOException {
     Path file = drive.disk().file();
@@ -226,8 +257,7 @@ record DefinitionRepair(
             .allMatch(pool ->
                 context.read(tx -> RestoreRow.ROWS.in(tx, pool.id()).get(vm.name())).isEmpty())
         && !disks.isLayer(file)
-        && new OwnFiles(context).layer(file) == null
-        && !drive.backingFiles().contains(activeFile(expected));
+        && new OwnFiles(context).layer(file) == null;
   }
 
   private List<VmCloneChange> define(RegisteredVm vm, boolean trust) throws IOException {

@@ -4,15 +4,22 @@ package io.varve.engine.internal.vm;
 import io.varve.engine.BusyException;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
+import io.varve.engine.catalog.CatalogTx;
+import io.varve.engine.catalog.PoolRow;
+import io.varve.engine.internal.guard.DomainLayers;
 import io.varve.engine.internal.machine.LayerLimits;
 import io.varve.engine.internal.machine.RegisteredVm;
 import io.varve.engine.internal.machine.VmConnector;
 import io.varve.engine.internal.machine.VmDisks;
 import io.varve.engine.internal.machine.VmSession;
+import io.varve.engine.internal.pool.BackingName;
 import io.varve.engine.internal.pool.Context;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.pool.Problems;
 import io.varve.engine.internal.pool.Waits;
 import io.varve.engine.view.Hypervisors;
+import io.varve.engine.vm.VmDisk;
+import io.varve.engine.vm.VmException;
 import io.varve.engine.vm.VmGoneException;
 import io.varve.engine.vm.VmIdentity;
 import io.varve.engine.vm.VmState;
@@ -25,26 +32,20 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Optional;
 import java.util.Set;
-import java.util.TreeSet;
 
 /// Implements [Hypervisors].
 public record HypervisorsImpl(Context context, VmConnector connector, VmDisks disks)
     implements Hypervisors {
   private static final Duration POLL = Duration.ofMillis(200);
-  private static final String SYSTEM = "libvirt:*";
-
-  /// The sockets of the monolithic daemon and of the modular one.
-  private static final List<Path> SYSTEM_SOCKETS =
-      List.of(Path.of("/run/libvirt/libvirt-sock"), Path.of("/run/libvirt/virtqemud-sock"));
 
   @Override
   public List<String> unregistered() {
     return Problems.guard(() -> {
-      Set<String> hypervisors = new TreeSet<>();
-      if (SYSTEM_SOCKETS.stream().anyMatch(Files::isWritable)) {
-        hypervisors.add(SYSTEM);
-      } else if (SYSTEM_SOCKETS.stream().anyMatch(Files::exists)) {
+      Set<String> hypervisors = DomainLayers.daemons(connector.catalog().all());
+      if (DomainLayers.SYSTEM_SOCKETS.stream().noneMatch(Files::isWritable)
+          && DomainLayers.SYSTEM_SOCKETS.stream().anyMatch(Files::exists)) {
         context
             .config()
             .progress()
@@ -53,7 +54,7 @@ public record HypervisorsImpl(Context context, VmConnector connector, VmDisks di
       Set<String> registered = new HashSet<>();
       for (RegisteredVm vm : connector.catalog().all()) {
         if (vm.hasDefinition()) {
-          hypervisors.add(VmConnector.addressBeside(vm.guestAddress(), "*"));
+
           registered.add(Objects.requireNonNullElse(vm.id(), vm.guestAddress()));
         }
       }
@@ -153,5 +154,26 @@ public record HypervisorsImpl(Context context, VmConnector connector, VmDisks di
           "VM '" + vm + "' is not a libvirt domain, so Varve cannot start or stop it",
           "Use the program that runs it.");
     }
+  }
+
+  @Override
+  public Optional<String> poolOf(String address) {
+    return Problems.guard(() -> {
+      try (VmSession session = VmConnector.hypervisor(address, address)) {
+        for (VmDisk device : session.vm().disks()) {
+          for (Path file : device.writable() ? BackingName.chain(device.file()) : List.<Path>of()) {
+            for (PoolRow pool : context.read(CatalogTx::pools)) {
+              PoolDirectory poolDir = new PoolDirectory(pool);
+              if (poolDir.virtual() && file.startsWith(poolDir.root())) {
+                return Optional.of(pool.name());
+              }
+            }
+          }
+        }
+      } catch (VmException _) {
+        // The adoption reports that.
+      }
+      return Optional.empty();
+    });
   }
 }

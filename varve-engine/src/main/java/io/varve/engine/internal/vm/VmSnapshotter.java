@@ -6,6 +6,7 @@ import io.varve.engine.Names;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
 import io.varve.engine.catalog.SnapshotRow;
+import io.varve.engine.internal.guard.DriftGuard;
 import io.varve.engine.internal.guard.NextStartGuard;
 import io.varve.engine.internal.integrity.OutsideChanges;
 import io.varve.engine.internal.job.OperationRunner;
@@ -134,6 +135,7 @@ public record VmSnapshotter(
         included,
         found -> {
           disks.requireUnchanged(machine);
+          new DriftGuard(context, connector).requireNone(machine);
           boolean external = ComputeVmSnapshots.isFor(name, found);
           for (ResolvedDisk disk : found) {
             new FreeNames(context).require(disk, snapshot);

@@ -82,6 +82,7 @@ public record VmViews(
           disks.recordDisks(machine);
         }
       }
+      machine = machine.including(disks.drifts(machine));
       boolean throughServer = !entry.address().equals(entry.guestAddress());
       String problem = EngineCall.unfinished(name);
       String cure = EngineCall.cure(name);

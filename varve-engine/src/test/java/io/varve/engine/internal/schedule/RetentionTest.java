@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.varve.engine.EngineConfig;
 import io.varve.engine.catalog.MemoryCatalog;
 import io.varve.engine.internal.pool.Context;
+import io.varve.engine.internal.pool.DomainNeeds;
 import io.varve.engine.model.Cadence;
 import io.varve.engine.model.Keep;
 import java.nio.file.Path;
@@ -24,7 +25,8 @@ class RetentionTest {
   @Test
   void theLatestSnapshotStaysIfTheClockWasBehindAndLaterAhead(@TempDir Path home) {
     Context context =
-        new Context(EngineConfig.of(home, new MemoryCatalog()), null, null, null, null);
+        new Context(
+            EngineConfig.of(home, new MemoryCatalog()), null, null, null, null, DomainNeeds.NONE);
     List<RetentionCandidate> all = List.of(takenAt(100), takenAt(101), takenAt(50), takenAt(900));
 
     assertThat(

@@ -56,6 +56,7 @@ public record DiskSnapshots(
   private void take(ResolvedDisk found, String name, boolean automatic, PendingRemark remark)
       throws IOException {
     definitions.requireReachable(List.of(found));
+    definitions.drift().requireNone(found);
     new NextStartGuard(context, connector)
         .requireForSnapshot(List.of(found), remark.isUnattended());
     try {

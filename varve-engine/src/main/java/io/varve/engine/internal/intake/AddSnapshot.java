@@ -1,0 +1,61 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.engine.internal.intake;
+
+import io.varve.engine.internal.journal.Journal;
+import io.varve.engine.internal.journal.StepListOperation;
+import io.varve.engine.internal.journal.Steps;
+import io.varve.engine.internal.lifecycle.RemarkRow;
+import io.varve.engine.internal.open.Published;
+import io.varve.engine.internal.pool.Context;
+import io.varve.engine.internal.pool.LayerFiles;
+import io.varve.engine.internal.pool.PoolDirectory;
+import io.varve.engine.internal.tree.ResolvedDisk;
+import io.varve.engine.model.SnapshotKind;
+import io.varve.image.storage.Directories;
+import java.io.IOException;
+import java.util.List;
+import java.util.UUID;
+
+/// Adds a staged layer to a disk as a snapshot beside its active layer. Publishing it is the commit
+/// point.
+public final class AddSnapshot extends StepListOperation<AddSnapshot.Added> {
+  record Added(UUID disk, UUID layer, UUID snapshot, String name, String description) {}
+
+  public AddSnapshot(Context context, Journal journal) {
+    super("snapshot-take-in", Added.class, context, journal);
+  }
+
+  void add(ResolvedDisk disk, Added it) throws IOException {
+    run(
+        disk.poolDir(),
+        disk.disk().family(),
+        it,
+        steps -> steps.step("publish", () -> steps.fence().publish(steps.file(it.layer))));
+  }
+
+  @Override
+  protected void list(Steps steps, Added it) {
+    PoolDirectory poolDir = steps.poolDir();
+    steps
+        .commitPoint(() -> steps.exists(it.layer))
+        .step(
+            "freeze",
+            () -> {
+              Directories.flush(poolDir.folder());
+              LayerFiles.freeze(steps.file(it.layer));
+            })
+        .commit(() -> {
+          Published layer = Published.of(poolDir, List.of(it.layer));
+          return tx -> {
+            tx.snapshot(it.disk, it.name)
+                .filter(row -> row.kind() == SnapshotKind.COMPUTE)
+                .ifPresent(row -> tx.deleteSnapshot(row.id()));
+            layer.insert(tx, poolDir, steps.family());
+            RemarkRow.empty(it.snapshot, it.disk)
+                .withDescription(it.description)
+                .store(tx, poolDir.row().id());
+          };
+        })
+        .frozen(it.layer);
+  }
+}

@@ -1,0 +1,110 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.engine.internal.intake;
+
+import io.varve.engine.BusyException;
+import io.varve.engine.ProblemCode;
+import io.varve.engine.catalog.DiskRow;
+import io.varve.engine.internal.drift.Drift;
+import io.varve.engine.internal.drift.FormerFiles;
+import io.varve.engine.internal.integrity.KnownDamage;
+import io.varve.engine.internal.machine.RegisteredVm;
+import io.varve.engine.internal.machine.VmConnector;
+import io.varve.engine.internal.machine.VmSession;
+import io.varve.engine.internal.open.OldLayer;
+import io.varve.engine.internal.pool.BackingName;
+import io.varve.engine.internal.pool.Context;
+import io.varve.engine.internal.pool.LayerFiles;
+import io.varve.engine.internal.pool.PoolDirectory;
+import io.varve.engine.internal.pool.RefusedLayers;
+import io.varve.engine.internal.relocate.Handover;
+import io.varve.engine.vm.DiskReference;
+import io.varve.engine.vm.NewLayer;
+import io.varve.engine.vm.VmDescription;
+import io.varve.engine.vm.VmState;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+
+/// Corrects a stored definition if that cannot lose a write.
+public record DefinitionUpkeep(Context context, VmConnector connector, RegisteredVm vm) {
+  /// The next verification renews the layer's stamp, which may be the only sign of a block commit.
+  void rememberWrittenLayers(VmDescription seen) throws IOException {
+    for (Drift drift : vm.drifts(context).ofFiles(seen.disks())) {
+      if (drift.isDiverted() && ForeignState.isFrozen(context, drift.device().file())) {
+        DiskRow disk = drift.disk().disk();
+        context.write(tx -> FormerFiles.add(tx, disk.pool(), disk.id(), drift.device().file()));
+      }
+    }
+  }
+
+  List<Drift> outdated(VmDescription seen) throws IOException {
+    List<Drift> outdated = new ArrayList<>();
+    for (Drift drift :
+        vm.drifts(context)
+            .ofFiles(seen.references().stream().map(DiskReference::disk).distinct().toList())) {
+      boolean current =
+          seen.state() == VmState.OFF
+              ? seen.managedSave() == null
+              : seen.disks().stream().anyMatch(each -> each.file().equals(drift.activeFile()));
+      if (drift.kind() == Drift.Kind.OUTDATED && current && !vm.isServed() && isSound(drift)) {
+        outdated.add(drift);
+      }
+    }
+    return outdated;
+  }
+
+  private boolean isSound(Drift drift) throws IOException {
+    PoolDirectory poolDir = drift.disk().poolDir();
+    return OldLayer.isActive(drift.activeFile())
+        && !RefusedLayers.has(poolDir, drift.disk().disk().activeLayer())
+        && new KnownDamage(context)
+            .all(poolDir).stream().noneMatch(each -> each.file().equals(drift.device().file()));
+  }
+
+  /// The caller holds the locks of the VM's disks.
+  List<String> correct() throws IOException {
+    try (VmSession session = connector.hypervisor(vm.name())) {
+      VmDescription seen = session.vm().describe();
+      List<Drift> outdated = outdated(seen);
+      for (Drift drift : outdated) {
+        if (seen.state() == VmState.OFF) {
+          requireNoOverlay(session, drift);
+        }
+        session
+            .vm()
+            .moved(
+                List.of(
+                    new NewLayer(
+                        drift.device(), drift.activeFile(), drift.disk().disk().activeLayer())));
+      }
+      return outdated.stream()
+          .map(each ->
+              "corrected its definition: %s named %s instead of disk %s"
+                  .formatted(each.device().device(), each.device().file(), each.disk().address()))
+          .toList();
+    }
+  }
+
+  /// The outdated definition may have replaced one that named an overlay.
+  public void requireNoOverlay(VmSession session, Drift drift) throws IOException {
+    List<Path> candidates = new ArrayList<>();
+    Handover.storageOf(session)
+        .snapshots()
+        .reversed()
+        .forEach(record ->
+            record.disks().forEach(disk -> candidates.addAll(disk.overlays().reversed())));
+    LayerFiles.list(drift.disk().poolDir().folder()).stream()
+        .filter(file -> PoolDirectory.layerOf(file).isEmpty())
+        .forEach(candidates::add);
+    for (Path file : candidates) {
+      if (BackingName.chain(file).indexOf(drift.activeFile().toRealPath()) > 0) {
+        throw new BusyException(
+            ProblemCode.CONFLICT,
+            "%s, and the overlay %s may have its newest data".formatted(drift.problem(), file),
+            "If it has, make it the source with virsh edit, and run 'varve vm take-in %s'. Otherwise delete it."
+                .formatted(vm.name()));
+      }
+    }
+  }
+}

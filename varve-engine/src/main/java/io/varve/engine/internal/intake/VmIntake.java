@@ -1,0 +1,259 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.engine.internal.intake;
+
+import io.varve.engine.BusyException;
+import io.varve.engine.ProblemCode;
+import io.varve.engine.RefusedException;
+import io.varve.engine.internal.drift.Drift;
+import io.varve.engine.internal.guard.NextStartGuard;
+import io.varve.engine.internal.integrity.OutsideChanges;
+import io.varve.engine.internal.journal.Journal;
+import io.varve.engine.internal.machine.Machine;
+import io.varve.engine.internal.machine.VmConnector;
+import io.varve.engine.internal.machine.VmSession;
+import io.varve.engine.internal.pool.Context;
+import io.varve.engine.internal.pool.Fence;
+import io.varve.engine.internal.pool.FreeSpaceGuard;
+import io.varve.engine.internal.relocate.Handover;
+import io.varve.engine.internal.state.StateFolder;
+import io.varve.engine.internal.state.StateRecord;
+import io.varve.engine.internal.state.VmStates;
+import io.varve.engine.internal.tree.Policy;
+import io.varve.engine.internal.tree.ResolvedDisk;
+import io.varve.engine.model.Consistency;
+import io.varve.engine.policy.Verb;
+import io.varve.engine.vm.ManagedSave;
+import io.varve.engine.vm.VmDescription;
+import io.varve.engine.vm.VmFile;
+import io.varve.engine.vm.VmIntakes;
+import io.varve.engine.vm.VmIntakes.Mode;
+import io.varve.engine.vm.VmStorage;
+import io.varve.image.qcow2.InternalSnapshot;
+import io.varve.image.qcow2.Qcow2Layer;
+import java.io.Closeable;
+import java.io.IOException;
+import java.io.InputStream;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Objects;
+import java.util.Optional;
+
+/// One intake of a VM, under the locks of its disks. Each phase leaves a VM that works, and is
+/// skipped if it is done:
+///
+/// 1. [FrozenRewrite] rebuilds changed frozen layers.
+/// 2. Each foreign snapshot is copied to a new layer, and gets its VM state.
+/// 3. [SwitchIntake] moves each device to a new active layer. The last one deletes libvirt's
+///    records.
+final class VmIntake implements Closeable {
+  private final Context context;
+  private final Journal journal;
+  private final VmConnector connector;
+  private final VmSession session;
+  private final List<DiskIntake> disks = new ArrayList<>();
+
+  VmIntake(Context context, Journal journal, VmConnector connector, VmSession session) {
+    this.context = context;
+    this.journal = journal;
+    this.connector = connector;
+    this.session = session;
+  }
+
+  VmIntakes.Result run(Mode mode) throws IOException {
+    IntakeSurvey survey = survey();
+    if (survey.drifts.isEmpty()
+        || (mode == Mode.AUTOMATIC
+            && !(survey.isOnlyRecorded()
+                && survey.losses().isEmpty()
+                && survey.user().isEmpty()))) {
+      return VmIntakesImpl.NOTHING;
+    }
+    requirePossible(survey, mode);
+    List<String> changes = survey.drifts.stream().map(Drift::problem).toList();
+    List<String> notes = new ArrayList<>(survey.notes);
+    for (Drift drift : survey.drifts) {
+      notes.addAll(new FrozenRewrite(context, drift.disk()).run(mode == Mode.DRY_RUN));
+    }
+    survey = open();
+    List<VmIntakes.Snapshot> snapshots = new ArrayList<>(survey.snapshots());
+    List<String> kept =
+        disks.stream().filter(DiskIntake::keepsOld).map(DiskIntake::address).toList();
+    if (!kept.isEmpty()) {
+      snapshots.add(
+          new VmIntakes.Snapshot(
+              "", survey.keptName, Instant.ofEpochMilli(context.now()), false, kept));
+    }
+    for (DiskIntake disk : disks) {
+      notes.addAll(disk.notes());
+    }
+    if (!survey.recordedSnapshots().isEmpty() && !session.vm().files().isEmpty()) {
+      notes.add("the snapshots get the VM's present UEFI variables and TPM state");
+    }
+    if (mode != Mode.DRY_RUN) {
+      for (DiskIntake disk : disks) {
+        if (disk.needsScratch()) {
+          disk.addScratch(session);
+        }
+      }
+      copyAndSwitch(open());
+    }
+    return new VmIntakes.Result(changes, snapshots, survey.losses(), notes);
+  }
+
+  private IntakeSurvey survey() throws IOException {
+    VmDescription vm = session.vm().describe();
+    return new IntakeSurvey(
+        context,
+        vm,
+        Handover.storageOf(session),
+        IntakeSurvey.drifts(context, connector.catalog().require(session.name()), vm));
+  }
+
+  private IntakeSurvey open() throws IOException {
+    close();
+    IntakeSurvey survey = survey();
+    for (Drift drift : survey.drifts) {
+      disks.add(new DiskIntake(context, survey, drift));
+      disks.getLast().open(session);
+    }
+    return survey;
+  }
+
+  private void requirePossible(IntakeSurvey survey, Mode mode) throws IOException {
+    String vm = session.name();
+    ManagedSave saved = survey.vm.managedSave();
+    if (saved != null) {
+      throw Machine.savedRefusal(vm, saved, "its present files");
+    }
+    NextStartGuard.requireNotSavedToFile(session);
+    for (Drift drift : survey.drifts) {
+      if (drift.kind() == Drift.Kind.UNLINKED) {
+        throw drift.refusal(vm);
+      }
+      Policy.require(context, drift.disk().poolDir(), Verb.STORAGE_SNAPSHOT);
+      FreeSpaceGuard.requireForLayer(context, drift.disk().poolDir());
+    }
+    requireIdle(survey);
+    if (mode == Mode.LOSSLESS && !survey.losses().isEmpty()) {
+      throw new RefusedException(
+          ProblemCode.VM_REFUSED,
+          "Varve cannot take in " + String.join(", ", survey.losses()),
+          "To take in the rest: varve vm take-in %s --allow-loss".formatted(vm));
+    }
+  }
+
+  private void requireIdle(IntakeSurvey survey) throws IOException {
+    Optional<String> user = survey.user();
+    if (user.isPresent()) {
+      throw new BusyException(
+          ProblemCode.BUSY,
+          "another program is working on VM '%s': %s".formatted(session.name(), user.get()),
+          "Wait until it has finished.");
+    }
+  }
+
+  private void copyAndSwitch(IntakeSurvey survey) throws IOException {
+    for (IntakeSurvey.Group group : survey.groups) {
+      for (ForeignState state : group.states()) {
+        diskOf(state).add(state, group.name(), new AddSnapshot(context, journal));
+      }
+      VmStorage.Snapshot record = group.first().record();
+      if (record != null
+          && new VmStates(context).of(group.members().getFirst().snapshot()).isEmpty()) {
+        saveState(survey, group, record);
+      }
+    }
+    for (DiskIntake disk : disks) {
+      disk.switchOver(
+          session,
+          new SwitchIntake(context, journal, connector),
+          disk.equals(disks.getLast()) ? survey.groups : List.of());
+    }
+  }
+
+  private DiskIntake diskOf(ForeignState state) {
+    return disks.stream().filter(disk -> disk.has(state)).findFirst().orElseThrow();
+  }
+
+  private void saveState(IntakeSurvey survey, IntakeSurvey.Group group, VmStorage.Snapshot record)
+      throws IOException {
+    context.step(SwitchIntake.NAME, "state");
+    ResolvedDisk first = survey.disk(group.members().getFirst());
+    Consistency level =
+        group.memory() ? Consistency.MEMORY : record.off() ? Consistency.OFF : Consistency.CRASH;
+    List<VmFile> files = session.vm().files();
+    long taken =
+        survey.snapshot(first, group.members().getFirst().snapshot()).orElseThrow().createdMillis();
+    StateRecord state =
+        new StateRecord(
+            context.newId(),
+            session.name(),
+            group.name(),
+            taken,
+            level,
+            level,
+            session.vm().program(),
+            group.members(),
+            files,
+            connector.catalog().id(session.name()).orElse(null));
+    StateFolder folder =
+        StateFolder.of(context, first.poolDir())
+            .stagedIn(Fence.of(first.poolDir(), first.disk().family()));
+    folder.begin(state, record.definition(), diskOf(group.first()).ownerFile());
+    for (VmFile file : files) {
+      folder.add(state.id(), file);
+    }
+    if (group.memory()) {
+      folder.addMemory(
+          state.id(),
+          memory(survey, group, record, FreeSpaceGuard.in(context, first.poolDir().folder())));
+      for (StateRecord.Member member : group.members()) {
+        ResolvedDisk disk = survey.disk(member);
+        new OutsideChanges(context, disk.poolDir())
+            .watch(survey.snapshot(disk, member.snapshot()).orElseThrow().layer());
+      }
+    }
+    folder.seal(state);
+    folder.complete(state.id());
+  }
+
+  private StateFolder.Content memory(
+      IntakeSurvey survey,
+      IntakeSurvey.Group group,
+      VmStorage.Snapshot record,
+      FreeSpaceGuard space)
+      throws IOException {
+    String what = "the memory of '%s'".formatted(record.name());
+    context.config().progress().progress("copy " + what, 0, 0);
+    for (ForeignState state : group.states()) {
+      InternalSnapshot inside = state.inside();
+      if (inside != null && inside.vmStateSize() > 0) {
+        space.require(what, inside.vmStateSize());
+        Qcow2Layer image =
+            Objects.requireNonNull(diskOf(state).writer.open(state.file(), state.format()).qcow2());
+        return out -> {
+          out.write(survey.storage.memoryHeader(Objects.requireNonNull(record.definition())));
+          image.snapshots().copyVmState(inside, out);
+        };
+      }
+    }
+    Path file = Objects.requireNonNull(record.memoryFile());
+    space.require(what, Files.size(file));
+    return out -> {
+      try (InputStream in = Files.newInputStream(file)) {
+        in.transferTo(out);
+      }
+    };
+  }
+
+  @Override
+  public void close() throws IOException {
+    for (DiskIntake disk : disks) {
+      disk.close();
+    }
+    disks.clear();
+  }
+}

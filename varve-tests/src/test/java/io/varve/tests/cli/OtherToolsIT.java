@@ -1,0 +1,257 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.tests.cli;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.varve.api.system.FindingCode;
+import io.varve.testkit.LibvirtDaemon;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.Assumptions;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/// A protected VM beside virsh and virt-clone. [OtherToolsModelIT] has the remaining tools.
+@Tag("libvirt")
+class OtherToolsIT {
+  private static LibvirtDaemon daemon;
+
+  @BeforeAll
+  static void startDaemon() throws IOException {
+    daemon = LibvirtDaemon.start();
+  }
+
+  @AfterAll
+  static void stopDaemon() throws IOException {
+    if (daemon != null) {
+      daemon.close();
+    }
+  }
+
+  private static OtherToolsBed bed() throws IOException {
+    return new OtherToolsBed(daemon, "qcow2", "vda");
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {true, false})
+  void aSnapshotKeepsItsDescriptionAndItsMemory(boolean external) throws IOException {
+    try (OtherToolsBed bed = bed()) {
+      bed.power(true);
+      // A register of the clock's RAM, which a boot would not set.
+      String select =
+          "qemu-monitor-command web --hmp 'o /b 0x70 0x7e'; qemu-monitor-command web --hmp ";
+      bed.virsh("suspend web; " + select + "'o /b 0x71 0x5a'");
+      String name = bed.libvirtSnapshot(external ? "--memspec " + bed.folder + "/memory" : "");
+      bed.virsh("resume web");
+      bed.write();
+      assertThat(bed.ok("vm take-in web --dry-run")).contains("would become @" + name);
+      bed.fix(FindingCode.FOREIGN_SNAPSHOT);
+      assertThat(bed.folder.resolve("memory")).doesNotExist();
+      assertThat(bed.ok("snapshot show p/web@" + name)).contains("from a click");
+      assertThat(bed.ok("audit")).contains("web@" + name);
+      bed.assertProtected();
+      bed.ok("vm revert web@%s --resume --yes".formatted(name));
+      assertThat(bed.virsh("suspend web; " + select + "'i /b 0x71'")).contains("= 0x5a");
+      assertThat(bed.read(bed.top())).isEqualTo(bed.snapshots.get(name));
+    }
+  }
+
+  @Test
+  void upkeepTakesInOnlyRecordedSnapshotsThatNobodyReads() throws Exception {
+    try (OtherToolsBed bed = bed()) {
+      bed.ok("vm protect web --take-in auto");
+      bed.power(true);
+      Path base = bed.top();
+      String name = bed.libvirtSnapshot("--disk-only");
+      Process reader = new ProcessBuilder("sleep", "600").redirectInput(base.toFile()).start();
+      try {
+        assertThat(bed.ok("upkeep")).doesNotContain("took in");
+        assertThat(bed.run("vm take-in web").err()).contains("process " + reader.pid());
+        bed.ok("status");
+      } finally {
+        reader.destroyForcibly().waitFor();
+      }
+      assertThat(bed.ok("upkeep")).contains("as @" + name);
+      OtherTool.FORGOTTEN_OVERLAY.verify(bed, true);
+    }
+  }
+
+  @Test
+  void aLossNeedsConsent() throws IOException {
+    try (OtherToolsBed bed = bed()) {
+      bed.power(true);
+      bed.libvirtSnapshot("--memspec " + bed.folder + "/memory");
+      Files.delete(bed.folder.resolve("memory"));
+      assertThat(bed.run("vm take-in web").err()).contains("the memory of", "--allow-loss");
+      bed.host.follow(bed.findings().getFirst().alternatives().getFirst());
+      bed.assertProtected();
+    }
+  }
+
+  @Test
+  void aRecordThatOutlivedItsOverlayIsNoSnapshot() throws IOException {
+    try (OtherToolsBed bed = bed()) {
+      bed.power(true);
+      bed.virsh(
+          "snapshot-create-as web stale --disk-only --diskspec vda,file="
+              + bed.folder
+              + "/overlay");
+      bed.write();
+      bed.virsh("blockcommit web vda --active --shallow --pivot");
+      bed.ok("status");
+      bed.libvirtSnapshot("--disk-only");
+      assertThat(bed.ok("vm take-in web")).contains("'stale' has no data").doesNotContain("@stale");
+      bed.virsh("snapshot-delete web stale --metadata");
+      bed.assertProtected();
+    }
+  }
+
+  @Test
+  void theHookRefusesTheImageFromBeforeTheAdoption() throws IOException {
+    Assumptions.assumeTrue("root".equals(System.getProperty("user.name")), "the hook needs root");
+    try (OtherToolsBed bed = new OtherToolsBed(daemon, "raw", "vda")) {
+      String anew = bed.original.replaceFirst("<uuid>.*</uuid>", "");
+      bed.virsh("undefine web");
+      bed.host.libvirt.store(anew);
+      String old = bed.host.libvirt.stored("web");
+      assertThat(daemon.virsh("start web").err()).contains("its former image");
+      bed.fix(FindingCode.DISK_DISPLACED);
+      bed.assertProtected();
+
+      bed.host.libvirt.store(old);
+      FindingBed.shell(daemon.virsh("start web").err().replaceFirst("(?s).*the same: ", ""));
+      bed.power(true);
+      bed.snapshots.put("before-take-in", List.copyOf(bed.data));
+      bed.data = new ArrayList<>(bed.read(bed.top()));
+      bed.write();
+      bed.fix(FindingCode.DISK_DISPLACED);
+      bed.assertProtected();
+
+      bed.power(false);
+      bed.host.libvirt.store(old);
+      assertThat(daemon.virsh("start web").err()).contains("its former image");
+      bed.ok("vm remove web");
+      bed.power(true);
+    }
+  }
+
+  @Test
+  void anOldDefinitionDoesNotHideAnOverlay() throws IOException {
+    try (OtherToolsBed bed = bed()) {
+      bed.libvirtSnapshot("--disk-only");
+      bed.write();
+      Path overlay = bed.top();
+      bed.host.libvirt.store(bed.original);
+      assertThat(bed.run("upkeep").code()).isOne();
+      assertThat(bed.run("vm define web").err()).contains(overlay + " may have its newest data");
+      bed.host.libvirt.store(bed.original.replace(bed.folder + "/vda.img", overlay.toString()));
+      bed.fix(FindingCode.FOREIGN_SNAPSHOT);
+      bed.assertProtected();
+    }
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {true, false})
+  void aCommitByRootKeepsTheCurrentData(boolean running) throws IOException {
+    try (LibvirtDaemon root = LibvirtDaemon.startAsRoot();
+        OtherToolsBed bed = new OtherToolsBed(root, "qcow2", "vda")) {
+      bed.ok("upkeep");
+      bed.power(true);
+      bed.virsh("blockcommit web vda --active --pivot" + (running ? "" : " --shallow"));
+      bed.write();
+      bed.power(running);
+      bed.host.upkeep();
+      bed.host.upkeep();
+      bed.fix(FindingCode.CHAIN_CHANGED);
+      bed.ok("scrub p/web --repair --discard-changes --yes");
+      bed.ok("pool rescan p");
+      bed.assertProtected();
+    }
+  }
+
+  @Test
+  void aPoolThatIsSwappedUnderARunningVmIsNotMisread() throws IOException {
+    try (OtherToolsBed bed = bed()) {
+      bed.power(true);
+      FindingBed.shell("cd %s && mv pool old && cp -a old pool".formatted(bed.folder));
+      bed.write();
+      assertThat(bed.run("vm snapshot web@stale").err()).contains("was replaced while the VM runs");
+      bed.virsh(
+          "blockcopy web vda %s/rescued --transient-job --wait --pivot".formatted(bed.folder));
+      bed.fix(FindingCode.DISK_DISPLACED);
+      bed.assertProtected();
+    }
+  }
+
+  @Test
+  void theBaseOfAnUnregisteredDomainStays() throws IOException {
+    try (OtherToolsBed bed = bed()) {
+      Path base = bed.top();
+      List<Integer> expected = List.copyOf(bed.data);
+      bed.snapshot();
+      Path overlay = bed.folder.resolve("overlay");
+      OtherToolsBed.img("create -q -f qcow2 -F qcow2 -b %s %s".formatted(base, overlay));
+      daemon.define("stranger", overlay);
+      bed.write();
+      bed.deleteSnapshots();
+      bed.assertProtected();
+      assertThat(bed.read(overlay)).isEqualTo(expected);
+
+      bed.ok("vm protect %s#stranger --keep 2d".formatted(daemon.uri()));
+      bed.ok("upkeep");
+      bed.ok("pool collect p");
+      assertThat(base).doesNotExist();
+      assertThat(bed.read(bed.top("stranger", "vda"))).isEqualTo(expected);
+      bed.assertData();
+    }
+  }
+
+  @Test
+  void theDiskUnderAnOverlayCannotChange() throws IOException {
+    try (OtherToolsBed bed = bed()) {
+      bed.libvirtSnapshot("--disk-only --diskspec vda,file=" + bed.folder + "/overlay");
+      bed.write();
+      for (String command :
+          List.of(
+              "snapshot revert p/web@adopted --yes",
+              "snapshot create p/web@x",
+              "disk resize p/web 16M",
+              "disk write p/web 0 --pattern 9 --length 1M",
+              "vm delete web --yes",
+              "vm protect web --pool p",
+              "vm define web")) {
+        Cli.Result result = bed.run(command);
+        assertThat(result.code()).as(command).isNotZero();
+        assertThat(result.err()).as(command).contains("vm take-in");
+      }
+      bed.run("doctor p --fix");
+      bed.fix(FindingCode.FOREIGN_SNAPSHOT);
+      bed.assertProtected();
+    }
+  }
+
+  @Test
+  void theCloneOfVirtCloneCanBeProtected() throws IOException {
+    try (OtherToolsBed bed = bed()) {
+      FindingBed.shell(
+          "XDG_CACHE_HOME=%s virt-clone --connect '%s' --original web --name twin --auto-clone"
+              .formatted(bed.folder, daemon.uri()));
+      List<Integer> expected = List.copyOf(bed.data);
+      bed.fix(FindingCode.LIBVIRT_STORAGE_POOL);
+      bed.deleteSnapshots();
+      bed.assertProtected();
+      bed.ok("vm protect %s#twin --keep 2d".formatted(daemon.uri()));
+      assertThat(bed.read(bed.host.libvirt.file("p/twin"))).isEqualTo(expected);
+      bed.ok("doctor p");
+      bed.virsh("start twin --paused");
+    }
+  }
+}

@@ -1,0 +1,49 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.vm.libvirt;
+
+import io.varve.engine.vm.VmException;
+import io.varve.ffi.libvirt.LibvirtException;
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Optional;
+
+/// The file from which the hook learns a VM's former images; see `docs/format/start-record.md`.
+record StartRecord(Domain domain) {
+  /// Returns its path; empty if the daemon has no hook. An unchanged record is not written.
+  Optional<Path> write(String vm, List<Path> files) throws VmException, LibvirtException {
+    if (!InstalledHook.exists(domain.uri())) {
+      return Optional.empty();
+    }
+    String uuid = domain.calls().uuid();
+    Path folder =
+        StateFolders.of(domain.uri(), domain.connection())
+            .nvram()
+            .resolve("../../varve")
+            .normalize();
+    StringBuilder text =
+        new StringBuilder("uuid %s\nname %s\nvm %s\n".formatted(uuid, domain.name(), vm));
+    files.stream()
+        .map(Path::toString)
+        .filter(file -> !file.contains("\n"))
+        .forEach(file -> text.append("file ").append(file).append('\n'));
+    try {
+      // The daemon may have its own mounts.
+      Path own = Path.of(DaemonProcess.folder(domain.uri()) + "/root" + folder);
+      Path parent = folder.resolveSibling("");
+      Path record =
+          (Files.exists(parent) && Files.isSameFile(parent, own.resolveSibling("")) ? folder : own)
+              .resolve(uuid);
+      byte[] content = text.toString().getBytes(StandardCharsets.UTF_8);
+      if (Files.notExists(record) || !Arrays.equals(Files.readAllBytes(record), content)) {
+        StateFolders.install(content, record);
+      }
+      return Optional.of(record);
+    } catch (IOException e) {
+      throw new VmException("cannot write to %s: %s".formatted(folder, e), "Run Varve as root.", e);
+    }
+  }
+}
