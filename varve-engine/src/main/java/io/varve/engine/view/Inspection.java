@@ -33,7 +33,8 @@ public interface Inspection {
       /// A device has another image than its disk. The target is [#FORMER] for one that it had
       /// before.
       DISPLACED,
-      /// Its chain was changed. There is a cure if an intake cannot follow that.
+      /// Its chain was changed. There is a cure if an intake cannot follow that. The target is the
+      /// frozen layer that it writes to, if any.
       CHAIN_CHANGED,
       /// A libvirt storage pool contains layers. The cure is a command, and the target the pool.
       STORAGE_POOL,

@@ -63,7 +63,9 @@ record DriftChecks(Inventory inventory, Findings found) {
                             .anyMatch(disk ->
                                 each.affects.contains(ScheduleSubject.disk(disk).argument())))
                 .toList();
-        finding.replacing(damage);
+        finding
+            .replacing(damage)
+            .explaining(fault.target().isEmpty() ? List.of() : List.of(fault.target()));
         damage.stream()
             .filter(each -> each.code == FindingCode.DISK_DAMAGED && !running)
             .forEach(each -> each.fixes.forEach(finding::or));

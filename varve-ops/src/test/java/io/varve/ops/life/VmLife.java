@@ -313,6 +313,8 @@ final class VmLife {
     fault.inject(site, guest);
     if (fault == HostFault.FOREIGN_OVERLAY || fault == HostFault.COPIED_LAYER) {
       write(guest);
+      // An overlay is reported once a snapshot is overdue.
+      site.upkeep(host);
     }
     // Upkeep would correct that definition.
     if (fault != HostFault.OLD_DEFINITION) {

@@ -156,7 +156,9 @@ final class OtherToolsBed implements AutoCloseable {
   }
 
   List<AttentionItem> findings() throws IOException {
-    return new FindingReporters(host, null).status();
+    // The test's system daemon has its hook in a namespace.
+    return new FindingReporters(host, null)
+        .status().stream().filter(item -> item.code() != FindingCode.START_UNGUARDED).toList();
   }
 
   /// Expects one finding, and runs its first fix.

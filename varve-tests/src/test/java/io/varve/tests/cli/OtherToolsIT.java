@@ -5,7 +5,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.varve.api.system.FindingCode;
 import io.varve.testkit.LibvirtDaemon;
-
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -172,7 +171,7 @@ class OtherToolsIT {
       bed.host.upkeep();
       bed.fix(FindingCode.CHAIN_CHANGED);
       bed.ok("scrub p/web --repair --discard-changes --yes");
-      bed.ok("pool rescan p");
+      bed.ok("pool rescan p --yes");
       bed.assertProtected();
     }
   }

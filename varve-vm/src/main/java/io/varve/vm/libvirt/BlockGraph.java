@@ -56,7 +56,8 @@ record BlockGraph(Definition domain, DefinedDisk disk) {
   /// Why the disk cannot get an overlay, as a predicate of the disk.
   Optional<String> snapshotObstacle() {
     String format = disk.driver().getAttribute("type");
-    if (!format.equals("qcow2")) {
+    if (!format.equals("qcow2")
+        && disk.file().filter(file -> file.resolveSibling("").endsWith("layers")).isPresent()) {
       return Optional.of("is opened as '%s', and not as a qcow2 image".formatted(format));
     }
     return imageObstacle();

@@ -47,7 +47,7 @@ record DriftInspector(Context context, VmConnector connector, RegisteredVm vm) {
                 "%s has a frozen layer of %s as its top file, and may have written to it"
                     .formatted(drift.device().device(), drift.disk().address()),
                 "",
-                "")
+                file.toString())
             : fault(
                 Kind.DISPLACED,
                 drift.problem(),

@@ -176,6 +176,9 @@ public record VmDeletes(
     RegisteredVm entry = connector.catalog().require(vm);
     disks.settle(vm);
     disks.recordedDisks(entry).forEach(this::recover);
+    for (ResolvedDisk disk : disks.recordedDisks(entry)) {
+      operations.drift().requireNoOverlay(disk);
+    }
     List<ResolvedDisk> own = disksOfStoppedVm(entry);
     for (ResolvedDisk disk : own) {
       requireUnused(vm, disk);
