@@ -57,5 +57,5 @@
       ansible.builtin.command:
         argv: ["{{ varve }}", vm, protect, "{{ uri }}#{{ vm }}", --pool, "{{ pool }}", --keep, "{{ keep }}", --take-in, auto]
       changed_when: >-
-        keep not in listing.stdout | from_json | map(attribute='schedule')
+        keep not in (listing.stdout | from_json).schedules
         | selectattr('kind', 'eq', 'vm') | selectattr('name', 'eq', vm) | map(attribute='keep')

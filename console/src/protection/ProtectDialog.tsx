@@ -73,6 +73,16 @@ export function ProtectDialog({ vm, current }: Props) {
   )?.pattern;
   const [pattern, patternField] = usePattern(oldPattern);
   const [exclude, excludeOptions, excludeField] = useExcludedDisks(vm);
+  const [takeIn, takeInField] = useChoice({
+    label: "Snapshots from virt-manager or Cockpit",
+    name: "takeIn",
+    options: [
+      { value: "same", label: adopts ? "Report them" : "As before" },
+      { value: "auto", label: "Take them in automatically" },
+      ...(adopts ? [] : [{ value: "manual", label: "Report them" }]),
+    ],
+    initial: "same",
+  });
   const tests = testBoot !== NEVER;
 
   // Settings that are left out stay as they are, and a boot test that is given runs at once.
@@ -83,6 +93,7 @@ export function ProtectDialog({ vm, current }: Props) {
     destKeep: to.length === 0 || destKeep === oldDestKeep ? undefined : destKeep || "unset",
     testBoot: testBoot === oldTestBoot ? undefined : testBoot,
     pattern: tests && pattern && pattern !== oldPattern ? pattern : undefined,
+    takeIn: takeIn === "same" ? undefined : takeIn,
     pool: adopts ? pool : undefined,
     exclude,
   };
@@ -110,6 +121,7 @@ export function ProtectDialog({ vm, current }: Props) {
         option("--dest-keep", body.destKeep),
         option("--test-boot", body.testBoot),
         option("--pattern", body.pattern),
+        option("--take-in", body.takeIn),
         option("--pool", body.pool),
         excludeOptions,
       )}
@@ -138,6 +150,7 @@ export function ProtectDialog({ vm, current }: Props) {
           {...destKeepInput}
         />
       )}
+      {takeInField}
       {testBootField}
       {tests && patternField}
       {(adopts || tests) && excludeField}

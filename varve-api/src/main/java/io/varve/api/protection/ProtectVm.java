@@ -29,7 +29,22 @@ public record ProtectVm(
     @Doc(
             "The retention at its destinations, such as `24h,30d,12m`; `all` deletes nothing there,"
                 + " and `unset` leaves each its own rule.")
-        @Nullable String destKeep) {
+        @Nullable String destKeep,
+    @Doc("`auto` lets upkeep take in the snapshots that libvirt takes; `manual` does not.")
+        @Nullable String takeIn) {
+  public ProtectVm(
+      String vm,
+      @Nullable String keep,
+      List<String> to,
+      @Nullable String testBoot,
+      @Nullable String pattern,
+      @Nullable String pool,
+      List<String> exclude,
+      boolean dryRun,
+      @Nullable String destKeep) {
+    this(vm, keep, to, testBoot, pattern, pool, exclude, dryRun, destKeep, null);
+  }
+
   public ProtectVm(
       String vm,
       @Nullable String keep,

@@ -91,6 +91,12 @@ final class VmProtect extends Action {
       description = "leave out this disk, such as vdb; may be repeated")
   List<String> exclude = new ArrayList<>();
 
+  @Option(
+      names = "--take-in",
+      paramLabel = "auto|manual",
+      description = "whether upkeep takes in the snapshots from virt-manager, Cockpit and virsh")
+  @Nullable String takeIn;
+
   @Option(names = "--off", description = "end the protection; snapshots and replicas stay")
   boolean off;
 
@@ -102,7 +108,7 @@ final class VmProtect extends Action {
   @Override
   void run(Session session) {
     if (off
-        && (Stream.of(keep, destKeep, testBoot, pattern, pool).anyMatch(Objects::nonNull)
+        && (Stream.of(keep, takeIn, destKeep, testBoot, pattern, pool).anyMatch(Objects::nonNull)
             || !to.isEmpty()
             || !exclude.isEmpty())) {
       throw new UsageException(
@@ -136,7 +142,8 @@ final class VmProtect extends Action {
         ? session.call(ProtectionOperations.UNPROTECT, new UnprotectVm(vm, planOnly))
         : session.call(
             ProtectionOperations.PROTECT,
-            new ProtectVm(vm, keep, to, testBoot, pattern, pool, exclude, planOnly, destKeep));
+            new ProtectVm(
+                vm, keep, to, testBoot, pattern, pool, exclude, planOnly, destKeep, takeIn));
   }
 
   private List<String> steps(ProtectionReport report) {

@@ -68,7 +68,7 @@ import io.varve.engine.view.EngineViews;
 import io.varve.engine.view.Hypervisors;
 import io.varve.engine.view.Inspection;
 import io.varve.engine.view.VmDirectory;
-import io.varve.engine.vm.VmIntakes;
+import io.varve.engine.view.VmIntakes;
 import io.varve.engine.vm.VmRollbacks;
 import java.util.List;
 import java.util.Set;

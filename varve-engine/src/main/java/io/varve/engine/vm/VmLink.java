@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.vm;
 
+import java.nio.file.Path;
 import java.util.List;
 import java.util.Optional;
 
@@ -70,4 +71,12 @@ public interface VmLink {
   default List<StoragePool> storagePools(String where) throws VmException {
     return List.of();
   }
+
+  /// A drive in the stored definition of any VM of a hypervisor.
+  record DomainFile(VmIdentity vm, DiskReference reference) {}
+
+  /// A directory whose files a hypervisor lists as volumes, and offers to delete.
+  ///
+  /// @param removal the command that makes it forget the directory, and deletes no file
+  record StoragePool(String name, Path directory, String removal) {}
 }

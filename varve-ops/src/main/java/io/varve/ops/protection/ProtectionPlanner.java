@@ -106,6 +106,7 @@ final class ProtectionPlanner {
       exclude(plan, known, request.to().isEmpty() ? current.to() : request.to());
     }
     requireDisks(plan.vm(), known);
+    IntakeStep.add(context, plan, request.takeIn(), domain != null, current.schedule() == null);
     if (known != null && changesOnlyDisks() && isProtectedOtherwise(current)) {
       return plan;
     }
@@ -145,7 +146,7 @@ final class ProtectionPlanner {
   }
 
   private boolean changesOnlyDisks() {
-    return (request.pool() != null || !request.exclude().isEmpty())
+    return (request.pool() != null || !request.exclude().isEmpty() || request.takeIn() != null)
         && request.keep() == null
         && request.destKeep() == null
         && request.to().isEmpty()

@@ -6,8 +6,8 @@ import io.varve.api.relocate.IntakeSnapshot;
 import io.varve.api.relocate.RelocateOperations;
 import io.varve.api.relocate.TakeInVm;
 import io.varve.engine.view.EngineViews;
-import io.varve.engine.vm.VmIntakes;
-import io.varve.engine.vm.VmIntakes.Mode;
+import io.varve.engine.view.VmIntakes;
+import io.varve.engine.view.VmIntakes.Mode;
 import io.varve.ops.OperationContext;
 import java.util.List;
 

@@ -5,7 +5,7 @@ import io.varve.api.relocate.RelocateOperations;
 import io.varve.api.vm.VmOperations;
 import io.varve.engine.model.UpkeepEvent;
 import io.varve.engine.view.VmDirectory;
-import io.varve.engine.vm.VmIntakes;
+import io.varve.engine.view.VmIntakes;
 import io.varve.ops.Addresses;
 import io.varve.ops.OperationContext;
 import java.io.IOException;

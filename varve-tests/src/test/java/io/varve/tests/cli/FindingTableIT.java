@@ -57,7 +57,12 @@ class FindingTableIT {
 
   private static Stream<FindingRow> rows() {
     return Stream.of(
-            DamageRows.ALL, VmRows.ALL, DriftRows.ALL, UpkeepRows.ALL, DestinationRows.ALL, HistoryRows.ALL)
+            DamageRows.ALL,
+            VmRows.ALL,
+            DriftRows.ALL,
+            UpkeepRows.ALL,
+            DestinationRows.ALL,
+            HistoryRows.ALL)
         .flatMap(List::stream);
   }
 

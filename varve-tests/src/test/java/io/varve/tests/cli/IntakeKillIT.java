@@ -6,7 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatCode;
 
 import io.varve.engine.StepHook;
 import io.varve.engine.Varve;
-import io.varve.engine.vm.VmIntakes;
+import io.varve.engine.view.VmIntakes;
 import io.varve.testkit.LibvirtDaemon;
 import io.varve.testkit.Rotated;
 import java.io.IOException;

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.vm.libvirt;
 
-import io.varve.engine.vm.DomainFile;
-import io.varve.engine.vm.StoragePool;
 import io.varve.engine.vm.VmIdentity;
+import io.varve.engine.vm.VmLink.DomainFile;
+import io.varve.engine.vm.VmLink.StoragePool;
 import io.varve.ffi.libvirt.LibvirtConnection;
 import io.varve.ffi.libvirt.LibvirtDomain;
 import io.varve.ffi.libvirt.LibvirtException;

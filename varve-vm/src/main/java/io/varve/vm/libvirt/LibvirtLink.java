@@ -1,15 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.vm.libvirt;
 
-import io.varve.engine.vm.DomainFile;
 import io.varve.engine.vm.NoAnswerException;
 import io.varve.engine.vm.RunningVm;
-import io.varve.engine.vm.StoragePool;
 import io.varve.engine.vm.VmException;
 import io.varve.engine.vm.VmFactory;
 import io.varve.engine.vm.VmGoneException;
 import io.varve.engine.vm.VmIdentity;
 import io.varve.engine.vm.VmLink;
+import io.varve.engine.vm.VmLink.DomainFile;
+import io.varve.engine.vm.VmLink.StoragePool;
 import io.varve.ffi.libvirt.LibvirtConnection;
 import io.varve.ffi.libvirt.LibvirtDomain;
 import io.varve.ffi.libvirt.LibvirtException;

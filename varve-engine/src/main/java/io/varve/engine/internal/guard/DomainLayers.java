@@ -12,9 +12,9 @@ import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.tree.OwnFiles;
 import io.varve.engine.model.NodeRole;
 import io.varve.engine.vm.DiskReference;
-import io.varve.engine.vm.DomainFile;
 import io.varve.engine.vm.VmDisk;
 import io.varve.engine.vm.VmException;
+import io.varve.engine.vm.VmLink.DomainFile;
 import io.varve.image.words.ShellWord;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -113,7 +113,7 @@ public final class DomainLayers {
             "%s needs it for %s".formatted(domain, device.device()),
             registered || !device.writable() || context.rows().isRestricted()
                 ? "Take an overlay in with 'varve vm take-in VM', or remove the drive from the"
-                      + " domain."
+                    + " domain."
                 : "Undefine the domain, or let Varve manage it: varve vm adopt "
                     + ShellWord.of(address.substring(address.indexOf(':') + 1)));
     // Merges keep the name and the content of the topmost layer, and update the headers below it.

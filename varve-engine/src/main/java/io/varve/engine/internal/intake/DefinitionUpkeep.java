@@ -1,33 +1,28 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.intake;
 
-import io.varve.engine.BusyException;
-import io.varve.engine.ProblemCode;
 import io.varve.engine.catalog.DiskRow;
 import io.varve.engine.internal.drift.Drift;
 import io.varve.engine.internal.drift.FormerFiles;
+import io.varve.engine.internal.guard.DriftGuard;
 import io.varve.engine.internal.integrity.KnownDamage;
 import io.varve.engine.internal.machine.RegisteredVm;
 import io.varve.engine.internal.machine.VmConnector;
 import io.varve.engine.internal.machine.VmSession;
 import io.varve.engine.internal.open.OldLayer;
-import io.varve.engine.internal.pool.BackingName;
 import io.varve.engine.internal.pool.Context;
-import io.varve.engine.internal.pool.LayerFiles;
 import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.pool.RefusedLayers;
-import io.varve.engine.internal.relocate.Handover;
 import io.varve.engine.vm.DiskReference;
 import io.varve.engine.vm.NewLayer;
 import io.varve.engine.vm.VmDescription;
 import io.varve.engine.vm.VmState;
 import java.io.IOException;
-import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 
 /// Corrects a stored definition if that cannot lose a write.
-public record DefinitionUpkeep(Context context, VmConnector connector, RegisteredVm vm) {
+record DefinitionUpkeep(Context context, VmConnector connector, RegisteredVm vm) {
   /// The next verification renews the layer's stamp, which may be the only sign of a block commit.
   void rememberWrittenLayers(VmDescription seen) throws IOException {
     for (Drift drift : vm.drifts(context).ofFiles(seen.disks())) {
@@ -69,7 +64,7 @@ public record DefinitionUpkeep(Context context, VmConnector connector, Registere
       List<Drift> outdated = outdated(seen);
       for (Drift drift : outdated) {
         if (seen.state() == VmState.OFF) {
-          requireNoOverlay(session, drift);
+          DriftGuard.requireNoHiddenOverlay(session, drift);
         }
         session
             .vm()
@@ -83,28 +78,6 @@ public record DefinitionUpkeep(Context context, VmConnector connector, Registere
               "corrected its definition: %s named %s instead of disk %s"
                   .formatted(each.device().device(), each.device().file(), each.disk().address()))
           .toList();
-    }
-  }
-
-  /// The outdated definition may have replaced one that named an overlay.
-  public void requireNoOverlay(VmSession session, Drift drift) throws IOException {
-    List<Path> candidates = new ArrayList<>();
-    Handover.storageOf(session)
-        .snapshots()
-        .reversed()
-        .forEach(record ->
-            record.disks().forEach(disk -> candidates.addAll(disk.overlays().reversed())));
-    LayerFiles.list(drift.disk().poolDir().folder()).stream()
-        .filter(file -> PoolDirectory.layerOf(file).isEmpty())
-        .forEach(candidates::add);
-    for (Path file : candidates) {
-      if (BackingName.chain(file).indexOf(drift.activeFile().toRealPath()) > 0) {
-        throw new BusyException(
-            ProblemCode.CONFLICT,
-            "%s, and the overlay %s may have its newest data".formatted(drift.problem(), file),
-            "If it has, make it the source with virsh edit, and run 'varve vm take-in %s'. Otherwise delete it."
-                .formatted(vm.name()));
-      }
     }
   }
 }

@@ -7,7 +7,7 @@ import io.varve.engine.RefusedException;
 import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.integrity.Damage;
 import io.varve.engine.internal.drift.Drift;
-import io.varve.engine.internal.intake.DefinitionUpkeep;
+import io.varve.engine.internal.guard.DriftGuard;
 import io.varve.engine.internal.integrity.KnownDamage;
 import io.varve.engine.internal.lifecycle.RestoreRow;
 import io.varve.engine.internal.machine.HostView;
@@ -91,7 +91,7 @@ record DefinitionRepair(
       }
       if (seen.state() == VmState.OFF && Files.exists(drift.activeFile())) {
         try (VmSession session = connector.hypervisor(vm)) {
-          new DefinitionUpkeep(context, connector, vm).requireNoOverlay(session, drift);
+          DriftGuard.requireNoHiddenOverlay(session, drift);
         }
       }
       if (drift.isDiverted() && seen.state() != VmState.OFF) {

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-package io.varve.engine.vm;
+package io.varve.engine.view;
 
 import io.varve.engine.Varve;
 import java.time.Instant;
