@@ -10,6 +10,7 @@ import io.varve.engine.model.ScheduleSubject;
 import io.varve.engine.model.VmView;
 import io.varve.engine.recovery.Verifications;
 import io.varve.engine.view.VmDirectory;
+import io.varve.engine.view.VmIntakes;
 import io.varve.engine.view.VmSchedules;
 import io.varve.engine.vm.VmRollbacks;
 import io.varve.ops.Addresses;
@@ -51,6 +52,9 @@ final class ProtectionEnd {
             varve.schedules().remove(schedule.subject());
             return "removed; its snapshots stay until you delete them";
           });
+    }
+    if (VmIntakes.of(varve).isAutomatic(vm)) {
+      IntakeStep.add(context, plan, "manual", true, false);
     }
     noteWhatRemains(plan, varve, view);
     return plan;

@@ -51,7 +51,7 @@ final class OtherToolsBed implements AutoCloseable {
     original = host.libvirt.stored("web");
     write();
     host.pool("vault");
-    ok("vm protect %s#web --pool p --keep 2d --to vault".formatted(daemon.uri()));
+    ok("vm protect %s#web --pool p --keep 2d --to vault --dest-keep all".formatted(daemon.uri()));
     write();
     snapshot();
     write();

@@ -26,9 +26,9 @@ import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Optional;
 import java.util.Set;
 import java.util.UUID;
-import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /// One disk of a snapshot that another program has taken.
@@ -80,7 +80,7 @@ record ForeignState(
             .forEach(each -> members.put(record, each)));
     Set<Path> known = new HashSet<>(chain);
     for (VmStorage.Member member : members.values()) {
-      known.addAll(existing(Stream.ofNullable(member.file()).toList()));
+      known.addAll(existing(Optional.ofNullable(member.file()).stream().toList()));
     }
     // Of two records for one file, the newer one is valid.
     Map<Path, ForeignState> external = new LinkedHashMap<>();
@@ -88,7 +88,7 @@ record ForeignState(
     images.addAll(format.equals("qcow2") ? chain.reversed() : List.of());
     for (Map.Entry<VmStorage.Snapshot, VmStorage.Member> each : members.entrySet()) {
       VmStorage.Member member = each.getValue();
-      for (Path file : existing(Stream.ofNullable(member.file()).toList())) {
+      for (Path file : existing(Optional.ofNullable(member.file()).stream().toList())) {
         boolean branch =
             !images.contains(file)
                 && BackingName.chain(file).stream()
@@ -117,7 +117,7 @@ record ForeignState(
     }
     states.sort(
         Comparator.comparing(ForeignState::taken)
-            .thenComparing(state -> state.record == null ? 0 : records.indexOf(state.record)));
+            .thenComparingInt(state -> state.record == null ? 0 : records.indexOf(state.record)));
     return states;
   }
 

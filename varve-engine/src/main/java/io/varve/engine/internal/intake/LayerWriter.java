@@ -79,7 +79,7 @@ final class LayerWriter implements Closeable {
       image =
           SourceImage.open(
               file.toRealPath(),
-              format.equals("raw"),
+              "raw".equals(format),
               above.size() == 1 && ImageUse.of(file).written());
       images.put(FileKey.of(file), image);
       BackingReference backing = image.backing();
