@@ -2,7 +2,7 @@
 import { readdirSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { expect } from "@playwright/test";
-import { button, dialog, notices, plan, submit, test } from "./site";
+import { button, choose, dialog, notices, plan, submit, test } from "./site";
 
 const PASSWORD = "correct-horse-battery";
 
@@ -38,6 +38,14 @@ test("adds a repository, and backs up, restores and checks a disk", async ({ pag
   await button(page, "Check").click();
   await submit(page);
   await expect(notices(page).locator("[data-tone=bad]")).toContainText("Checked 1 backup in usb");
+
+  rmSync(repository, { recursive: true });
+  await choose(page, "Change");
+  await page.getByLabel("Create it again").check();
+  await page.getByLabel(/^Password/).fill(PASSWORD);
+  await page.getByLabel("Repeat the password").fill(PASSWORD);
+  await submit(page);
+  expect(readdirSync(repository)).toContain("config");
 
   for (const path of ["repositories", "operations", "audit"]) {
     const response = await page.request.get(new URL(`/api/v1/${path}`, page.url()).href);

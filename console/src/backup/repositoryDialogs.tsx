@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-import { Checkbox, Textarea, TextInput } from "@mantine/core";
+import { Checkbox, NativeSelect, Textarea, TextInput } from "@mantine/core";
 import { useState } from "react";
 import { api, result, type Schemas } from "../api/client";
 import { longApi } from "../api/operations";
@@ -28,6 +28,9 @@ export function RepositoryDialog({ known }: { known?: Repository }) {
   const [asOf, asOfInput] = useText();
   const [rate, rateInput] = useText();
   const [accepted, acceptedInput] = useFlag();
+  const [addressing, setAddressing] = useState("");
+  const [recreate, recreateInput] = useFlag();
+  const needsPassword = !known || recreate;
   const isBucket = location.startsWith("s3:");
   const hasKey = keyId !== "" || secret !== "";
   const locks = isBucket && !/^(none|0|)$/.test(lock);
@@ -37,6 +40,7 @@ export function RepositoryDialog({ known }: { known?: Repository }) {
           ? `AWS_ACCESS_KEY_ID=${keyId}\nAWS_SECRET_ACCESS_KEY=${secret}`
           : undefined,
         region: region || undefined,
+        addressing: addressing || undefined,
         certificates: certificates.trim() || undefined,
         lock: lock || undefined,
         asOf: asOf ? new Date(asOf).toISOString() : undefined,
@@ -46,13 +50,19 @@ export function RepositoryDialog({ known }: { known?: Repository }) {
     const { created, warnings = [] } = await result(
       longApi.PUT("/repositories/{repository}", {
         params: { path: { repository: name } },
-        body: { location, password: password || undefined, rate: rate || undefined, ...bucket },
+        body: {
+          location,
+          password: needsPassword ? password : undefined,
+          recreate,
+          rate: rate || undefined,
+          ...bucket,
+        },
       }),
     );
     const needed = isBucket ? "the location, the access key and the password" : "the password";
     const advice = created ? [`Keep ${needed} away from this host, for a restore.`] : [];
     return {
-      text: `${known ? "Changed" : created ? "Created" : "Added"} the repository ${name}.`,
+      text: `${created ? "Created" : known ? "Changed" : "Added"} the repository ${name}.`,
       warnings: [...advice, ...warnings],
       page: repositoryUrl(name),
     };
@@ -68,15 +78,17 @@ export function RepositoryDialog({ known }: { known?: Repository }) {
         name || "NAME",
         // A location with a user name is refused, and may contain a secret.
         location && !/\/\/[^/]*@/.test(location) ? location : "LOCATION",
-        !known && ["--password-file", "FILE"],
+        needsPassword && ["--password-file", "FILE"],
+        recreate && "--recreate",
         option("--credentials", bucket.credentials && "FILE"),
         option("--region", bucket.region),
+        option("--addressing", bucket.addressing),
         option("--cacert", bucket.certificates && "FILE"),
         option("--lock", bucket.lock),
         option("--as-of", bucket.asOf),
         option("--rate", rate),
       )}
-      ready={password === repeated && (accepted || !locks)}
+      ready={(!needsPassword || password === repeated) && (accepted || !locks)}
       run={run}
     >
       {!known && (
@@ -89,17 +101,31 @@ export function RepositoryDialog({ known }: { known?: Repository }) {
             required
             {...locationInput}
           />
+        </>
+      )}
+      {known && (
+        <Checkbox
+          label="Create it again if it is lost"
+          description="If the location has no repository, starts an empty one with the same settings. Check first that its file system is mounted."
+          name="recreate"
+          {...recreateInput}
+        />
+      )}
+      {needsPassword && (
+        <>
           <TextInput
             label="Password"
             description="Nobody can restore a backup without it."
             name="password"
             {...secretField}
+            required
             {...passwordInput}
           />
           <TextInput
             label="Repeat the password"
             error={repeated !== "" && repeated !== password && "The passwords differ."}
             {...secretField}
+            required
             {...repeatedInput}
           />
         </>
@@ -119,6 +145,17 @@ export function RepositoryDialog({ known }: { known?: Repository }) {
             name="region"
             placeholder={hint("from the host name, or us-east-1")}
             {...regionInput}
+          />
+          <NativeSelect
+            label="Addressing"
+            name="addressing"
+            data={[
+              { value: "", label: hint("as in the location") },
+              { value: "path", label: "HOST/BUCKET" },
+              { value: "virtual", label: "BUCKET.HOST" },
+            ]}
+            value={addressing}
+            onChange={(event) => setAddressing(event.target.value)}
           />
           <Textarea
             label="CA certificates"
