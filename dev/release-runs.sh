@@ -15,12 +15,15 @@ campaign() {
 s3_server() {
   case $1 in
     radosgw*) command -v radosgw || apt-get install -y -q --no-install-recommends radosgw ;;
+    minio)
+      PATH=$RELEASE_DIR/old-minio/bin:$PATH
+      micromamba create -y -q -p "$RELEASE_DIR/old-minio" -c conda-forge 'minio-server=2024.02.*' ;;
     seaweedfs)
       PATH=$PATH:$RELEASE_DIR/seaweedfs/bin
       command -v weed || micromamba create -y -q -p "$RELEASE_DIR/seaweedfs" -c conda-forge seaweedfs ;;
   esac
   # Some tests need MinIO's quotas, or a connection without TLS.
-  MAY_SKIP=yes campaign ops 1 "-Dvarve.s3=$1" S3BackupIT
+  MAY_SKIP=yes campaign ops 1 "-Dvarve.s3=$1" S3BackupIT S3ProviderIT RepositoryDamageModelTest
 }
 
 # A random sequence skips itself if QEMU's own result is no reference: it varies, hangs or is corrupt.
@@ -86,8 +89,9 @@ entry replica-model 'random histories of a source and its replica' campaign engi
 entry life-model 'an hour of random replication, damage, restores and failbacks' campaign ops 60 VmLifeModelTest
 entry disaster 'a UEFI guest with a TPM that is replicated, lost and restored live' campaign tests 1 DisasterRecoveryIT
 
-entry backup-model '20 random histories of a VM with backups' campaign ops 20 BackupLifeModelTest
+entry backup-model '20 random histories of a VM with backups' campaign ops 20 BackupLifeModelTest RepositoryDamageModelTest
 entry s3-minio 'backups on MinIO over TLS' s3_server minio-tls
+entry s3-old-minio 'backups on MinIO of February 2024' s3_server minio
 entry s3-seaweedfs 'backups on SeaweedFS' s3_server seaweedfs
 entry s3-ceph 'backups on the RADOS Gateway over TLS' s3_server radosgw-tls
 

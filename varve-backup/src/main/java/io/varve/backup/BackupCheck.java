@@ -18,12 +18,16 @@ import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 
 /// Checks that backups can be restored. Each blob is read at most once. For one thread.
 
 public final class BackupCheck {
   private static final int BATCH_BYTES = 8 << 20;
   private static final int PARALLEL_BATCHES = 4;
+
+  /// The most that a blob adds to the header of its pack.
+  private static final int HEADER_BYTES = 77;
 
   /// @param backups the number that was checked
   /// @param readBytes of chunks, as they are stored
@@ -54,12 +58,13 @@ public final class BackupCheck {
   private final Set<Id> damagedPacks = new LinkedHashSet<>();
   private final BlobIndex index;
   private final BlobReader blobs;
-  private final BlobIndex seen = new BlobIndex();
+  private final long storedBytes;
 
   /// Why a blob that was read is unusable.
   private final Map<Id, String> damaged = new HashMap<>();
 
   private long readBytes;
+  private long usedBytes;
 
   /// List the backups first: a backup's index is written before its snapshot.
   BackupCheck(
@@ -70,7 +75,10 @@ public final class BackupCheck {
     this.repository = repository;
     this.environment = environment;
     this.readData = readData;
-    this.index = repository.readIndexOfExistingPacks(overwritten, lostPacks::add, problems::add);
+    ResticRepository.Listing listing = repository.listObjects();
+    this.storedBytes = listing.packBytes();
+    this.index =
+        repository.readIndexOfExistingPacks(listing, overwritten, lostPacks, problems::add);
     this.blobs = new BlobReader(repository, index, _ -> {});
   }
 
@@ -94,7 +102,26 @@ public final class BackupCheck {
     return new Result(backups.size(), readBytes, problems, damagedPacks, incomplete);
   }
 
+  /// @param complete the backups that were checked are intact, and nothing else refers to a blob
+  UnusedSpace.Usage usage(boolean complete) {
+    return new UnusedSpace.Usage(
+        storedBytes,
+        complete ? Math.max(0, storedBytes - usedBytes) : 0,
+        environment.clock().instant());
+  }
+
+  /// Counts a blob as used. Null if it is missing, or was counted before.
+  private @Nullable Blob visit(Id id, boolean tree) {
+    if (!index.mark(id, tree)) {
+      return null;
+    }
+    Blob blob = index.find(id, tree).getFirst();
+    usedBytes += (long) blob.length() + HEADER_BYTES;
+    return blob;
+  }
+
   private void check(Backup backup) {
+    visit(Id.parse(backup.tree()), true);
     Tree tree = readTree(Id.parse(backup.tree()));
     for (Manifest.Disk disk : backup.manifest().disks()) {
       repository.parse(disk.file(), () -> ChunkList.of(disk, tree));
@@ -108,6 +135,7 @@ public final class BackupCheck {
           String cause = null;
           for (int i = 0; i < file.blobs(); i++) {
             Id id = file.blob(i);
+            visit(id, false);
             String problem = index.contains(id, false) ? damaged.get(id) : missing();
             lost += problem == null ? 0 : 1;
             cause = cause == null ? problem : cause;
@@ -147,12 +175,11 @@ public final class BackupCheck {
       List<Id> batch = new ArrayList<>();
       long size = 0;
       for (int i = 0; i < file.blobs(); i++) {
-        List<Blob> places = index.find(file.blob(i), false);
-        if (!places.isEmpty() && !seen.contains(file.blob(i), false)) {
-          seen.add(places.getFirst());
-          batch.add(file.blob(i));
-          size += places.getFirst().size();
-          readBytes += places.getFirst().length();
+        Blob blob = visit(file.blob(i), false);
+        if (blob != null) {
+          batch.add(blob.id());
+          size += blob.size();
+          readBytes += blob.length();
         }
         if (size >= BATCH_BYTES || i == file.blobs() - 1) {
           List<Id> ids = List.copyOf(batch);

@@ -28,7 +28,8 @@ import tools.jackson.databind.node.ObjectNode;
 ///
 /// @param backups by name, and then oldest first
 /// @param damage a message for each snapshot file that cannot be read
-public record BackupList(List<Backup> backups, List<String> damage) {
+/// @param others the number of snapshot files that are not among the backups
+public record BackupList(List<Backup> backups, List<String> damage, int others) {
   private static final String TAG = "varve";
 
   static BackupList read(ResticRepository repository, BlobReader blobs) {
@@ -63,7 +64,7 @@ public record BackupList(List<Backup> backups, List<String> damage) {
         damage::add);
     backups.sort(
         Comparator.comparing((Backup each) -> each.manifest().name()).thenComparing(Backup.ORDER));
-    return new BackupList(backups, damage);
+    return new BackupList(backups, damage, files.size() - backups.size());
   }
 
   /// `restic tag` and `restic copy` drop the manifest from a snapshot file. Null if the snapshot

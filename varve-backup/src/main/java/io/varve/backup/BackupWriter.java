@@ -117,8 +117,13 @@ final class BackupWriter {
   }
 
   /// The bytes that were uploaded, by [BackupTarget.Disk#name].
-  Map<String, Long> bytes() {
-    return bytes;
+  ///
+  /// @param all the size of the new packs and index files. The first disk gets what belongs to none
+  Map<String, Long> bytes(long all) {
+    Map<String, Long> result = new HashMap<>(bytes);
+    long chunks = bytes.values().stream().mapToLong(Long::longValue).sum();
+    result.merge(source.disks().getFirst().name(), Math.max(0, all - chunks), Long::sum);
+    return result;
   }
 
   /// Stores and indexes everything that the backup's tree refers to, and returns the tree's id.

@@ -3,10 +3,13 @@ package io.varve.backup;
 
 import io.varve.backup.restic.Id;
 import io.varve.backup.restic.Json;
+import io.varve.backup.restic.ResticRepository;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.StoreException;
 import io.varve.engine.file.RecordFolder;
+import io.varve.engine.model.Keep;
 import java.io.IOException;
+import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
@@ -30,12 +33,15 @@ import tools.jackson.databind.node.ObjectNode;
 /// `restic tag` changes the id of its snapshot file.
 public final class Inventory {
   private static final String KEY = "key-";
+  private static final int OBJECT_BYTES = Id.LENGTH + Long.BYTES;
 
   private final RecordFolder written;
   private final RecordFolder incomplete;
   private final RecordFolder objects;
   private final RecordFolder keys;
   private final RecordFolder losses;
+  private final RecordFolder rules;
+  private final RecordFolder copies;
 
   /// @param disks the addresses that the backup's disks had, if this home wrote it
   /// @param lockedUntil for a key, the time until which its deleted version is known to be locked
@@ -47,9 +53,23 @@ public final class Inventory {
   /// @param listed when they were last compared with the repository; null for never
   record KnownObjects(List<String> records, Map<Id, Long> sizes, @Nullable Instant listed) {}
 
-  private record WrittenBackup(String label, List<String> disks) {}
+  /// The retention of a source's backups, as of the backup with that sequence number.
+  ///
+  /// @param keep null keeps all
+  public record Rule(UUID source, long sequence, @Nullable Keep keep) {
+    static Rule of(Backup backup) {
+      Manifest manifest = backup.manifest();
+      return new Rule(manifest.source(), manifest.sequence(), manifest.keep());
+    }
+  }
+
+  /// Older records have no `file` and no `rule`.
+  private record WrittenBackup(
+      String label, List<String> disks, @Nullable String file, @Nullable Rule rule) {}
 
   Inventory(Path root) {
+    this.copies = new RecordFolder(root, "");
+    this.rules = new RecordFolder(root.resolve("rules"), "");
     this.written = new RecordFolder(root.resolve("written"), "");
     this.incomplete = new RecordFolder(root.resolve("incomplete"), "");
     this.objects = new RecordFolder(root.resolve("objects"), "");
@@ -81,7 +101,53 @@ public final class Inventory {
   }
 
   void add(Backup backup, List<String> disks) throws IOException {
-    written.write(backup.tree(), withDisks(disks).put("label", backup.label()).toString());
+    written.write(
+        backup.tree(),
+        withDisks(disks)
+            .put("label", backup.label())
+            .put("file", backup.id())
+            .set("rule", encode(Rule.of(backup)))
+            .toString());
+    forgetRule(backup.manifest().source());
+  }
+
+  /// The id of the snapshot file that this home wrote for a tree; null if it is unknown.
+  @Nullable String snapshotFile(String tree) throws IOException {
+    WrittenBackup backup = read(written, tree, Inventory::decodeBackup);
+    return backup == null ? null : backup.file;
+  }
+
+  /// The rule of the source's newest backup, even if that is gone; null if it never had one.
+  ///
+  /// @param newest of those that the repository still has
+  @Nullable Rule rule(UUID source, @Nullable Backup newest) throws IOException {
+    Rule kept = read(rules, source.toString(), Inventory::decodeRule);
+    return newest == null || (kept != null && kept.sequence > newest.manifest().sequence())
+        ? kept
+        : Rule.of(newest);
+  }
+
+  /// Keeps the rule of a backup that is gone, unless that of a newer one is kept.
+  void keepRule(@Nullable Rule rule) throws IOException {
+    Rule kept = rule == null ? null : rule(rule.source, null);
+    if (rule != null && (kept == null || kept.sequence <= rule.sequence)) {
+      rules.write(rule.source.toString(), encode(rule).toString());
+    }
+  }
+
+  /// The repository's newest backup of this source has the rule in force again.
+  void forgetRule(UUID source) throws IOException {
+    rules.delete(source.toString());
+  }
+
+  /// Keeps the rules of a lost repository that this one replaces.
+  public void keepRulesOf(Inventory lost) throws IOException {
+    for (Rule rule : readAll(lost.rules, "", Inventory::decodeRule).values()) {
+      keepRule(rule);
+    }
+    for (WrittenBackup backup : readAll(lost.written, "", Inventory::decodeBackup).values()) {
+      keepRule(backup.rule);
+    }
   }
 
   /// Returns false if the backup was not recorded as one of this home.
@@ -94,6 +160,7 @@ public final class Inventory {
   void recordMissing(String tree, Consumer<String> warnings) throws IOException {
     WrittenBackup backup = read(written, tree, Inventory::decodeBackup);
     if (backup != null) {
+      keepRule(backup.rule);
       record(
           tree,
           new Loss("the backup %s was missing".formatted(backup.label), backup.disks, null),
@@ -127,12 +194,28 @@ public final class Inventory {
 
   /// Copies of the repository's key files, by their names.
   Map<String, byte[]> keys() throws IOException {
-    return readAll(keys, "", json -> Base64.getDecoder().decode(Json.text(json, "file")));
+    return readAll(keys, "", Inventory::decodeFile);
   }
 
   void addKey(String name, byte[] file) throws IOException {
-    keys.write(
-        name, Json.object().put("file", Base64.getEncoder().encodeToString(file)).toString());
+    keys.write(name, encodeFile(file));
+  }
+
+  /// A copy of the repository's file `config`; null if there is none yet.
+  byte @Nullable [] config() throws IOException {
+    return read(copies, ResticRepository.CONFIG, Inventory::decodeFile);
+  }
+
+  void setConfig(byte[] file) throws IOException {
+    copies.write(ResticRepository.CONFIG, encodeFile(file));
+  }
+
+  private static String encodeFile(byte[] file) {
+    return Json.object().put("file", Base64.getEncoder().encodeToString(file)).toString();
+  }
+
+  private static byte[] decodeFile(JsonNode json) {
+    return Base64.getDecoder().decode(Json.text(json, "file"));
   }
 
   void recordMissingKey(String name, @Nullable Instant lockedUntil, Consumer<String> warnings)
@@ -157,8 +240,10 @@ public final class Inventory {
   /// @param listed null for the objects of one upload
   void addObjects(Map<Id, Long> sizes, @Nullable Instant listed) throws IOException {
     ObjectNode json = Json.object().put("listed", Objects.toString(listed, null));
-    ObjectNode byId = json.putObject("sizes");
-    sizes.forEach((id, size) -> byId.put(id.toString(), size));
+    // Older releases wrote a field in `sizes` for each object, which is slow to parse.
+    ByteBuffer packed = ByteBuffer.allocate(sizes.size() * OBJECT_BYTES);
+    sizes.forEach((id, size) -> packed.put(id.bytes()).putLong(size));
+    json.put("packed", packed.array()).putObject("sizes");
     objects.write(UUID.randomUUID().toString(), json.toString());
   }
 
@@ -195,7 +280,26 @@ public final class Inventory {
   }
 
   private static WrittenBackup decodeBackup(JsonNode json) {
-    return new WrittenBackup(Json.text(json, "label"), disks(json));
+    return new WrittenBackup(
+        Json.text(json, "label"),
+        disks(json),
+        Json.optionalText(json, "file"),
+        json.has("rule") ? decodeRule(json.path("rule")) : null);
+  }
+
+  private static ObjectNode encode(Rule rule) {
+    return Json.object()
+        .put("source", rule.source.toString())
+        .put("sequence", rule.sequence)
+        .put("keep", Objects.toString(rule.keep, null));
+  }
+
+  private static Rule decodeRule(JsonNode json) {
+    String keep = Json.optionalText(json, "keep");
+    return new Rule(
+        UUID.fromString(Json.text(json, "source")),
+        Json.number(json, "sequence", Long.MAX_VALUE / 2),
+        keep == null ? null : Keep.parse(keep));
   }
 
   private static Loss decodeLoss(JsonNode json) {
@@ -205,6 +309,11 @@ public final class Inventory {
   private static KnownObjects decodeObjects(JsonNode json) {
     Map<Id, Long> sizes = new HashMap<>();
     json.required("sizes").forEachEntry((id, size) -> sizes.put(Id.parse(id), size.longValue()));
+    ByteBuffer packed =
+        ByteBuffer.wrap(Base64.getDecoder().decode(json.path("packed").stringValue("")));
+    while (packed.remaining() >= OBJECT_BYTES) {
+      sizes.put(Id.read(packed), packed.getLong());
+    }
     return new KnownObjects(List.of(), sizes, time(json, "listed"));
   }
 
@@ -221,8 +330,8 @@ public final class Inventory {
   }
 
   /// Null if there is no such record.
-  private static <T> @Nullable T read(
-      RecordFolder folder, String name, Function<JsonNode, T> decoder) throws IOException {
+  static <T> @Nullable T read(RecordFolder folder, String name, Function<JsonNode, T> decoder)
+      throws IOException {
     try {
       return decoder.apply(Json.MAPPER.readTree(Files.readAllBytes(folder.file(name))));
     } catch (NoSuchFileException _) {

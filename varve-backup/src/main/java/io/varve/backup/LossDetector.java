@@ -16,6 +16,7 @@ import java.util.Set;
 import java.util.TreeSet;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
 
 /// Compares a repository with the home's [Inventory]. It reads the inventory before it lists the
 /// repository, so that a concurrent backup or delete is not mistaken for a loss.
@@ -29,7 +30,10 @@ record LossDetector(
 
   /// Providers bill each page of a listing, so an idle upkeep lists a bucket's packs only this
   /// often.
-  private static final Duration LISTING_INTERVAL = Duration.ofDays(1);
+  static final Duration LISTING_INTERVAL = Duration.ofDays(1);
+
+  /// The records of this many uploads are merged into one.
+  private static final int MOST_RECORDS = 32;
 
   /// By location. The transfers of one upkeep would otherwise all run the same check.
   private static final Map<String, Object> MONITORS = new ConcurrentHashMap<>();
@@ -44,6 +48,7 @@ record LossDetector(
 
   /// Deletes a backup so that no home reports it as lost.
   void delete(Backup backup) throws IOException {
+    home.unusedSpace(entry).invalidate(false);
     if (!inventory().forget(backup.tree())) {
       files.write(TOMBSTONES, Json.bytes(Json.object().put("tree", backup.tree())));
     }
@@ -58,6 +63,17 @@ record LossDetector(
     if (missing.isEmpty()) {
       return list;
     }
+    if (list.damage().isEmpty()) {
+      List<String> unlisted = new ArrayList<>();
+      for (String tree : missing) {
+        String file = inventory().snapshotFile(tree);
+        if (file != null) {
+          unlisted.add(ResticRepository.SNAPSHOTS + "/" + file);
+        }
+      }
+      files.requireAbsent(unlisted.stream());
+    }
+    home.unusedSpace(entry).invalidate(missing.size() > 1);
     Map<Id, String> tombstones = new HashMap<>();
     files.readAll(
         TOMBSTONES,
@@ -76,12 +92,41 @@ record LossDetector(
     return list;
   }
 
+  /// True if a listing shows exactly the known key files. It reads none of them.
+  boolean areKeysListed() throws IOException {
+    Map<Id, Long> known = new HashMap<>();
+    inventory().keys().values().forEach(file -> known.put(Id.of(file), (long) file.length));
+    return !known.isEmpty() && known.equals(files.list("keys"));
+  }
+
+  /// Uploads the home's copy of `config`. The key files must show that this is the same repository.
+  ///
+  /// @return false if it has changed nothing
+  boolean repairConfig() throws IOException {
+    byte[] copy = inventory().config();
+    if (copy == null || !files.isAuthentic(copy) || !areKeysListed()) {
+      return false;
+    }
+    files.store().put(ResticRepository.CONFIG, copy);
+    warn("the file 'config' was missing or damaged, and was uploaded again");
+    return true;
+  }
+
+  private void copyConfig() throws IOException {
+    byte[] config =
+        inventory().config() == null ? files.store().get(ResticRepository.CONFIG) : null;
+    if (config != null && files.isAuthentic(config)) {
+      inventory().setConfig(config);
+    }
+  }
+
   /// Verifies the key files, and records those that were removed. A removed key is never uploaded
   /// again while another one is intact, because the user may have revoked its password.
   ///
   /// @param repair upload the home's copies of damaged keys
   /// @return the damage that remains
   List<String> compareKeys(boolean repair) throws IOException {
+    copyConfig();
     Map<String, byte[]> known = inventory().keys();
     Map<String, byte[]> intact = new HashMap<>();
     Set<String> damaged = new TreeSet<>();
@@ -98,6 +143,10 @@ record LossDetector(
         inventory().addKey(each.getKey(), each.getValue());
       }
     }
+    files.requireAbsent(
+        known.keySet().stream()
+            .filter(name -> !damaged.contains(name))
+            .map(name -> "keys/" + name));
     List<String> problems = new ArrayList<>();
     for (Map.Entry<String, byte[]> each : known.entrySet()) {
       String name = each.getKey();
@@ -119,8 +168,11 @@ record LossDetector(
 
   /// True if the packs should be compared although there is nothing to upload.
   boolean isListingDue() throws IOException {
-    Instant listed = entry.settings().s3() == null ? null : inventory().objects().listed();
-    Instant now = environment.clock().instant();
+    return entry.settings().s3() == null
+        || isOutdated(inventory().objects().listed(), environment.clock().instant());
+  }
+
+  static boolean isOutdated(@Nullable Instant listed, Instant now) {
     return listed == null || listed.isAfter(now) || !listed.plus(LISTING_INTERVAL).isAfter(now);
   }
 
@@ -128,14 +180,27 @@ record LossDetector(
   /// listed, a check determines which backups have lost data.
   ///
   /// @param backups those that were listed before
-  void compareObjects(List<Backup> backups, Supplier<BackupCheck.Result> check) throws IOException {
+  /// @return the size of all packs
+  long compareObjects(
+      List<Backup> backups,
+      Supplier<ResticRepository.Listing> lister,
+      Supplier<BackupCheck.Result> check)
+      throws IOException {
     synchronized (MONITORS.computeIfAbsent(files.location(), _ -> new Object())) {
       Inventory.KnownObjects known = inventory().objects();
-      Map<Id, Long> present = new HashMap<>(files.list(ResticRepository.INDEX));
-      present.putAll(files.list("data"));
-      if (!backups.isEmpty()
-          && (known.listed() == null
-              || !present.entrySet().containsAll(known.sizes().entrySet()))) {
+      ResticRepository.Listing listing = lister.get();
+      Map<Id, Long> present = new HashMap<>(listing.packs());
+      present.putAll(listing.index());
+      boolean changed =
+          known.listed() == null || !present.entrySet().containsAll(known.sizes().entrySet());
+      if (changed) {
+        files.requireAbsent(
+            known.sizes().keySet().stream()
+                .filter(id -> !present.containsKey(id))
+                .flatMap(ResticRepository::keysOf));
+        ObjectRetention.makeDue(home.ledger(entry));
+      }
+      if (changed && !(backups.isEmpty() && known.sizes().isEmpty())) {
         BackupCheck.Result result = check.get();
         home.recordDamagedFiles(entry, result.damagedPacks());
         for (Backup backup : backups) {
@@ -147,12 +212,14 @@ record LossDetector(
           inventory().recordIncomplete(backup, this::warn);
         }
       }
-      if (entry.settings().s3() != null
-          || known.listed() == null
-          || known.records().size() > 1
-          || !present.equals(known.sizes())) {
-        inventory().replaceObjects(known, present, environment.clock().instant());
+      Instant now = environment.clock().instant();
+      if (changed
+          || present.size() != known.sizes().size()
+          || known.records().size() > MOST_RECORDS
+          || isOutdated(known.listed(), now)) {
+        inventory().replaceObjects(known, present, now);
       }
+      return listing.packBytes();
     }
   }
 }

@@ -2,6 +2,7 @@
 package io.varve.backup;
 
 import io.varve.backup.restic.Id;
+import io.varve.backup.restic.ResticRepository;
 import io.varve.backup.restic.Tasks;
 import io.varve.backup.store.ObjectStore;
 import io.varve.backup.store.S3Store;
@@ -25,8 +26,10 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
+import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Supplier;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
@@ -62,8 +65,32 @@ final class ObjectRetention {
 
   /// The date for an object that is written or extended now.
   Instant nextDate() {
-    Duration step = Collections.min(List.of(period.dividedBy(3), LONGEST_STEP));
-    return environment.clock().instant().plus(period).plus(step).truncatedTo(ChronoUnit.SECONDS);
+    return nextDate(period, environment.clock().instant());
+  }
+
+  static Instant nextDate(Duration period, Instant now) {
+    return now.plus(period).plus(step(period)).truncatedTo(ChronoUnit.SECONDS);
+  }
+
+  private static Duration step(Duration period) {
+    return Collections.min(List.of(period.dividedBy(3), LONGEST_STEP));
+  }
+
+  /// Has the time of the last extension that succeeded.
+  private static Path lastPass(Path ledger) {
+    return ledger.resolveSibling("retention-listed");
+  }
+
+  static boolean isDue(Path ledger, Duration period, Instant now) throws IOException {
+    Instant earliest = recordedDate(ledger);
+    return earliest == null
+        || earliest.isBefore(now.plus(period))
+        || LossDetector.isOutdated(recordedDate(lastPass(ledger)), now);
+  }
+
+  /// Makes the next upkeep list the bucket.
+  static void makeDue(Path ledger) throws IOException {
+    Files.deleteIfExists(lastPass(ledger));
   }
 
   /// The earliest date at the last extension; null if there was none.
@@ -160,17 +187,29 @@ final class ObjectRetention {
 
   /// Locks every object for at least the period, and returns the earliest date.
   ///
+  /// @param expected packs and index files that the bucket is known to have had
   /// @param losses returns the problems of the backups; called if a pack or an index is gone
   /// @throws RefusedException if an object that a backup needs was deleted or overwritten. Its
   ///   intact version is no longer extended
-  Instant extend(Supplier<List<String>> losses) throws IOException {
+  Instant extend(ResticRepository files, Set<Id> expected, Supplier<List<String>> losses)
+      throws IOException {
+    makeDue(ledger);
     Map<String, Entry> known = readLedger();
     Map<String, Entry> current = new TreeMap<>();
     List<String> problems = new ArrayList<>();
-    Instant due = environment.clock().instant().plus(period);
+    Instant now = environment.clock().instant();
+    // Locks that would be due before the next listing are extended now.
+    Instant due =
+        now.plus(period)
+            .plus(
+                Collections.min(List.of(step(period).dividedBy(2), LossDetector.LISTING_INTERVAL)));
+    List<Current> objects = currentObjects(PREFIXES);
+    // One object that cannot be locked must not let the locks of the others end.
+    AtomicReference<RefusedException> refusal = new AtomicReference<>();
     Instant next = nextDate();
-    try (Tasks<Entry> tasks = tasks(entry -> current.put(entry.key, entry))) {
-      for (Current object : currentObjects(PREFIXES)) {
+    try (Tasks<Optional<Entry>> tasks =
+        tasks(result -> result.ifPresent(entry -> current.put(entry.key, entry)))) {
+      for (Current object : objects) {
         Entry entry = known.get(object.key());
         boolean same = entry != null && entry.version.equals(object.id());
         if (entry != null && same && !entry.until.isBefore(due)) {
@@ -178,12 +217,25 @@ final class ObjectRetention {
         } else if (isOverwritten(object, entry)) {
           problems.add(object.key() + " was overwritten");
         } else {
-          tasks.submit(() -> extend(object, due, next));
+          tasks.submit(() -> {
+            try {
+              return Optional.of(extend(object, due, next));
+            } catch (RefusedException e) {
+              refusal.set(e);
+              return Optional.empty();
+            }
+          });
         }
       }
       tasks.finish();
     }
-    if (current.keySet().stream().noneMatch(key -> key.startsWith("keys/"))) {
+    Set<String> listed = objects.stream().map(Current::key).collect(Collectors.toSet());
+    files.requireAbsent(known.keySet().stream().filter(key -> !listed.contains(key)));
+    files.requireAbsent(
+        expected.stream()
+            .filter(id -> ResticRepository.keysOf(id).noneMatch(listed::contains))
+            .flatMap(ResticRepository::keysOf));
+    if (listed.stream().noneMatch(key -> key.startsWith("keys/"))) {
       problems.add("all key files are gone");
     }
     if (problems.isEmpty()
@@ -209,6 +261,11 @@ final class ObjectRetention {
           "Their locked versions last until %s. Restore from them with --as-of TIME. List the affected backups: varve backup check REPO"
               .formatted(earliest));
     }
+    RefusedException refused = refusal.get();
+    if (refused != null) {
+      throw refused;
+    }
+    AtomicFile.of(lastPass(ledger)).write(now + "\n");
     return earliest;
   }
 

@@ -117,6 +117,10 @@ public final class Repositories {
     return new Inventory(inventories.resolve(key(entry)));
   }
 
+  public UnusedSpace unusedSpace(Entry entry) {
+    return new UnusedSpace(cache(entry));
+  }
+
   private static String key(Entry entry) {
     return RecordFolder.hashed(entry.name + " " + entry.id + " " + entry.settings.location());
   }
@@ -137,6 +141,13 @@ public final class Repositories {
       }
     }
     return until;
+  }
+
+  /// True if a lock is due, or if the bucket may have changed since the last extension.
+  public boolean isExtensionDue(Entry entry, Instant now) throws IOException {
+    Duration period = entry.settings.lock();
+    return period != null
+        && (lockProblem(entry) != null || ObjectRetention.isDue(ledger(entry), period, now));
   }
 
   /// Why the last extension of the locks failed; null if it succeeded.
@@ -172,6 +183,13 @@ public final class Repositories {
     Set<Id> packs = damagedPacks(entry);
     if (packs.addAll(found)) {
       cache.write(DAMAGED_PACKS, packs.stream().map(id -> id + "\n").collect(Collectors.joining()));
+    }
+  }
+
+  /// Records a problem for the status, until a check passes.
+  public void recordProblem(Entry entry, String problem) throws IOException {
+    if (entry.settings.asOf() == null) {
+      recordDamage(entry, false, problem, Set.of());
     }
   }
 
@@ -219,6 +237,7 @@ public final class Repositories {
     if (s3 != null) {
       json.putObject("s3")
           .put("region", s3.region())
+          .put("virtualHosted", s3.virtualHosted())
           .put("keyId", s3.credentials().keyId())
           .put("secret", s3.credentials().secret())
           .put("token", s3.credentials().token())
@@ -246,7 +265,8 @@ public final class Repositories {
                         Json.text(s3, "keyId"),
                         Json.text(s3, "secret"),
                         Json.optionalText(s3, "token")),
-                    Json.optionalText(s3, "certificates")),
+                    Json.optionalText(s3, "certificates"),
+                    s3.path("virtualHosted").booleanValue(false)),
             lock == 0 ? null : Duration.ofSeconds(lock),
             Json.number(json, "rate", Long.MAX_VALUE),
             json.hasNonNull("asOf") ? Json.time(json, "asOf") : null));

@@ -2,28 +2,23 @@
 package io.varve.backup;
 
 import io.varve.backup.restic.BlobReader;
-import io.varve.backup.restic.FileCache;
 import io.varve.backup.restic.Id;
-import io.varve.backup.restic.Key;
 import io.varve.backup.restic.ResticRepository;
 import io.varve.backup.restic.SharedLock;
-import io.varve.backup.store.DirectoryStore;
 import io.varve.backup.store.ObjectStore;
-import io.varve.backup.store.PointInTimeStore;
-import io.varve.backup.store.S3Settings;
 import io.varve.backup.store.S3Store;
-import io.varve.backup.store.Throttle;
 import io.varve.engine.BusyException;
 import io.varve.engine.DamagedException;
 import io.varve.engine.NotFoundException;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.ProgressListener;
+import io.varve.engine.RefusedException;
+import io.varve.engine.StoreException;
 import io.varve.engine.model.Count;
 import io.varve.engine.model.Keep;
 import io.varve.engine.replica.BackupTarget;
 import io.varve.engine.replica.ReplicaReader;
 import java.io.IOException;
-import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
 import java.time.InstantSource;
@@ -38,19 +33,21 @@ import java.util.Set;
 import java.util.UUID;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /// An open repository. For one thread, except for its [#reader]. Methods throw a
 /// [io.varve.engine.VarveException] that names the cause.
 public final class Repository implements AutoCloseable {
   /// @param host the kernel's host name
+  /// @param variables of the process, for a proxy
   /// @param progress may throw to cancel
   public record Environment(
-      InstantSource clock, String host, ProgressListener progress, Consumer<String> warnings) {}
-
-  /// @param created the repository did not exist
-  /// @param lockedUntil if the settings have no period: the end of a lock that another host has set
-  public record Added(Repositories.Entry entry, boolean created, @Nullable Instant lockedUntil) {}
+      InstantSource clock,
+      String host,
+      Map<String, String> variables,
+      ProgressListener progress,
+      Consumer<String> warnings) {}
 
   /// @param backup the new backup, or the newest one if that already had the same snapshot
   /// @param expired the backups that the retention has deleted
@@ -58,9 +55,9 @@ public final class Repository implements AutoCloseable {
 
   /// Chooses the retention of a source's backups.
   public interface Retention {
-    /// @param previous the source's newest backup; null if it has none
+    /// @param current that of the source's newest backup; null if it never had one
     /// @return null to keep all
-    @Nullable Keep choose(@Nullable Backup previous);
+    @Nullable Keep choose(Inventory.@Nullable Rule current);
   }
 
   private final Repositories home;
@@ -72,6 +69,7 @@ public final class Repository implements AutoCloseable {
   private final @Nullable ObjectRetention retention;
   private final Inventory inventory;
   private final LossDetector losses;
+  private final CheckRunner checks;
   private final Set<Set<Id>> recordedDamage = new HashSet<>();
   private @Nullable WriteSession session;
 
@@ -79,42 +77,24 @@ public final class Repository implements AutoCloseable {
   private boolean backupsCompared;
 
   private boolean objectsCompared;
+  private boolean listingConsidered;
+
+  /// The size of all packs; 0 until they are listed.
+  private long storedBytes;
 
   /// The last listing for [#write]. It is current until a backup is written.
-  private BackupList listing = new BackupList(List.of(), List.of());
+  private BackupList listing = new BackupList(List.of(), List.of(), 0);
 
   private boolean listingCurrent;
 
-  /// @param bucket null for a directory
-  private record Connection(ObjectStore store, @Nullable S3Store bucket) {
-    static Connection to(RepositorySettings settings) {
-      Throttle throttle =
-          settings.rate() == 0 ? Throttle.NONE : RateLimit.of(settings.location(), settings.rate());
-      S3Settings s3 = settings.s3();
-      if (s3 == null) {
-        return new Connection(new DirectoryStore(Path.of(settings.location()), throttle), null);
-      }
-      S3Store bucket = new S3Store(s3, throttle);
-      Instant asOf = settings.asOf();
-      return new Connection(asOf == null ? bucket : new PointInTimeStore(bucket, asOf), bucket);
-    }
-
-    void requireClock(InstantSource clock) {
-      if (bucket != null) {
-        bucket.requireClock(clock);
-      }
-    }
-  }
-
-  private Repository(
-      Repositories home, Repositories.Entry entry, Environment environment, Connection connection) {
+  private Repository(Repositories home, Repositories.Entry entry, Connection connection) {
     this.home = home;
     this.entry = entry;
-    this.environment = environment;
+    this.environment = connection.environment();
     this.connection = connection;
     RepositorySettings settings = entry.settings();
     boolean present = settings.asOf() == null;
-    this.files = files(present ? home.cache(entry) : null);
+    this.files = connection.files(entry, present ? home.cache(entry) : null);
     this.blobs =
         new BlobReader(
             files,
@@ -123,88 +103,37 @@ public final class Repository implements AutoCloseable {
             (problem, packs) -> recordDamage(!packs.isEmpty(), problem, packs));
     this.inventory = home.inventory(entry);
     this.losses = new LossDetector(home, entry, files, environment);
-    S3Store bucket = connection.bucket;
+    S3Store bucket = connection.bucket();
     Duration lock = settings.lock();
     this.retention =
         bucket == null || lock == null || !present
             ? null
             : new ObjectRetention(bucket, home.ledger(entry), lock, environment);
-    files.readConfig();
+    this.checks = new CheckRunner(home, entry, connection, retention);
   }
 
-  private ResticRepository files(@Nullable Path cache) {
-    return new ResticRepository(
-        connection.store,
-        Key.decode(entry.masterKey()),
-        entry.settings().location(),
-        new FileCache(cache, environment.warnings));
-  }
-
+  /// @param repair replace a damaged `config` by the home's copy
   public static Repository open(
-      Repositories home, Repositories.Entry entry, Environment environment) {
-    Connection connection = Connection.to(entry.settings());
+      Repositories home, Repositories.Entry entry, Environment environment, boolean repair)
+      throws IOException {
+    Connection connection = Connection.to(entry.settings(), environment);
     try {
-      return new Repository(home, entry, environment, connection);
-    } catch (RuntimeException e) {
-      connection.store.close();
+      Repository repository = new Repository(home, entry, connection);
+      repository.verifyConfig(repair);
+      return repository;
+    } catch (IOException | RuntimeException e) {
+      connection.store().close();
       throw e;
     }
   }
 
-  /// Creates a repository or unlocks an existing one, after proving that the server enforces Object
-  /// Lock if the settings need it. The caller stores the entry.
-  ///
-  /// @param password null to use the key of `known`
-  /// @param known the entry that this one replaces; null for none
-  public static Added add(
-      String name,
-      RepositorySettings settings,
-      @Nullable String password,
-      Repositories.@Nullable Entry known,
-      Environment environment) {
-    Connection connection = Connection.to(settings);
-    try (ObjectStore store = connection.store) {
-      String location = settings.location();
-      if (settings.asOf() == null) {
-        connection.requireClock(environment.clock);
-        if (connection.bucket != null && settings.lock() != null) {
-          connection.bucket.proveObjectLock(environment.clock.instant());
-        }
+  private void verifyConfig(boolean repair) throws IOException {
+    try {
+      files.readConfig();
+    } catch (RefusedException e) {
+      if (!repair || e.code() != ProblemCode.REPOSITORY_NOT_FOUND || !losses.repairConfig()) {
+        throw e;
       }
-      if (store instanceof DirectoryStore directory && known == null) {
-        directory.prepare();
-      }
-      boolean create = !ResticRepository.exists(store);
-      if (create && (known != null || settings.asOf() != null)) {
-        throw new NotFoundException(
-            ProblemCode.REPOSITORY_NOT_FOUND,
-            location
-                + (settings.asOf() == null
-                    ? " has no repository"
-                    : " had no repository at " + settings.asOf()),
-            "Check the location. If objects were deleted, read an earlier state with --as-of"
-                + " TIME.");
-      }
-      Key key;
-      if (password == null) {
-        key = Key.decode(Objects.requireNonNull(known).masterKey());
-      } else if (create) {
-        key =
-            ResticRepository.create(
-                store, location, password, environment.host, environment.clock.instant());
-      } else {
-        key = ResticRepository.unlock(store, location, password);
-      }
-      FileCache none = new FileCache(null, environment.warnings);
-      String id = new ResticRepository(store, key, location, none).readConfig();
-      boolean unlocked =
-          !create && known == null && settings.lock() == null && settings.asOf() == null;
-      return new Added(
-          new Repositories.Entry(name, id, key.encode(), settings),
-          create,
-          unlocked && connection.bucket != null
-              ? connection.bucket.retention(ResticRepository.CONFIG)
-              : null);
     }
   }
 
@@ -243,12 +172,8 @@ public final class Repository implements AutoCloseable {
 
   /// Lists the backups, records what is lost, and repairs the files that the home has copies of.
   private void compareAndRepair() throws IOException {
-    List<String> keys = losses.compareKeys(true);
-    if (!keys.isEmpty()) {
-      throw new DamagedException(
-          ProblemCode.CORRUPT_IMAGE,
-          files.location() + ": " + keys.getFirst(),
-          "Restore its directory 'keys', or back up to a new repository.");
+    if (!losses.areKeysListed()) {
+      repairKeys();
     }
     if (home.checkProblem(entry) != null) {
       files.repairFromCache(home.damagedPacks(entry));
@@ -258,22 +183,65 @@ public final class Repository implements AutoCloseable {
           BackupList list = list();
           return files.repairFromCache(files.damagedFiles()) ? list() : list;
         });
-    if (losses.isListingDue()) {
-      compareObjects();
-    }
+
     backupsCompared = true;
   }
 
-  private void compareObjects() throws IOException {
+  private void repairKeys() throws IOException {
+    List<String> keys = losses.compareKeys(true);
+    if (!keys.isEmpty()) {
+      throw new DamagedException(
+          ProblemCode.CORRUPT_IMAGE,
+          files.location() + ": " + keys.getFirst(),
+          "Restore its directory 'keys', or back up to a new repository.");
+    }
+  }
+
+  private void compareObjects(Supplier<ResticRepository.Listing> lister) throws IOException {
     if (!objectsCompared) {
-      losses.compareObjects(
-          listing.backups(),
-          () -> {
-            BackupCheck.Result result = checkBackups(_ -> true, false);
-            files.repairFromCache(result.damagedPacks());
-            return result;
-          });
+      repairKeys();
+      storedBytes =
+          losses.compareObjects(
+              listing.backups(),
+              lister,
+              () -> {
+                BackupCheck.Result result = checks.check(null, false);
+                files.repairFromCache(result.damagedPacks());
+                return result;
+              });
       objectsCompared = true;
+    }
+  }
+
+  /// True if nothing suggests that a backup needs a repair.
+  private boolean isIntact(Backup backup) throws IOException {
+    if (home.checkProblem(entry) != null) {
+      return false;
+    }
+    if (!listingConsidered && losses.isListingDue()) {
+      compareObjects(files::listObjects);
+      requireNotArchived();
+      checks.measureIfDue(files, storedBytes);
+    }
+    listingConsidered = true;
+    return !inventory.isIncomplete(backup);
+  }
+
+  /// Records the problem, because an idle upkeep would not find it again.
+  private void requireNotArchived() throws IOException {
+    try {
+      connection.requireNotArchived();
+    } catch (StoreException e) {
+      if (e.code() == ProblemCode.ARCHIVED) {
+        home.recordProblem(entry, e.reason());
+      }
+      throw e;
+    }
+  }
+
+  private void lockUploads() {
+    if (retention != null) {
+      Objects.requireNonNull(connection.bucket()).retainUploadsUntil(retention.nextDate());
     }
   }
 
@@ -294,7 +262,7 @@ public final class Repository implements AutoCloseable {
         || holds.of(restore).stream().anyMatch(hold -> hold.backup().id().equals(backup.id()))) {
       return;
     }
-    try (SharedLock _ = lock()) {
+    try (SharedLock _ = connection.lock(files)) {
       // A prune may have run since the backup was listed.
       if (!files.list(ResticRepository.SNAPSHOTS).containsKey(Id.parse(backup.id()))) {
         throw new NotFoundException(
@@ -302,9 +270,7 @@ public final class Repository implements AutoCloseable {
             "the backup " + backup.label() + " was deleted",
             "Restore another one.");
       }
-      if (retention != null) {
-        Objects.requireNonNull(connection.bucket).retainUploadsUntil(retention.nextDate());
-      }
+      lockUploads();
       holds.add(backup, restore, description, environment.clock.instant(), environment.host);
     }
   }
@@ -316,12 +282,6 @@ public final class Repository implements AutoCloseable {
           .of(restore)
           .forEach(hold -> files.delete(ResticRepository.SNAPSHOTS, hold.file()));
     }
-  }
-
-  /// Takes restic's shared lock for a change.
-  private SharedLock lock() {
-    connection.requireClock(environment.clock);
-    return SharedLock.acquire(files, environment.clock, environment.host, environment.warnings);
   }
 
   /// Writes a backup unless the source's newest one has the same snapshot, locks it, and then
@@ -345,18 +305,20 @@ public final class Repository implements AutoCloseable {
     Backup previous = history.isEmpty() ? null : history.getLast();
     Succession succession = Succession.of(source, previous, entry.name());
     long generation = succession.generation();
-    Keep keep = rule.choose(previous);
+    Inventory.Rule current = inventory.rule(id, previous);
+    Keep keep = rule.choose(current);
     BackupWriter writer = new BackupWriter(files, environment, source, history);
     long sequence = previous == null ? 0 : previous.manifest().sequence();
     Manifest manifest = writer.manifest(id, sequence, generation, keep);
-    boolean same = previous != null && previous.manifest().equals(manifest);
+    boolean same =
+        previous != null
+            && previous.manifest().equals(manifest)
+            && current != null
+            && Objects.equals(keep, current.keep());
     Backup backup;
+    long uploaded;
     List<Backup> expired = new ArrayList<>();
-    if (previous != null
-        && same
-        && !repair
-        && home.checkProblem(entry) == null
-        && !inventory.isIncomplete(previous)) {
+    if (previous != null && same && !repair && isIntact(previous)) {
       return new Written(
           previous, new BackupTarget.Stored(false, Map.of(), List.of(), generation), expired);
     }
@@ -365,20 +327,24 @@ public final class Repository implements AutoCloseable {
       // Only a new listing decides about succession and retention.
       return write(source, rule, repair, zone);
     }
-    compareObjects();
     if (session == null) {
-      session = new WriteSession(files, lock(), environment);
+      session = new WriteSession(files, connection.lock(files), environment);
     }
-    SharedLock lock = session.lock();
+    WriteSession open = session;
+    SharedLock lock = open.lock();
     try {
-      if (retention != null) {
-        Objects.requireNonNull(connection.bucket).retainUploadsUntil(retention.nextDate());
-      }
-      manifest = manifest.withSequence(same ? sequence : sequence + 1);
+      compareObjects(open::listObjects);
+      lockUploads();
+      manifest =
+          manifest.withSequence(same ? sequence : current == null ? 1 : current.sequence() + 1);
       Set<Id> damaged = home.damagedPacks(entry);
-      damaged.addAll(overwrittenPacks());
-      Id tree = writer.upload(manifest, lock, session.index(damaged, previous));
-      inventory.addObjects(files.drainUploads(), null);
+      if (retention != null) {
+        damaged.addAll(open.overwrittenPacks(retention));
+      }
+      Id tree = writer.upload(manifest, lock, open.index(damaged, previous));
+      Map<Id, Long> uploads = files.drainUploads();
+      inventory.addObjects(uploads, null);
+      uploaded = uploads.values().stream().mapToLong(Long::longValue).sum();
       lock.confirm();
       if (previous != null && previous.tree().equals(tree.toString())) {
         backup = previous;
@@ -395,22 +361,21 @@ public final class Repository implements AutoCloseable {
         }
         history.add(backup);
       }
-      extendLocks();
-      if (keep != null) {
-        Map<Backup, Instant> dates = new HashMap<>();
-        history.forEach(each -> dates.put(each, each.date(history)));
-        expired.addAll(
-            keep.past(
-                history.reversed(),
-                each -> each.manifest().scheduled(),
-                each -> Objects.requireNonNull(dates.get(each)),
-                environment.clock.instant(),
-                zone));
-        expired.remove(backup);
-        for (Backup each : expired) {
-          losses.delete(each);
-        }
+      if (!open.areLocksExtended()) {
+        extendLocks();
+        open.locksWereExtended();
       }
+      requireNotArchived();
+      if (keep != null) {
+        expired.addAll(expire(history, keep, backup, zone));
+      }
+      // A measurement counts the packs of an unfinished first backup as unused.
+      UnusedSpace space = home.unusedSpace(entry);
+      if (expired.size() > 2 || (previous == null && space.worthPruning() != null)) {
+        space.invalidate(true);
+      }
+      storedBytes += uploaded;
+      checks.measureIfDue(files, storedBytes);
     } catch (IOException | RuntimeException e) {
       endSession();
       throw e;
@@ -423,11 +388,39 @@ public final class Repository implements AutoCloseable {
           "the repository also has backups of another VM or disk named '%s'; restore by ID"
               .formatted(source.name()));
     }
-    expired.forEach(each -> notes.add("deleted the expired backup " + each.label()));
+    history.removeAll(expired);
+    for (Backup each : expired) {
+      notes.add(
+          history.stream().anyMatch(kept -> kept.label().equals(each.label()))
+              ? "deleted %s, an earlier backup named %s; the newer one stays"
+                  .formatted(each.shortId(), each.label())
+              : "deleted the expired backup " + each.label());
+    }
     return new Written(
         backup,
-        new BackupTarget.Stored(!backup.equals(previous), writer.bytes(), notes, generation),
+        new BackupTarget.Stored(
+            !backup.equals(previous), writer.bytes(uploaded), notes, generation),
         expired);
+  }
+
+  /// Deletes the backups that the rule does not keep, and returns them.
+  private List<Backup> expire(List<Backup> history, Keep keep, Backup newest, ZoneId zone)
+      throws IOException {
+    Map<Backup, Instant> dates = new HashMap<>();
+    history.forEach(each -> dates.put(each, each.date(history)));
+    List<Backup> expired =
+        new ArrayList<>(
+            keep.past(
+                history.reversed(),
+                each -> each.manifest().scheduled(),
+                each -> Objects.requireNonNull(dates.get(each)),
+                environment.clock.instant(),
+                zone));
+    expired.remove(newest);
+    for (Backup each : expired) {
+      losses.delete(each);
+    }
+    return expired;
   }
 
   /// A slow backup must not become the newest if one of a later snapshot has finished meanwhile.
@@ -443,37 +436,36 @@ public final class Repository implements AutoCloseable {
     }
   }
 
-  private Set<Id> overwrittenPacks() {
-    return retention == null ? Set.of() : retention.overwrittenPacks();
-  }
-
   private static List<UUID> snapshots(Backup backup) {
     return backup.manifest().disks().stream().map(disk -> disk.snapshot().id()).toList();
   }
 
   /// Deletes a backup's snapshot file. Its data stays until `restic prune`. The newest backup has
-  /// the retention in force, and passes it on to its predecessor.
+  /// the retention in force, and passes it on to its predecessor, or else to this home.
   public void delete(Backup backup) throws IOException {
-    try (SharedLock _ = lock()) {
+    try (SharedLock _ = connection.lock(files)) {
       List<Backup> history = list().of(backup.manifest().source());
-      Keep keep = backup.manifest().keep();
+      Inventory.Rule rule =
+          Objects.requireNonNull(inventory.rule(backup.manifest().source(), backup));
       if (history.equals(List.of(backup))) {
-        environment.warnings.accept(
-            "the retention of '%s' ends with its last backup; give --keep with the next one"
-                .formatted(backup.manifest().name()));
+        inventory.keepRule(rule);
       } else if (history.size() > 1 && history.getLast().equals(backup)) {
-        setRetention(history.get(history.size() - 2), keep);
+        setRetention(history.get(history.size() - 2), rule.keep());
+        inventory.forgetRule(rule.source());
       }
       losses.delete(backup);
+      home.unusedSpace(entry).invalidate(true);
+      if (history.size() == 1) {
+        // No later backup may follow.
+        checks.measureIfDue(files, files.listObjects().packBytes());
+      }
     }
   }
 
   /// Replaces a backup's snapshot file. Its tree stays, so no home reports a loss.
   private void setRetention(Backup backup, @Nullable Keep keep) {
     if (!Objects.equals(backup.manifest().keep(), keep)) {
-      if (retention != null) {
-        Objects.requireNonNull(connection.bucket).retainUploadsUntil(retention.nextDate());
-      }
+      lockUploads();
       BackupList.replace(files, backup, backup.manifest().withKeep(keep));
     }
   }
@@ -485,12 +477,16 @@ public final class Repository implements AutoCloseable {
     if (retention == null) {
       return null;
     }
-    connection.requireClock(environment.clock);
+    connection.requireClock();
     if (!backupsCompared) {
       recordKeys();
       losses.compareBackups(this::list);
     }
-    Instant until = retention.extend(() -> checkBackups(_ -> true, false).problems());
+    Instant until =
+        retention.extend(
+            files,
+            inventory.objects().sizes().keySet(),
+            () -> checks.check(null, false).problems());
     home.recordLockProblem(entry, null);
     return until;
   }
@@ -505,9 +501,8 @@ public final class Repository implements AutoCloseable {
     if (entry.settings().asOf() == null) {
       losses.compareBackups(this::list);
     }
-    BackupCheck.Result result =
-        checkBackups(selected == null ? _ -> true : selected, readData)
-            .withEarlierProblems(keyProblems());
+    BackupCheck.Result result = checks.check(selected, readData).withEarlierProblems(keyProblems());
+    requireNotArchived();
     if (entry.settings().asOf() == null && (selected == null || !result.problems().isEmpty())) {
       home.recordCheck(entry, readData, result);
     }
@@ -520,6 +515,7 @@ public final class Repository implements AutoCloseable {
     }
     List<String> unlocked = retention == null ? List.of() : retention.unlocked();
     if (!unlocked.isEmpty()) {
+      ObjectRetention.makeDue(home.ledger(entry));
       problems.add(
           "Object Lock does not protect %s, such as %s; run: varve repo lock %s"
               .formatted(Count.of(unlocked.size(), "object"), unlocked.getFirst(), entry.name()));
@@ -531,27 +527,11 @@ public final class Repository implements AutoCloseable {
   /// A restore on this host does not prove that, because it has the master key and the cache.
   public void requireReadableByNewHost(Backup backup) throws IOException {
     BackupCheck.Result result =
-        checkUncached(backup::equals, false).withEarlierProblems(keyProblems());
+        checks.checkWithoutLock(backup::equals, false).withEarlierProblems(keyProblems());
     if (!result.problems().isEmpty()) {
       recordDamage(false, result.problems().getFirst(), result.damagedPacks());
       throw files.damaged(result.problems().getFirst());
     }
-  }
-
-  private BackupCheck.Result checkBackups(Predicate<Backup> selected, boolean readData) {
-    try (SharedLock _ = entry.settings().asOf() == null ? lock() : null) {
-      return checkUncached(selected, readData);
-    }
-  }
-
-  private BackupCheck.Result checkUncached(Predicate<Backup> selected, boolean readData) {
-    ResticRepository uncached = files(null);
-    BackupList list =
-        BackupList.read(uncached, new BlobReader(uncached, null, environment.warnings));
-    BackupCheck.Result result =
-        new BackupCheck(uncached, environment, readData, overwrittenPacks())
-            .run(list.backups().stream().filter(selected).toList());
-    return result.withEarlierProblems(list.damage());
   }
 
   private void endSession() {
@@ -562,7 +542,7 @@ public final class Repository implements AutoCloseable {
 
   @Override
   public void close() {
-    try (ObjectStore _ = connection.store) {
+    try (ObjectStore _ = connection.store()) {
       endSession();
     }
   }

@@ -17,6 +17,9 @@ final class WriteSession implements AutoCloseable {
   private final ResticRepository repository;
   private final SharedLock lock;
   private final Repository.Environment environment;
+  private ResticRepository.@Nullable Listing unread;
+  private @Nullable Set<Id> overwritten;
+  private boolean locksExtended;
   private @Nullable BlobIndex index;
   private Set<Id> excluded = Set.of();
 
@@ -30,6 +33,30 @@ final class WriteSession implements AutoCloseable {
     return lock;
   }
 
+  /// Lists the packs and the index files. The next [#index] uses this listing.
+  ResticRepository.Listing listObjects() {
+    unread = repository.listObjects();
+    return unread;
+  }
+
+  /// Lists the versions of the packs once for all backups.
+  Set<Id> overwrittenPacks(ObjectRetention retention) {
+    if (overwritten == null) {
+      overwritten = retention.overwrittenPacks();
+    }
+    return overwritten;
+  }
+
+  /// False after the index has been read. Uploads are locked as they are written, so only the
+  /// objects that an index was read from may lack their Object Lock.
+  boolean areLocksExtended() {
+    return locksExtended;
+  }
+
+  void locksWereExtended() {
+    locksExtended = true;
+  }
+
   /// @param damaged the packs whose chunks are uploaded again
   /// @param previous the source's newest backup, which another writer may have added meanwhile
   BlobIndex index(Set<Id> damaged, @Nullable Backup previous) {
@@ -38,6 +65,8 @@ final class WriteSession implements AutoCloseable {
         || (previous != null && !index.contains(Id.parse(previous.tree()), true))) {
       index = read(damaged);
       excluded = damaged;
+      unread = null;
+      locksExtended = false;
     }
     return index;
   }
@@ -45,7 +74,11 @@ final class WriteSession implements AutoCloseable {
   private BlobIndex read(Set<Id> damaged) {
     Set<Id> lost = new HashSet<>();
     BlobIndex read =
-        repository.readIndexOfExistingPacks(damaged, lost::add, environment.warnings());
+        repository.readIndexOfExistingPacks(
+            unread == null ? repository.listObjects() : unread,
+            damaged,
+            lost,
+            environment.warnings());
     if (!lost.isEmpty()) {
       environment
           .warnings()

@@ -91,5 +91,7 @@ public enum ProblemCode {
   /// The clocks of this host and of an object store differ.
   WRONG_CLOCK,
   /// Object Lock does not protect everything that a backup needs.
-  NOT_LOCKED
+  NOT_LOCKED,
+  /// An object of a repository is in an archive storage class.
+  ARCHIVED
 }

@@ -103,15 +103,16 @@ public final class BackupRepositoryTarget implements FuzzTarget {
     Sandbox.empty(home);
     Repository.Environment environment =
         new Repository.Environment(
-            InstantSource.fixed(NOW), "host", ProgressListener.NONE, _ -> {});
+            InstantSource.fixed(NOW), "host", Map.of(), ProgressListener.NONE, _ -> {});
     if (plain.write(input)) {
       trial.attempt(
-          () -> Repository.add("r", settings, PlainRepository.PASSWORD, null, environment));
+          () -> RepositorySetup.add("r", settings, PlainRepository.PASSWORD, null, environment));
     }
     Repositories.Entry entry =
         new Repositories.Entry(
             "r", "" + PlainRepository.TREE_ID, PlainRepository.KEY.encode(), settings);
-    try (Repository repository = Repository.open(new Repositories(home), entry, environment)) {
+    try (Repository repository =
+        Repository.open(new Repositories(home), entry, environment, false)) {
       trial.attempt(() -> repository.check(null, true).problems().forEach(trial::refused));
       BackupList list = repository.list();
       list.select("vm", null);

@@ -22,6 +22,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.InstantSource;
 import java.util.Arrays;
+import java.util.Map;
 import java.util.Set;
 
 /// An engine and a dispatcher on a temporary home, for tests of handlers.
@@ -42,10 +43,16 @@ public final class OpsBed implements AutoCloseable {
   }
 
   public OpsBed(Path folder, InstantSource clock, Membership membership) throws IOException {
+    this(folder, clock, membership, System.getenv());
+  }
+
+  public OpsBed(
+      Path folder, InstantSource clock, Membership membership, Map<String, String> variables)
+      throws IOException {
     Path home = Files.createDirectories(folder.resolve("home"));
     this.folder = folder;
     this.varve = Varve.open(EngineConfig.of(home, SqliteCatalog.ofHome(home)).withClock(clock));
-    this.host = new Dispatcher.Environment(() -> varve, home, clock, System.getenv(), membership);
+    this.host = new Dispatcher.Environment(() -> varve, home, clock, variables, membership);
     this.dispatcher = new Dispatcher(host);
   }
 

@@ -23,14 +23,22 @@ public final class S3Server implements AutoCloseable {
   public static final String CREDENTIALS =
       "AWS_ACCESS_KEY_ID=" + KEY_ID + "\nAWS_SECRET_ACCESS_KEY=" + SECRET + "\n";
 
+  /// MinIO also answers to this name and to `BUCKET.` before it, through a [FaultyProxy].
+  public static final String DOMAIN = "s3.varve.localhost";
+
   private static final Duration START = Duration.ofSeconds(90);
 
-  private final String kind = System.getProperty("varve.s3", "minio");
+  private final String kind;
   private final Path folder;
   private final int port;
   private final List<Process> processes = new ArrayList<>();
 
   public S3Server(Path folder) throws IOException {
+    this(folder, System.getProperty("varve.s3", "minio"));
+  }
+
+  public S3Server(Path folder, String kind) throws IOException {
+    this.kind = kind;
     this.folder = folder;
     this.port = freePort();
     Files.createDirectories(folder.resolve("data"));
@@ -62,6 +70,8 @@ public final class S3Server implements AutoCloseable {
                 KEY_ID,
                 "MINIO_ROOT_PASSWORD",
                 SECRET,
+                "MINIO_DOMAIN",
+                DOMAIN,
                 "MINIO_UPDATE",
                 "off",
                 "MINIO_BROWSER",
@@ -89,7 +99,8 @@ public final class S3Server implements AutoCloseable {
     if (certificate() != null) {
       String request =
           "openssl req -x509 -newkey rsa:2048 -nodes -days 2 -subj /CN=s3 -keyout private.key"
-              + " -out public.crt -addext subjectAltName=IP:127.0.0.1";
+              + " -out public.crt -addext subjectAltName=IP:127.0.0.1"
+              + ",DNS:%s,DNS:*.%<s".formatted(DOMAIN);
       ToolRun.of(List.of(request.split(" ")), certificates, "").ok();
     }
   }

@@ -19,8 +19,8 @@ public record AddRepository(
     @Doc("For S3: certificates in PEM format, to trust instead of the system's; or `none`.") @Secret
         @Nullable String certificates,
     @Doc(
-            "For S3: the bucket's region; by default, or with `none`, from the host name, or"
-                + " `us-east-1`.")
+            "For S3: the bucket's region. By default from the host name, `credentials` or the"
+                + " server's environment, or `us-east-1`. `none` removes it.")
         @Nullable String region,
     @Doc("For S3: the least time under Object Lock, such as `30d`, or `none`.")
         @Nullable String lock,
@@ -29,7 +29,37 @@ public record AddRepository(
     @Doc("For S3: read the bucket as it was at this time, and never write to it.")
         @Nullable Instant asOf,
     @Doc("Removes an earlier `asOf`.") @Nullable Boolean present,
-    @Doc("Create it again if the location has lost it. Needs `password`.") boolean recreate) {
+    @Doc("Create it again if the location has lost it. Needs `password`.") boolean recreate,
+    @Doc("For S3: `virtual` puts the bucket into the host name; `path` is the default.")
+        @Nullable String addressing) {
+
+  public AddRepository(
+      String repository,
+      String location,
+      @Nullable String password,
+      @Nullable String credentials,
+      @Nullable String certificates,
+      @Nullable String region,
+      @Nullable String lock,
+      @Nullable String rate,
+      @Nullable Instant asOf,
+      @Nullable Boolean present,
+      boolean recreate) {
+    this(
+        repository,
+        location,
+        password,
+        credentials,
+        certificates,
+        region,
+        lock,
+        rate,
+        asOf,
+        present,
+        recreate,
+        null);
+  }
+
   public AddRepository(
       String repository,
       String location,

@@ -8,5 +8,8 @@ import java.util.List;
 public record CreatedBackup(
     @Doc("Its newest backup.") StoredBackup backup,
     @Doc("False if the repository already had it.") boolean created,
-    @Doc("Data uploaded, after deduplication and compression.") long uploadedBytes,
+    @Doc(
+            "Data uploaded, after deduplication and compression, with the list of chunks and the"
+                + " index.")
+        long uploadedBytes,
     @Doc("The backups that the retention has deleted.") List<StoredBackup> expired) {}

@@ -9,7 +9,7 @@ public enum AttentionKind {
   DAMAGE,
   /// The cluster has no quorum, or a member is failing.
   CLUSTER_PROBLEM,
-  /// A pool's file system is nearly full.
+  /// A pool's file system is nearly full, or a repository should be pruned.
   LOW_SPACE,
   /// A scheduled snapshot or scrub fails or is overdue, or upkeep does not run.
   SCHEDULE_FAILED,

@@ -27,6 +27,8 @@ public enum FindingCode {
   MEMBER_DEGRADED(AttentionKind.CLUSTER_PROBLEM),
   /// Advice: a file system has less than 10 % and less than 50 GiB free.
   LOW_SPACE(AttentionKind.LOW_SPACE),
+  /// Advice: no backup needs 40 % or more of a repository, and at least 64 MiB.
+  PRUNE_ADVISED(AttentionKind.LOW_SPACE),
   /// The timer is not running, or upkeep has not run for two hours. Without the timer, advice until
   /// work is overdue.
   UPKEEP_STOPPED(AttentionKind.SCHEDULE_FAILED),

@@ -5,6 +5,7 @@ import io.varve.backup.store.ObjectStore;
 import java.security.SecureRandom;
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.BitSet;
 import java.util.List;
 import java.util.function.Consumer;
 import tools.jackson.core.JsonParser;
@@ -32,6 +33,7 @@ public final class BlobIndex {
   /// The ids in an index file are not verified, so its author must not be able to predict slots.
   private final long seed = new SecureRandom().nextLong();
 
+  private final BitSet marked = new BitSet();
   private int count;
 
   public synchronized void add(Blob blob) {
@@ -78,7 +80,7 @@ public final class BlobIndex {
     List<Blob> found = new ArrayList<>(1);
     for (int entry = slots[slot(id)]; entry != 0; entry = fields[FIELDS * (entry - 1) + NEXT]) {
       int at = FIELDS * (entry - 1);
-      if (id.equals(Id.at(ids, entry - 1)) && ((fields[at] & 1) == 1) == tree) {
+      if (matches(entry, id, tree)) {
         found.add(
             new Blob(
                 id,
@@ -90,6 +92,22 @@ public final class BlobIndex {
       }
     }
     return found.reversed();
+  }
+
+  /// Marks a blob. Returns false if it is missing, or was marked before.
+  public synchronized boolean mark(Id id, boolean tree) {
+    for (int entry = slots[slot(id)]; entry != 0; entry = fields[FIELDS * (entry - 1) + NEXT]) {
+      if (matches(entry, id, tree)) {
+        boolean first = !marked.get(entry);
+        marked.set(entry);
+        return first;
+      }
+    }
+    return false;
+  }
+
+  private boolean matches(int entry, Id id, boolean tree) {
+    return id.equals(Id.at(ids, entry - 1)) && ((fields[FIELDS * (entry - 1)] & 1) == 1) == tree;
   }
 
   public boolean contains(Id id, boolean tree) {

@@ -7,8 +7,11 @@ import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
+import java.util.HashSet;
+import java.util.Objects;
 import java.util.Set;
 import java.util.function.Consumer;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /// Local copies of index and snapshot files, which never change. They stay encrypted, and are
@@ -37,6 +40,18 @@ public record FileCache(@Nullable Path root, Consumer<String> warnings) {
     } catch (IOException e) {
       warn(e);
     }
+  }
+
+  Set<Id> list(String directory) {
+    Set<Id> ids = new HashSet<>();
+    if (root != null && Files.isDirectory(root.resolve(directory))) {
+      try (Stream<Path> files = Files.list(root.resolve(directory))) {
+        files.map(file -> Id.ofKey(file.toString())).filter(Objects::nonNull).forEach(ids::add);
+      } catch (IOException e) {
+        warn(e);
+      }
+    }
+    return ids;
   }
 
   /// Deletes the copies of all other files.

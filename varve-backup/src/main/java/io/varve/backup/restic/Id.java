@@ -5,7 +5,8 @@ import io.varve.backup.store.Digests;
 import java.nio.ByteBuffer;
 import java.util.Arrays;
 import java.util.HexFormat;
-import java.util.regex.Pattern;
+import java.util.Locale;
+import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
 /// The SHA-256 hash that names a blob or a file of the repository.
@@ -14,7 +15,9 @@ import org.jspecify.annotations.Nullable;
 public record Id(long a, long b, long c, long d) implements Comparable<Id> {
   public static final int LENGTH = 32;
 
-  private static final Pattern HEX = Pattern.compile("[0-9a-f]{64}");
+  /// By character; -1 for others. A backup parses the name of every pack and index file.
+  private static final int[] DIGITS =
+      IntStream.rangeClosed(0, 'f').map("0123456789abcdef"::indexOf).toArray();
 
   public static Id of(byte[] content) {
     return of(ByteBuffer.wrap(content));
@@ -24,7 +27,7 @@ public record Id(long a, long b, long c, long d) implements Comparable<Id> {
     return read(ByteBuffer.wrap(Digests.of("SHA-256", content)));
   }
 
-  static Id read(ByteBuffer bytes) {
+  public static Id read(ByteBuffer bytes) {
     return new Id(bytes.getLong(), bytes.getLong(), bytes.getLong(), bytes.getLong());
   }
 
@@ -33,13 +36,28 @@ public record Id(long a, long b, long c, long d) implements Comparable<Id> {
     if (hex.length() != 2 * LENGTH) {
       throw new IllegalArgumentException("an id does not have 64 digits");
     }
-    return read(ByteBuffer.wrap(HexFormat.of().parseHex(hex)));
+    Id id = ofKey(hex.toLowerCase(Locale.ROOT));
+    if (id == null) {
+      throw new IllegalArgumentException("an id is not hexadecimal");
+    }
+    return id;
   }
 
   /// The id in the last part of a key; null for a foreign or temporary file.
   public static @Nullable Id ofKey(String key) {
-    String name = key.substring(key.lastIndexOf('/') + 1);
-    return HEX.matcher(name).matches() ? parse(name) : null;
+    int start = key.length() - 2 * LENGTH;
+    if (start < 0 || (start > 0 && key.charAt(start - 1) != '/')) {
+      return null;
+    }
+    long[] words = new long[4];
+    for (int i = 0; i < 2 * LENGTH; i++) {
+      char digit = key.charAt(start + i);
+      if (digit >= DIGITS.length || DIGITS[digit] < 0) {
+        return null;
+      }
+      words[i >> 4] = (words[i >> 4] << 4) | DIGITS[digit];
+    }
+    return at(words, 0);
   }
 
   /// Reads the `index`th id of an array with four elements for each.

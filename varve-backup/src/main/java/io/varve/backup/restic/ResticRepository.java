@@ -43,6 +43,7 @@ public final class ResticRepository {
   private static final int VERSION = 2;
   private static final byte COMPRESSED = 2;
   private static final int PARALLEL_READS = 4;
+  private static final int ABSENCE_PROBES = 16;
   private static final int LARGEST_CHUNK = 16 << 20;
 
   private final ObjectStore store;
@@ -148,6 +149,11 @@ public final class ResticRepository {
           version < VERSION ? "Upgrade it: restic migrate upgrade_repo_v2" : "Upgrade Varve.");
     }
     return parse(CONFIG, () -> Id.parse(Json.text(config, "id")).toString());
+  }
+
+  /// True if the master key authenticates this file.
+  public boolean isAuthentic(byte[] sealed) {
+    return key.open(sealed, 0, sealed.length) != null;
   }
 
   /// Reports what a decoder throws as damage.
@@ -304,8 +310,12 @@ public final class ResticRepository {
     if (known.isEmpty()) {
       cache.retain(directory, files.keySet());
     }
-    Map<Id, Long> unread = new LinkedHashMap<>(files);
-    unread.keySet().removeAll(known);
+    Map<Id, Long> unread = new LinkedHashMap<>();
+    files.forEach((id, size) -> {
+      if (!known.contains(id)) {
+        unread.put(id, size);
+      }
+    });
     try (Tasks<Runnable> tasks =
         new Tasks<>("repository", PARALLEL_READS, PARALLEL_READS, Runnable::run, () -> {})) {
       unread.forEach((id, size) ->
@@ -345,19 +355,46 @@ public final class ResticRepository {
   /// @param damage receives the message for each index file that is left out
   BlobIndex readIndex(Map<Id, Long> files, Predicate<Blob> usable, Consumer<String> damage) {
     BlobIndex index = new BlobIndex();
-    readAll(
-        INDEX,
-        files,
-        (_, json) ->
-            BlobIndex.decode(
-                json,
-                blob -> {
-                  if (usable.test(blob)) {
-                    index.add(blob);
-                  }
-                }),
-        damage);
+    IndexBundles bundles =
+        new IndexBundles(
+            cache,
+            files,
+            blob -> {
+              if (usable.test(blob)) {
+                index.add(blob);
+              }
+            });
+    readAll(INDEX, files, bundles.read(), bundles::decode, damage);
     return index;
+  }
+
+  /// The sizes of the index files and of the packs.
+  public record Listing(Map<Id, Long> index, Map<Id, Long> packs) {
+    public long packBytes() {
+      return packs.values().stream().mapToLong(Long::longValue).sum();
+    }
+  }
+
+  public Listing listObjects() {
+    // In this order, because another backup may write a pack and then its index meanwhile.
+    return new Listing(list(INDEX), list("data"));
+  }
+
+  /// Reads a sample of the objects that a listing should have had, and fails if one exists. An
+  /// incomplete listing must not pass for a loss.
+  public void requireAbsent(Stream<String> unlisted) {
+    unlisted
+        .limit(ABSENCE_PROBES)
+        .forEach(name -> {
+          if (store.get(name, 0, 1) != null) {
+            throw ObjectStore.incompleteListing(location, name + " exists and is not listed");
+          }
+        });
+  }
+
+  /// The keys that a pack or an index file of this id would have.
+  public static Stream<String> keysOf(Id object) {
+    return Stream.of(packKey(object), INDEX + "/" + object);
   }
 
   /// Reads the index without the blobs whose packs are missing or truncated.
@@ -365,21 +402,25 @@ public final class ResticRepository {
   /// @param damaged packs that count as missing
   /// @param lost receives the ids of those packs
   public BlobIndex readIndexOfExistingPacks(
-      Set<Id> damaged, Consumer<Id> lost, Consumer<String> damage) {
-    // In this order, because another backup may write a pack and then its index meanwhile.
-    Map<Id, Long> files = list(INDEX);
-    Map<Id, Long> packs = list("data");
-    packs.keySet().removeAll(damaged);
-    return readIndex(
-        files,
-        blob -> {
-          boolean present = packs.getOrDefault(blob.pack(), 0L) >= blob.end();
-          if (!present) {
-            lost.accept(blob.pack());
-          }
-          return present;
-        },
-        damage);
+      Listing listing, Set<Id> damaged, Set<Id> lost, Consumer<String> damage) {
+    BlobIndex index =
+        readIndex(
+            listing.index,
+            blob -> {
+              boolean present =
+                  listing.packs.getOrDefault(blob.pack(), 0L) >= blob.end()
+                      && !damaged.contains(blob.pack());
+              if (!present) {
+                lost.add(blob.pack());
+              }
+              return present;
+            },
+            damage);
+    requireAbsent(
+        lost.stream()
+            .filter(pack -> !listing.packs.containsKey(pack))
+            .map(ResticRepository::packKey));
+    return index;
   }
 
   /// Decrypts a blob and verifies its hash; null if it is damaged.

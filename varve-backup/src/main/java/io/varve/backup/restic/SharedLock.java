@@ -8,12 +8,15 @@ import io.varve.engine.VarveException;
 import java.time.Duration;
 import java.time.Instant;
 import java.time.InstantSource;
+import java.util.HashMap;
 import java.util.HashSet;
 import java.util.Map;
 import java.util.Set;
+import java.util.concurrent.CancellationException;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import tools.jackson.databind.JsonNode;
 
@@ -30,6 +33,7 @@ public final class SharedLock implements AutoCloseable {
   private final String host;
   private final Consumer<String> warnings;
   private final CountDownLatch released = new CountDownLatch(1);
+  private final String holder = LockOwners.register();
   private Id file;
   private Instant written;
   private @Nullable String lost;
@@ -41,9 +45,17 @@ public final class SharedLock implements AutoCloseable {
     this.host = host;
     this.warnings = warnings;
     this.written = clock.instant();
-    this.file = write(written);
+    try {
+      this.file = write(written);
+    } catch (RuntimeException e) {
+      // The file may have arrived.
+      LockOwners.unregister(holder);
+      throw e;
+    }
   }
 
+  /// Also removes the locks of this host's ended processes.
+  ///
   /// @param host the kernel's host name, by which restic recognizes the lock of a dead process
   /// @throws BusyException if restic has an exclusive lock
   public static SharedLock acquire(
@@ -52,7 +64,7 @@ public final class SharedLock implements AutoCloseable {
     SharedLock lock = new SharedLock(repository, clock, host, warnings);
     try {
       // Two processes may have found no lock at the same time.
-      requireNoExclusiveLock(repository, lock.file);
+      requireNoExclusiveLock(repository, lock.file).forEach(lock::removeIfAbandoned);
     } catch (RuntimeException e) {
       lock.close();
       throw e;
@@ -61,7 +73,20 @@ public final class SharedLock implements AutoCloseable {
     return lock;
   }
 
-  private static void requireNoExclusiveLock(ResticRepository repository, @Nullable Id own) {
+  private void removeIfAbandoned(Id id, JsonNode lock) {
+    try {
+      if (LockOwners.isAbandoned(lock, host, clock.instant())) {
+        remove(id);
+      }
+    } catch (IllegalArgumentException e) {
+      warnings.accept("the lock %s is not valid: %s".formatted(id.abbreviated(), e.getMessage()));
+    }
+  }
+
+  /// Returns the other shared locks.
+  private static Map<Id, JsonNode> requireNoExclusiveLock(
+      ResticRepository repository, @Nullable Id own) {
+    Map<Id, JsonNode> shared = new HashMap<>();
     // A lock that disappears was refreshed under another name, or released.
     Set<Id> seen = new HashSet<>();
     for (boolean again = true; again; ) {
@@ -69,19 +94,25 @@ public final class SharedLock implements AutoCloseable {
       for (Map.Entry<Id, Long> each : repository.list(ResticRepository.LOCKS).entrySet()) {
         // restic also ignores the empty file of an interrupted upload.
         if (each.getValue() > 0 && !each.getKey().equals(own) && seen.add(each.getKey())) {
-          again |= !requireShared(repository, each.getKey(), each.getValue());
+          JsonNode lock = requireShared(repository, each.getKey(), each.getValue());
+          if (lock == null) {
+            again = true;
+          } else {
+            shared.put(each.getKey(), lock);
+          }
         }
       }
     }
+    return shared;
   }
 
-  /// False if the lock no longer exists.
-  private static boolean requireShared(ResticRepository repository, Id id, long size) {
+  /// Null if the lock no longer exists.
+  private static @Nullable JsonNode requireShared(ResticRepository repository, Id id, long size) {
     JsonNode lock;
     try {
       byte[] json = repository.read(ResticRepository.LOCKS, id, size);
       if (json == null) {
-        return false;
+        return null;
       }
       lock = repository.parse("a lock", () -> Json.MAPPER.readTree(json));
     } catch (DamagedException e) {
@@ -103,19 +134,16 @@ public final class SharedLock implements AutoCloseable {
               .replaceAll("\\p{Cntrl}", "?"),
           "Wait for that restic command. If it has ended, run: restic unlock");
     }
-    return true;
+    return lock;
   }
 
   private Id write(Instant time) {
     return repository.write(
         ResticRepository.LOCKS,
         Json.bytes(
-            Json.object()
+            LockOwners.describe(host, holder)
                 .put("time", time.toString())
-                .put("exclusive", false)
-                .put("hostname", host)
-                .put("username", "varve")
-                .put("pid", ProcessHandle.current().pid())));
+                .put("exclusive", false)));
   }
 
   private void keepFresh() {
@@ -127,7 +155,7 @@ public final class SharedLock implements AutoCloseable {
           warnings.accept("the repository's lock was not refreshed: " + e.reason());
         }
       }
-    } catch (InterruptedException _) {
+    } catch (InterruptedException | CancellationException _) {
       // The lock expires, which confirm() reports.
       Thread.currentThread().interrupt();
     }
@@ -156,6 +184,7 @@ public final class SharedLock implements AutoCloseable {
   /// refers to others.
   public synchronized void confirm() {
     if (lost == null && !repository.list(ResticRepository.LOCKS).containsKey(file)) {
+      repository.requireAbsent(Stream.of(ResticRepository.LOCKS + "/" + file));
       lost = "was removed";
     }
     if (lost == null && clock.instant().isAfter(written.plus(VALID))) {
@@ -176,7 +205,7 @@ public final class SharedLock implements AutoCloseable {
     try {
       repository.delete(ResticRepository.LOCKS, lock);
     } catch (VarveException e) {
-      warnings.accept("a lock stays in the repository until 'restic unlock': " + e.reason());
+      warnings.accept("a lock stays in the repository until the next backup: " + e.reason());
     } finally {
       if (interrupted) {
         Thread.currentThread().interrupt();
@@ -188,6 +217,7 @@ public final class SharedLock implements AutoCloseable {
   public synchronized void close() {
     if (released.getCount() > 0) {
       released.countDown();
+      LockOwners.unregister(holder);
       remove(file);
     }
   }

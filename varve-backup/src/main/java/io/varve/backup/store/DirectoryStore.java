@@ -13,11 +13,12 @@ import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
+import java.nio.file.attribute.BasicFileAttributes;
 import java.util.Arrays;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
-import java.util.TreeMap;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
@@ -73,24 +74,28 @@ public final class DirectoryStore implements ObjectStore {
 
   @Override
   public Map<String, Long> list(String directory) {
-    Map<String, Long> sizes = new TreeMap<>();
+    Map<String, Long> sizes = new HashMap<>();
     try {
-      collect(root.resolve(directory), sizes);
+      collect(root.resolve(directory), directory, sizes);
     } catch (IOException e) {
       throw failure(e);
     }
     return sizes;
   }
 
-  private void collect(Path path, Map<String, Long> sizes) throws IOException {
+  private void collect(Path path, String key, Map<String, Long> sizes) throws IOException {
     try {
-      if (!Files.isDirectory(path)) {
-        sizes.put(root.relativize(path).toString(), Files.size(path));
+      BasicFileAttributes attributes = Files.readAttributes(path, BasicFileAttributes.class);
+      if (!attributes.isDirectory()) {
+        sizes.put(key, attributes.size());
         return;
       }
-      try (DirectoryStream<Path> files = Files.newDirectoryStream(path, "[!.]*")) {
+      try (DirectoryStream<Path> files = Files.newDirectoryStream(path)) {
         for (Path file : files) {
-          collect(file, sizes);
+          String name = file.getFileName().toString();
+          if (!name.startsWith(".")) {
+            collect(file, key + "/" + name, sizes);
+          }
         }
       }
     } catch (NoSuchFileException _) {

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.backup.store;
 
+import io.varve.engine.ProblemCode;
+import io.varve.engine.StoreException;
 import java.nio.ByteBuffer;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
@@ -17,6 +19,13 @@ public interface ObjectStore extends AutoCloseable {
 
   /// The sizes of all objects below a top-level directory, by key.
   Map<String, Long> list(String directory);
+
+  static StoreException incompleteListing(String location, String evidence) {
+    return new StoreException(
+        ProblemCode.IO_ERROR,
+        "the listings of %s are incomplete: %s".formatted(location, evidence),
+        "Retry. If it persists, upgrade or repair the server; do not run restic prune until then.");
+  }
 
   /// Null if the object does not exist.
   default byte @Nullable [] get(String key) {

@@ -32,17 +32,18 @@ import software.amazon.awssdk.http.apache5.Apache5HttpClient;
 import software.amazon.awssdk.http.apache5.ProxyConfiguration;
 import software.amazon.awssdk.profiles.ProfileFile;
 import software.amazon.awssdk.regions.Region;
+import software.amazon.awssdk.services.s3.LegacyMd5Plugin;
 import software.amazon.awssdk.services.s3.S3Client;
 
-/// Configures the AWS SDK so that it uses only the given endpoint and credentials: no profile,
-/// proxy, region lookup or instance metadata service.
+/// Configures the AWS SDK so that it uses only the given endpoint, proxy and credentials: no
+/// profile, region lookup or instance metadata service.
 final class S3Clients {
   private static final int ATTEMPTS = 5;
   private static final int THROTTLE_STEP = 64 << 10;
 
   private S3Clients() {}
 
-  static S3Client create(S3Settings settings, Throttle throttle) {
+  static S3Client create(S3Settings settings, @Nullable HttpProxy proxy, Throttle throttle) {
     S3Credentials key = settings.credentials();
     String token = key.token();
     ProfileFile noProfiles = ProfileFile.aggregator().build();
@@ -62,8 +63,12 @@ final class S3Clients {
         // Many providers reject the SDK's default checksums and its chunked encoding.
         .requestChecksumCalculation(RequestChecksumCalculation.WHEN_REQUIRED)
         .responseChecksumValidation(ResponseChecksumValidation.WHEN_REQUIRED)
+        // Older servers accept only Content-MD5 where S3 requires a checksum.
+        .addPlugin(LegacyMd5Plugin.create())
         .serviceConfiguration(s3 ->
-            s3.pathStyleAccessEnabled(true).chunkedEncodingEnabled(false).profileFile(noProfiles))
+            s3.pathStyleAccessEnabled(!settings.virtualHosted())
+                .chunkedEncodingEnabled(false)
+                .profileFile(noProfiles))
         .overrideConfiguration(client ->
             client
                 .defaultProfileFile(noProfiles)
@@ -71,21 +76,24 @@ final class S3Clients {
                     AwsRetryStrategy.standardRetryStrategy().toBuilder()
                         .maxAttempts(ATTEMPTS)
                         .build()))
-        .httpClient(new Throttled(http(settings.certificates()), throttle))
+        .httpClient(new Throttled(http(settings.certificates(), proxy), throttle))
         .build();
   }
 
   /// The JDK's client loses the answer if the server refuses an upload early, as for a full bucket.
-  private static SdkHttpClient http(@Nullable String certificates) {
+  private static SdkHttpClient http(@Nullable String certificates, @Nullable HttpProxy proxy) {
+    ProxyConfiguration.Builder route =
+        ProxyConfiguration.builder()
+            .useSystemPropertyValues(false)
+            .useEnvironmentVariableValues(false);
+    if (proxy != null) {
+      route.endpoint(proxy.endpoint()).username(proxy.user()).password(proxy.password());
+    }
     Apache5HttpClient.Builder builder =
         Apache5HttpClient.builder()
             .connectionTimeout(Duration.ofSeconds(15))
             .socketTimeout(Duration.ofSeconds(120))
-            .proxyConfiguration(
-                ProxyConfiguration.builder()
-                    .useSystemPropertyValues(false)
-                    .useEnvironmentVariableValues(false)
-                    .build());
+            .proxyConfiguration(route.build());
     if (certificates != null) {
       TrustManager[] managers = trust(certificates);
       builder.tlsTrustManagersProvider(() -> managers);

@@ -8,6 +8,7 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /// An access key. Its text form contains no secret.
@@ -34,6 +35,30 @@ public record S3Credentials(String keyId, String secret, @Nullable String token)
 
   /// From a shell's variable assignments, or an AWS credentials file with one profile.
   public static S3Credentials parse(String text) {
+    S3Credentials credentials = of(variables(text));
+    if (credentials == null) {
+      throw invalid("the credentials file has no access key");
+    }
+    return credentials;
+  }
+
+  /// The region in a credentials file; null if it has none.
+  public static @Nullable String region(String text) {
+    Map<String, String> variables = variables(text);
+    String region = region(variables);
+    return region != null ? region : variables.get("REGION");
+  }
+
+  /// The region in the variables of AWS's tools and of restic; null if they have none.
+  public static @Nullable String region(Map<String, String> variables) {
+    return Stream.of("AWS_REGION", "AWS_DEFAULT_REGION")
+        .map(name -> variables.getOrDefault(name, ""))
+        .filter(value -> !value.isEmpty())
+        .findFirst()
+        .orElse(null);
+  }
+
+  private static Map<String, String> variables(String text) {
     Map<String, String> variables = new HashMap<>();
     for (String line : text.replace("\uFEFF", "").lines().toList()) {
       Matcher parts = ASSIGNMENT.matcher(line);
@@ -44,11 +69,7 @@ public record S3Credentials(String keyId, String secret, @Nullable String token)
         }
       }
     }
-    S3Credentials credentials = of(variables);
-    if (credentials == null) {
-      throw invalid("the credentials file has no access key");
-    }
-    return credentials;
+    return variables;
   }
 
   private static InvalidRequestException invalid(String reason) {

@@ -6,7 +6,9 @@ import io.varve.engine.StoreException;
 import io.varve.engine.VarveException;
 import java.util.Locale;
 import java.util.Objects;
+import java.util.Optional;
 import javax.net.ssl.SSLHandshakeException;
+import org.jspecify.annotations.Nullable;
 import software.amazon.awssdk.awscore.exception.AwsErrorDetails;
 import software.amazon.awssdk.awscore.exception.AwsServiceException;
 
@@ -24,8 +26,22 @@ final class S3Errors {
     return details == null ? "" : Objects.requireNonNullElse(details.errorCode(), "");
   }
 
-  static VarveException of(S3Settings settings, String action, Exception error) {
-    String prefix = "%s: cannot %s: ".formatted(settings.location(), action);
+  static StoreException incompleteListing(S3Settings settings, String directory) {
+    return ObjectStore.incompleteListing(
+        settings.location().toString(),
+        "that of '%s' is truncated and cannot be continued".formatted(directory));
+  }
+
+  /// @param permission that the request needs, without `s3:`
+  static VarveException of(
+      S3Settings settings,
+      @Nullable HttpProxy proxy,
+      String action,
+      String permission,
+      Exception error) {
+    String prefix =
+        "%s: cannot %s%s: "
+            .formatted(settings.location(), action, proxy == null ? "" : " through " + proxy);
     if (!(error instanceof AwsServiceException e)) {
       Throwable cause = error;
       boolean handshake = false;
@@ -47,19 +63,42 @@ final class S3Errors {
     String answer =
         ("HTTP " + e.statusCode() + " " + code(e)).strip()
             + (message == null ? "" : ": " + message);
-    Cause cause = cause(code(e), e.statusCode(), answer.toLowerCase(Locale.ROOT));
+    Cause cause = cause(e, permission, answer.toLowerCase(Locale.ROOT));
     return new StoreException(
         cause.code, prefix + cause.text + " (" + printable(settings, answer) + ")", cause.cure);
   }
 
   private record Cause(ProblemCode code, String text, String cure) {}
 
-  private static Cause cause(String code, int status, String answer) {
+  /// The bucket's region, if the server reports it.
+  private static String region(AwsServiceException e) {
+    return Optional.ofNullable(e.awsErrorDetails())
+        .map(AwsErrorDetails::sdkHttpResponse)
+        .flatMap(response -> response.firstMatchingHeader("x-amz-bucket-region"))
+        .filter(region -> region.matches("[\\w-]{1,63}"))
+        .orElse("NAME");
+  }
+
+  private static Cause cause(AwsServiceException e, String permission, String answer) {
+    String code = code(e);
+    int status = e.statusCode();
+    if (status == 407) {
+      return new Cause(
+          ProblemCode.ACCESS_DENIED,
+          "the proxy needs a valid login",
+          "Write it as http://USER:PASSWORD@HOST:PORT.");
+    }
+    if (answer.matches("(?s).*virtual.?host.*")) {
+      return new Cause(
+          ProblemCode.NOT_ALLOWED_HERE,
+          "the server needs the bucket in the host name",
+          "Add the repository again, with --addressing virtual.");
+    }
     if (status == 507 || answer.matches("(?s).*(quota|storagefull|storage full|cap exceeded).*")) {
       return new Cause(
           ProblemCode.NO_SPACE,
           "the bucket is full",
-          "Raise its quota, or delete backups and run restic prune.");
+          "Raise its quota. Deleting backups and restic prune also need some free space.");
     }
     return switch (code) {
       case "RequestTimeTooSkewed" ->
@@ -73,6 +112,12 @@ final class S3Errors {
           new Cause(ProblemCode.ACCESS_DENIED, "the access key is unknown or has expired", RENEW);
       case "SignatureDoesNotMatch" ->
           new Cause(ProblemCode.ACCESS_DENIED, "the secret key is wrong", RENEW);
+      case "InvalidObjectState" ->
+          new Cause(
+              ProblemCode.ARCHIVED,
+              "it is in an archive storage class, so no restore can read it",
+              "Remove the lifecycle rule that archives this repository. Restore its objects with"
+                  + " your provider's tools, and copy them to a class with instant access.");
       case "NoSuchBucket" ->
           new Cause(
               ProblemCode.REPOSITORY_NOT_FOUND,
@@ -82,7 +127,8 @@ final class S3Errors {
           new Cause(
               ProblemCode.NOT_ALLOWED_HERE,
               "the bucket is in another region",
-              "Add the repository again, with the bucket's endpoint and --region.");
+              "Add the repository again, with the bucket's endpoint and --region %s."
+                  .formatted(region(e)));
       default -> {
         if (status == 429 || code.startsWith("SlowDown") || code.contains("Throttl")) {
           yield new Cause(
@@ -93,10 +139,15 @@ final class S3Errors {
         if (status == 401 || status == 403) {
           yield new Cause(
               ProblemCode.ACCESS_DENIED,
-              "access is denied",
-              "Check the permissions of the access key.");
+              permission.matches("(Put|Delete)Object( .*)?")
+                  ? "access is denied; the key may be read-only"
+                  : "access is denied",
+              "Allow s3:%s for the access key, or add the repository again with other --credentials."
+                  .formatted(permission));
         }
-        yield status >= 500 || code.equals("RequestTimeout") || code.equals("BadDigest")
+        yield (status >= 500 && status != 501)
+                || code.equals("RequestTimeout")
+                || code.equals("BadDigest")
             ? new Cause(ProblemCode.IO_ERROR, "the server has failed", "Retry later.")
             : new Cause(
                 ProblemCode.NOT_ALLOWED_HERE,

@@ -8,6 +8,7 @@ import java.net.URISyntaxException;
 import java.util.Objects;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import org.jspecify.annotations.Nullable;
 
 /// A location in restic's syntax: `s3:https://HOST[:PORT]/BUCKET[/PREFIX]`.
 ///
@@ -22,9 +23,21 @@ public record S3Location(URI endpoint, String bucket, String prefix) {
   private static final Pattern REGION_IN_HOST =
       Pattern.compile("s3[.-](?:dualstack\\.)?([a-z]{2}(?:-[a-z]+)+-\\d+)\\..+");
 
+  /// With a path, only Amazon's names show that the first label is a bucket and not a gateway.
+  private static final Pattern BUCKET_IN_HOST =
+      Pattern.compile(
+          "s3:(https?://|)([a-z0-9][a-z0-9-]+)\\."
+              + "(s3[.-][^/]+(?=/?$)|s3(?:[.-][a-z0-9.-]+)?\\.amazonaws\\.com)(/.*|)");
+
+  /// True for an address such as `s3:https://BUCKET.s3.example.com`, which [#parse] rewrites.
+  public static boolean isVirtualHosted(String text) {
+    return BUCKET_IN_HOST.matcher(text).matches();
+  }
+
   /// The error does not quote the text, which may contain a password.
   public static S3Location parse(String text) {
-    Matcher parts = SYNTAX.matcher(text);
+    Matcher virtual = BUCKET_IN_HOST.matcher(text);
+    Matcher parts = SYNTAX.matcher(virtual.matches() ? virtual.replaceFirst("s3:$1$3/$2$4") : text);
     try {
       if (parts.matches()) {
         URI endpoint =
@@ -47,10 +60,11 @@ public record S3Location(URI endpoint, String bucket, String prefix) {
         "Write s3:https://HOST/BUCKET or s3:https://HOST/BUCKET/PREFIX, without credentials.");
   }
 
-  /// The region in a host name such as `s3.eu-central-1.amazonaws.com`, or S3's default.
-  public String defaultRegion() {
+  /// The region in a host name such as `s3.eu-central-1.amazonaws.com`, or else `configured`, or
+  /// else S3's default.
+  public String region(@Nullable String configured) {
     Matcher host = REGION_IN_HOST.matcher(endpoint.getHost());
-    return host.matches() ? host.group(1) : "us-east-1";
+    return host.matches() ? host.group(1) : Objects.requireNonNullElse(configured, "us-east-1");
   }
 
   @Override

@@ -21,12 +21,16 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Base64;
 import java.util.Comparator;
+import java.util.HashSet;
 import java.util.List;
+import java.util.Locale;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.CancellationException;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import software.amazon.awssdk.awscore.exception.AwsServiceException;
@@ -44,8 +48,9 @@ import software.amazon.awssdk.services.s3.model.ObjectLockMode;
 import software.amazon.awssdk.services.s3.model.ObjectLockRetention;
 import software.amazon.awssdk.services.s3.model.ObjectLockRetentionMode;
 import software.amazon.awssdk.services.s3.model.PutObjectRequest;
+import software.amazon.awssdk.services.s3.model.S3Object;
 
-/// A repository in an S3 bucket. Nothing outside this class and its two helpers loads the AWS SDK.
+/// A repository in an S3 bucket. Nothing outside this class and its helpers loads the AWS SDK.
 public final class S3Store implements ObjectStore {
   /// restic's locks and the retention dates depend on the clock.
   private static final Duration LARGEST_SKEW = Duration.ofMinutes(5);
@@ -55,6 +60,9 @@ public final class S3Store implements ObjectStore {
   private static final Duration UPLOAD_TIMEOUT = Duration.ofMinutes(5);
 
   private static final long SLOWEST_RATE = 8 << 10;
+
+  private static final Set<String> ARCHIVE_CLASSES = Set.of("GLACIER", "DEEP_ARCHIVE", "ARCHIVE");
+  private static final int ARCHIVE_PROBES = 16;
 
   /// One version of an object.
   ///
@@ -66,13 +74,22 @@ public final class S3Store implements ObjectStore {
   private final String bucket;
   private final String prefix;
   private final S3Client client;
+  private final @Nullable HttpProxy proxy;
+  private final OutageRetry outages;
+
+  /// The keys that a listing has shown in an archive class.
+  private final Set<String> archived = ConcurrentHashMap.newKeySet();
+
   private volatile @Nullable Instant retainUntil;
 
-  public S3Store(S3Settings settings, Throttle throttle) {
+  public S3Store(
+      S3Settings settings, @Nullable HttpProxy proxy, Throttle throttle, OutageRetry outages) {
+    this.proxy = proxy;
+    this.outages = outages;
     this.settings = settings;
     this.bucket = settings.location().bucket();
     this.prefix = settings.location().prefix();
-    this.client = S3Clients.create(settings, throttle);
+    this.client = S3Clients.create(settings, proxy, throttle);
   }
 
   /// Puts all further uploads except restic's locks under Object Lock in compliance mode.
@@ -80,13 +97,23 @@ public final class S3Store implements ObjectStore {
     retainUntil = date;
   }
 
-  private <T> T call(String action, Supplier<T> request) {
+  /// restic's locks have their own refresh, and their removal must not delay a cancellation.
+  ///
+  /// @param permission that the request needs, without `s3:`
+  private <T> T call(String verb, String key, String permission, Supplier<T> request) {
+    Supplier<T> attempt = () -> attempt(verb + " " + key, permission, request);
+    return key.startsWith("locks/")
+        ? attempt.get()
+        : outages.call(key.startsWith("data/") && Set.of("read", "write").contains(verb), attempt);
+  }
+
+  private <T> T attempt(String action, String permission, Supplier<T> request) {
     try {
       return request.get();
     } catch (AbortedException _) {
       throw new CancellationException("the request was interrupted");
     } catch (SdkException | UncheckedIOException e) {
-      throw S3Errors.of(settings, action, e);
+      throw S3Errors.of(settings, proxy, action, permission, e);
     }
   }
 
@@ -95,7 +122,9 @@ public final class S3Store implements ObjectStore {
     Instant before = clock.instant();
     String date =
         call(
-                "list the bucket",
+                "list",
+                "the bucket",
+                "ListBucket",
                 () ->
                     client.listObjectsV2(
                         list -> list.bucket(bucket).prefix(prefix + "config").maxKeys(1)))
@@ -125,16 +154,37 @@ public final class S3Store implements ObjectStore {
   @Override
   public Map<String, Long> list(String directory) {
     return call(
-        "list " + directory,
+        "list",
+        directory,
+        "ListBucket",
         () -> {
           Map<String, Long> sizes = new TreeMap<>();
+          Set<String> tokens = new HashSet<>();
           for (ListObjectsV2Response page :
               client.listObjectsV2Paginator(
                   list -> list.bucket(bucket).prefix(prefix + directory + "/"))) {
-            page.contents().forEach(each -> sizes.put(relative(each.key()), each.size()));
+            for (S3Object each : page.contents()) {
+              sizes.put(relative(each.key()), each.size());
+              if (ARCHIVE_CLASSES.contains(
+                  String.valueOf(each.storageClassAsString()).toUpperCase(Locale.ROOT))) {
+                archived.add(relative(each.key()));
+              }
+            }
+            // The SDK would end a truncated listing that has no token.
+            String token = Objects.requireNonNullElse(page.nextContinuationToken(), "");
+            if (token.isEmpty() ? Boolean.TRUE.equals(page.isTruncated()) : !tokens.add(token)) {
+              throw S3Errors.incompleteListing(settings, directory);
+            }
           }
           return sizes;
         });
+  }
+
+  /// Fails with `ARCHIVED` if the listings so far had an archived object. It reads a sample,
+  /// because some servers give such a name to a class with instant access.
+  public void requireNotArchived() {
+    archived.stream().limit(ARCHIVE_PROBES).forEach(key -> get(key, 0, 1));
+    archived.clear();
   }
 
   private String relative(String key) {
@@ -145,12 +195,19 @@ public final class S3Store implements ObjectStore {
   /// versions precede older ones.
   public List<Version> versions(String start) {
     return call(
-        "list the versions of " + start,
+        "list the versions of",
+        start,
+        "ListBucketVersions",
         () -> {
           List<Version> all = new ArrayList<>();
+          Set<String> markers = new HashSet<>();
           for (ListObjectVersionsResponse page :
               client.listObjectVersionsPaginator(
                   list -> list.bucket(bucket).prefix(prefix + start))) {
+            if (Boolean.TRUE.equals(page.isTruncated())
+                && !markers.add(page.nextKeyMarker() + " " + page.nextVersionIdMarker())) {
+              throw S3Errors.incompleteListing(settings, start);
+            }
             page.versions()
                 .forEach(each ->
                     all.add(
@@ -194,7 +251,9 @@ public final class S3Store implements ObjectStore {
             .range(whole ? null : "bytes=%d-%d".formatted(offset, offset + length - 1))
             .build();
     return call(
-            "read " + key,
+            "read",
+            key,
+            version == null ? "GetObject" : "GetObjectVersion",
             () -> {
               try {
                 return Optional.of(client.getObject(request, body(length)));
@@ -256,18 +315,33 @@ public final class S3Store implements ObjectStore {
             content.remaining(),
             "application/octet-stream");
     return Optional.ofNullable(
-        call("write " + key, () -> client.putObject(request.build(), body)).versionId());
+        call(
+                "write",
+                key,
+                until == null ? "PutObject" : "PutObject and s3:PutObjectRetention",
+                () -> client.putObject(request.build(), body))
+            .versionId());
   }
 
   @Override
   public void delete(String key) {
-    call("delete " + key, () -> client.deleteObject(each -> each.bucket(bucket).key(prefix + key)));
+    call(
+        "delete",
+        key,
+        "DeleteObject",
+        () -> client.deleteObject(each -> each.bucket(bucket).key(prefix + key)));
   }
 
   /// The end of a version's retention in compliance mode; null if it has none.
   public @Nullable Instant retention(String key, String version) {
+    return retention(key, version, ObjectLockRetentionMode.COMPLIANCE);
+  }
+
+  private @Nullable Instant retention(String key, String version, ObjectLockRetentionMode mode) {
     return call(
-            "read the retention of " + key,
+            "read the retention of",
+            key,
+            "GetObjectRetention",
             () -> {
               try {
                 return Optional.ofNullable(
@@ -282,7 +356,7 @@ public final class S3Store implements ObjectStore {
                 throw e;
               }
             })
-        .filter(retention -> retention.mode() == ObjectLockRetentionMode.COMPLIANCE)
+        .filter(retention -> retention.mode() == mode)
         .map(ObjectLockRetention::retainUntilDate)
         .orElse(null);
   }
@@ -291,14 +365,43 @@ public final class S3Store implements ObjectStore {
   /// read it.
   public @Nullable Instant retention(String key) {
     return call(
-            "read " + key, () -> client.headObject(each -> each.bucket(bucket).key(prefix + key)))
+            "read",
+            key,
+            "GetObject",
+            () -> client.headObject(each -> each.bucket(bucket).key(prefix + key)))
         .objectLockRetainUntilDate();
   }
 
   /// Sets or extends a version's retention in compliance mode.
+  ///
+  /// @throws RefusedException if a retention in governance mode prevents it. Varve does not
+  ///   override that
   public void retain(String key, String version, Instant until) {
+    try {
+      putRetention(key, version, until);
+    } catch (StoreException e) {
+      Instant governed =
+          e.code() == ProblemCode.IO_ERROR
+              ? null
+              : retention(key, version, ObjectLockRetentionMode.GOVERNANCE);
+      if (governed == null) {
+        throw e;
+      }
+      throw new RefusedException(
+          ProblemCode.NOT_LOCKED,
+          "%s: a default retention in governance mode holds %s until %s, and the server refuses compliance mode for it"
+              .formatted(settings.location(), key, governed.truncatedTo(ChronoUnit.SECONDS)),
+          "Remove the bucket's default retention, or set its mode to compliance. To rely on it"
+              + " instead, add the repository with --lock none.",
+          e);
+    }
+  }
+
+  private void putRetention(String key, String version, Instant until) {
     call(
-        "lock " + key,
+        "lock",
+        key,
+        "PutObjectRetention",
         () ->
             client.putObjectRetention(each ->
                 each.bucket(bucket)
@@ -312,8 +415,9 @@ public final class S3Store implements ObjectStore {
 
   /// Locks a test object briefly, extends its lock, and tries to delete it.
   ///
+  /// @param date until which the repository's objects would be locked now
   /// @throws RefusedException if the server does not enforce the lock
-  public void proveObjectLock(Instant now) {
+  public void proveObjectLock(Instant now, Instant date) {
     String key = "varve-lock-test";
     byte[] content = "Varve tested Object Lock with this object.\n".getBytes(UTF_8);
     Instant until = now.plus(LARGEST_SKEW.multipliedBy(2)).truncatedTo(ChronoUnit.SECONDS);
@@ -331,7 +435,9 @@ public final class S3Store implements ObjectStore {
       throw notEnforced("it does not store retention dates");
     }
     call(
-        "test Object Lock",
+        "test",
+        "Object Lock",
+        "DeleteObjectVersion",
         () -> {
           try {
             client.deleteObject(each -> each.bucket(bucket).key(prefix + key).versionId(version));
@@ -346,7 +452,12 @@ public final class S3Store implements ObjectStore {
     if (!Arrays.equals(content, get(key, version, 0, LARGEST_OBJECT))) {
       throw notEnforced("it deleted a locked object");
     }
+    // Like the objects that restic writes, this one gets the bucket's default retention.
+    String plain = put(key, ByteBuffer.wrap(content), null).orElse(version);
     delete(key);
+    if (retention(key, plain, ObjectLockRetentionMode.GOVERNANCE) != null) {
+      retain(key, plain, date);
+    }
   }
 
   private RefusedException notEnforced(String evidence) {

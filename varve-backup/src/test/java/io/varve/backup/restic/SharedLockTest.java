@@ -96,4 +96,34 @@ class SharedLockTest {
       writer.finish(new Tree(Map.of()), now);
     }
   }
+
+  private Id leave(String host, long pid, int minutes, String field, String value) {
+    return repository.write(
+        ResticRepository.LOCKS,
+        Json.bytes(
+            LockOwners.describe(host, "ended")
+                .put("pid", pid)
+                .put("exclusive", false)
+                .put("time", now.minus(Duration.ofMinutes(minutes)).toString())
+                .put(field, value)));
+  }
+
+  @Test
+  void onlyTheLocksOfThisHostsEndedProcessesAreRemoved() throws IOException {
+    long ended = new ProcessBuilder("true").start().onExit().join().pid();
+    long running = ProcessHandle.current().parent().orElseThrow().pid();
+    try (SharedLock held = acquire()) {
+      leave("elsewhere", running, 0, "username", "varve");
+      leave("nas", ended, 31, "username", "varve");
+      leave("elsewhere", ended, 31, "username", "root");
+      leave("elsewhere", ended, 29, "varve-scope", "another boot");
+      Set<Id> kept = locks();
+      leave("elsewhere", ended, 0, "username", "varve");
+      leave("elsewhere", ProcessHandle.current().pid(), 0, "username", "varve");
+      leave("elsewhere", running, 31, "varve-scope", "another boot");
+      acquire().close();
+      assertThat(locks()).isEqualTo(kept);
+      held.confirm();
+    }
+  }
 }

@@ -63,7 +63,8 @@ final class RepoGroup {
         "LOCATION is a directory, or s3:https://HOST/BUCKET[/PREFIX]. The password is read from"
             + " --password-file, RESTIC_PASSWORD_FILE or RESTIC_PASSWORD, and the credentials from"
             + " --credentials, or AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY. The home stores the"
-            + " repository's master key and the credentials.",
+            + " repository's master key and the credentials. Every command obeys HTTPS_PROXY,"
+            + " HTTP_PROXY and NO_PROXY.",
         "",
         "With --lock, every object stays under Object Lock in compliance mode for at least that"
             + " time. Nobody can delete it earlier, and it is billed until then.",
@@ -91,8 +92,17 @@ final class RepoGroup {
         description = "has the lines AWS_ACCESS_KEY_ID=... and AWS_SECRET_ACCESS_KEY=...")
     @Nullable Path credentialsFile;
 
-    @Option(names = "--region", paramLabel = "NAME", description = "the bucket's region")
+    @Option(
+        names = "--region",
+        paramLabel = "NAME",
+        description = "default: from the host name, AWS_REGION or AWS_DEFAULT_REGION")
     @Nullable String region;
+
+    @Option(
+        names = "--addressing",
+        paramLabel = "STYLE",
+        description = "path (default) sends to HOST/BUCKET, and virtual to BUCKET.HOST")
+    @Nullable String addressing;
 
     @Option(names = "--recreate", description = "create it again if the location has lost it")
     boolean recreate;
@@ -133,7 +143,8 @@ final class RepoGroup {
               rate,
               present ? null : asOf.time(session),
               present ? true : null,
-              recreate);
+              recreate,
+              addressing);
       if (lock != null
           && remote
           && !lock.matches("none|0")

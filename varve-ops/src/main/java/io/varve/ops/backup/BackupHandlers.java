@@ -19,9 +19,13 @@ import io.varve.backup.Backup;
 import io.varve.backup.BackupCheck;
 import io.varve.backup.BackupList;
 import io.varve.backup.Manifest;
+import io.varve.backup.Repositories;
 import io.varve.backup.Repository;
 import io.varve.engine.Copies;
 import io.varve.engine.DiskAddress;
+import io.varve.engine.ProblemCode;
+import io.varve.engine.RefusedException;
+import io.varve.engine.StoreException;
 import io.varve.engine.model.CopyView;
 import io.varve.engine.model.Keep;
 import io.varve.engine.replica.ReplicaState;
@@ -141,6 +145,17 @@ public final class BackupHandlers {
         problems.add("there is no backup to check");
       }
       return new CheckedBackups(problems.isEmpty(), result.backups(), result.readBytes(), problems);
+    } catch (RefusedException | StoreException e) {
+      Repositories home = RepositoryAccess.of(context);
+      Repositories.Entry entry = home.get(request.repository());
+      // An unreachable server is no evidence of damage, unlike a directory without its keys.
+      if (request.asOf() == null
+          && (e.code() == ProblemCode.REPOSITORY_NOT_FOUND
+              || e.code() == ProblemCode.ARCHIVED
+              || (e.code() == ProblemCode.IO_ERROR && entry.settings().s3() == null))) {
+        home.recordProblem(entry, e.reason());
+      }
+      throw e;
     }
   }
 

@@ -9,6 +9,8 @@ import io.varve.api.backup.NameRepository;
 import io.varve.backup.Repositories;
 import io.varve.backup.Repository;
 import io.varve.backup.RepositorySettings;
+import io.varve.backup.RepositorySetup;
+import io.varve.backup.store.HttpProxy;
 import io.varve.backup.store.S3Credentials;
 import io.varve.backup.store.S3Location;
 import io.varve.backup.store.S3Settings;
@@ -32,6 +34,7 @@ import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
@@ -51,7 +54,8 @@ final class RepositoryHandlers {
     String name = Names.check("repository", request.repository());
     Repositories home = RepositoryAccess.of(context);
     Repositories.Entry known = home.has(name) ? home.get(name) : null;
-    RepositorySettings settings = settings(request, known == null ? null : known.settings());
+    RepositorySettings settings =
+        settings(request, known == null ? null : known.settings(), context.environment());
     if (known != null && !known.settings().location().equals(settings.location())) {
       throw new AlreadyExistsException(
           ProblemCode.REPOSITORY_EXISTS,
@@ -65,8 +69,9 @@ final class RepositoryHandlers {
           "a repository needs a password that is not empty",
           "put it into a file for --password-file, or into RESTIC_PASSWORD");
     }
-    Repository.Added added =
-        Repository.add(name, settings, password, expected, RepositoryAccess.environment(context));
+    RepositorySetup.Added added =
+        RepositorySetup.add(
+            name, settings, password, expected, RepositoryAccess.environment(context));
     if (expected != null && !expected.id().equals(added.entry().id())) {
       throw new AlreadyExistsException(
           ProblemCode.REPOSITORY_EXISTS,
@@ -83,6 +88,7 @@ final class RepositoryHandlers {
           "add `lock` with the period, such as 30d; or `lock` none, to leave new backups unlocked");
     }
     if (known != null && !known.id().equals(added.entry().id())) {
+      home.inventory(added.entry()).keepRulesOf(home.inventory(known));
       home.remove(known);
     }
     home.put(added.entry());
@@ -93,11 +99,17 @@ final class RepositoryHandlers {
         repository.recordKeys();
       }
     }
+    S3Settings s3 = settings.s3();
+    HttpProxy proxy = s3 == null ? null : HttpProxy.of(s3, context.environment());
+    if (proxy != null) {
+      context.warn(
+          "%s is not stored; set that variable for the service varve-upkeep too".formatted(proxy));
+    }
     return new AddedRepository(describe(added.entry(), context), added.created());
   }
 
   private static RepositorySettings settings(
-      AddRepository request, @Nullable RepositorySettings known) {
+      AddRepository request, @Nullable RepositorySettings known, Map<String, String> variables) {
     Duration lock =
         request.lock() == null && known != null
             ? known.lock()
@@ -114,7 +126,7 @@ final class RepositoryHandlers {
             ? known.asOf()
             : request.asOf();
     if (request.location().startsWith(S3Location.SCHEME)) {
-      S3Settings s3 = s3(request, known == null ? null : known.s3());
+      S3Settings s3 = s3(request, known == null ? null : known.s3(), variables);
       return new RepositorySettings(s3.location().toString(), s3, lock, rate, asOf);
     }
     if (!request.location().startsWith("/") || request.location().indexOf(0) >= 0) {
@@ -124,9 +136,11 @@ final class RepositoryHandlers {
     }
     if (request.credentials() != null
         || request.certificates() != null
-        || request.region() != null) {
+        || request.region() != null
+        || request.addressing() != null) {
       throw ApiException.usage(
-          "a directory has no credentials, certificates or region", "omit those options");
+          "a directory has no credentials, certificates, region or addressing",
+          "omit those options");
     }
     return new RepositorySettings(
         Path.of(request.location()).normalize().toString(), null, lock, rate, asOf);
@@ -141,7 +155,8 @@ final class RepositoryHandlers {
     return rate;
   }
 
-  private static S3Settings s3(AddRepository request, @Nullable S3Settings known) {
+  private static S3Settings s3(
+      AddRepository request, @Nullable S3Settings known, Map<String, String> variables) {
     S3Location location = S3Location.parse(request.location());
     String given = request.credentials();
     S3Credentials credentials =
@@ -152,11 +167,15 @@ final class RepositoryHandlers {
           "put AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY into a file for --credentials, or into"
               + " the environment");
     }
-    String region =
-        Objects.requireNonNullElse(
-            request.region(), known == null ? location.defaultRegion() : known.region());
-    if (region.equals(NONE)) {
-      region = location.defaultRegion();
+    String region = request.region();
+    if (region == null) {
+      String inFile = given == null ? null : S3Credentials.region(given);
+      region =
+          known != null
+              ? known.region()
+              : location.region(inFile != null ? inFile : S3Credentials.region(variables));
+    } else if (region.equals(NONE)) {
+      region = location.region(null);
     }
     if (!region.matches("[a-zA-Z0-9][a-zA-Z0-9-]{0,62}")) {
       throw ApiException.usage("`region` is not the name of a region", "write: `region` us-east-1");
@@ -167,7 +186,21 @@ final class RepositoryHandlers {
         credentials,
         request.certificates() == null && known != null
             ? known.certificates()
-            : NONE.equals(request.certificates()) ? null : request.certificates());
+            : NONE.equals(request.certificates()) ? null : request.certificates(),
+        isVirtualHosted(request, known));
+  }
+
+  private static boolean isVirtualHosted(AddRepository request, @Nullable S3Settings known) {
+    return switch (request.addressing()) {
+      case null ->
+          S3Location.isVirtualHosted(request.location())
+              || (known != null && known.virtualHosted());
+      case "virtual" -> true;
+      case "path", NONE -> false;
+      default ->
+          throw ApiException.usage(
+              "`addressing` must be path or virtual", "write: `addressing` virtual");
+    };
   }
 
   static List<BackupRepository> list(OperationContext context) throws IOException {

@@ -78,6 +78,7 @@ public final class Checks {
             new Check("replicas", histories::thinned),
             new Check("replicas", histories::retention),
             new Check("VMs", new DriftChecks(inventory, found)::overdueOverlays),
+            new Check("repositories", new PruneCheck(context, found)::run),
             new Check("jobs", capacity::jobs),
             new Check("pools", capacity::space),
             new Check("layer counts", capacity::chains),

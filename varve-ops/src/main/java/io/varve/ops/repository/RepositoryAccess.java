@@ -43,13 +43,20 @@ public final class RepositoryAccess {
 
   public static Repository open(OperationContext context, Repositories.Entry entry)
       throws IOException {
+    return connect(context, entry, false);
+  }
+
+  /// @param repair see [Repository#open]
+  static Repository connect(OperationContext context, Repositories.Entry entry, boolean repair)
+      throws IOException {
     Authorization.require(context.caller(), Permission.ADMINISTER, "a backup repository");
-    return Repository.open(of(context), entry, environment(context));
+    return Repository.open(of(context), entry, environment(context), repair);
   }
 
   public static Repository.Environment environment(OperationContext context) throws IOException {
     String host = Files.readString(Path.of("/proc/sys/kernel/hostname")).strip();
-    return new Repository.Environment(context.clock(), host, context::progress, context::warn);
+    return new Repository.Environment(
+        context.clock(), host, context.environment(), context::progress, context::warn);
   }
 
   /// Fails unless backups can be written to the repository.

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.ops.repository;
 
-import io.varve.backup.Backup;
+import io.varve.backup.Inventory;
 import io.varve.backup.Repositories;
 import io.varve.backup.Repository;
 import io.varve.engine.Copies;
@@ -55,8 +55,8 @@ public final class RepositoryTarget implements BackupTarget, AutoCloseable {
     this.options = options;
     this.label = RepositoryAccess.PREFIX + name;
     this.repository =
-        RepositoryAccess.open(
-            context, rate == null ? entry : entry.with(entry.settings().withRate(rate)));
+        RepositoryAccess.connect(
+            context, rate == null ? entry : entry.with(entry.settings().withRate(rate)), true);
   }
 
   @Override
@@ -70,7 +70,7 @@ public final class RepositoryTarget implements BackupTarget, AutoCloseable {
 
   /// The rule is stored in the backups, so that it follows a VM to another host. One from `vm
   /// protect` takes precedence, because the VM's own retention relies on it.
-  private @Nullable Keep keep(Source source, @Nullable Backup previous) {
+  private @Nullable Keep keep(Source source, Inventory.@Nullable Rule previous) {
     Schedule schedule = source.state() == null ? null : scheduleOf(source.name());
     String text = options.keep;
     Keep given = text == null || text.equals(KEEP_ALL) ? null : Keep.parse(text);
@@ -92,7 +92,7 @@ public final class RepositoryTarget implements BackupTarget, AutoCloseable {
       return given;
     }
     if (previous != null) {
-      return previous.manifest().keep();
+      return previous.keep();
     }
     return schedule == null || schedule.keep().isNone() ? null : schedule.keep();
   }

@@ -212,7 +212,8 @@ final class UpkeepWork implements AutoCloseable {
   private void extendLocks(String repository) throws IOException {
     try {
       Repositories.Entry entry = RepositoryAccess.of(context).get(repository);
-      if (RepositoryLocks.isLocked(entry)) {
+      if (RepositoryLocks.isLocked(entry)
+          && RepositoryAccess.of(context).isExtensionDue(entry, context.clock().instant())) {
         RepositoryLocks.extend(context, entry);
       }
     } catch (CancelledException e) {

@@ -30,6 +30,7 @@ import io.varve.engine.DiskAddress;
 import io.varve.engine.model.DiskSpec;
 import io.varve.engine.model.SnapshotKindChoice;
 import io.varve.ops.OpsBed;
+import io.varve.ops.cluster.Membership;
 import io.varve.ops.copy.DestinationLosses;
 import io.varve.testkit.Restic;
 import io.varve.testkit.S3Server;
@@ -41,6 +42,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
+import java.util.Map;
 import java.util.Random;
 
 /// A host with the pool `main`, and the repository `offsite` once it is added.
@@ -57,8 +59,12 @@ final class BackupBed implements AutoCloseable {
   private final Random random = new Random(51);
 
   BackupBed(Path folder) throws IOException {
+    this(folder, System.getenv());
+  }
+
+  BackupBed(Path folder, Map<String, String> variables) throws IOException {
     this.folder = folder;
-    this.ops = new OpsBed(folder, () -> Instant.now().plus(offset));
+    this.ops = new OpsBed(folder, () -> Instant.now().plus(offset), Membership.NONE, variables);
     ops.pool("main");
   }
 

@@ -3,13 +3,22 @@ package io.varve.ops.backup;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.varve.api.backup.BackupOperations;
+import io.varve.api.backup.DeleteBackup;
+import io.varve.api.system.AttentionItem;
+import io.varve.api.system.FindingCode;
+import io.varve.backup.store.DirectoryStore;
+import io.varve.backup.store.Throttle;
+import io.varve.testkit.Restic;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
+import java.util.function.Predicate;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import jdk.jfr.Recording;
 import jdk.jfr.consumer.RecordingFile;
 import org.junit.jupiter.api.Test;
@@ -66,5 +75,40 @@ class BackupCostTest {
         .forEach((file, count) ->
             most.merge(file.getParent().getFileName().toString(), count, Math::max));
     return most;
+  }
+
+  @Test
+  void uploadedIsWhatThePacksAndTheIndexGrowBy() throws IOException {
+    try (BackupBed bed = new BackupBed(folder);
+        DirectoryStore store = new DirectoryStore(folder.resolve("repository"), Throttle.NONE)) {
+      bed.add(folder.resolve("repository"));
+      bed.createDisk("a", 1 << 20);
+      bed.write("a", 0, 4096);
+      assertThat(bed.backUp("a").uploadedBytes())
+          .isEqualTo(
+              Stream.of("data", "index")
+                  .flatMap(each -> store.list(each).values().stream())
+                  .mapToLong(Long::longValue)
+                  .sum());
+    }
+  }
+
+  @Test
+  void aPruneIsAdvisedOnlyForDataThatNoSnapshotNeeds() throws IOException {
+    try (BackupBed bed = new BackupBed(folder)) {
+      Path directory = folder.resolve("repository");
+      bed.add(directory);
+      bed.createDisk("a", 65 << 20);
+      bed.write("a", 0, 65 << 20);
+      String id = bed.backUp("a").backup().id();
+      Predicate<AttentionItem> advice = item -> item.code() == FindingCode.PRUNE_ADVISED;
+      bed.check(false);
+      assertThat(bed.status().attention()).noneMatch(advice);
+      bed.ops.call(BackupOperations.DELETE, new DeleteBackup(BackupBed.REPO, "a", id));
+      assertThat(bed.status().attention()).anyMatch(advice);
+      new Restic(directory.toString()).run("backup", directory.resolve("config").toString()).ok();
+      bed.check(false);
+      assertThat(bed.status().attention()).as("with a snapshot of restic").noneMatch(advice);
+    }
   }
 }

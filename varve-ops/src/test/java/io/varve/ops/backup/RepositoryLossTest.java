@@ -5,10 +5,14 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.varve.api.Role;
+import io.varve.api.backup.AddRepository;
 import io.varve.api.backup.BackupOperations;
+import io.varve.api.backup.CreateBackups;
 import io.varve.api.backup.DeleteBackup;
+import io.varve.api.backup.StoredBackup;
 import io.varve.ops.OpsBed;
 import io.varve.ops.copy.DestinationLosses;
+import io.varve.ops.io.Folders;
 import io.varve.ops.repository.RepositoryLocks;
 import io.varve.ops.repository.SelectedBackup;
 import io.varve.testkit.Restic;
@@ -185,5 +189,63 @@ class RepositoryLossTest {
 
     bed.upkeep();
     assertNewHostRestores();
+  }
+
+  @Test
+  void theRetentionSurvivesTheLossOfTheBackupThatSetIt() throws IOException {
+    bed.backUp("shop", "2", null, false);
+    bed.write("shop", 0, 512);
+    Files.delete(
+        directory.resolve("snapshots/" + bed.backUp("shop", "9", null, false).backup().id()));
+    bed.upkeep();
+    assertThat(bed.list()).hasSize(3).last().extracting(StoredBackup::keep).isEqualTo("9");
+
+    for (StoredBackup each : bed.list()) {
+      bed.ops.call(BackupOperations.DELETE, new DeleteBackup(BackupBed.REPO, "shop", each.id()));
+    }
+    assertThat(bed.backUp("shop").backup().keep()).isEqualTo("9");
+
+    Folders.delete(directory);
+    bed.ops.call(
+        BackupOperations.ADD_REPOSITORY,
+        new AddRepository(
+            BackupBed.REPO,
+            directory.toString(),
+            "new",
+            null,
+            null,
+            null,
+            null,
+            null,
+            null,
+            null,
+            true));
+    assertThat(bed.backUp("shop").backup().keep()).isEqualTo("9");
+  }
+
+  @Test
+  void theConfigOfAnotherRepositoryIsNotRepaired() throws IOException {
+    Folders.delete(directory);
+    try (BackupBed other = newHost()) {
+      assertThatThrownBy(() -> bed.backUp("shop")).hasMessageContaining("another repository");
+      assertThat(other.list()).isEmpty();
+    }
+  }
+
+  @Test
+  void aBackupThatIsUploadedAgainIsNotCalledExpired() throws IOException {
+    try (BackupBed other = newHost()) {
+      other.restore("shop", null, null, false, null);
+      assertThat(
+              other
+                  .ops
+                  .call(
+                      BackupOperations.CREATE,
+                      new CreateBackups(BackupBed.REPO, "shop", false, true, "1", null, false))
+                  .warnings())
+          .contains("deleted the expired backup shop@monday")
+          .doesNotContain("deleted the expired backup shop@tuesday")
+          .anyMatch(text -> text.contains("the newer one stays"));
+    }
   }
 }

@@ -62,7 +62,8 @@ class FindingTableIT {
             DriftRows.ALL,
             UpkeepRows.ALL,
             DestinationRows.ALL,
-            HistoryRows.ALL)
+            HistoryRows.ALL,
+            PruneRows.ALL)
         .flatMap(List::stream);
   }
 

@@ -1,0 +1,70 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.backup;
+
+import io.varve.backup.restic.FileCache;
+import io.varve.backup.restic.Key;
+import io.varve.backup.restic.ResticRepository;
+import io.varve.backup.restic.SharedLock;
+import io.varve.backup.store.DirectoryStore;
+import io.varve.backup.store.HttpProxy;
+import io.varve.backup.store.ObjectStore;
+import io.varve.backup.store.OutageRetry;
+import io.varve.backup.store.PointInTimeStore;
+import io.varve.backup.store.S3Settings;
+import io.varve.backup.store.S3Store;
+import io.varve.backup.store.Throttle;
+import java.nio.file.Path;
+import java.time.Instant;
+import org.jspecify.annotations.Nullable;
+
+/// The store of a repository. Thread-safe.
+///
+/// @param bucket null for a directory
+/// @param environment its progress shows an outage of the store
+record Connection(ObjectStore store, @Nullable S3Store bucket, Repository.Environment environment) {
+  static Connection to(RepositorySettings settings, Repository.Environment given) {
+    Throttle throttle =
+        settings.rate() == 0 ? Throttle.NONE : RateLimit.of(settings.location(), settings.rate());
+    S3Settings s3 = settings.s3();
+    if (s3 == null) {
+      return new Connection(
+          new DirectoryStore(Path.of(settings.location()), throttle), null, given);
+    }
+    OutageRetry outages = new OutageRetry(given.clock(), given.progress(), given.warnings());
+    S3Store bucket = new S3Store(s3, HttpProxy.of(s3, given.variables()), throttle, outages);
+    Instant asOf = settings.asOf();
+    return new Connection(
+        asOf == null ? bucket : new PointInTimeStore(bucket, asOf),
+        bucket,
+        new Repository.Environment(
+            given.clock(), given.host(), given.variables(), outages, given.warnings()));
+  }
+
+  /// @param cache null for none
+  ResticRepository files(Repositories.Entry entry, @Nullable Path cache) {
+    return new ResticRepository(
+        store,
+        Key.decode(entry.masterKey()),
+        entry.settings().location(),
+        new FileCache(cache, environment.warnings()));
+  }
+
+  /// Takes restic's shared lock.
+  SharedLock lock(ResticRepository files) {
+    requireClock();
+    return SharedLock.acquire(
+        files, environment.clock(), environment.host(), environment.warnings());
+  }
+
+  void requireClock() {
+    if (bucket != null) {
+      bucket.requireClock(environment.clock());
+    }
+  }
+
+  void requireNotArchived() {
+    if (bucket != null) {
+      bucket.requireNotArchived();
+    }
+  }
+}
