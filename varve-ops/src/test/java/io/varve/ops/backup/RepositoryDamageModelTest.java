@@ -27,12 +27,14 @@ import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.random.RandomGenerator;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /// Damages, deletes and replaces each kind of object, in random order and on a random history.
 /// After each step, a new home restores every listed backup, or the writer's check and status fail.
 /// `-Dvarve.iterations=N` runs N histories, and `-Dvarve.s3` puts them into a bucket.
+@Tag("slow")
 class RepositoryDamageModelTest {
   private enum Kind {
     CONFIG,

@@ -93,7 +93,7 @@ record FindingReporters(FindingBed bed, FindingCode expected) {
             .lines()
             .filter(line -> line.startsWith("varve_finding{"))
             .filter(line ->
-                !line.contains("low-space")
+                !line.contains("code=\"low-space\"")
                     || (expected == FindingCode.LOW_SPACE && line.contains("small")))
             .toList();
     if (expected == FindingCode.NOBODY_NOTIFIED) {
