@@ -40,7 +40,7 @@ test("adds a repository, and backs up, restores and checks a disk", async ({ pag
   await expect(notices(page).locator("[data-tone=bad]")).toContainText("Checked 1 backup in usb");
 
   rmSync(repository, { recursive: true });
-  await choose(page, "Change");
+  await choose(page, "Change", "More actions for usb");
   await page.getByLabel("Create it again").check();
   await page.getByLabel(/^Password/).fill(PASSWORD);
   await page.getByLabel("Repeat the password").fill(PASSWORD);
