@@ -228,8 +228,12 @@ class BackupRestoreIT {
       test.destroyForcibly().waitFor();
     }
     assertThat(varve.ok(listing).out()).contains("web-verify-");
-    varve.run("upkeep");
-    assertThat(varve.ok("disk", "list").out()).doesNotContain("verify");
+    // libvirt destroys the guest only after it has finished starting it.
+    await(() -> !bed.virsh("list", "--all", "--name").contains("varve-verify-"));
+    Cli.Result upkeep = varve.run("upkeep");
+    assertThat(varve.ok("disk", "list").out())
+        .as("after: %s%s", upkeep.out(), upkeep.err())
+        .doesNotContain("verify");
     assertThat(varve.ok("vm", "restore", "--list").out()).doesNotContain("verify");
   }
 
