@@ -86,7 +86,8 @@ public enum FindingCode {
   FOREIGN_OVERLAY(AttentionKind.VM_PROBLEM),
   /// A device has another image in place of its disk.
   DISK_DISPLACED(AttentionKind.VM_PROBLEM),
-  /// Another program has pulled, committed, rebased or replaced a layer of a VM.
+  /// Another program has pulled, committed, rebased or replaced a layer of a VM, or its definition
+  /// has dropped a file with newer data.
   CHAIN_CHANGED(AttentionKind.VM_PROBLEM),
   /// Advice: a libvirt storage pool is in a pool's directory.
   LIBVIRT_STORAGE_POOL(AttentionKind.VM_PROBLEM),

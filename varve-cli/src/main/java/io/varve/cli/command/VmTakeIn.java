@@ -5,6 +5,7 @@ import io.varve.api.relocate.IntakeReport;
 import io.varve.api.relocate.IntakeSnapshot;
 import io.varve.api.relocate.RelocateOperations;
 import io.varve.api.relocate.TakeInVm;
+import io.varve.engine.model.Count;
 import java.util.ArrayList;
 import java.util.List;
 import picocli.CommandLine.Command;
@@ -32,7 +33,7 @@ final class VmTakeIn extends Action {
 
   @Option(
       names = "--allow-loss",
-      description = "even if a snapshot's memory or one of its disks cannot be taken in")
+      description = "continue even if a snapshot's memory or one of its disks cannot be taken in")
   boolean allowLoss;
 
   @Option(
@@ -51,7 +52,9 @@ final class VmTakeIn extends Action {
                 vm,
                 report.changes().isEmpty()
                     ? "nothing to take in"
-                    : (dryRun ? "its disks would get" : "its disks have") + " its current data"));
+                    : (dryRun ? "would take in" : "took in")
+                        + " the changes to "
+                        + Count.of(report.changes().size(), "disk")));
     if (report.snapshots().isEmpty()) {
       report.changes().forEach(change -> lines.add("  cause: " + change));
     }

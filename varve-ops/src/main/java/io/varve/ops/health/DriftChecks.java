@@ -19,7 +19,7 @@ record DriftChecks(Inventory inventory, Findings found) {
     switch (fault.kind()) {
       case FOREIGN_SNAPSHOT -> {
         if (fault.target().isEmpty()) {
-          add(FindingCode.FOREIGN_SNAPSHOT, fault, takeIn.to("Make them snapshots of Varve"));
+          add(FindingCode.FOREIGN_SNAPSHOT, fault, takeIn.to("Take in libvirt's snapshots"));
         } else {
           add(
                   FindingCode.FOREIGN_SNAPSHOT,
@@ -43,7 +43,7 @@ record DriftChecks(Inventory inventory, Findings found) {
           displaced(
               fault,
               running,
-              takeIn.to("Continue with that image's data; the disk's stays as a snapshot"));
+              takeIn.to("Continue with that image's data; the disk's state is kept as a snapshot"));
       case CHAIN_CHANGED -> {
         Finding finding =
             add(
@@ -94,7 +94,7 @@ record DriftChecks(Inventory inventory, Findings found) {
             .operand("vm", fault.vm())
             .to(
                 (running ? "Shut the VM down, and return" : "Return")
-                    + " to the disk; that image stays");
+                    + " to the disk; what the guest wrote to that image stays only there");
     boolean stale = !running && fault.target().equals(VmFault.FORMER);
     add(FindingCode.DISK_DISPLACED, fault, stale ? back : takeIn).or(stale ? takeIn : back);
   }

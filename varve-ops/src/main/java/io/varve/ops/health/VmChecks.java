@@ -286,9 +286,8 @@ final class VmChecks {
                     .map(command -> command.to("Define it again, on its present disks"))
                     .orElseGet(() ->
                         FixCommand.manual(
-                            "Define it again with 'virsh define', from a copy of its definition. If"
-                                + " another domain has its name, first rename that one with 'virsh"
-                                + " domrename'.")))
+                            "If another domain has its name, 'varve vm define %s' shows how to proceed. Otherwise define it with 'virsh define', from a copy of its definition."
+                                .formatted(vm))))
             .asCause()
             .asConsequence();
     RestoreSource.of(found, inventory.disksOf(vm))

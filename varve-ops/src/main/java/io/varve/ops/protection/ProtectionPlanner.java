@@ -107,6 +107,9 @@ final class ProtectionPlanner {
     }
     requireDisks(plan.vm(), known);
     IntakeStep.add(context, plan, request.takeIn(), domain != null, current.schedule() == null);
+    if (known != null) {
+      IntakeStep.requireNoDrift(context, plan, known);
+    }
     if (known != null && changesOnlyDisks() && isProtectedOtherwise(current)) {
       return plan;
     }

@@ -3,8 +3,10 @@ package io.varve.tests.cli;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.varve.api.system.AttentionItem;
 import io.varve.api.system.FindingCode;
 import io.varve.testkit.LibvirtDaemon;
+import io.varve.testkit.Rotated;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -20,6 +22,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 /// A protected VM beside virsh and virt-clone. [OtherToolsModelIT] has the remaining tools.
 @Tag("libvirt")
+@Rotated(0)
 class OtherToolsIT {
   private static LibvirtDaemon daemon;
 
@@ -126,7 +129,7 @@ class OtherToolsIT {
       bed.assertProtected();
 
       bed.host.libvirt.store(old);
-      FindingBed.shell(daemon.virsh("start web").err().replaceFirst("(?s).*the same: ", ""));
+      FindingBed.shell(daemon.virsh("start web").err().replaceFirst("(?s).*anyway: ", ""));
       bed.power(true);
       bed.snapshots.put("before-take-in", List.copyOf(bed.data));
       bed.data = new ArrayList<>(bed.read(bed.top()));
@@ -142,18 +145,94 @@ class OtherToolsIT {
     }
   }
 
-  @Test
-  void anOldDefinitionDoesNotHideAnOverlay() throws IOException {
+  @ParameterizedTest
+  @ValueSource(booleans = {true, false})
+  void anOldDefinitionDoesNotHideNewerWrites(boolean overlay) throws IOException {
     try (OtherToolsBed bed = bed()) {
-      bed.libvirtSnapshot("--disk-only");
+      String old = overlay ? bed.host.libvirt.stored("web") : bed.original;
+      if (overlay) {
+        bed.libvirtSnapshot("--disk-only");
+      } else {
+        bed.virsh(
+            "start web; blockcopy web vda %s/copy --transient-job --pivot; destroy web"
+                .formatted(bed.folder));
+        bed.host.upkeep();
+      }
       bed.write();
-      Path overlay = bed.top();
-      bed.host.libvirt.store(bed.original);
+      Path newest = bed.top();
+      bed.host.libvirt.store(old);
+      bed.host.passHours(24);
       assertThat(bed.run("upkeep").code()).isOne();
-      assertThat(bed.run("vm define web").err()).contains(overlay + " may have its newest data");
-      bed.host.libvirt.store(bed.original.replace(bed.folder + "/vda.img", overlay.toString()));
-      bed.fix(FindingCode.FOREIGN_SNAPSHOT);
+      assertThat(bed.findings())
+          .singleElement()
+          .matches(item -> item.urgent() && item.message().contains(newest + ", which may have"));
+      bed.host.libvirt.store(bed.original.replace(bed.folder + "/vda.img", newest.toString()));
+      bed.ok("vm take-in web");
       bed.assertProtected();
+    }
+  }
+
+  @Test
+  void filesThatWereOverwrittenAreLosses() throws IOException {
+    try (OtherToolsBed bed = bed()) {
+      bed.power(true);
+      String first = bed.libvirtSnapshot("--memspec " + bed.folder + "/memory");
+      Path middle = bed.top();
+      bed.write();
+      bed.libvirtSnapshot("--memspec " + bed.folder + "/memory");
+      assertThat(bed.run("vm take-in web").err())
+          .contains("the memory of snapshot '%s'".formatted(first));
+      assertThat(bed.run("vm protect web --keep 2d").out()).contains("not fully protected");
+      bed.virsh("blockcommit web vda --shallow --wait --top " + middle);
+      assertThat(bed.run("vm take-in web").err())
+          .contains("'%s', whose file has changed".formatted(first));
+    }
+  }
+
+  @Test
+  void aMoveDoesNotDropInternalSnapshots() throws IOException {
+    try (OtherToolsBed bed = bed()) {
+      bed.power(true);
+      bed.libvirtSnapshot("");
+      assertThat(bed.run("vm move web --pool other").err())
+          .contains("would lose its internal snapshots");
+      bed.ok("vm take-in web");
+      bed.assertData();
+    }
+  }
+
+  @Test
+  void aCheckpointKeepsTheChangesOfADeletedSnapshot() throws IOException {
+    try (OtherToolsBed bed = bed()) {
+      bed.virsh("start web; checkpoint-create-as web base");
+      bed.write();
+      bed.snapshot();
+      bed.deleteSnapshots();
+      String name = bed.libvirtSnapshot("--disk-only");
+      bed.ok("vm take-in web");
+      assertThat(
+              FindingBed.shell(
+                  "nbdinfo --map=qemu:dirty-bitmap:base -- [ qemu-nbd -r -B base %s ]"
+                      .formatted(bed.host.snapshotFile("p/web@" + name))))
+          .contains("dirty");
+    }
+  }
+
+  @Test
+  void anotherDomainOfTheSameNameCanBeProtected() throws IOException {
+    try (OtherToolsBed bed = bed()) {
+      bed.virsh("undefine web");
+      Path image = bed.folder.resolve("new.qcow2");
+      OtherToolsBed.img("create -q -f qcow2 " + image + " 8M");
+      daemon.define("web", image);
+      assertThat(bed.findings())
+          .extracting(AttentionItem::code)
+          .containsExactly(FindingCode.DOMAIN_MISSING);
+      assertThat(bed.run("vm define web").err()).contains("domrename");
+      bed.ok("vm rename web old");
+      bed.ok("disk rename p/web old");
+      bed.ok("vm protect %s#web --pool p --keep 2d".formatted(daemon.uri()));
+      assertThat(bed.read(bed.host.libvirt.file("p/old"))).isEqualTo(bed.data);
     }
   }
 
@@ -182,6 +261,7 @@ class OtherToolsIT {
       bed.power(true);
       FindingBed.shell("cd %s && mv pool old && cp -a old pool".formatted(bed.folder));
       bed.write();
+      bed.virsh("suspend web");
       assertThat(bed.run("vm snapshot web@stale").err()).contains("was replaced while the VM runs");
       bed.virsh(
           "blockcopy web vda %s/rescued --transient-job --wait --pivot".formatted(bed.folder));

@@ -1,10 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.doctor;
 
+import io.varve.engine.BusyException;
 import io.varve.engine.catalog.CatalogTx;
 import io.varve.engine.catalog.PoolRow;
 import io.varve.engine.internal.drift.Drift;
 import io.varve.engine.internal.drift.FormerFiles;
+import io.varve.engine.internal.guard.StrandedFiles;
 import io.varve.engine.internal.intake.IntakeSurvey;
 import io.varve.engine.internal.lifecycle.StoredValues;
 import io.varve.engine.internal.machine.RegisteredVm;
@@ -29,6 +31,15 @@ record DriftInspector(Context context, VmConnector connector, RegisteredVm vm) {
   /// At most one fault, because one intake covers all devices.
   List<VmFault> inspect(VmDescription seen) throws IOException {
     List<Drift> drifts = IntakeSurvey.drifts(context, vm, seen);
+    if (seen.defined() && !seen.disks().isEmpty()) {
+      try (VmSession session = connector.hypervisor(vm)) {
+        Optional<BusyException> stranded =
+            new StrandedFiles(context, session).find(vm, seen.disks());
+        if (stranded.isPresent()) {
+          return fault(Kind.CHAIN_CHANGED, stranded.get().reason(), stranded.get().cure(), "");
+        }
+      }
+    }
     if (drifts.isEmpty()) {
       return List.of();
     }

@@ -20,6 +20,8 @@ import io.varve.engine.internal.tree.ResolvedDisk;
 import io.varve.engine.model.NodeRole;
 import io.varve.engine.vm.VmDisk;
 import io.varve.engine.vm.VmState;
+import io.varve.image.process.Descriptor;
+import io.varve.image.process.ProcessFiles;
 import io.varve.image.qcow2.Qcow2Layer;
 import io.varve.image.qcow2.format.HeaderArea;
 import io.varve.image.storage.ImageUse;
@@ -60,13 +62,31 @@ public record Drifts(Context context, List<UUID> recorded) {
     }
     Path active = disk.poolDir().file(chain.getFirst());
     // QEMU keeps its read lock on a layer that a concurrent snapshot has frozen.
-    if (state == VmState.RUNNING && Files.exists(active) && !ImageUse.of(active).read()) {
+    if (state != VmState.OFF
+        && Files.exists(active)
+        && !ImageUse.of(active).read()
+        && (state == VmState.RUNNING || !mayBeOpen(active))) {
       return Kind.UNLINKED;
     }
     if (isRewritten(disk)) {
       return Kind.REWRITTEN;
     }
     return LayerHeaders.hasSnapshots(active) ? Kind.INTERNAL : null;
+  }
+
+  /// A paused guest holds no image locks after a migration or a save of its memory.
+  private static boolean mayBeOpen(Path file) throws IOException {
+    ProcessFiles all = ProcessFiles.of(ProcessFiles.processes());
+    for (Descriptor open : all.descriptors()) {
+      try {
+        if (open.name().endsWith(file.getFileName()) && Files.isSameFile(open.path(), file)) {
+          return true;
+        }
+      } catch (IOException _) {
+        // It was closed meanwhile.
+      }
+    }
+    return !all.complete();
   }
 
   public boolean isRewritten(ResolvedDisk disk) throws IOException {

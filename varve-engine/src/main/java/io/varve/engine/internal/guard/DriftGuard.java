@@ -2,25 +2,18 @@
 package io.varve.engine.internal.guard;
 
 import io.varve.engine.BusyException;
-import io.varve.engine.ProblemCode;
 import io.varve.engine.internal.drift.Drift;
 import io.varve.engine.internal.machine.Machine;
 import io.varve.engine.internal.machine.RegisteredVm;
 import io.varve.engine.internal.machine.VmConnector;
 import io.varve.engine.internal.machine.VmSession;
-import io.varve.engine.internal.pool.BackingName;
 import io.varve.engine.internal.pool.Context;
-import io.varve.engine.internal.pool.LayerFiles;
-import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.tree.ResolvedDisk;
 import io.varve.engine.vm.VmDescription;
 import io.varve.engine.vm.VmDisk;
 import io.varve.engine.vm.VmException;
 import java.io.IOException;
-import java.nio.file.Path;
-import java.util.ArrayList;
 import java.util.List;
-import java.util.Objects;
 import java.util.Optional;
 import java.util.function.Predicate;
 
@@ -37,6 +30,11 @@ public record DriftGuard(Context context, VmConnector connector) {
                   machine.exports().stream()
                       .noneMatch(export -> export.device().equals(each.device())))
               .toList();
+      if (machine.defined() && !files.isEmpty()) {
+        try (VmSession session = connector.hypervisor(vm)) {
+          new StrandedFiles(context, session).requireNone(vm, files);
+        }
+      }
       for (Drift drift : vm.drifts(context).all(files, machine.state())) {
         // The VM may have stopped or changed its layer since it was read.
         if (hasOtherData(drift)) {
@@ -90,27 +88,5 @@ public record DriftGuard(Context context, VmConnector connector) {
       }
     }
     return Optional.empty();
-  }
-
-  /// The outdated definition may have replaced one that named an overlay.
-  public static void requireNoHiddenOverlay(VmSession session, Drift drift) throws IOException {
-    List<Path> candidates = new ArrayList<>();
-    Objects.requireNonNull(session.vm().storage())
-        .snapshots()
-        .reversed()
-        .forEach(record ->
-            record.disks().forEach(disk -> candidates.addAll(disk.overlays().reversed())));
-    LayerFiles.list(drift.disk().poolDir().folder()).stream()
-        .filter(file -> PoolDirectory.layerOf(file).isEmpty())
-        .forEach(candidates::add);
-    for (Path file : candidates) {
-      if (BackingName.chain(file).indexOf(drift.activeFile().toRealPath()) > 0) {
-        throw new BusyException(
-            ProblemCode.CONFLICT,
-            "%s, and the overlay %s may have its newest data".formatted(drift.problem(), file),
-            "If it has, make it the source with virsh edit, and run 'varve vm take-in %s'. Otherwise delete it."
-                .formatted(session.name()));
-      }
-    }
   }
 }

@@ -4,7 +4,7 @@ package io.varve.engine.internal.intake;
 import io.varve.engine.catalog.DiskRow;
 import io.varve.engine.internal.drift.Drift;
 import io.varve.engine.internal.drift.FormerFiles;
-import io.varve.engine.internal.guard.DriftGuard;
+import io.varve.engine.internal.guard.StrandedFiles;
 import io.varve.engine.internal.integrity.KnownDamage;
 import io.varve.engine.internal.machine.RegisteredVm;
 import io.varve.engine.internal.machine.VmConnector;
@@ -23,12 +23,16 @@ import java.util.List;
 
 /// Corrects a stored definition if that cannot lose a write.
 record DefinitionUpkeep(Context context, VmConnector connector, RegisteredVm vm) {
-  /// The next verification renews the layer's stamp, which may be the only sign of a block commit.
-  void rememberWrittenLayers(VmDescription seen) throws IOException {
+  /// Records the files that the guest may have written to. For a frozen layer, the next
+  /// verification renews the layer's stamp, which may be the only sign of a block commit.
+  void rememberDiversions(VmDescription seen) throws IOException {
     for (Drift drift : vm.drifts(context).ofFiles(seen.disks())) {
       if (drift.isDiverted() && ForeignState.isFrozen(context, drift.device().file())) {
         DiskRow disk = drift.disk().disk();
         context.write(tx -> FormerFiles.add(tx, disk.pool(), disk.id(), drift.device().file()));
+      } else if (drift.isDiverted()
+          && !FormerFiles.contains(context, drift.disk().disk(), drift.device().file())) {
+        StrandedFiles.remember(context, drift);
       }
     }
   }
@@ -61,11 +65,10 @@ record DefinitionUpkeep(Context context, VmConnector connector, RegisteredVm vm)
   List<String> correct() throws IOException {
     try (VmSession session = connector.hypervisor(vm.name())) {
       VmDescription seen = session.vm().describe();
+      new StrandedFiles(context, session).requireNone(vm, seen.disks());
       List<Drift> outdated = outdated(seen);
       for (Drift drift : outdated) {
-        if (seen.state() == VmState.OFF) {
-          DriftGuard.requireNoHiddenOverlay(session, drift);
-        }
+
         session
             .vm()
             .moved(

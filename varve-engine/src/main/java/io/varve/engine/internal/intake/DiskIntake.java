@@ -32,6 +32,7 @@ import io.varve.image.qcow2.Qcow2CreateOptions;
 import io.varve.image.qcow2.Qcow2Layer;
 import io.varve.image.qcow2.format.VarveIdentity;
 import io.varve.image.storage.Directories;
+import io.varve.image.storage.ImageUse;
 import io.varve.image.words.ShellWord;
 import java.io.Closeable;
 import java.io.IOException;
@@ -105,6 +106,13 @@ final class DiskIntake implements Closeable {
     }
     if (survey.isRunning()) {
       Handover.requireCopyable(session, drift.device().device());
+      if (!ImageUse.of(drift.device().file()).written()) {
+        throw new RefusedException(
+            ProblemCode.VM_REFUSED,
+            "QEMU has released the files of VM '%s', as it does when it saves the memory of a paused guest"
+                .formatted(session.name()),
+            "Resume it with virsh resume, or shut it down.");
+      }
     } else {
       LayerFiles.requireUnwritten(drift.device().file());
     }
@@ -223,8 +231,9 @@ final class DiskIntake implements Closeable {
       if (!Collections.disjoint(BackingName.chain(reader.getKey()), gone)) {
         throw new BusyException(
             ProblemCode.CONFLICT,
-            "%s also reads the files of %s".formatted(reader.getValue(), drift.device().device()),
-            "Remove it if it is not needed, or make its image standalone: qemu-img rebase -b '' "
+            "%s is backed by a file of %s".formatted(reader.getValue(), drift.device().device()),
+            "Remove it if its data is not needed, or make its image standalone: qemu-img rebase -b"
+                + " '' "
                 + ShellWord.of(reader.getKey()));
       }
     }
@@ -236,11 +245,13 @@ final class DiskIntake implements Closeable {
     }
   }
 
-  /// The qcow2 files from this one down to the disk's frozen layers.
-  private List<Qcow2Layer> unfrozen(@Nullable SourceImage from) throws IOException {
+  /// The qcow2 files from this one down to the anchor.
+  private List<Qcow2Layer> aboveAnchor(@Nullable SourceImage from) throws IOException {
     List<Qcow2Layer> layers = new ArrayList<>();
     for (SourceImage image = from;
-        image != null && image.qcow2() != null && !ForeignState.isFrozen(context, image.file());
+        image != null
+            && image.qcow2() != null
+            && PoolDirectory.layerOf(image.file()).filter(id -> id.equals(anchor)).isEmpty();
         image = image.base()) {
       layers.add(image.qcow2());
     }
@@ -248,7 +259,7 @@ final class DiskIntake implements Closeable {
   }
 
   private boolean hasBitmaps(@Nullable SourceImage from) throws IOException {
-    for (Qcow2Layer layer : unfrozen(from)) {
+    for (Qcow2Layer layer : aboveAnchor(from)) {
       if (!layer.bitmaps().list().isEmpty()) {
         return true;
       }
@@ -370,7 +381,7 @@ final class DiskIntake implements Closeable {
         content,
         content.size(),
         ownerFile(),
-        inside == null ? unfrozen(image) : List.of());
+        inside == null ? aboveAnchor(image) : List.of());
     operation.add(
         disk,
         new AddSnapshot.Added(

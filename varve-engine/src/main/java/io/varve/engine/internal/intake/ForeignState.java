@@ -95,9 +95,19 @@ record ForeignState(
                     .skip(1)
                     .limit(1)
                     .anyMatch(external::containsKey);
+        Set<Path> successors = new HashSet<>(existing(member.overlays()));
+        for (Map.Entry<VmStorage.Snapshot, VmStorage.Member> child : members.entrySet()) {
+          if (each.getKey().name().equals(child.getKey().parent())) {
+            successors.addAll(
+                existing(Optional.ofNullable(child.getValue().file()).stream().toList()));
+          }
+        }
+        // Any other overlay on the file shows that a commit has changed it.
         boolean covered =
-            (images.contains(file) || chain.contains(file))
-                && !Collections.disjoint(existing(member.overlays()), known);
+            chain.indexOf(file) > 0
+                ? successors.contains(chain.get(chain.indexOf(file) - 1))
+                : images.contains(file)
+                    && !Collections.disjoint(existing(member.overlays()), known);
         if (branch) {
           images.add(file);
         }

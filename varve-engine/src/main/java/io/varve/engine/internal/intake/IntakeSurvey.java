@@ -19,6 +19,7 @@ import io.varve.engine.vm.VmDescription;
 import io.varve.engine.vm.VmDisk;
 import io.varve.engine.vm.VmState;
 import io.varve.engine.vm.VmStorage;
+import io.varve.image.words.ShellWord;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -90,15 +91,39 @@ public final class IntakeSurvey {
       }
     }
     for (List<ForeignState> states : bySnapshot.values()) {
-      groups.add(group(states));
+      groups.add(group(states, records));
     }
-    records.stream()
-        .filter(record -> !bySnapshot.containsKey(record))
-        .forEach(record ->
-            notes.add(
-                "libvirt's snapshot '%s' has no data in these disks, and is left out. Do not revert to it; virsh snapshot-delete --metadata removes it"
-                    .formatted(record.name())));
+    for (VmStorage.Snapshot record : records) {
+      if (!bySnapshot.containsKey(record)) {
+        leaveOut(record);
+      }
+    }
     keptName = FreeNames.derive("before-take-in", names);
+  }
+
+  /// It is a loss if libvirt could still revert to one of its files, and the intake deletes that.
+  private void leaveOut(VmStorage.Snapshot record) throws IOException {
+    List<Path> unclaimed = new ArrayList<>();
+    for (Drift drift : drifts) {
+      for (Path file : BackingName.chain(drift.device().file()).stream().skip(1).toList()) {
+        if (!ForeignState.isFrozen(context, file)
+            && groups.stream()
+                .flatMap(group -> group.states.stream())
+                .noneMatch(each -> each.file().equals(file))) {
+          unclaimed.add(file);
+        }
+      }
+    }
+    if (record.disks().stream()
+        .anyMatch(each -> !each.internal() && unclaimed.contains(each.file()))) {
+      losses.add("snapshot '%s', whose file has changed since".formatted(record.name()));
+    }
+    notes.add(
+        "libvirt's snapshot '%s' has no data in these disks. Do not revert to it, and remove it: virsh snapshot-delete --metadata %s %s"
+            .formatted(
+                record.name(),
+                ShellWord.of(vm.identity() == null ? "DOMAIN" : vm.identity().name()),
+                ShellWord.of(record.name())));
   }
 
   /// The drifts that an intake is about.
@@ -148,7 +173,8 @@ public final class IntakeSurvey {
     return vm.state() != VmState.OFF;
   }
 
-  private Group group(List<ForeignState> states) throws IOException {
+  private Group group(List<ForeignState> states, List<VmStorage.Snapshot> records)
+      throws IOException {
     ForeignState first = states.getFirst();
     List<StateRecord.Member> members = new ArrayList<>();
     List<SnapshotRow> done = new ArrayList<>();
@@ -181,10 +207,13 @@ public final class IntakeSurvey {
               .of(members.getFirst().snapshot())
               .map(SavedVmState::memory)
               .isPresent();
+      Path file = record.memoryFile();
+      boolean overwritten =
+          records.stream()
+              .skip(records.indexOf(record) + 1L)
+              .anyMatch(later -> Objects.equals(later.memoryFile(), file));
       boolean available =
-          saved
-              || inside
-              || (record.memoryFile() != null && Files.isRegularFile(record.memoryFile()));
+          saved || inside || (file != null && !overwritten && Files.isRegularFile(file));
       // Memory must not be resumed beside a disk that has moved on.
       boolean whole = lacking.isEmpty() && record.whole();
       memory = record.memory() && record.definition() != null && available && whole;

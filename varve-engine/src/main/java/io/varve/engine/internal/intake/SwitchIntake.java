@@ -14,6 +14,7 @@ import io.varve.engine.internal.machine.VmConnector;
 import io.varve.engine.internal.machine.VmSession;
 import io.varve.engine.internal.open.LayerUse;
 import io.varve.engine.internal.open.NewImage;
+import io.varve.engine.internal.pool.BackingName;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.LayerFiles;
 import io.varve.engine.internal.pool.SetAside;
@@ -23,6 +24,7 @@ import io.varve.engine.internal.tree.Layers;
 import io.varve.engine.internal.tree.ResolvedDisk;
 import io.varve.engine.model.NodeRole;
 import io.varve.engine.model.SnapshotKind;
+import io.varve.engine.vm.VmDisk;
 import io.varve.engine.vm.VmGoneException;
 import io.varve.image.qcow2.InternalSnapshot;
 import io.varve.image.qcow2.Qcow2Layer;
@@ -121,7 +123,7 @@ public final class SwitchIntake extends StepListOperation<SwitchIntake.Switched>
     Path next = steps.file(it.next);
     AtomicReference<Handover.Outcome> found = new AtomicReference<>(Handover.Outcome.SWITCHED);
     steps
-        .beforeRecovery(() -> found.set(handover(steps, it).settle(connector)))
+        .beforeRecovery(() -> found.set(settle(steps, it)))
         .onRollback(
             "undo",
             () -> {
@@ -150,6 +152,30 @@ public final class SwitchIntake extends StepListOperation<SwitchIntake.Switched>
           long size = NewImage.of(next).size();
           return tx -> commit(tx, it, size);
         });
+  }
+
+  /// After a crash, a revert in libvirt may have taken the VM back to the old files.
+  private Handover.Outcome settle(Steps steps, Switched it) throws IOException {
+    Handover.Outcome outcome = handover(steps, it).settle(connector);
+    Path old = steps.file(it.old);
+    if (outcome == Handover.Outcome.SWITCHED && Files.exists(old) && Files.exists(it.source)) {
+      try (VmSession session = connector.hypervisor(it.vm)) {
+        for (VmDisk device : session.vm().disks()) {
+          if (BackingName.chain(device.file()).contains(old.toRealPath())) {
+            context
+                .config()
+                .progress()
+                .warning(
+                    "VM '%s' has returned to its previous files; its writes in between are in the pool's directory %s"
+                        .formatted(it.vm, SetAside.FOLDER));
+            return Handover.Outcome.DIVERGED;
+          }
+        }
+      } catch (VmGoneException _) {
+        // It has no files.
+      }
+    }
+    return outcome;
   }
 
   private void forgetRecords(Switched it) throws IOException {

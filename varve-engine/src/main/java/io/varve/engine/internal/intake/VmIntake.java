@@ -6,6 +6,7 @@ import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
 import io.varve.engine.internal.drift.Drift;
 import io.varve.engine.internal.guard.NextStartGuard;
+import io.varve.engine.internal.guard.StrandedFiles;
 import io.varve.engine.internal.integrity.OutsideChanges;
 import io.varve.engine.internal.journal.Journal;
 import io.varve.engine.internal.machine.Machine;
@@ -46,8 +47,8 @@ import java.util.Optional;
 ///
 /// 1. [FrozenRewrite] rebuilds changed frozen layers.
 /// 2. Each foreign snapshot is copied to a new layer, and gets its VM state.
-/// 3. [SwitchIntake] moves each device to a new active layer. The last one deletes libvirt's
-///    records.
+/// 3. [SwitchIntake] moves each device to a new active layer. A snapshot's last device deletes
+///    libvirt's records.
 final class VmIntake implements Closeable {
   private final Context context;
   private final Journal journal;
@@ -64,6 +65,8 @@ final class VmIntake implements Closeable {
 
   VmIntakes.Result run(Mode mode) throws IOException {
     IntakeSurvey survey = survey();
+    new StrandedFiles(context, session)
+        .requireNone(connector.catalog().require(session.name()), survey.vm.disks());
     if (survey.drifts.isEmpty()
         || (mode == Mode.AUTOMATIC
             && !(survey.isOnlyRecorded()
@@ -167,10 +170,9 @@ final class VmIntake implements Closeable {
       }
     }
     for (DiskIntake disk : disks) {
-      disk.switchOver(
-          session,
-          new SwitchIntake(context, journal, connector),
-          disk.equals(disks.getLast()) ? survey.groups : List.of());
+      List<IntakeSurvey.Group> finished =
+          survey.groups.stream().filter(group -> disk.has(group.states().getLast())).toList();
+      disk.switchOver(session, new SwitchIntake(context, journal, connector), finished);
     }
   }
 

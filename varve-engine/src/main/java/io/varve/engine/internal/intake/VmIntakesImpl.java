@@ -114,7 +114,7 @@ public record VmIntakesImpl(
         return List.of();
       }
       DefinitionUpkeep upkeep = new DefinitionUpkeep(context, connector, entry);
-      upkeep.rememberWrittenLayers(seen);
+      upkeep.rememberDiversions(seen);
       new StartRecords(context, connector).publish(vm);
       return upkeep.outdated(seen).isEmpty()
           ? List.of()

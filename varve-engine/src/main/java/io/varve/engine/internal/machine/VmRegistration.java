@@ -84,6 +84,9 @@ public record VmRegistration(Context context, VmConnector connector) {
         VmIdentity old;
         try (VmSession guest = connector.hypervisor(known)) {
           old = guest.vm().identity();
+        } catch (VmGoneException _) {
+          // Another domain may have the name of one that is gone.
+          old = null;
         }
         connector.identify(known, old);
         try (VmSession added = VmConnector.hypervisor(vm.name(), vm.guestAddress())) {

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.relocate;
 
+import io.varve.engine.ProblemCode;
+import io.varve.engine.RefusedException;
 import io.varve.engine.internal.pool.Fence;
 import io.varve.engine.internal.pool.LayerFiles;
 import io.varve.engine.internal.pool.Overlays;
@@ -20,6 +22,12 @@ final class CopyTarget {
   static void create(Fence fence, Path target, UUID targetId, Path source, UUID sourceId)
       throws IOException {
     try (Qcow2Layer old = LayerFiles.openToInspect(source)) {
+      if (old.info().snapshots() > 0) {
+        throw new RefusedException(
+            ProblemCode.HAS_COMPUTE_SNAPSHOTS,
+            "a block copy of %s would lose its internal snapshots".formatted(source),
+            "First make them storage snapshots: varve vm take-in VM");
+      }
       Qcow2CreateOptions options =
           Overlays.shape(fence.poolDir(), old.info(), old.size())
               .withIdentity(renamed(LayerFiles.requireLayer(old, sourceId), targetId));

@@ -7,7 +7,7 @@ import io.varve.engine.RefusedException;
 import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.integrity.Damage;
 import io.varve.engine.internal.drift.Drift;
-import io.varve.engine.internal.guard.DriftGuard;
+import io.varve.engine.internal.guard.StrandedFiles;
 import io.varve.engine.internal.integrity.KnownDamage;
 import io.varve.engine.internal.lifecycle.RestoreRow;
 import io.varve.engine.internal.machine.HostView;
@@ -31,6 +31,7 @@ import io.varve.engine.vm.NewLayer;
 import io.varve.engine.vm.NewVm;
 import io.varve.engine.vm.VmDescription;
 import io.varve.engine.vm.VmDisk;
+import io.varve.engine.vm.VmException;
 import io.varve.engine.vm.VmFile;
 import io.varve.engine.vm.VmGoneException;
 import io.varve.engine.vm.VmState;
@@ -62,11 +63,7 @@ record DefinitionRepair(
     try {
       return !corrections(vm).isEmpty() || !lostFiles(vm).isEmpty();
     } catch (VmGoneException _) {
-      return newestState(disks.recordedDisks(vm)).isPresent()
-          && VmConnector.identities(vm.guestAddress()).stream()
-              .noneMatch(other ->
-                  VmConnector.addressBeside(vm.guestAddress(), other.name())
-                      .equals(vm.guestAddress()));
+      return newestState(disks.recordedDisks(vm)).isPresent() && !isNameTaken(vm);
     }
   }
 
@@ -89,11 +86,7 @@ record DefinitionRepair(
       if (drift.kind() == Drift.Kind.OVERLAY) {
         throw drift.refusal(vm.name());
       }
-      if (seen.state() == VmState.OFF && Files.exists(drift.activeFile())) {
-        try (VmSession session = connector.hypervisor(vm)) {
-          DriftGuard.requireNoHiddenOverlay(session, drift);
-        }
-      }
+
       if (drift.isDiverted() && seen.state() != VmState.OFF) {
         throw new RefusedException(
             ProblemCode.VM_RUNS,
@@ -103,7 +96,9 @@ record DefinitionRepair(
     }
     if (!layers.isEmpty()) {
       try (VmSession session = connector.hypervisor(vm)) {
+        new StrandedFiles(context, session).requireNone(vm, seen.disks());
         session.vm().moved(layers);
+        disks.recordedDisks(vm).forEach(disk -> StrandedFiles.forget(context, disk.disk()));
       }
     }
     List<VmCloneChange> changes = new ArrayList<>();
@@ -260,7 +255,20 @@ record DefinitionRepair(
         && new OwnFiles(context).layer(file) == null;
   }
 
+  private static boolean isNameTaken(RegisteredVm vm) throws VmException {
+    return VmConnector.identities(vm.guestAddress()).stream()
+        .anyMatch(other ->
+            VmConnector.addressBeside(vm.guestAddress(), other.name()).equals(vm.guestAddress()));
+  }
+
   private List<VmCloneChange> define(RegisteredVm vm, boolean trust) throws IOException {
+    if (isNameTaken(vm)) {
+      throw new RefusedException(
+          ProblemCode.VM_REFUSED,
+          "another domain has the name of VM '%s'".formatted(vm.name()),
+          "Rename that domain with virsh domrename. If it has UEFI, also rename its file"
+              + " NAME_VARS.fd in libvirt's directory nvram.");
+    }
     List<ResolvedDisk> own = disks.look(vm.name()).found();
     SavedVmState state =
         newestState(own)
