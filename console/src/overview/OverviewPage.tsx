@@ -7,6 +7,7 @@ import type { Schemas } from "../api/client";
 import { overviewQuery } from "../api/queries";
 import { count } from "../format/units";
 import { ProtectDialog } from "../protection/ProtectDialog";
+import { ProtectHostDialog } from "../protection/ProtectHostDialog";
 import { Replicas, useLocalReplicas } from "../protection/Replicas";
 import { RestoreDialog } from "../protection/RestoreDialog";
 import { AdoptVmDialog } from "../relocate/relocateDialogs";
@@ -47,6 +48,9 @@ function Actions({ hasPool, hasRows }: { hasPool: boolean; hasRows: boolean }) {
         </ActionButton>
       )}
       <ActionMenu size="sm" label="More ways to add a VM or disk">
+        <ActionItem needs="admin" blocked={blocked} dialog={<ProtectHostDialog />}>
+          Back up all domains
+        </ActionItem>
         <ActionItem needs="admin" blocked={blocked} dialog={<AdoptVmDialog />}>
           Adopt a VM without protection
         </ActionItem>

@@ -12,7 +12,7 @@ import { disksOf } from "../subject/subject";
 import { ActionDialog } from "../ui/ActionDialog";
 import { useChoice } from "../ui/choice";
 import { usePlan } from "../ui/plan";
-import { useText } from "../ui/state";
+import { useFlag, useText } from "../ui/state";
 import { INTERVALS, useDomainChoice, useExcludedDisks, usePattern } from "./choices";
 import { useDestinations, verificationsQuery } from "./queries";
 import { ProtectionPlan, protectionNotice } from "./report";
@@ -83,6 +83,9 @@ export function ProtectDialog({ vm, current }: Props) {
     ],
     initial: "same",
   });
+  const [leaveDisks, leaveDisksInput] = useFlag();
+  const [bitmaps, bitmapsInput] = useFlag();
+  const [plainMirror, plainMirrorInput] = useFlag();
   const tests = testBoot !== NEVER;
 
   // Settings that are left out stay as they are, and a boot test that is given runs at once.
@@ -93,9 +96,12 @@ export function ProtectDialog({ vm, current }: Props) {
     destKeep: to.length === 0 || destKeep === oldDestKeep ? undefined : destKeep || "unset",
     testBoot: testBoot === oldTestBoot ? undefined : testBoot,
     pattern: tests && pattern && pattern !== oldPattern ? pattern : undefined,
-    takeIn: takeIn === "same" ? undefined : takeIn,
+    takeIn: leaveDisks || takeIn === "same" ? undefined : takeIn,
     pool: adopts ? pool : undefined,
     exclude,
+    leaveDisks,
+    bitmaps: (leaveDisks && bitmaps) || undefined,
+    plainMirror: leaveDisks && plainMirror,
   };
   const plan = usePlan(
     body,
@@ -124,6 +130,9 @@ export function ProtectDialog({ vm, current }: Props) {
         option("--take-in", body.takeIn),
         option("--pool", body.pool),
         excludeOptions,
+        leaveDisks && "--leave-disks",
+        body.bitmaps && "--bitmaps",
+        body.plainMirror && "--plain-mirror",
       )}
       ready={body.vm !== ""}
       plan={plan}
@@ -131,6 +140,29 @@ export function ProtectDialog({ vm, current }: Props) {
     >
       {!vm && domainField}
       {adopts && poolField}
+      {adopts && (
+        <Checkbox
+          label="Keep its disks where they are"
+          name="leaveDisks"
+          description="Varve only reads them into mirrors. The VM can be cloned and restored, but not reverted."
+          {...leaveDisksInput}
+        />
+      )}
+      {leaveDisks && (
+        <>
+          <Checkbox
+            label="Read only the changes of qcow2 disks"
+            name="bitmaps"
+            description="The bitmap for this can break the revert of an internal snapshot."
+            {...bitmapsInput}
+          />
+          <Checkbox
+            label="Accept unencrypted mirrors of encrypted disks"
+            name="plainMirror"
+            {...plainMirrorInput}
+          />
+        </>
+      )}
       <TextInput
         label="Retention"
         name="keep"
@@ -150,7 +182,7 @@ export function ProtectDialog({ vm, current }: Props) {
           {...destKeepInput}
         />
       )}
-      {takeInField}
+      {!leaveDisks && !vm?.mirrored && takeInField}
       {testBootField}
       {tests && patternField}
       {(adopts || tests) && excludeField}

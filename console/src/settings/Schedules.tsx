@@ -47,7 +47,7 @@ function RemoveDialog({ what, schedule }: { what: string; schedule: Schemas["Sch
 }
 
 export function ScheduleRow({ schedule }: { schedule: Schemas["ScheduleStatus"] }) {
-  const { kind, name, keep, every, next, problem } = schedule;
+  const { kind, name, keep, every, at, next, problem } = schedule;
   const what = `${kind}:${name}`;
   const needs = kind === "pool" ? "admin" : "operator";
   return (
@@ -56,8 +56,10 @@ export function ScheduleRow({ schedule }: { schedule: Schemas["ScheduleStatus"] 
         <span className="name">{name}</span> <Tag>{kind === "vm" ? "VM" : kind}</Tag>{" "}
         {schedule.quiesce && <Tag tone="info">quiesced</Tag>}
         <div className="muted small">
-          {keep === "none" ? "Takes no snapshots" : `Every ${every}, keeps ${keep}`} ·{" "}
-          {count(schedule.snapshots, "snapshot")} on {count(schedule.disks, "disk")}
+          {keep === "none"
+            ? "Takes no snapshots"
+            : `Every ${every}${at ? ` at ${at}` : ""}, keeps ${keep}`}{" "}
+          · {count(schedule.snapshots, "snapshot")} on {count(schedule.disks, "disk")}
           {next && (
             <>
               {" "}

@@ -225,7 +225,7 @@ export function DeleteVmDialog({ vm }: { vm: Schemas["Vm"] }) {
         )}
       </Loaded>
       {graceField}
-      {!vm.address.startsWith("qmp:") && (
+      {!vm.address.startsWith("qmp:") && !vm.mirrored && (
         <Checkbox
           label="Also delete its libvirt definition"
           name="undefine"

@@ -30,8 +30,8 @@ export function SubjectTabs({ subject, tab }: { subject: Subject; tab: string | 
     [href(), "Snapshots"],
     [href("map"), "Inside the disk"],
     [href("files"), "Files"],
-    [href("serving"), "Serving"],
   ];
+  if (!vm?.mirrored) links.push([href("serving"), "Serving"]);
   if (vm) links.splice(1, 0, [href("timeline"), "Timeline"], [href("protection"), "Protection"]);
   return (
     <>

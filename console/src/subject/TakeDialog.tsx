@@ -108,7 +108,7 @@ function TakeDialog({ subject }: { subject: Subject }) {
           <Checkbox
             label="Save the memory too"
             description={stopped ?? "A revert can then resume the guest from it."}
-            disabled={Boolean(stopped) || quiesce}
+            disabled={Boolean(stopped || subject.vm?.mirrored) || quiesce}
             name="memory"
             {...memoryInput}
           />

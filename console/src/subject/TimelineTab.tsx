@@ -29,6 +29,9 @@ function StateRow({ subject, state }: { subject: Subject; state: Schemas["Timeli
       </div>
       <ActionButton
         aria-label={`Revert to ${state.name}`}
+        blocked={
+          Boolean(subject.vm?.mirrored) && "This VM keeps its own disks. Restore a copy instead."
+        }
         dialog={<RevertDialog subject={subject} name={state.selector} />}
       >
         Revert

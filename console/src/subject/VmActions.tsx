@@ -99,12 +99,17 @@ export function VmActions({ vm, disk, protection }: Props) {
             End protection
           </ActionItem>
         )}
-        <ActionItem destructive needs="admin" dialog={<ReleaseVmDialog vm={name} />}>
+        <ActionItem
+          destructive
+          needs="admin"
+          blocked={Boolean(vm.mirrored) && "It keeps its own disks already."}
+          dialog={<ReleaseVmDialog vm={name} />}
+        >
           Release from Varve
         </ActionItem>
         <ActionItem
           destructive
-          blocked={running && "Stop it first."}
+          blocked={running && !vm.mirrored && "Stop it first."}
           dialog={<DeleteVmDialog vm={vm} />}
         >
           Delete VM

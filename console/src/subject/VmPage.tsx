@@ -34,7 +34,12 @@ export function VmPage({ name, tab }: { name: string; tab: string | undefined })
         tags={vm && <StatusTag status={vm.status} />}
         detail={
           vm &&
-          [vm.host && `on ${vm.host}`, vm.address, vm.program, count(disks.length, "disk")]
+          [
+            vm.host && `on ${vm.host}`,
+            vm.address,
+            vm.program,
+            count(disks.length, vm.mirrored ? "mirrored disk" : "disk"),
+          ]
             .filter(Boolean)
             .join(" · ")
         }

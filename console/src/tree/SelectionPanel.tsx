@@ -73,7 +73,14 @@ function SnapshotActions({
     compute && "Only a storage snapshot allows this; a compute snapshot is inside its image.";
   return (
     <div className="actions">
-      <ActionButton blocked={partial} dialog={<RevertDialog subject={subject} name={name} />}>
+      <ActionButton
+        blocked={
+          subject.vm?.mirrored
+            ? "This VM keeps its own disks. Clone the snapshot instead."
+            : partial
+        }
+        dialog={<RevertDialog subject={subject} name={name} />}
+      >
         Revert
       </ActionButton>
       <ActionButton

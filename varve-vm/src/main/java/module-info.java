@@ -5,6 +5,7 @@
 module io.varve.vm {
   requires static transitive org.jspecify;
   requires io.varve.engine;
+  requires io.varve.nbd;
   requires java.xml;
   requires tools.jackson.core;
 

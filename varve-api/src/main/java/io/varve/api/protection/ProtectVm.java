@@ -31,7 +31,17 @@ public record ProtectVm(
                 + " and `unset` leaves each its own rule.")
         @Nullable String destKeep,
     @Doc("`auto` lets upkeep take in the snapshots that libvirt takes; `manual` does not.")
-        @Nullable String takeIn) {
+        @Nullable String takeIn,
+    @Doc("Leave its disks where they are, and keep mirrors of them in the pool.")
+        boolean leaveDisks,
+    @Doc("The local time of daily or rarer snapshots, such as `02:00`.") @Nullable String at,
+    @Doc("Freeze the file systems through the guest agent for each snapshot.")
+        @Nullable Boolean quiesce,
+    @Doc(
+            "Read only the changes of qcow2 disks that stay in place. A bitmap can break the revert"
+                + " of an internal snapshot.")
+        @Nullable Boolean bitmaps,
+    @Doc("Accept unencrypted mirrors of encrypted disks.") boolean plainMirror) {
   public ProtectVm(
       String vm,
       @Nullable String keep,
@@ -42,7 +52,9 @@ public record ProtectVm(
       List<String> exclude,
       boolean dryRun,
       @Nullable String destKeep) {
-    this(vm, keep, to, testBoot, pattern, pool, exclude, dryRun, destKeep, null);
+    this(
+        vm, keep, to, testBoot, pattern, pool, exclude, dryRun, destKeep, null, false, null, null,
+        null, false);
   }
 
   public ProtectVm(

@@ -23,6 +23,18 @@ public final class ProtectionOperations {
           .runs(Placement.OWNER)
           .returns(ProtectionReport.class);
 
+  public static final Operation<ProtectHost, HostProtection> PROTECT_HOST =
+      Operation.post("protectHost", "/host-protection", ProtectHost.class)
+          .requires(Permission.ADMINISTER, "Protects all present and future libvirt domains")
+          .runs(Placement.LOCAL)
+          .returns(HostProtection.class);
+
+  public static final Operation<UnprotectHost, HostProtection> UNPROTECT_HOST =
+      Operation.delete("unprotectHost", "/host-protection", UnprotectHost.class)
+          .requires(Permission.ADMINISTER, "Removes the rule for all domains, and keeps their data")
+          .runs(Placement.LOCAL)
+          .returns(HostProtection.class);
+
   public static final Operation<SystemRequest, Status> STATUS =
       Operation.get("showStatus", "/status", SystemRequest.class)
           .requires(Permission.VIEW, "Reports whether everything that was set up is happening")

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.api.schedule;
 
+import com.fasterxml.jackson.annotation.JsonInclude;
 import io.varve.api.Doc;
 import org.jspecify.annotations.Nullable;
 
@@ -13,4 +14,7 @@ public record Schedule(
     @Doc("No snapshots are taken while the file system is this full.") int stopAtPercent,
     @Doc("The guest agent freezes the file systems first.") boolean quiesce,
     @Doc("How long the guest may take to freeze, or null for the default.")
-        @Nullable Long freezeTimeoutSeconds) {}
+        @Nullable Long freezeTimeoutSeconds,
+    @Doc("The local time of its snapshots; absent for the start of each interval.")
+        @JsonInclude(JsonInclude.Include.NON_NULL)
+        @Nullable String at) {}

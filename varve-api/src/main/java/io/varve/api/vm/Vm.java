@@ -23,10 +23,16 @@ public record Vm(
         @Nullable String host,
     @Doc("Its id, which a rename does not change; absent until it has a disk in a pool.")
         @JsonInclude(JsonInclude.Include.NON_NULL)
-        @Nullable UUID id) {
+        @Nullable UUID id,
+    @Doc(
+            "True if its disks stay in place, and its disks in pools are read-only mirrors;"
+                + " otherwise absent.")
+        @JsonInclude(JsonInclude.Include.NON_NULL)
+        @Nullable Boolean mirrored) {
 
   public Vm withHost(@Nullable String other) {
     return new Vm(
-        name, address, status, program, disks, snapshots, excluded, problem, cure, other, id);
+        name, address, status, program, disks, snapshots, excluded, problem, cure, other, id,
+        mirrored);
   }
 }

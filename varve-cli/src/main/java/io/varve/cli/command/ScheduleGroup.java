@@ -94,6 +94,12 @@ final class ScheduleGroup {
         description = "freeze the file systems of a running VM through its guest agent")
     @Nullable Boolean quiesce;
 
+    @Option(
+        names = "--at",
+        paramLabel = "HH:MM",
+        description = "the local time of daily or rarer snapshots (default: 00:00)")
+    @Nullable String at;
+
     @Mixin FreezeTimeout freezeTimeout = new FreezeTimeout();
 
     @Override
@@ -101,7 +107,7 @@ final class ScheduleGroup {
       SavedSchedule saved =
           session.call(
               ScheduleOperations.SET,
-              new SetSchedule(what, keep, every, stopAt, freezeTimeout.text(), quiesce));
+              new SetSchedule(what, keep, every, stopAt, freezeTimeout.text(), quiesce, at));
       Schedule schedule = saved.schedule();
       String subject = subject(schedule.kind(), schedule.name());
       Keep retention = Keep.parse(schedule.keep());
@@ -112,7 +118,7 @@ final class ScheduleGroup {
               : "%s: a snapshot every %s; keeps %s; pauses when %d%% full"
                   .formatted(
                       subject,
-                      Cadence.parse(schedule.every()).words(),
+                      Cadence.parse(schedule.every()).words() + timeOf(schedule),
                       retention.words(),
                       schedule.stopAtPercent()));
       if (saved.created() && !retention.isNone()) {
@@ -155,7 +161,7 @@ final class ScheduleGroup {
         table.row(
             subject,
             schedule.keep(),
-            schedule.every(),
+            schedule.every() + timeOf(schedule),
             view.disks(),
             view.snapshots(),
             time(session, view.last()),
@@ -199,5 +205,9 @@ final class ScheduleGroup {
 
   private static String subject(ScheduleScope kind, String name) {
     return (kind == ScheduleScope.VM ? "VM" : Enums.word(kind)) + " " + name;
+  }
+
+  private static String timeOf(Schedule schedule) {
+    return schedule.at() == null ? "" : " at " + schedule.at();
   }
 }

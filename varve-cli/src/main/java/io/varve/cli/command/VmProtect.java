@@ -1,10 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.cli.command;
 
+import io.varve.api.protection.HostProtection;
+import io.varve.api.protection.ProtectHost;
 import io.varve.api.protection.ProtectVm;
 import io.varve.api.protection.ProtectionOperations;
 import io.varve.api.protection.ProtectionReport;
 import io.varve.api.protection.ProtectionStep;
+import io.varve.api.protection.UnprotectHost;
 import io.varve.api.protection.UnprotectVm;
 import io.varve.cli.ExitCode;
 import io.varve.cli.UsageException;
@@ -30,6 +33,11 @@ import picocli.CommandLine.Parameters;
       "If libvirt cannot start the VM with as many snapshots as --keep needs, the VM keeps the"
           + " newest that fit, and its destinations keep the others.",
       "",
+      "With --leave-disks, the disks and the definition stay as they are. Each snapshot reads the"
+          + " disks, and stores their changes in mirrors in the pool. Such a VM can be cloned and"
+          + " restored, but not reverted. --all protects every domain without moving a disk, and"
+          + " upkeep adds new ones; a VM's own settings win.",
+      "",
       "Repeat the command to change a setting, or to retry a step that failed. Settings that are"
           + " left out stay as they are. 'varve status' shows whether the protection works.",
     },
@@ -38,11 +46,14 @@ import picocli.CommandLine.Parameters;
       "  varve vm protect shop --keep 7d",
       "  varve vm protect shop --keep 24h,7d --to backup@nas:vault --test-boot 1w",
       "  varve vm protect shop --keep 24h --to backup@nas:vault --dest-keep 24h,30d",
+      "  varve vm protect shop --keep 7d --leave-disks --at 02:00",
+      "  varve vm protect --all --except 'test-*' --keep 7d",
       "  varve vm protect shop --off",
     })
 final class VmProtect extends Action {
   @Parameters(
       paramLabel = "VM",
+      arity = "0..1",
       description = "a registered VM, or a libvirt domain as NAME or URI#NAME")
   String vm = "";
 
@@ -97,6 +108,49 @@ final class VmProtect extends Action {
       description = "whether upkeep takes in the snapshots from virt-manager, Cockpit and virsh")
   @Nullable String takeIn;
 
+  @Option(
+      names = "--at",
+      paramLabel = "HH:MM",
+      description = "the local time of daily or rarer snapshots (default: 00:00)")
+  @Nullable String at;
+
+  @Option(
+      names = "--quiesce",
+      negatable = true,
+      description = "freeze the file systems through the guest agent for each snapshot")
+  @Nullable Boolean quiesce;
+
+  @Option(
+      names = "--leave-disks",
+      description = "leave its disks where they are, and mirror them in the pool")
+  boolean leaveDisks;
+
+  @Option(
+      names = "--bitmaps",
+      negatable = true,
+      description =
+          "read only the changes of mirrored qcow2 disks; a bitmap can break the revert of an"
+              + " internal snapshot")
+  @Nullable Boolean bitmaps;
+
+  @Option(names = "--plain-mirror", description = "accept unencrypted mirrors of encrypted disks")
+  boolean plainMirror;
+
+  @Option(names = "--all", description = "every libvirt domain, now and in future")
+  boolean all;
+
+  @Option(
+      names = "--except",
+      paramLabel = "PATTERN",
+      description = "with --all: leave out these domains; may be repeated; or none")
+  List<String> except = new ArrayList<>();
+
+  @Option(
+      names = "--libvirt",
+      paramLabel = "URI",
+      description = "with --all: the connection (default: qemu:///system)")
+  @Nullable String libvirt;
+
   @Option(names = "--off", description = "end the protection; snapshots and replicas stay")
   boolean off;
 
@@ -107,20 +161,47 @@ final class VmProtect extends Action {
 
   @Override
   void run(Session session) {
+    if (all != vm.isEmpty()) {
+      throw new UsageException("name one VM, or use --all", "see: varve vm protect --help");
+    }
+    if (all ? (takeIn != null || !exclude.isEmpty()) : (libvirt != null || !except.isEmpty())) {
+      throw new UsageException(
+          "--except and --libvirt need --all, and --exclude and --take-in need one VM",
+          "see: varve vm protect --help");
+    }
     if (off
-        && (Stream.of(keep, takeIn, destKeep, testBoot, pattern, pool).anyMatch(Objects::nonNull)
+        && (Stream.of(keep, destKeep, takeIn, testBoot, pattern, pool, at, quiesce, bitmaps)
+                .anyMatch(Objects::nonNull)
+            || leaveDisks
+            || plainMirror
+            || !except.isEmpty()
             || !to.isEmpty()
             || !exclude.isEmpty())) {
       throw new UsageException(
           "--off ends all protection, and takes no settings",
           "to end one part, use --to none or --test-boot never");
     }
+    if (all) {
+      runForAll(session);
+      return;
+    }
     if (!dryRun && !off && !session.json()) {
-      session.also(steps(call(session, true)));
+      session.also(steps(call(session, true), false));
       session.terminal().flush();
     }
     ProtectionReport report = call(session, dryRun);
-    List<String> lines = steps(report);
+    List<String> lines = describe(report, off);
+    if (dryRun) {
+      lines.add("nothing was changed");
+    }
+    session.answer(report, lines);
+    if (!report.ok()) {
+      session.exitWith(ExitCode.ERROR);
+    }
+  }
+
+  private List<String> describe(ProtectionReport report, boolean ended) {
+    List<String> lines = steps(report, ended);
     report.notes().forEach(note -> lines.add("  note: " + note));
     if (!report.authorizedKeys().isEmpty()) {
       lines.add(
@@ -128,11 +209,43 @@ final class VmProtect extends Action {
               + " there:");
       report.authorizedKeys().forEach(line -> lines.add("  " + line));
     }
+    return lines;
+  }
+
+  private void runForAll(Session session) {
+    HostProtection host =
+        off
+            ? session.call(ProtectionOperations.UNPROTECT_HOST, new UnprotectHost(libvirt, dryRun))
+            : session.call(
+                ProtectionOperations.PROTECT_HOST,
+                new ProtectHost(
+                    libvirt,
+                    except,
+                    keep,
+                    to,
+                    destKeep,
+                    testBoot,
+                    pattern,
+                    pool,
+                    at,
+                    quiesce,
+                    bitmaps,
+                    plainMirror,
+                    dryRun));
+    List<String> lines = new ArrayList<>();
+    host.vms().forEach(each -> lines.addAll(describe(each, false)));
+    host.ended().forEach(each -> lines.addAll(describe(each, true)));
+    host.skipped().forEach(each -> lines.add("skipped " + each));
     if (dryRun) {
       lines.add("nothing was changed");
+    } else if (off) {
+      lines.add(
+          host.ok() ? "the rule is removed" : "the rule stays; repeat the command after the fix");
+    } else {
+      lines.add("the rule is stored; upkeep applies it to new domains");
     }
-    session.answer(report, lines);
-    if (!report.ok()) {
+    session.answer(host, lines);
+    if (!host.ok()) {
       session.exitWith(ExitCode.ERROR);
     }
   }
@@ -143,12 +256,26 @@ final class VmProtect extends Action {
         : session.call(
             ProtectionOperations.PROTECT,
             new ProtectVm(
-                vm, keep, to, testBoot, pattern, pool, exclude, planOnly, destKeep, takeIn));
+                vm,
+                keep,
+                to,
+                testBoot,
+                pattern,
+                pool,
+                exclude,
+                planOnly,
+                destKeep,
+                takeIn,
+                leaveDisks,
+                at,
+                quiesce,
+                bitmaps,
+                plainMirror));
   }
 
-  private List<String> steps(ProtectionReport report) {
+  private List<String> steps(ProtectionReport report, boolean ended) {
     List<String> lines =
-        new ArrayList<>(List.of("vm %s: %s".formatted(report.vm(), outcome(report))));
+        new ArrayList<>(List.of("vm %s: %s".formatted(report.vm(), outcome(report, ended))));
     for (ProtectionStep step : report.steps()) {
       String part = Enums.word(step.part()).replace('-', ' ');
       if (step.problem() == null) {
@@ -163,14 +290,14 @@ final class VmProtect extends Action {
     return lines;
   }
 
-  private String outcome(ProtectionReport report) {
+  private static String outcome(ProtectionReport report, boolean ended) {
     if (report.steps().isEmpty()) {
       return "has no protection of its own";
     }
     if (!report.done()) {
       return "plan";
     }
-    return off
+    return ended
         ? "no longer protected"
         : report.ok() ? "protected" : "not fully protected; repeat the command after the fix";
   }

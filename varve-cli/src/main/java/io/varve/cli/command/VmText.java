@@ -79,6 +79,9 @@ final class VmText {
     if (vm.cure() != null) {
       facts.row("cure", vm.cure());
     }
+    if (Boolean.TRUE.equals(vm.mirrored())) {
+      facts.row("disks", "stay in place; the pool has read-only mirrors");
+    }
     if (vm.status() == VmStatus.WAITING) {
       facts.row("waits for", "its memory: varve vm resume " + vm.name());
     }

@@ -103,6 +103,7 @@ class VmTextTest {
             null,
             null,
             null,
+            null,
             null);
     assertThat(VmText.oldPaths(vm, List.of("vda")))
         .hasSize(2)
@@ -131,6 +132,7 @@ class VmTextTest {
             List.of(
                 state("one", null, true), state("two", "one", false), state("three", "two", false)),
             List.of(),
+            null,
             null,
             null,
             null,
@@ -168,6 +170,7 @@ class VmTextTest {
             List.of(),
             "no VM listens there",
             "Start it.",
+            null,
             null,
             null);
     assertThat(VmText.lines(vm))

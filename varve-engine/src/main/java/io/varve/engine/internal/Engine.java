@@ -36,6 +36,7 @@ import io.varve.engine.internal.integrity.IntegrityImpl;
 import io.varve.engine.internal.machine.VmCatalog;
 import io.varve.engine.internal.machine.VmConnector;
 import io.varve.engine.internal.metadata.MetadataLogs;
+import io.varve.engine.internal.mirror.MirrorsImpl;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.Problems;
 import io.varve.engine.internal.relocate.RelocationsImpl;
@@ -67,6 +68,7 @@ import io.varve.engine.shared.Takeovers;
 import io.varve.engine.view.EngineViews;
 import io.varve.engine.view.Hypervisors;
 import io.varve.engine.view.Inspection;
+import io.varve.engine.view.Mirrors;
 import io.varve.engine.view.VmDirectory;
 import io.varve.engine.view.VmIntakes;
 import io.varve.engine.vm.VmRollbacks;
@@ -251,6 +253,11 @@ public final class Engine
   }
 
   @Override
+  public Mirrors mirrors() {
+    return new MirrorsImpl(parts.mirrorDisks(), parts.vmProtection());
+  }
+
+  @Override
   public Inspection inspection() {
     return new InspectionImpl(parts.context(), parts.connector(), disks());
   }
@@ -342,6 +349,7 @@ public final class Engine
         parts.imageFiles(),
         parts.vmProtection(),
         vms,
+        parts.mirrorDisks(),
         parts.staleChains()::refreshAdopted);
   }
 

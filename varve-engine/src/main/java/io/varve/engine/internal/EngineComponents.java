@@ -53,6 +53,7 @@ import io.varve.engine.internal.merge.ReclaimJob;
 import io.varve.engine.internal.merge.RemoveLayer;
 import io.varve.engine.internal.merge.RetireLayer;
 import io.varve.engine.internal.merge.VmReaders;
+import io.varve.engine.internal.mirror.MirrorDisks;
 import io.varve.engine.internal.open.OpenSessions;
 import io.varve.engine.internal.open.Sources;
 import io.varve.engine.internal.pool.Context;
@@ -461,6 +462,10 @@ public record EngineComponents(
         vmProtection());
   }
 
+  MirrorDisks mirrorDisks() {
+    return new MirrorDisks(context, connector, operations, sources, disks(), takeSnapshot, revert);
+  }
+
   VmProtection vmProtection() {
     return new VmProtectionImpl(context, replicaHolds());
   }
@@ -490,7 +495,8 @@ public record EngineComponents(
             takeSnapshot,
             takeLive,
             inside,
-            vmStateCapture());
+            vmStateCapture(),
+            mirrorDisks());
     return new VmsImpl(
         context,
         connector,

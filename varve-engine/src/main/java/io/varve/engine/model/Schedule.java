@@ -2,6 +2,9 @@
 package io.varve.engine.model;
 
 import java.time.Duration;
+import java.time.Instant;
+import java.time.LocalTime;
+import java.time.ZoneId;
 import org.jspecify.annotations.Nullable;
 
 /// When upkeep takes snapshots, and how many it keeps.
@@ -12,6 +15,8 @@ import org.jspecify.annotations.Nullable;
 /// @param quiesce the guest's agent flushes and freezes the file systems of a VM that runs
 /// @param freezeTimeout see [VmSnapshotSpec#freezeTimeout()]
 /// @param history applies only to the schedule of a VM
+/// @param at the local time at which a snapshot is due, on the first day of each interval; null for
+///   the start of the interval
 public record Schedule(
     ScheduleSubject subject,
     Keep keep,
@@ -19,7 +24,8 @@ public record Schedule(
     int stopAt,
     boolean quiesce,
     @Nullable Duration freezeTimeout,
-    HistoryPolicy history) {
+    HistoryPolicy history,
+    @Nullable LocalTime at) {
   public static final int USUAL_STOP = 90;
 
   /// @throws IllegalArgumentException unless the percentage is 1 to 100, and the timeout is one
@@ -29,6 +35,10 @@ public record Schedule(
       throw new IllegalArgumentException(stopAt + "% is out of range: use 1% to 100%");
     }
     VmSnapshotSpec.requireFreezeTimeout(freezeTimeout);
+    if (at != null && every.unit().isTimeBased()) {
+      throw new IllegalArgumentException(
+          "a time of day needs daily or rarer snapshots, not one every " + every.words());
+    }
   }
 
   public Schedule(ScheduleSubject subject, Keep keep, Cadence every, int stopAt, boolean quiesce) {
@@ -42,16 +52,29 @@ public record Schedule(
       int stopAt,
       boolean quiesce,
       @Nullable Duration freezeTimeout) {
-    this(subject, keep, every, stopAt, quiesce, freezeTimeout, HistoryPolicy.NONE);
+    this(subject, keep, every, stopAt, quiesce, freezeTimeout, HistoryPolicy.NONE, null);
   }
 
   public Schedule withHistory(HistoryPolicy changed) {
-    return new Schedule(subject, keep, every, stopAt, quiesce, freezeTimeout, changed);
+    return new Schedule(subject, keep, every, stopAt, quiesce, freezeTimeout, changed, at);
   }
 
   /// True if a schedule names its snapshots like this. Among the snapshots that no user took, that
   /// distinguishes them from those of replication, also on other hosts.
   public static boolean isSnapshotName(String name) {
     return name.matches("auto-\\d{4}-\\d\\d-\\d\\d-\\d{4}(-\\d+)*");
+  }
+
+  public Schedule withTime(@Nullable LocalTime changed) {
+    return new Schedule(subject, keep, every, stopAt, quiesce, freezeTimeout, history, changed);
+  }
+
+  /// Returns the first time after `time` at which a snapshot is due.
+  public Instant next(Instant time, ZoneId zone) {
+    if (at == null) {
+      return every.next(time, zone);
+    }
+    Instant first = every.begin(time, zone).atZone(zone).with(at).toInstant();
+    return first.isAfter(time) ? first : every.next(time, zone).atZone(zone).with(at).toInstant();
   }
 }

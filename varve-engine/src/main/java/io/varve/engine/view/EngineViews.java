@@ -44,5 +44,7 @@ public interface EngineViews {
 
   Hypervisors hypervisors();
 
+  Mirrors mirrors();
+
   Inspection inspection();
 }

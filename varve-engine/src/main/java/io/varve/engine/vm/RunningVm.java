@@ -112,6 +112,13 @@ public interface RunningVm extends DiskWriter, GuestControl {
     return null;
   }
 
+  /// @throws VmException if the driver cannot read disks outside the pools
+  default VmBackup backup() throws VmException {
+    throw new VmException(
+        "only a libvirt domain can be protected with its disks in place",
+        "Move its disks into a pool: see varve disk adopt --help");
+  }
+
   /// Null if its disks cannot be moved to other files.
   default @Nullable VmStorage storage() {
     return null;

@@ -171,6 +171,24 @@ enum Call {
   JOB_INFO("virDomainGetJobInfo", 2),
   /// `int virDomainAbortJob(virDomainPtr domain)`
   ABORT_JOB("virDomainAbortJob", 1),
+  /// `int virDomainGetBlockInfo(virDomainPtr domain, const char *disk, virDomainBlockInfoPtr info,
+  /// unsigned int flags)`
+  BLOCK_INFO("virDomainGetBlockInfo", 4),
+  /// `int virDomainBackupBegin(virDomainPtr domain, const char *backupXML, const char
+  /// *checkpointXML, unsigned int flags)`
+  BEGIN_BACKUP("virDomainBackupBegin", 4),
+  /// `char *virDomainBackupGetXMLDesc(virDomainPtr domain, unsigned int flags)`
+  BACKUP_XML("virDomainBackupGetXMLDesc", 2),
+  /// `virDomainCheckpointPtr virDomainCheckpointCreateXML(virDomainPtr domain, const char *xmlDesc,
+  /// unsigned int flags)`
+  CREATE_CHECKPOINT("virDomainCheckpointCreateXML", 3),
+  /// `virDomainCheckpointPtr virDomainCheckpointLookupByName(virDomainPtr domain, const char *name,
+  /// unsigned int flags)`
+  FIND_CHECKPOINT("virDomainCheckpointLookupByName", 3),
+  /// `int virDomainCheckpointDelete(virDomainCheckpointPtr checkpoint, unsigned int flags)`
+  DELETE_CHECKPOINT("virDomainCheckpointDelete", 2),
+  /// `int virDomainCheckpointFree(virDomainCheckpointPtr checkpoint)`
+  FREE_CHECKPOINT("virDomainCheckpointFree", 1),
   /// `void free(void *ptr)` of the C library
   FREE("free", 1);
 

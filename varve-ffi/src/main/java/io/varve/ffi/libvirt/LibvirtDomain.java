@@ -503,6 +503,10 @@ public final class LibvirtDomain implements AutoCloseable {
     }
   }
 
+  public LibvirtBackup backup() {
+    return new LibvirtBackup(library, this);
+  }
+
   public LibvirtMigration migration() {
     return new LibvirtMigration(library, this);
   }

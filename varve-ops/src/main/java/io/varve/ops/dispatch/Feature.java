@@ -16,6 +16,7 @@ import io.varve.ops.hook.HookHandlers;
 import io.varve.ops.job.JobHandlers;
 import io.varve.ops.metrics.MetricsCollector;
 import io.varve.ops.pool.PoolHandlers;
+import io.varve.ops.protection.HostRuleRun;
 import io.varve.ops.protection.ProtectionHandlers;
 import io.varve.ops.recovery.RestoreHandlers;
 import io.varve.ops.recovery.VerificationHandlers;
@@ -75,7 +76,9 @@ enum Feature {
         RestoreHandlers.register(handlers);
         VerificationHandlers.register(handlers);
       }
-      case SCHEDULE -> ScheduleHandlers.register(handlers);
+      case SCHEDULE ->
+          ScheduleHandlers.register(
+              handlers, (context, dryRun, events) -> HostRuleRun.upkeep(context, dryRun, events));
       case SHARING -> SharingHandlers.register(handlers);
       case SYSTEM -> SystemHandlers.register(handlers);
       case JOB -> JobHandlers.register(handlers);

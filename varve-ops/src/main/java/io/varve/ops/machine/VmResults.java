@@ -16,6 +16,7 @@ import io.varve.engine.model.VmCloneChange;
 import io.varve.engine.model.VmDiskView;
 import io.varve.engine.model.VmSnapshotView;
 import io.varve.engine.model.VmView;
+import io.varve.engine.view.EngineViews;
 import io.varve.engine.view.VmDirectory;
 import io.varve.ops.Addresses;
 import io.varve.ops.Enums;
@@ -31,14 +32,17 @@ public final class VmResults {
 
   /// Without its id.
   public static Vm of(VmView vm) {
-    return withId(vm, null);
+    return withId(vm, null, false);
   }
 
   public static Vm of(VmView vm, Varve varve) {
-    return withId(vm, VmDirectory.of(varve).id(vm.name()).orElse(null));
+    return withId(
+        vm,
+        VmDirectory.of(varve).id(vm.name()).orElse(null),
+        EngineViews.of(varve).mirrors().settings(vm.name()).isPresent());
   }
 
-  private static Vm withId(VmView vm, @Nullable UUID id) {
+  private static Vm withId(VmView vm, @Nullable UUID id, boolean mirrored) {
     return new Vm(
         vm.name(),
         vm.address(),
@@ -52,7 +56,8 @@ public final class VmResults {
         vm.problem(),
         vm.cure(),
         null,
-        id);
+        id,
+        mirrored ? Boolean.TRUE : null);
   }
 
   /// With its host in the cluster.

@@ -73,7 +73,7 @@ record HistorySteps(
     return new Division(policy, fitting);
   }
 
-  private static @Nullable Keep parse(String text) {
+  static @Nullable Keep parse(String text) {
     if (text.equals(UNSET)) {
       return null;
     }

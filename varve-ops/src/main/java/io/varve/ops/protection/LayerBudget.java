@@ -19,7 +19,17 @@ import org.jspecify.annotations.Nullable;
 /// How many scheduled snapshots a VM can have, if its libvirt is to start it.
 ///
 /// @param others the active layer, and the snapshots that no schedule deletes
-record LayerBudget(String vm, boolean registered, int limit, long others) {
+/// @param mirrored the limit applies to its clones and boot tests, and serving cannot lift it
+record LayerBudget(String vm, boolean registered, int limit, long others, boolean mirrored) {
+  LayerBudget(String vm, boolean registered, int limit, long others) {
+    this(vm, registered, limit, others, false);
+  }
+
+  static LayerBudget ofMirrors(Varve varve, String vm, String address) {
+    // The active layer, or the overlay of a clone.
+    return new LayerBudget(vm, true, Hypervisors.of(varve).safeLayers(address), 1, true);
+  }
+
   /// @param known null if the VM is not registered yet
   /// @param domain its name in libvirt then
   /// @param adoption the preview of its adoption, if there is one
@@ -56,6 +66,12 @@ record LayerBudget(String vm, boolean registered, int limit, long others) {
 
   ApiException refusal(Keep keep) {
     Keep fitting = keep.reducedTo(snapshots());
+    if (mirrored) {
+      return ProtectionPlan.failure(
+          "keeping %s needs more than the %d layers with which this libvirt starts a copy of VM '%s'"
+              .formatted(keep, limit, vm),
+          "Give `to` a destination for the older snapshots, or use `keep` " + fitting);
+    }
     String serve =
         (registered ? "" : "protect it with a smaller rule first, then ")
             + "lift the limit: varve vm serve "

@@ -9,6 +9,8 @@ import io.varve.engine.model.Schedule;
 import io.varve.engine.model.ScheduleSubject;
 import io.varve.engine.model.VmView;
 import io.varve.engine.recovery.Verifications;
+import io.varve.engine.view.EngineViews;
+import io.varve.engine.view.Mirrors;
 import io.varve.engine.view.VmDirectory;
 import io.varve.engine.view.VmIntakes;
 import io.varve.engine.view.VmSchedules;
@@ -55,6 +57,17 @@ final class ProtectionEnd {
     }
     if (VmIntakes.of(varve).isAutomatic(vm)) {
       IntakeStep.add(context, plan, "manual", true, false);
+    }
+    Mirrors mirrors = EngineViews.of(varve).mirrors();
+    if (mirrors.settings(vm).isPresent()) {
+      plan.attempt(
+          ProtectionPart.DISKS,
+          "remove Varve's bitmaps and checkpoints",
+          () -> {
+            mirrors.cleanUp(vm);
+            return "the domain has no bitmap or checkpoint of Varve";
+          });
+      plan.notes.add("its mirrors stay; to delete only them: varve vm delete " + vm);
     }
     noteWhatRemains(plan, varve, view);
     return plan;

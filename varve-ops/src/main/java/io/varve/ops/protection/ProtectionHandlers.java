@@ -22,6 +22,8 @@ public final class ProtectionHandlers {
     handlers.add(
         ProtectionOperations.UNPROTECT,
         (request, context) -> ProtectionEnd.plan(request.vm(), context).run(request.dryRun()));
+    handlers.add(ProtectionOperations.PROTECT_HOST, HostRuleRun::protect);
+    handlers.add(ProtectionOperations.UNPROTECT_HOST, HostRuleRun::unprotect);
     handlers.add(ProtectionOperations.LIST_DOMAINS, (_, context) -> domains(context));
     handlers.add(
         ProtectionOperations.STATUS,

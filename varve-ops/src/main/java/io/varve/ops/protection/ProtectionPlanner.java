@@ -50,6 +50,7 @@ import java.util.List;
 import java.util.Objects;
 import java.util.Set;
 import java.util.function.Function;
+import java.util.function.Supplier;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
@@ -66,7 +67,15 @@ final class ProtectionPlanner {
   /// The addresses that the VM's disks have once they are all adopted.
   private final Set<String> disks = new LinkedHashSet<>();
 
+  private final boolean inUpkeep;
+
   ProtectionPlanner(ProtectVm request, OperationContext context) {
+    this(request, context, false);
+  }
+
+  /// @param inUpkeep only store the settings, because the running upkeep does the work
+  ProtectionPlanner(ProtectVm request, OperationContext context, boolean inUpkeep) {
+    this.inUpkeep = inUpkeep;
     this.request = request;
     this.context = context;
     this.varve = context.varve();
@@ -74,6 +83,10 @@ final class ProtectionPlanner {
 
   ProtectionPlan plan() throws IOException {
     VmView known = registered(request.vm());
+    MirrorSteps mirrors = MirrorSteps.of(request, known, context);
+    if (mirrors != null) {
+      return plan(mirrors);
+    }
     if (known != null) {
       requireUnambiguous(known);
     }
@@ -114,25 +127,54 @@ final class ProtectionPlanner {
       return plan;
     }
 
+    VmView vm = known;
+    RelocationReport adopted = adoption;
+    return protect(
+        plan,
+        current,
+        () -> LayerBudget.of(varve, plan.vm(), vm, request.vm(), adopted),
+        request.exclude());
+  }
+
+  private ProtectionPlan plan(MirrorSteps mirrors) throws IOException {
+    ProtectionPlan plan = new ProtectionPlan(mirrors.preview().vm());
+    disks.addAll(mirrors.disks());
+    pools().forEach(context::concerns);
+    mirrors.add(plan);
+    CurrentProtection current = CurrentProtection.of(varve, plan.vm());
+    return protect(
+        plan,
+        current,
+        () -> LayerBudget.ofMirrors(varve, plan.vm(), mirrors.address()),
+        mirrors.settings().exclude());
+  }
+
+  /// Adds the steps that follow those for the disks.
+  private ProtectionPlan protect(
+      ProtectionPlan plan,
+      CurrentProtection current,
+      Supplier<LayerBudget> budget,
+      List<String> excluded)
+      throws IOException {
     Keep keep = keep(plan, current);
     HistorySteps history =
         new HistorySteps(
             context, plan, List.copyOf(disks), ReplicaSteps.wanted(request.to(), current.to()));
     HistorySteps.Division division =
         changesHistory(current, keep)
-            ? history.divide(
-                keep,
-                request.destKeep(),
-                current.history(),
-                LayerBudget.of(varve, plan.vm(), known, request.vm(), adoption))
+            ? history.divide(keep, request.destKeep(), current.history(), budget.get())
             : new HistorySteps.Division(current.history(), null);
     schedule(plan, current, keep, division);
     scrub(plan, current);
-    timer(plan);
-    plan.attempt(ProtectionPart.SNAPSHOT, "take a snapshot if one is due", () -> snapshot(plan));
-    new ReplicaSteps(context, plan, pools(), disks.size()).add(request.to(), current.to());
+    if (inUpkeep) {
+      new ReplicaSteps(context, plan, pools(), disks.size()).follow(request.to());
+    } else {
+      timer(plan, context);
+      plan.attempt(ProtectionPart.SNAPSHOT, "take a snapshot if one is due", () -> snapshot(plan));
+      new ReplicaSteps(context, plan, pools(), disks.size()).add(request.to(), current.to());
+    }
     history.add(keep, division);
-    bootTest(plan, current);
+    bootTest(plan, current, excluded);
     return plan;
   }
 
@@ -154,6 +196,8 @@ final class ProtectionPlanner {
         && request.destKeep() == null
         && request.to().isEmpty()
         && request.testBoot() == null
+        && request.at() == null
+        && request.quiesce() == null
         && request.pattern() == null;
   }
 
@@ -201,6 +245,9 @@ final class ProtectionPlanner {
             .collect(Collectors.joining(", "));
     String copy = bytes == 0 ? "without copying" : "copying about " + ByteSize.human(bytes);
     boolean none = preview.disks().isEmpty();
+    if (!none) {
+      MirrorSteps.recommend(plan, adopt.domain(), context);
+    }
     plan.require(
         ProtectionPart.DISKS,
         none
@@ -332,29 +379,38 @@ final class ProtectionPlanner {
         }
       }
     }
+    SetSchedule change =
+        new SetSchedule(
+            CurrentProtection.subject(plan.vm()),
+            same ? null : keep.toString(),
+            null,
+            null,
+            null,
+            request.quiesce(),
+            request.at());
+    Schedule after =
+        ScheduleHandlers.merged(change, ScheduleSubject.vm(plan.vm()), before).withHistory(history);
     Long fitting = division.shortenedTo();
     String text =
-        "a snapshot every %s; keep %s"
+        "a %ssnapshot every %s%s; keep %s"
                 .formatted(
-                    (same && before != null ? before.every() : Cadence.of(keep)).words(),
+                    after.quiesce() ? "quiesced " : "",
+                    after.every().words(),
+                    after.at() == null ? "" : " at " + after.at(),
                     keep.words())
             + (fitting == null ? "" : ", of which the VM keeps the newest " + fitting);
     plan.require(
         ProtectionPart.SCHEDULE,
         text,
         () -> {
-          if (!same || !history.equals(current.history())) {
-            String what = CurrentProtection.subject(plan.vm());
-            ScheduleHandlers.setWithHistory(
-                new SetSchedule(what, same ? null : keep.toString(), null, null, null, null),
-                history,
-                context);
+          if (!after.equals(before)) {
+            ScheduleHandlers.setWithHistory(change, history, context);
           }
           return text;
         });
   }
 
-  private static <T> T parse(String field, Function<String, T> parser, String text) {
+  static <T> T parse(String field, Function<String, T> parser, String text) {
     try {
       return parser.apply(text);
     } catch (IllegalArgumentException e) {
@@ -387,7 +443,7 @@ final class ProtectionPlanner {
     }
   }
 
-  private void timer(ProtectionPlan plan) throws IOException {
+  static void timer(ProtectionPlan plan, OperationContext context) throws IOException {
     SystemdUnit timer = SystemdUnit.UPKEEP_TIMER;
     if (!timer.existsFor(context.home())) {
       plan.notes.add(
@@ -420,7 +476,7 @@ final class ProtectionPlanner {
         : events.stream().map(UpkeepEvent::text).distinct().collect(Collectors.joining("; "));
   }
 
-  private void bootTest(ProtectionPlan plan, CurrentProtection current) {
+  private void bootTest(ProtectionPlan plan, CurrentProtection current, List<String> excluded) {
     Verifications.Schedule before = current.bootTest();
     String every = request.testBoot();
     if (NEVER.equals(every)) {
@@ -446,8 +502,7 @@ final class ProtectionPlanner {
     }
     String timeout = old == null ? null : old.timeout().toSeconds() + "s";
     String libvirt = old == null ? null : old.libvirt();
-    List<String> exclude =
-        !request.exclude().isEmpty() || old == null ? request.exclude() : old.exclude();
+    List<String> exclude = !request.exclude().isEmpty() || old == null ? excluded : old.exclude();
     String vm = plan.vm();
     plan.attempt(
         ProtectionPart.BOOT_TEST,
@@ -457,6 +512,9 @@ final class ProtectionPlanner {
               new ScheduleVerification(
                   vm, null, cadence.toString(), pattern, timeout, libvirt, exclude),
               context);
+          if (inUpkeep) {
+            return "a boot test every " + cadence.words();
+          }
           Verification test =
               VerificationHandlers.verify(
                       new VerifyVm(vm, null, null, pattern, timeout, libvirt, exclude), context)

@@ -83,6 +83,20 @@ record ReplicaSteps(OperationContext context, ProtectionPlan plan, List<String> 
     }
   }
 
+  /// Adds destinations, and leaves their first transfers to upkeep.
+  void follow(List<String> requested) {
+    for (String to : wanted(requested, List.of())) {
+      String text = "replicate to " + to;
+      plan.attempt(
+          ProtectionPart.REPLICA,
+          text,
+          () -> {
+            context.varve().copies().follow(CurrentProtection.subject(plan.vm()), to, true);
+            return text;
+          });
+    }
+  }
+
   /// Connects as upkeep will, without a terminal for a password.
   private void check(Destination to) throws IOException {
     if (ReplicaLinks.authorized(to, context).isRepository()) {

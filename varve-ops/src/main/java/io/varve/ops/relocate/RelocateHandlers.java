@@ -29,6 +29,7 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Objects;
+import org.jspecify.annotations.Nullable;
 
 /// The handlers of [RelocateOperations].
 public final class RelocateHandlers {
@@ -61,15 +62,19 @@ public final class RelocateHandlers {
 
   private static String pool(AdoptVm request, OperationContext context) {
     String pool = request.pool();
+    if (pool == null && EngineViews.of(context.varve()).poolNames().size() > 1) {
+      pool =
+          Hypervisors.of(context.varve())
+              .poolOf(VmAddresses.LIBVIRT + request.domain())
+              .orElse(null);
+    }
+    return poolOrOnly(pool, context);
+  }
+
+  public static String poolOrOnly(@Nullable String requested, OperationContext context) {
+    String pool = requested;
     if (pool == null) {
       List<String> pools = EngineViews.of(context.varve()).poolNames();
-      if (pools.size() > 1) {
-        pools =
-            Hypervisors.of(context.varve())
-                .poolOf(VmAddresses.LIBVIRT + request.domain())
-                .map(List::of)
-                .orElse(pools);
-      }
       if (pools.size() != 1) {
         throw ApiException.usage(
             "`pool` is missing",

@@ -38,6 +38,7 @@ import io.varve.ops.vm.LibvirtWarnings;
 import io.varve.ops.vm.MigrationWarnings;
 import java.io.IOException;
 import java.time.Duration;
+import java.time.LocalTime;
 import java.util.List;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
@@ -46,12 +47,13 @@ import org.jspecify.annotations.Nullable;
 public final class ScheduleHandlers {
   private ScheduleHandlers() {}
 
-  public static void register(Handlers handlers) {
+  public static void register(Handlers handlers, UpkeepPreparation preparation) {
     handlers.add(ScheduleOperations.LIST, ScheduleHandlers::list);
     handlers.add(ScheduleOperations.SET, ScheduleHandlers::set);
     handlers.add(ScheduleOperations.REMOVE, ScheduleHandlers::remove);
     handlers.add(ScheduleOperations.PREVIEW_RETENTION, RetentionTimeline::preview);
-    handlers.add(ScheduleOperations.UPKEEP, ScheduleHandlers::keepUp);
+    handlers.add(
+        ScheduleOperations.UPKEEP, (request, context) -> keepUp(request, context, preparation));
   }
 
   private static ScheduleList list(ListSchedules request, OperationContext context) {
@@ -100,7 +102,8 @@ public final class ScheduleHandlers {
         before == null);
   }
 
-  private static Schedule merged(
+  /// Checks a request, and returns the schedule that it would store.
+  public static Schedule merged(
       SetSchedule request, ScheduleSubject subject, @Nullable Schedule before) {
     try {
       Schedule base;
@@ -125,13 +128,20 @@ public final class ScheduleHandlers {
       }
       boolean quiesce = Objects.requireNonNullElse(request.quiesce(), base.quiesce());
       Duration timeout = FreezeTimeouts.parse(request.freezeTimeout(), quiesce);
-      return new Schedule(
-          subject,
-          base.keep(),
-          request.every() == null ? base.every() : Cadence.parse(request.every()),
-          request.stopAt() == null ? base.stopAt() : percent(request.stopAt()),
-          quiesce,
-          timeout == null && quiesce ? base.freezeTimeout() : timeout);
+      Schedule merged =
+          new Schedule(
+              subject,
+              base.keep(),
+              request.every() == null ? base.every() : Cadence.parse(request.every()),
+              request.stopAt() == null ? base.stopAt() : percent(request.stopAt()),
+              quiesce,
+              timeout == null && quiesce ? base.freezeTimeout() : timeout);
+      if (request.at() != null) {
+        return merged.withTime(time(request.at()));
+      }
+      return before == null || merged.every().unit().isTimeBased()
+          ? merged
+          : merged.withTime(before.at());
     } catch (IllegalArgumentException e) {
       throw invalid(e);
     }
@@ -139,6 +149,15 @@ public final class ScheduleHandlers {
 
   static ApiException invalid(IllegalArgumentException cause) {
     return ApiException.usage(String.valueOf(cause.getMessage()), "see: varve schedule set --help");
+  }
+
+  /// Null for midnight, which is the default.
+  private static @Nullable LocalTime time(String text) {
+    if (!text.matches("([01]?\\d|2[0-3]):[0-5]\\d")) {
+      throw new IllegalArgumentException("'" + text + "' is not a time of day, such as 02:00");
+    }
+    LocalTime time = LocalTime.parse(text.length() == 4 ? "0" + text : text);
+    return time.equals(LocalTime.MIDNIGHT) ? null : time;
   }
 
   private static int percent(String text) {
@@ -167,12 +186,13 @@ public final class ScheduleHandlers {
   }
 
   /// Without a quorum it runs in each pool that is not shared, and reports the others.
-  private static UpkeepReport keepUp(RunUpkeep request, OperationContext context)
+  private static UpkeepReport keepUp(
+      RunUpkeep request, OperationContext context, UpkeepPreparation preparation)
       throws IOException {
     SharedUpkeep.Blocked blocked =
         request.dryRun() ? null : SharedUpkeep.blocked(context).orElse(null);
     if (blocked == null || (request.pool() != null && !blocked.pools().contains(request.pool()))) {
-      return new UpkeepTask(request, context).run();
+      return new UpkeepTask(request, context).run(preparation);
     }
     int failed = 0;
     for (PoolView pool :

@@ -9,6 +9,7 @@ import io.varve.api.schedule.UpkeepEventKind;
 import io.varve.engine.model.ScheduleView;
 import io.varve.ops.Enums;
 import java.time.Duration;
+import java.util.Objects;
 
 /// Converts the engine's schedules to results.
 final class ScheduleResults {
@@ -23,7 +24,8 @@ final class ScheduleResults {
         schedule.every().toString(),
         schedule.stopAt(),
         schedule.quiesce(),
-        timeout == null ? null : timeout.toSeconds());
+        timeout == null ? null : timeout.toSeconds(),
+        Objects.toString(schedule.at(), null));
   }
 
   static ScheduleStatus of(ScheduleView view) {

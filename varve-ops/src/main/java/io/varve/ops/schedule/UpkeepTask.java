@@ -66,6 +66,10 @@ final class UpkeepTask {
   }
 
   UpkeepReport run() throws IOException {
+    return run(UpkeepPreparation.NONE);
+  }
+
+  UpkeepReport run(UpkeepPreparation preparation) throws IOException {
     if (pool != null && !EngineViews.of(varve).poolNames().contains(pool)) {
       // Throws. A mistyped name is no failure to record.
       varve.pools().show(pool);
@@ -77,6 +81,9 @@ final class UpkeepTask {
     try (work) {
       if (!dryRun) {
         log.attempt("settings", this::refreshSettings);
+      }
+      if (pool == null) {
+        log.attempt("domains", () -> preparation.run(context, dryRun, log::scheduled));
       }
       runSchedules();
       log.attempt("VMs", this::reportSuspendedVms);

@@ -14,6 +14,7 @@ import io.varve.engine.model.VmView;
 import io.varve.engine.recovery.Histories;
 import io.varve.engine.replica.ReplicaReader;
 import io.varve.engine.replica.ReplicaState;
+import io.varve.engine.view.EngineViews;
 import io.varve.ops.OperationContext;
 import io.varve.ops.Problems;
 import io.varve.ops.machine.VmResults;
@@ -29,10 +30,12 @@ import org.jspecify.annotations.Nullable;
 /// The first part of a revert to a state that only a destination has. It leaves the VM running and
 /// its disks as they are.
 record StateFetch(OperationContext context, RevertVm request, VmView vm, Timeline.Copy copy) {
-  /// Null if the VM has the snapshot, or if nobody has it.
+  /// Null if the VM has the snapshot, if nobody has it, or if the VM cannot be reverted because it
+  /// keeps its own disks.
   static @Nullable StateFetch of(OperationContext context, RevertVm request, VmView vm)
       throws IOException {
     if (VmResults.disksInPools(vm).isEmpty()
+        || EngineViews.of(context.varve()).mirrors().settings(vm.name()).isPresent()
         || Histories.of(context.varve()).isLocal(vm, request.snapshot())) {
       return null;
     }

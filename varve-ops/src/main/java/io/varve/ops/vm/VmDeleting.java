@@ -92,6 +92,7 @@ record VmDeleting(
   VmDeletion run() {
     Vms vms = context.varve().vms();
     VmView before = VmHandlers.audited(vms.show(vm), context);
+    boolean mirrored = EngineViews.of(context.varve()).mirrors().settings(vm).isPresent();
     List<String> ended =
         protection(VmResults.disksInPools(before).stream().map(DiskAddress::parse).toList());
     Map<DiskAddress, DeleteOutcome> outcomes =
@@ -109,6 +110,7 @@ record VmDeleting(
     boolean stillDefined =
         snapshot == null
             && !undefine
+            && !mirrored
             && VmAddresses.isLibvirt(before.address())
             && before.program() != null;
     return new VmDeletion(

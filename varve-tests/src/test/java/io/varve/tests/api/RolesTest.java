@@ -28,7 +28,7 @@ class RolesTest extends ApiTest {
   private static final Set<String> ADMIN =
       words(
           """
-          adoptVm releaseVm serveVm setDisk protectVm unprotectVm listDomains
+          adoptVm releaseVm serveVm setDisk protectVm unprotectVm protectHost unprotectHost listDomains
           addHost addVm addWitness adoptDisk applyChanges collectPool compactPool copyFiles
           createPool createToken detachWord examine examinePool exportDisk exportSnapshot forgetPool
           relayRequest syncClusterSettings runSnapshotHooks

@@ -123,7 +123,8 @@ final class GuideHost implements GuideIT.Host, Closeable {
             .replaceAll(root + "/$1/")
             .replaceAll("--libvirt (\\w+)", "--libvirt '" + libvirt.uri() + "#$1'")
             .replaceAll("vm (adopt|protect) (\\w+)", "vm $1 '" + libvirt.uri() + "#$2'")
-            .replaceFirst("^varve vm restore .*", "$0 --libvirt '" + libvirt.uri() + "'")
+            .replaceFirst(
+                "^varve vm (restore|protect --all) .*", "$0 --libvirt '" + libvirt.uri() + "'")
             .replace("--group libvirt-qemu", "--group " + group)
             .replace("-m 2G -accel kvm", "-m 128M -accel tcg");
     return DISK_PATH

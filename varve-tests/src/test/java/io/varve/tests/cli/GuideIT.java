@@ -68,6 +68,11 @@ class GuideIT {
   }
 
   @Test
+  void leavingTheDisksWorksAsShown() throws IOException {
+    assertWork("l", List.of(Checkout.root().resolve("docs/guide/leave-disks.md")));
+  }
+
+  @Test
   void backupsWorkAsShown() throws IOException {
     assertWork("b", List.of(Checkout.root().resolve("docs/guide/backups.md")));
   }
@@ -86,10 +91,10 @@ class GuideIT {
       assertThat(all.filter(page -> !page.endsWith("README.md")))
           .containsExactlyInAnyOrderElementsOf(pages);
     }
-    // The first five have hosts of their own, and a cluster needs several.
+    // The first six have hosts of their own, and a cluster needs several.
     Pattern elsewhere =
         Pattern.compile(
-            "/(protect|backups|disaster-recovery|failback|replace|cluster[\\w-]*)\\.md$");
+            "/(protect|leave-disks|backups|disaster-recovery|failback|replace|cluster[\\w-]*)\\.md$");
     assertWork(
         "g", pages.stream().filter(page -> !elsewhere.matcher(page.toString()).find()).toList());
   }

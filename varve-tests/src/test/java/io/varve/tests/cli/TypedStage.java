@@ -27,7 +27,8 @@ final class TypedStage implements AutoCloseable {
           "varve (demo|console|(copy|replica) serve|pool (un)?share|cluster (?!status)|host|vm"
               + " (add|verify|restore|adopt|define|migrate|release|resume|serve|set|start|stop)|\\w+"
               + " (receive|(send|vms|protect|replicate)"
-              + " .*(nas|vmhost):)|.*(\\.ova|--memory|@lunch|vm snapshot web@|--undefine)).*");
+              + " .*(nas|vmhost):)|.*(\\.ova|--memory|@lunch|vm snapshot"
+              + " web@|--undefine|--leave-disks|protect --all)).*");
 
   /// They leave the stage as it was.
   private static final Pattern LOOKS =

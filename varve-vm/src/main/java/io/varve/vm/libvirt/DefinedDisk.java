@@ -235,6 +235,9 @@ record DefinedDisk(Element element) {
       // These describe the previous file.
       source.removeAttribute("fdgroup");
       Xml.remove(source, "slices");
+      Xml.remove(source, "encryption");
+      Xml.remove(element, "encryption");
+      Xml.remove(element, "auth");
     }
     List.of("dev", "pool", "volume", "mode").forEach(source::removeAttribute);
     source.setAttribute("file", layer.toString());

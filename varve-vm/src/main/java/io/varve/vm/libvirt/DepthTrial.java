@@ -81,6 +81,15 @@ record DepthTrial(Domain like) {
   }
 
   private String definition(String name, Path disk) throws LibvirtException {
+    Definition trial = minimal(like, name);
+    Xml.descendants(trial.root(), "devices", "disk", "source")
+        .getFirst()
+        .setAttribute("file", disk.toString());
+    return trial.xml();
+  }
+
+  /// A domain without a guest, whose only disk has no source yet.
+  static Definition minimal(Domain like, String name) throws LibvirtException {
     Element original = like.now().root();
     Definition trial = Definition.parse(DOMAIN);
     Element root = trial.root();
@@ -94,8 +103,7 @@ record DepthTrial(Domain like) {
     }
     Element devices = Xml.child(root, "devices").orElseThrow();
     Xml.descendants(original, "devices", "emulator").forEach(each -> Xml.addCopy(devices, each));
-    Xml.descendants(devices, "disk", "source").getFirst().setAttribute("file", disk.toString());
-    return trial.xml();
+    return trial;
   }
 
   private static void delete(Path folder) throws IOException {

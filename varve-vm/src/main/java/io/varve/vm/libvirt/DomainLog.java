@@ -36,6 +36,16 @@ record DomainLog(Path file) {
     }
   }
 
+  /// The length of a domain's log, which each start changes.
+  static long length(String uri, String domain) throws IOException {
+    Path folder = folder(uri);
+    if (!Files.isExecutable(folder)) {
+      throw new VmException("cannot read libvirt's logs in " + folder, "Run Varve as root.");
+    }
+    Path file = folder.resolve(domain + ".log");
+    return Files.exists(file) ? Files.size(file) : 0;
+  }
+
   /// A deleted domain of the same name may have left the log.
   boolean endsInSave(String uuid) throws IOException {
     boolean saved = false;

@@ -48,7 +48,7 @@ final class DomainStorage implements VmStorage {
     });
   }
 
-  private static Drive drive(DefinedDisk disk, Path file, Definition stored) {
+  static Drive drive(DefinedDisk disk, Path file, Definition stored) {
     Element lowest = disk.element();
     while (Xml.child(lowest, "backingStore").isPresent()) {
       lowest = Xml.child(lowest, "backingStore").orElseThrow();
@@ -62,14 +62,14 @@ final class DomainStorage implements VmStorage {
         obstacle(disk, file, stored));
   }
 
-  private static String format(DefinedDisk disk) {
+  static String format(DefinedDisk disk) {
     return Xml.child(disk.element(), "driver")
         .map(driver -> driver.getAttribute("type"))
         .filter(type -> !type.isEmpty())
         .orElse("raw");
   }
 
-  private static boolean contains(DefinedDisk disk, String element) {
+  static boolean contains(DefinedDisk disk, String element) {
     return disk.element().getElementsByTagName(element).getLength() > 0;
   }
 

@@ -20,6 +20,7 @@ import io.varve.engine.vm.StoredDevices;
 import io.varve.engine.vm.StoredVm;
 import io.varve.engine.vm.SwitchOrder;
 import io.varve.engine.vm.SwitchOutcome;
+import io.varve.engine.vm.VmBackup;
 import io.varve.engine.vm.VmCopy;
 import io.varve.engine.vm.VmDescription;
 import io.varve.engine.vm.VmDisk;
@@ -458,6 +459,11 @@ final class LibvirtVm implements RunningVm {
       new StoredDefinition(domain).follow(layers, before);
       return true;
     });
+  }
+
+  @Override
+  public VmBackup backup() {
+    return new DomainBackup(domain, this::answer, this);
   }
 
   @Override

@@ -97,4 +97,9 @@ record StateFolders(Path nvram, Path swtpm) {
       }
     }
   }
+
+  /// Contains a private directory for each running domain.
+  Path domains() {
+    return equals(SYSTEM) ? nvram.resolveSibling("") : nvram.resolveSibling("lib");
+  }
 }

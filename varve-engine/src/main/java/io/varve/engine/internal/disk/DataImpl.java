@@ -11,6 +11,7 @@ import io.varve.engine.StoreException;
 import io.varve.engine.VarveException;
 import io.varve.engine.internal.integrity.KnownDamage;
 import io.varve.engine.internal.job.OperationRunner;
+import io.varve.engine.internal.lifecycle.MirrorRow;
 import io.varve.engine.internal.open.Sources;
 import io.varve.engine.internal.pool.ChainIndexes;
 import io.varve.engine.internal.pool.Context;
@@ -69,6 +70,7 @@ public record DataImpl(
             source,
             found -> {
               if (writable) {
+                MirrorRow.requireNone(context, found.disk());
                 operations.requireNoGuest(List.of(found));
               }
               disk[0] = found;

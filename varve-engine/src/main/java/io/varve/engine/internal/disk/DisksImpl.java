@@ -13,6 +13,7 @@ import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.catalog.PoolRow;
 import io.varve.engine.internal.job.OperationRunner;
 import io.varve.engine.internal.journal.Journal;
+import io.varve.engine.internal.lifecycle.MirrorRow;
 import io.varve.engine.internal.lifecycle.RestoreRow;
 import io.varve.engine.internal.machine.VmMembership;
 import io.varve.engine.internal.merge.Reaper;
@@ -280,6 +281,7 @@ public record DisksImpl(
     return operations.opening(
         disk.diskOnly(),
         found -> {
+          MirrorRow.requireNone(context, found.disk());
           LayerRow active = Layers.active(context, found.disk());
           RefusedLayers.requireNone(found.poolDir(), active.id());
           if (found.poolDir().virtual() && LayerUse.isFrozen(found.poolDir(), active.id())) {
@@ -319,6 +321,7 @@ public record DisksImpl(
     return operations.onDisk(
         disk.diskOnly(),
         found -> {
+          MirrorRow.requireNone(context, found.disk());
           if (!resize.growServed(found, newSize) && !resize.growRunning(found, newSize)) {
             usedDisks.requireNoGuest(found, null);
             resize.resize(found, newSize, allowShrink);
@@ -336,6 +339,14 @@ public record DisksImpl(
         disk.diskOnly(),
         found -> {
           usedDisks.requireNoGuest(found, null);
+          if (MirrorRow.of(context, found.disk()).isPresent()
+              && !new VmMembership(context).vmsOf(found.disk().id()).isEmpty()) {
+            throw new RefusedException(
+                ProblemCode.NOT_ALLOWED_HERE,
+                "disk '%s' is a mirror that a VM needs".formatted(found.address()),
+                "Delete all its mirrors with varve vm delete VM, or first run: varve vm protect VM"
+                    + " --exclude DEVICE");
+          }
           requireDeletable(found, withSnapshots);
           long time = undeletePeriod(found, grace);
           if (time > 0) {

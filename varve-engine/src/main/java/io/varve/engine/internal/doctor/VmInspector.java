@@ -102,6 +102,10 @@ final class VmInspector {
   }
 
   private void inspect(RegisteredVm vm, HostView.Observation seen) throws IOException {
+    if (vm.isMirrored()) {
+      // Its definition and its disks belong to another tool.
+      return;
+    }
     VmDescription description = seen.description();
     Map<String, ResolvedDisk> attached = new TreeMap<>();
     seen.disks().forEach((device, disk) -> attached.put(device.device(), disk));

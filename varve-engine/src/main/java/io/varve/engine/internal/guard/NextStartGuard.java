@@ -55,7 +55,11 @@ public record NextStartGuard(Context context, VmConnector connector) {
   /// these disks to its next layer. Only the saved file shows whether the guest had them as files
   /// or from the server.
   public boolean isSavedToFile(String vm, List<ResolvedDisk> disks) throws IOException {
-    if (connector.catalog().find(vm).filter(RegisteredVm::hasDefinition).isEmpty()) {
+    if (connector
+        .catalog()
+        .find(vm)
+        .filter(each -> each.hasDefinition() && !each.isMirrored())
+        .isEmpty()) {
       return false;
     }
     try (VmSession session = connector.hypervisor(connector.catalog().require(vm))) {

@@ -54,6 +54,7 @@ public record VmIntakesImpl(
           return NOTHING;
         }
       }
+      entry.requireOwned("take in the changes of other tools");
       connector.catalog().requireComplete(vm);
       RelocationsImpl.requireFinished(disks, vm, mode == Mode.DRY_RUN);
       if (mode == Mode.DRY_RUN) {
@@ -94,6 +95,7 @@ public record VmIntakesImpl(
   private @Nullable VmDescription observe(RegisteredVm vm) throws IOException {
     OwnerRows owners = new OwnerRows(context, connector.writers().rows());
     if (!vm.hasDefinition()
+        || vm.isMirrored()
         || connector.catalog().unavailable(vm.name()) != null
         || disks.recordedDisks(vm).stream().anyMatch(disk -> owners.otherHost(disk).isPresent())) {
       return null;

@@ -103,6 +103,13 @@ public final class PendingRemark {
             .with(SENDER, sender));
   }
 
+  /// Extends a VM's schedule to the disks that it has gained since the run began.
+  public PendingRemark withVmDisks(List<UUID> disks) {
+    return values.textOrNull(VM) == null
+        ? this
+        : new PendingRemark(Args.decode(values.encode()).withList(VM_DISKS, disks));
+  }
+
   /// True if a schedule or a replication takes the snapshot.
   public boolean isUnattended() {
     return values.textOrNull(ORIGIN) != null;

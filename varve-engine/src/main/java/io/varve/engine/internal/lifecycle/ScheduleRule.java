@@ -7,6 +7,7 @@ import io.varve.engine.model.Keep;
 import io.varve.engine.model.Schedule;
 import io.varve.engine.model.ScheduleSubject;
 import java.time.Duration;
+import java.time.LocalTime;
 import java.util.HashMap;
 import java.util.Map;
 
@@ -19,11 +20,12 @@ public final class ScheduleRule {
   public static String encode(Schedule schedule, CreatorRights rights) {
     Duration timeout = schedule.freezeTimeout();
     HistoryPolicy history = schedule.history();
-    return "keep=%s every=%s stop=%d%s%s%s%s%s"
+    return "keep=%s every=%s stop=%d%s%s%s%s%s%s"
         .formatted(
             schedule.keep(),
             schedule.every(),
             schedule.stopAt(),
+            schedule.at() == null ? "" : " at=" + schedule.at().toSecondOfDay(),
             schedule.quiesce() ? " quiesce=yes" : "",
             timeout == null ? "" : " freeze-timeout=" + timeout.toSeconds(),
             history.destKeep() == null ? "" : " dest-keep=" + history.destKeep(),
@@ -52,6 +54,7 @@ public final class ScheduleRule {
   /// @throws IllegalArgumentException if this version cannot read the rule
   public static Schedule parse(String rule, ScheduleSubject subject) {
     Map<String, String> values = settings(rule);
+    String at = values.get("at");
     String stop = values.get("stop");
     String timeout = values.get("freeze-timeout");
     String destKeep = values.get("dest-keep");
@@ -63,6 +66,7 @@ public final class ScheduleRule {
         "yes".equals(values.get("quiesce")),
         timeout == null ? null : Duration.ofSeconds(Integer.parseInt(timeout)),
         new HistoryPolicy(
-            destKeep == null ? null : Keep.parse(destKeep), "yes".equals(values.get("offload"))));
+            destKeep == null ? null : Keep.parse(destKeep), "yes".equals(values.get("offload"))),
+        at == null ? null : LocalTime.MIDNIGHT.plusSeconds(Integer.parseInt(at)));
   }
 }

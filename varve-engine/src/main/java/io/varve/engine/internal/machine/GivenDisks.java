@@ -146,6 +146,7 @@ public record GivenDisks(
     if (entry == null) {
       return connectDomain(vm);
     }
+    entry.requireOwned("change its definition");
     return connector.hypervisor(vm);
   }
 

@@ -22,6 +22,8 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
 
 /// Builds a [Machine] from what its hypervisor reports. It writes nothing.
@@ -32,6 +34,9 @@ record MachineReader(Context context, VmConnector connector, ServedFiles servedF
   }
 
   Machine read(RegisteredVm entry, VmDescription vm) throws IOException {
+    if (entry.isMirrored()) {
+      return mirrored(entry, vm);
+    }
     VmState state = vm.state();
     List<VmDisk> files = vm.disks();
     List<ServedDisk> served = vm.served();
@@ -83,6 +88,47 @@ record MachineReader(Context context, VmConnector connector, ServedFiles servedF
         List.copyOf(unmanaged),
         List.copyOf(devices),
         List.copyOf(exports));
+  }
+
+  /// The disks of this VM are the mirrors of its last pull, whichever devices it has now.
+  private Machine mirrored(RegisteredVm entry, VmDescription vm) throws IOException {
+    connector.catalog().requirePools(entry.name());
+    Map<String, ResolvedDisk> mirrors = new VmMembership(context).mirrors(entry);
+    List<String> excluded = Objects.requireNonNull(entry.mirrors()).exclude();
+    List<VmDisk> devices = new ArrayList<>(vm.disks());
+    devices.removeIf(each -> excluded.contains(each.device()));
+    List<MachineDisk> disks = new ArrayList<>();
+    mirrors.forEach((device, mirror) -> {
+      disks.add(new MachineDisk(device, mirror, Writer.HYPERVISOR));
+      if (devices.stream().noneMatch(each -> each.device().equals(device))) {
+        devices.add(
+            new VmDisk(device, mirror.poolDir().file(Layers.active(context, mirror.disk())), true));
+      }
+    });
+    List<ExcludedDisk> others = new ArrayList<>();
+    vm.disks().forEach(each -> others.add(unmanaged(each)));
+    vm.served()
+        .forEach(
+            each -> others.add(new ExcludedDisk(each.device(), each.source(), each.writable())));
+    vm.nonFileDisks()
+        .forEach(
+            each -> others.add(new ExcludedDisk(each.device(), each.source(), each.writable())));
+    others.removeIf(each -> mirrors.containsKey(each.device()));
+    others.replaceAll(each ->
+        excluded.contains(each.device())
+            ? new ExcludedDisk(each.device(), "excluded", each.writable())
+            : each);
+    return new Machine(
+        entry.name(),
+        entry.vmId(),
+        address(entry, vm, List.of(), false),
+        vm.state(),
+        vm.managedSave(),
+        vm.defined(),
+        List.copyOf(disks),
+        List.copyOf(others),
+        List.copyOf(devices),
+        List.of());
   }
 
   /// Builds a VM that is off and has no stored definition from its recorded disks.

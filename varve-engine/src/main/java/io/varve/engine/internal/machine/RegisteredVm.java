@@ -1,8 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.machine;
 
+import io.varve.engine.ProblemCode;
+import io.varve.engine.RefusedException;
 import io.varve.engine.internal.drift.Drifts;
 import io.varve.engine.internal.pool.Context;
+import io.varve.engine.view.Mirrors;
 import io.varve.engine.vm.VmException;
 import java.util.List;
 import java.util.Objects;
@@ -18,12 +21,23 @@ import org.jspecify.annotations.Nullable;
 ///   of VM that have none
 /// @param vmId the ID of its rows; null until it has a disk in a pool, and without a connection
 /// @param disks reads [#recordedDisks] from the VM's pools
+/// @param mirrors null unless its disks stay outside the pools. Its recorded disks are mirrors then
 public record RegisteredVm(
     String name,
     String address,
     @Nullable String id,
     @Nullable UUID vmId,
-    Supplier<List<RecordedDisk>> disks) {
+    Supplier<List<RecordedDisk>> disks,
+    Mirrors.@Nullable Settings mirrors) {
+  public RegisteredVm(
+      String name,
+      String address,
+      @Nullable String id,
+      @Nullable UUID vmId,
+      Supplier<List<RecordedDisk>> disks) {
+    this(name, address, id, vmId, disks, null);
+  }
+
   public RegisteredVm(String name, String address) {
     this(name, address, null, null, List::of);
   }
@@ -75,8 +89,23 @@ public record RegisteredVm(
   public Drifts drifts(Context context) {
     return new Drifts(
         context,
-        hasDefinition()
+        hasDefinition() && !isMirrored()
             ? recordedDisks().stream().map(RecordedDisk::id).filter(Objects::nonNull).toList()
             : List.of());
+  }
+
+  public boolean isMirrored() {
+    return mirrors != null;
+  }
+
+  /// @param action what Varve cannot do to a VM with mirrors, such as `revert it`
+  public void requireOwned(String action) {
+    if (isMirrored()) {
+      throw new RefusedException(
+          ProblemCode.VM_REFUSED,
+          "VM '%s' keeps its own disks, so Varve cannot %s".formatted(name, action),
+          "For a copy of an earlier state: varve vm clone %s@SNAPSHOT NEW-NAME. To let Varve manage its disks, see: varve vm adopt --help"
+              .formatted(name));
+    }
   }
 }

@@ -66,11 +66,12 @@ public final class VmCatalog {
   }
 
   /// The connected VMs that had one of these disks when they were last reached. Reads only the
-  /// pools of the disks.
+  /// pools of the disks. No VM opens a mirror, so mirrors have none.
   public List<RegisteredVm> having(Collection<UUID> disks) throws IOException {
     List<VmConnection> all = disks.isEmpty() ? List.of() : connections.cached();
     Set<UUID> listed = all.isEmpty() ? Set.of() : rows.listing(disks);
     return all.stream()
+        .filter(vm -> vm.mirrors() == null)
         .filter(vm ->
             vm.id() != null && vm.disks() == null
                 ? listed.contains(vm.id())
@@ -100,7 +101,8 @@ public final class VmCatalog {
   private Optional<RegisteredVm> entry(VmConnection vm) {
     return Optional.ofNullable(vm.address())
         .map(address ->
-            new RegisteredVm(vm.name(), address, vm.identity(), vm.id(), () -> disks(vm)));
+            new RegisteredVm(
+                vm.name(), address, vm.identity(), vm.id(), () -> disks(vm), vm.mirrors()));
   }
 
   /// Finds a connected VM. `varve serve` is found by its address.

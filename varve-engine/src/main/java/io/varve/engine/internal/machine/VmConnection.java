@@ -2,6 +2,7 @@
 package io.varve.engine.internal.machine;
 
 import io.varve.engine.internal.journal.Args;
+import io.varve.engine.view.Mirrors;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
@@ -19,6 +20,7 @@ import org.jspecify.annotations.Nullable;
 /// @param disks a new list of disks that has not reached all pools; null if the rows are current
 /// @param schedule a schedule that is not stored in the rows, for example because the VM has no
 ///   rows
+/// @param mirrors null unless its disks stay outside the pools
 record VmConnection(
     String name,
     @Nullable String address,
@@ -26,27 +28,32 @@ record VmConnection(
     @Nullable String identity,
     List<VmRow.Pool> pools,
     @Nullable List<RecordedDisk> disks,
-    @Nullable String schedule) {
+    @Nullable String schedule,
+    Mirrors.@Nullable Settings mirrors) {
   private static final String NO_ID = "-";
 
   static VmConnection named(String name) {
-    return new VmConnection(name, null, null, null, List.of(), null, null);
+    return new VmConnection(name, null, null, null, List.of(), null, null, null);
   }
 
   VmConnection withAddress(@Nullable String changed, @Nullable String newIdentity) {
-    return new VmConnection(name, changed, id, newIdentity, pools, disks, schedule);
+    return new VmConnection(name, changed, id, newIdentity, pools, disks, schedule, mirrors);
   }
 
   VmConnection withRows(UUID rows, List<VmRow.Pool> in) {
-    return new VmConnection(name, address, rows, identity, in, disks, schedule);
+    return new VmConnection(name, address, rows, identity, in, disks, schedule, mirrors);
   }
 
   VmConnection withDisks(@Nullable List<RecordedDisk> changed) {
-    return new VmConnection(name, address, id, identity, pools, changed, schedule);
+    return new VmConnection(name, address, id, identity, pools, changed, schedule, mirrors);
   }
 
   VmConnection withSchedule(@Nullable String changed) {
-    return new VmConnection(name, address, id, identity, pools, disks, changed);
+    return new VmConnection(name, address, id, identity, pools, disks, changed, mirrors);
+  }
+
+  VmConnection withMirrors(Mirrors.@Nullable Settings changed) {
+    return new VmConnection(name, address, id, identity, pools, disks, schedule, changed);
   }
 
   String encode() {
@@ -61,6 +68,12 @@ record VmConnection(
     if (disks != null) {
       args.withList("disks", disks.stream().map(RecordedDisk::address).toList())
           .withList("ids", disks.stream().map(disk -> Objects.toString(disk.id(), NO_ID)).toList());
+    }
+    if (mirrors != null) {
+      args.with("mirror-pool", mirrors.pool())
+          .withList("mirror-exclude", mirrors.exclude())
+          .with("mirror-bitmaps", mirrors.bitmaps())
+          .with("mirror-plain", mirrors.plain());
     }
     return args.encode();
   }
@@ -88,7 +101,14 @@ record VmConnection(
         args.textOrNull("uuid"),
         pools,
         args.textOrNull("disks") == null ? null : disks,
-        args.textOrNull("schedule"));
+        args.textOrNull("schedule"),
+        args.textOrNull("mirror-pool") == null
+            ? null
+            : new Mirrors.Settings(
+                args.text("mirror-pool"),
+                list(args, "mirror-exclude"),
+                args.flag("mirror-bitmaps"),
+                args.flag("mirror-plain")));
   }
 
   private static List<String> list(Args args, String key) {

@@ -48,6 +48,10 @@ final class VmLocator {
   /// Like [#connect], but records nothing.
   VmSession find(RegisteredVm entry) throws IOException {
     String id = entry.id();
+    if (id != null && entry.isMirrored()) {
+      // No file proves that a namesake is the same VM, and its snapshots would displace this one's.
+      return connect(entry, VmConnector.addressBeside(entry.guestAddress(), id));
+    }
     if (id != null) {
       try {
         return connect(entry, VmConnector.addressBeside(entry.guestAddress(), id));

@@ -1,12 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.machine;
 
+import io.varve.engine.DiskAddress;
+import io.varve.engine.internal.lifecycle.MirrorRow;
 import io.varve.engine.internal.pool.Context;
+import io.varve.engine.internal.tree.ResolvedDisk;
+import io.varve.engine.internal.tree.Resolver;
 import io.varve.engine.view.VmDirectory;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.HashSet;
+import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.TreeSet;
@@ -82,5 +88,15 @@ public final class VmMembership {
         catalog.recordDisks(name, now.disks());
       }
     }
+  }
+
+  /// The mirrors among a VM's recorded disks, by device.
+  public Map<String, ResolvedDisk> mirrors(RegisteredVm vm) {
+    Map<String, ResolvedDisk> mirrors = new LinkedHashMap<>();
+    for (String address : of(vm).disks()) {
+      ResolvedDisk disk = new Resolver(context).disk(DiskAddress.parseDisk(address));
+      MirrorRow.of(context, disk.disk()).ifPresent(row -> mirrors.put(row.device(), disk));
+    }
+    return mirrors;
   }
 }

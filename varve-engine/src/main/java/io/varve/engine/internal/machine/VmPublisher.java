@@ -6,6 +6,7 @@ import io.varve.engine.DamagedException;
 import io.varve.engine.StoreException;
 import io.varve.engine.catalog.PoolRow;
 import io.varve.engine.internal.pool.Context;
+import io.varve.engine.view.Mirrors;
 import java.io.IOException;
 import java.util.HashSet;
 import java.util.List;
@@ -183,5 +184,22 @@ public final class VmPublisher {
       connections.write(
           now.withRows(id, published).withDisks(null).withSchedule(moved ? null : now.schedule()));
     }
+  }
+
+  /// Registers a VM with mirrors or changes its settings, in one atomic write.
+  public void setMirrors(String name, String address, String identity, Mirrors.Settings settings)
+      throws IOException {
+    VmConnection known = connections.find(name).orElse(null);
+    if (known == null) {
+      connections.create(
+          VmConnection.named(name).withAddress(address, identity).withMirrors(settings));
+    } else {
+      connections.write(known.withAddress(address, identity).withMirrors(settings));
+    }
+  }
+
+  /// Makes the recorded disks of a VM its own.
+  public void clearMirrors(String name) throws IOException {
+    connections.write(connections.find(name).orElseThrow().withMirrors(null));
   }
 }

@@ -13,6 +13,7 @@ import io.varve.engine.internal.journal.Journal;
 import io.varve.engine.internal.machine.VmConnector;
 import io.varve.engine.internal.machine.VmDisks;
 import io.varve.engine.internal.machine.VmProtection;
+import io.varve.engine.internal.mirror.MirrorDisks;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.pool.Problems;
@@ -34,6 +35,7 @@ public record RelocationsImpl(
     ImageFiles imageFiles,
     VmProtection protection,
     Vms vms,
+    MirrorDisks mirrors,
     Consumer<String> refreshAdopted)
     implements Relocations {
 
@@ -41,7 +43,8 @@ public record RelocationsImpl(
   public Relocation adopt(VmAdoptSpec spec) {
     return Problems.guard(() -> {
       Relocation result =
-          new VmAdoption(context, journal, resolver, operations, connector, vmDisks, vms, spec)
+          new VmAdoption(
+                  context, journal, resolver, operations, connector, vmDisks, vms, mirrors, spec)
               .run();
       String vm = result.vm();
       if (result.done() && vm != null && !result.disks().isEmpty()) {

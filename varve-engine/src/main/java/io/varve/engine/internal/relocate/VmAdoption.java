@@ -15,6 +15,8 @@ import io.varve.engine.internal.machine.RegisteredVm;
 import io.varve.engine.internal.machine.VmConnector;
 import io.varve.engine.internal.machine.VmDisks;
 import io.varve.engine.internal.machine.VmSession;
+import io.varve.engine.internal.mirror.MirrorAdoption;
+import io.varve.engine.internal.mirror.MirrorDisks;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.Fence;
 import io.varve.engine.internal.pool.PoolDirectory;
@@ -51,6 +53,7 @@ record VmAdoption(
     VmConnector connector,
     VmDisks vmDisks,
     Vms vms,
+    MirrorDisks mirrors,
     VmAdoptSpec spec) {
 
   Relocation run() throws IOException {
@@ -66,6 +69,13 @@ record VmAdoption(
     }
     if (known != null) {
       RelocationsImpl.requireFinished(vmDisks, name, spec.dryRun());
+      if (known.isMirrored()) {
+        Relocation adopted = new MirrorAdoption(mirrors, known, spec).run();
+        if (adopted.done()) {
+          new StartRecords(context, connector).publish(name);
+        }
+        return adopted;
+      }
       for (ResolvedDisk disk : vmDisks.recordedDisks(known)) {
         operations.drift().requireNone(disk);
       }

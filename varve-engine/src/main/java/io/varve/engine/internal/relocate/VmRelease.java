@@ -86,7 +86,7 @@ final class VmRelease {
   }
 
   Relocation run(boolean dryRun) throws IOException {
-    connector.catalog().requireListed(vm);
+    connector.catalog().requireListed(vm).requireOwned("release them");
     RelocationsImpl.requireFinished(vmDisks, vm, dryRun);
     for (ResolvedDisk disk : vmDisks.recordedDisks(connector.catalog().require(vm))) {
       operations.drift().requireNoOverlay(disk);

@@ -8,6 +8,7 @@ import io.varve.engine.catalog.DiskRow;
 import io.varve.engine.catalog.SnapshotRow;
 import io.varve.engine.internal.diff.CopyOfSnapshot;
 import io.varve.engine.internal.lifecycle.GenerationRow;
+import io.varve.engine.internal.lifecycle.MirrorRow;
 import io.varve.engine.internal.lifecycle.ReplicaRow;
 import io.varve.engine.internal.lifecycle.RestoreRow;
 import io.varve.engine.internal.machine.RegisteredVm;
@@ -175,6 +176,7 @@ final class Failback {
         continue;
       }
       RestoreRow.requireComplete(context, found.getKey());
+      MirrorRow.requireNone(context, found.getKey());
       disks.add(
           new Restores.Disk(
               disk.device(), disk.replica(), disk.snapshot(), disk.size(), found.getKey().name()));

@@ -15,6 +15,7 @@ import io.varve.engine.internal.machine.VmCatalog;
 import io.varve.engine.internal.machine.VmConnector;
 import io.varve.engine.internal.machine.VmFirmware;
 import io.varve.engine.internal.machine.VmSession;
+import io.varve.engine.internal.mirror.MirrorRelease;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.Fence;
 import io.varve.engine.internal.pool.PoolDirectory;
@@ -73,6 +74,7 @@ final class ReplacedVm {
     // Records the new name of a renamed domain.
     query(_ -> true, false);
     this.entry = connector.catalog().require(overlays.vm());
+    MirrorRelease.requireDomainGone(connector, entry, "replace it");
   }
 
   /// Refuses a VM that is unknown, or has no disks in reachable pools.

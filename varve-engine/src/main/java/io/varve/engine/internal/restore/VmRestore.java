@@ -13,6 +13,7 @@ import io.varve.engine.internal.lifecycle.RestoreRow.Target;
 import io.varve.engine.internal.machine.VmConnector;
 import io.varve.engine.internal.machine.VmSession;
 import io.varve.engine.internal.metadata.ClusterRow;
+import io.varve.engine.internal.mirror.MirrorRelease;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.Fence;
 import io.varve.engine.internal.pool.Ownership;
@@ -295,6 +296,8 @@ final class VmRestore implements OverlaySwitch.Host {
   /// Puts the VM on the restored disks, or on overlays.
   private void replace(Replacement steps) throws IOException {
     boolean live = spec.mode() == Mode.LIVE || overlays.exist();
+    new MirrorRelease(context, connector, replication.operations(), replication.revert())
+        .takeOver(spec.name(), "replace it");
     steps.salvage(reader);
     if (!live) {
       fetch(reader);

@@ -8,6 +8,7 @@ import io.varve.engine.internal.machine.RegisteredVm;
 import io.varve.engine.internal.machine.VmConnector;
 import io.varve.engine.internal.machine.VmFirmware;
 import io.varve.engine.internal.machine.VmSession;
+import io.varve.engine.internal.mirror.MirrorSources;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.Problems;
 import io.varve.engine.internal.state.SavedVmState;
@@ -23,10 +24,16 @@ import org.jspecify.annotations.Nullable;
 /// Finds VMs that need a new snapshot although their disks are unchanged.
 public record DefinitionEdits(Context context, VmConnector connector, Snapshots snapshots) {
   /// True if a VM's definition, UEFI variables or TPM state differ from those in the current
-  /// snapshot of one of its disks. A snapshot of the disk alone is not compared.
+  /// snapshot of one of its disks. A snapshot of the disk alone is not compared. Also true if its
+  /// mirrors may be outdated.
   public boolean isEdited(String vm, ResolvedDisk disk) {
     return Problems.guard(() -> {
       RegisteredVm entry = connector.catalog().find(vm).orElse(null);
+      if (entry != null
+          && entry.isMirrored()
+          && new MirrorSources(context, connector).needsPull(entry)) {
+        return true;
+      }
       SavedVmState state = entry == null ? null : state(current(disk));
       if (entry == null || state == null) {
         return false;

@@ -8,6 +8,7 @@ import io.varve.engine.catalog.DiskRow;
 import io.varve.engine.internal.attach.AttachmentRows;
 import io.varve.engine.internal.attach.OwnerRows;
 import io.varve.engine.internal.lifecycle.CreatorRights;
+import io.varve.engine.internal.lifecycle.MirrorRow;
 import io.varve.engine.internal.lifecycle.ScheduleRow;
 import io.varve.engine.internal.lifecycle.ScheduleRule;
 import io.varve.engine.internal.machine.RemovedVms;
@@ -275,12 +276,15 @@ final class ScheduleAssignments {
         continue;
       }
       if (vm == null) {
-        units.add(new ScheduleTarget(null, List.of(disk), schedule));
+        units.add(new ScheduleTarget(null, List.of(disk), schedule, false));
       } else {
         groups.computeIfAbsent(schedule, _ -> new ArrayList<>()).add(disk);
       }
     }
-    groups.forEach((schedule, disks) -> units.add(new ScheduleTarget(vm, disks, schedule)));
+    groups.forEach((schedule, disks) ->
+        units.add(
+            new ScheduleTarget(
+                vm, disks, schedule, MirrorRow.of(context, disks.getFirst().disk()).isPresent())));
   }
 
   private @Nullable Schedule nearest(String disk, @Nullable VmView vm) {
@@ -311,7 +315,8 @@ final class ScheduleAssignments {
     }
     beyondRights(subject, "the guest is not quiesced: it has a disk", disk);
     return new Schedule(subject, schedule.keep(), schedule.every(), schedule.stopAt(), false)
-        .withHistory(schedule.history());
+        .withHistory(schedule.history())
+        .withTime(schedule.at());
   }
 
   /// The text names no other pool, because the schedule's creator may read it.

@@ -14,10 +14,13 @@ import org.jspecify.annotations.Nullable;
 /// A single disk, or those disks of a VM that have the same schedule.
 ///
 /// @param vm null for a disk that belongs to no registered VM
-record ScheduleTarget(@Nullable VmView vm, List<ResolvedDisk> disks, Schedule schedule) {
+/// @param mirrors the disks are mirrors, which only a snapshot of the VM updates
+record ScheduleTarget(
+    @Nullable VmView vm, List<ResolvedDisk> disks, Schedule schedule, boolean mirrors) {
   /// True if its snapshots are taken through the VM.
   boolean isVm() {
-    return vm != null && (is(ScheduleSubject.Kind.VM) || disks.size() > 1 || schedule.quiesce());
+    return vm != null
+        && (is(ScheduleSubject.Kind.VM) || mirrors || disks.size() > 1 || schedule.quiesce());
   }
 
   boolean is(ScheduleSubject.Kind kind) {

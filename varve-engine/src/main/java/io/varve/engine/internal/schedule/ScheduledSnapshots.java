@@ -63,8 +63,8 @@ final class ScheduledSnapshots {
     if (last == null) {
       return null;
     }
-    Instant next = unit.schedule().every().next(last, zone);
-    Instant after = unit.schedule().every().next(now, zone);
+    Instant next = unit.schedule().next(last, zone);
+    Instant after = unit.schedule().next(now, zone);
     return last.isAfter(after) ? null : next;
   }
 
@@ -76,8 +76,7 @@ final class ScheduledSnapshots {
   /// True if a whole period has passed without the snapshot, or if there never was one.
   boolean isOverdue(ScheduleTarget unit, Instant now) {
     Instant since = dueSince(unit, now);
-    return since == null
-        || !unit.schedule().every().next(since, context.config().zone()).isAfter(now);
+    return since == null || !unit.schedule().next(since, context.config().zone()).isAfter(now);
   }
 
   /// The earliest [#next] of the unit's disks.

@@ -8,6 +8,7 @@ import io.varve.engine.catalog.DiskRow;
 import io.varve.engine.catalog.SnapshotRow;
 import io.varve.engine.internal.job.JobRunner;
 import io.varve.engine.internal.job.OperationRunner;
+import io.varve.engine.internal.lifecycle.MirrorRow;
 import io.varve.engine.internal.lifecycle.RestoreRow;
 import io.varve.engine.internal.machine.VmConnector;
 import io.varve.engine.internal.merge.Reaper;
@@ -47,6 +48,7 @@ public record DiskMoments(
   public DiskMoment of(DiskAddress source) throws IOException {
     if (source.snapshot() == null) {
       RestoreRow.requireComplete(context, resolver.disk(source).disk());
+      MirrorRow.requireComplete(context, resolver.disk(source).disk());
     }
     if (source.snapshot() != null || !operations.opening(source, this::isWritten)) {
       if (source.snapshot() == null) {

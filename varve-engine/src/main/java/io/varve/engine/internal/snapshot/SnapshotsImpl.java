@@ -13,6 +13,7 @@ import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.catalog.SnapshotRow;
 import io.varve.engine.internal.integrity.OutsideChanges;
 import io.varve.engine.internal.job.OperationRunner;
+import io.varve.engine.internal.lifecycle.MirrorRow;
 import io.varve.engine.internal.lifecycle.PendingRemark;
 import io.varve.engine.internal.lifecycle.RestoreRow;
 import io.varve.engine.internal.merge.Reaper;
@@ -188,6 +189,7 @@ public final class SnapshotsImpl implements Snapshots {
     return operations.onDisk(
         snapshot,
         found -> {
+          MirrorRow.requireNone(context, found.disk());
           usedDisks.requireNoGuest(found, name);
           if (keepAs != null) {
             names.require(found, keepAs);

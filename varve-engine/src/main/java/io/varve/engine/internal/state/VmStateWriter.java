@@ -10,6 +10,7 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /// Writes the state of a VM during its snapshot. The order is [#begin], switch the disks, [#seal],
@@ -55,6 +56,13 @@ public final class VmStateWriter {
     return writer;
   }
 
+  /// For a definition that was read earlier.
+  public static VmStateWriter begin(
+      StateFolder folder, StateRecord record, String definition, Path layer) throws IOException {
+    folder.begin(record, definition, layer);
+    return new VmStateWriter(folder, record);
+  }
+
   /// Returns null on failure, because the disks can be restored without the definition.
   private @Nullable String definition(RunningVm vm) {
     try {
@@ -72,13 +80,18 @@ public final class VmStateWriter {
 
   /// Saves the VM's other files and records the consistency.
   public void seal(Consistency reached, OwnFiles files) {
+    seal(reached, files, VmFile::file);
+  }
+
+  /// @param contents returns the file to copy for each of them
+  public void seal(Consistency reached, OwnFiles files, Function<VmFile, Path> contents) {
     if (record.sealed()) {
       return;
     }
     try {
       List<VmFile> kept = new ArrayList<>();
       for (VmFile file : files.all()) {
-        add(file, kept);
+        add(file, contents.apply(file), kept);
       }
       folder.seal(record.sealed(reached, kept));
     } catch (IOException e) {
@@ -86,9 +99,9 @@ public final class VmStateWriter {
     }
   }
 
-  private void add(VmFile file, List<VmFile> kept) {
+  private void add(VmFile file, Path contents, List<VmFile> kept) {
     try {
-      folder.add(record.id(), file);
+      folder.add(record.id(), new VmFile(file.name(), contents));
       kept.add(file);
     } catch (IOException e) {
       troubles.add("%s could not be saved: %s.".formatted(file.file(), e.getMessage()));

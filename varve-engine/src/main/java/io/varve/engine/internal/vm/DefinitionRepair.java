@@ -16,6 +16,7 @@ import io.varve.engine.internal.machine.VmConnector;
 import io.varve.engine.internal.machine.VmDisks;
 import io.varve.engine.internal.machine.VmFirmware;
 import io.varve.engine.internal.machine.VmSession;
+import io.varve.engine.internal.mirror.MirrorRelease;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.state.ReturnFiles;
@@ -57,7 +58,7 @@ record DefinitionRepair(
     Context context, VmConnector connector, VmDisks disks, VmSnapshots snapshots) {
 
   boolean isPossible(RegisteredVm vm) throws IOException {
-    if (!vm.hasDefinition()) {
+    if (!vm.hasDefinition() || (vm.isMirrored() && MirrorRelease.hasDomain(connector, vm))) {
       return false;
     }
     try {

@@ -11,11 +11,13 @@ import io.varve.engine.VarveException;
 import io.varve.engine.catalog.DiskRow;
 import io.varve.engine.internal.clone.ClonesImpl;
 import io.varve.engine.internal.machine.CloneDiskNames;
+import io.varve.engine.internal.machine.Machine;
 import io.varve.engine.internal.machine.RegisteredVm;
 import io.varve.engine.internal.machine.ServedFiles;
 import io.varve.engine.internal.machine.VmConnector;
 import io.varve.engine.internal.machine.VmDisks;
 import io.varve.engine.internal.machine.VmFirmware;
+import io.varve.engine.internal.machine.VmMembership;
 import io.varve.engine.internal.machine.VmSession;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.Ownership;
@@ -130,6 +132,10 @@ public record VmClones(
   }
 
   private Original original(String name) throws IOException {
+    RegisteredVm entry = connector.catalog().require(name);
+    if (entry.isMirrored()) {
+      return mirrored(entry);
+    }
     Map<String, ResolvedDisk> devices = new LinkedHashMap<>();
     List<ResolvedDisk> inPools = new ArrayList<>();
     Set<String> left = new LinkedHashSet<>();
@@ -168,6 +174,14 @@ public record VmClones(
       throw VmDisks.noneInPools(name, List.of());
     }
     return new Original(connector.catalog().require(name), devices, inPools, left, served);
+  }
+
+  private Original mirrored(RegisteredVm entry) throws IOException {
+    Machine machine = disks.look(entry.name());
+    Set<String> left = new LinkedHashSet<>();
+    machine.excluded().forEach(disk -> left.add(disk.device()));
+    return new Original(
+        entry, new VmMembership(context).mirrors(entry), machine.found(), left, Map.of());
   }
 
   private void requireFree(List<String> names) throws IOException {

@@ -19,6 +19,7 @@ import io.varve.engine.internal.machine.VmConnector;
 import io.varve.engine.internal.machine.VmDisks;
 import io.varve.engine.internal.machine.VmProtection;
 import io.varve.engine.internal.machine.VmSession;
+import io.varve.engine.internal.mirror.MirrorRelease;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.snapshot.SnapshotDeletes;
@@ -188,7 +189,12 @@ public record VmDeletes(
     }
     operations.requireNoGuest(own);
     if (spec.undefine()) {
+      entry.requireOwned("undefine it");
       undefine(vm, false);
+    }
+    if (entry.isMirrored()) {
+      MirrorRelease.cleanDomain(connector, entry);
+      MirrorRelease.unmark(context, own);
     }
     protection.end(vm, own);
     Map<DiskAddress, DeleteOutcome> outcomes = new LinkedHashMap<>();
@@ -251,6 +257,11 @@ public record VmDeletes(
 
   /// Returns the writable pool disks of a VM. Refuses a VM that is running or has a managed save.
   private List<ResolvedDisk> disksOfStoppedVm(RegisteredVm entry) throws IOException {
+    if (entry.isMirrored()) {
+      // The VM does not use its mirrors, so it may keep running.
+      connector.catalog().requireComplete(entry.name());
+      return disks.recordedDisks(entry);
+    }
     List<ResolvedDisk> own = new ArrayList<>();
     try (VmSession session = connector.hypervisor(entry.name())) {
       if (session.vm().state() != VmState.OFF) {

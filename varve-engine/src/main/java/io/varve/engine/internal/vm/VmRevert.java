@@ -177,6 +177,7 @@ public final class VmRevert {
 
   /// Resumes a VM from the memory of the snapshot that backs its unchanged disks.
   void resume(String vm) throws IOException {
+    connector.catalog().requireListed(vm).requireOwned("resume it from a snapshot");
     Machine machine = machines.of(vm);
     if (ComputeVmSnapshots.isFor(vm, machine.found())) {
       throw ComputeVmSnapshots.noResume(vm);

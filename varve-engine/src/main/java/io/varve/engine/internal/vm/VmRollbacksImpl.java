@@ -63,6 +63,7 @@ public record VmRollbacksImpl(
       if (own.isEmpty()) {
         throw VmDisks.noneInPools(vm, List.of());
       }
+      snapshotter.mirrors().release().takeOver(vm, "define it");
       return operations.onDisks(own, _ -> repair().run(connector.catalog().require(vm), trusted));
     });
   }
@@ -119,6 +120,7 @@ public record VmRollbacksImpl(
   }
 
   private RevertPlan plan(Machine machine, String snapshot, Spec spec) throws IOException {
+    connector.catalog().require(machine.name()).requireOwned("revert it");
     boolean external = ComputeVmSnapshots.isFor(machine.name(), machine.found());
     Coverage coverage = snapshots.coverage(machine.name(), machine.found(), snapshot);
     SavedVmState state = coverage.state();

@@ -14,9 +14,12 @@ import io.varve.engine.internal.lifecycle.PendingRemark;
 import io.varve.engine.internal.machine.LiveDisk;
 import io.varve.engine.internal.machine.Machine;
 import io.varve.engine.internal.machine.MachineDisk;
+import io.varve.engine.internal.machine.RegisteredVm;
 import io.varve.engine.internal.machine.VmConnector;
 import io.varve.engine.internal.machine.VmDisks;
 import io.varve.engine.internal.machine.VmSession;
+import io.varve.engine.internal.mirror.MirrorDisks;
+import io.varve.engine.internal.mirror.MirrorPull;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.EngineCall;
 import io.varve.engine.internal.pool.FreeSpaceGuard;
@@ -55,7 +58,8 @@ public record VmSnapshotter(
     TakeSnapshot takeSnapshot,
     TakeLiveSnapshot takeLive,
     ComputeVmSnapshots computeSnapshots,
-    VmStateCapture vmStateCapture) {
+    VmStateCapture vmStateCapture,
+    MirrorDisks mirrors) {
 
   void take(String name, String snapshot, VmSnapshotSpec spec) {
     take(name, snapshot, spec, Set.of(), PendingRemark.NONE);
@@ -127,6 +131,14 @@ public record VmSnapshotter(
           "VM '" + name + "' is off, so its file systems cannot be frozen",
           "Omit --quiesce: a guest that was shut down has flushed its file systems.");
     }
+    RegisteredVm entry = connector.catalog().require(name);
+    if (entry.isMirrored()) {
+      if (spec.memory() || !excluded.isEmpty()) {
+        entry.requireOwned(
+            spec.memory() ? "save its memory" : "take a snapshot of only some of them");
+      }
+      return pull(entry, snapshot, spec, remark);
+    }
     if (machine.runs() && spec.memory()) {
       machine.requireForMemory(
           "Move those disks into a pool (varve disk adopt, import or register), or omit --memory.");
@@ -158,6 +170,23 @@ public record VmSnapshotter(
                   : takeOffline(name, found, snapshot, machine.atRest(), remark);
           return outcome(name, found, snapshot, machine, outcome);
         });
+  }
+
+  private VmSnapshotOutcome pull(
+      RegisteredVm vm, String snapshot, VmSnapshotSpec spec, PendingRemark remark)
+      throws IOException {
+    MirrorPull.Result pulled = MirrorPull.take(mirrors, vm, snapshot, spec, remark);
+    // A disk that was attached since the last pull has a mirror now.
+    List<ExcludedDisk> left = disks.look(vm.name()).excluded();
+    return new VmSnapshotOutcome(
+        vm.name(),
+        snapshot,
+        snapshotViews.created(pulled.disks(), snapshot),
+        left.stream().map(ExcludedDisk::device).toList(),
+        pulled.reached(),
+        Duration.ZERO,
+        pulled.notes(),
+        left);
   }
 
   /// Groups the disks by writer. A VM's address leads to the server only if that writes them all.

@@ -78,6 +78,7 @@ public record VmViews(
         if (mode != Mode.PREVIEW
             && entry.hasDefinition()
             && !entry.isServed()
+            && !entry.isMirrored()
             && !isDisplaced(entry, machine)) {
           disks.recordDisks(machine);
         }

@@ -14,6 +14,7 @@ import io.varve.engine.internal.machine.VmConnector;
 import io.varve.engine.internal.machine.VmDisks;
 import io.varve.engine.internal.machine.VmProtection;
 import io.varve.engine.internal.machine.VmRegistration;
+import io.varve.engine.internal.mirror.MirrorRelease;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.EngineCall;
 import io.varve.engine.internal.pool.Problems;
@@ -131,6 +132,10 @@ public record VmsImpl(
       disks.requireFinished(name);
       if (context.rows().isRestricted()) {
         catalog().requirePools(name);
+      }
+      RegisteredVm entry = catalog().requireListed(name);
+      if (entry.mirrors() != null && entry.mirrors().bitmaps()) {
+        MirrorRelease.cleanDomain(connector, entry);
       }
       protection.unregister(name);
       return true;

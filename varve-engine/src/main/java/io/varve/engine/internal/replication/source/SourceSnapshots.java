@@ -8,6 +8,7 @@ import io.varve.engine.Schedules;
 import io.varve.engine.VarveException;
 import io.varve.engine.internal.integrity.AcceptedChange;
 import io.varve.engine.internal.integrity.OutsideChanges;
+import io.varve.engine.internal.lifecycle.MirrorRow;
 import io.varve.engine.internal.lifecycle.PendingRemark;
 import io.varve.engine.internal.lifecycle.ReplicationRow;
 import io.varve.engine.internal.lifecycle.RestoreRow;
@@ -362,6 +363,9 @@ public final class SourceSnapshots {
         outcome.disks().forEach(view -> taken.put(view.disk(), view));
         warnings.addAll(outcome.troubles());
       } catch (VarveException e) {
+        if (MirrorRow.of(context, group.disks().getFirst().disk()).isPresent()) {
+          throw e;
+        }
         // Disks that nothing writes to are consistent without the VM's help.
         if (group.disks().size() == 1) {
           warnings.add("the disk was snapshotted without the VM's definition: " + e.reason());

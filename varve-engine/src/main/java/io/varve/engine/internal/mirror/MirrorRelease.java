@@ -1,0 +1,128 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.engine.internal.mirror;
+
+import io.varve.engine.BusyException;
+import io.varve.engine.DiskAddress;
+import io.varve.engine.ProblemCode;
+import io.varve.engine.catalog.LayerRow;
+import io.varve.engine.internal.job.OperationRunner;
+import io.varve.engine.internal.lifecycle.MirrorRow;
+import io.varve.engine.internal.machine.RegisteredVm;
+import io.varve.engine.internal.machine.VmConnector;
+import io.varve.engine.internal.machine.VmMembership;
+import io.varve.engine.internal.machine.VmSession;
+import io.varve.engine.internal.pool.Context;
+import io.varve.engine.internal.pool.PoolLocks;
+import io.varve.engine.internal.snapshot.storage.RevertDisk;
+import io.varve.engine.internal.tree.DiskChanges;
+import io.varve.engine.internal.tree.Layers;
+import io.varve.engine.internal.tree.ResolvedDisk;
+import io.varve.engine.internal.tree.Resolver;
+import io.varve.engine.model.NodeRole;
+import io.varve.engine.view.Mirrors;
+import io.varve.engine.vm.VmGoneException;
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.util.Collection;
+import java.util.Objects;
+import java.util.UUID;
+
+/// Discards unfinished pulls, and turns mirrors into ordinary disks.
+public record MirrorRelease(
+    Context context, VmConnector connector, OperationRunner operations, RevertDisk revert) {
+  /// Excludes other changes to the mirrors of a VM.
+  PoolLocks.Held lock(RegisteredVm vm) throws IOException {
+    connector.catalog().requirePools(vm.name());
+    String pool =
+        connector.catalog().pools(vm.name()).stream()
+            .findFirst()
+            .orElseGet(() -> Objects.requireNonNull(vm.mirrors()).pool());
+    PoolLocks.Held lock =
+        context
+            .locks()
+            .tryJob(
+                new Resolver(context).pool(pool),
+                UUID.nameUUIDFromBytes(("pull " + vm.id()).getBytes(StandardCharsets.UTF_8)));
+    if (lock == null) {
+      throw new BusyException(
+          ProblemCode.BUSY,
+          "another process is reading the disks of VM '%s'".formatted(vm.name()),
+          "Wait until it has finished, then try again.");
+    }
+    return lock;
+  }
+
+  /// Reverts the mirrors that an unfinished pull has written to their last snapshots. The data of a
+  /// first pull stays, and the next one continues from it.
+  void discardPartial(RegisteredVm vm) {
+    for (ResolvedDisk mirror : new VmMembership(context).mirrors(vm).values()) {
+      operations.onDisk(
+          DiskAddress.parseDisk(mirror.address()),
+          found -> {
+            MirrorRow row = MirrorRow.of(context, found.disk()).orElseThrow();
+            LayerRow active = Layers.active(context, found.disk());
+            LayerRow last =
+                context.read(tx -> Layers.chain(tx, active)).stream()
+                    .filter(layer -> layer.role() == NodeRole.SNAPSHOT)
+                    .findFirst()
+                    .orElse(null);
+            if (row.layer() == null && last != null && !DiskChanges.isUnchanged(context, found)) {
+              revert.revert(found, last, null);
+            }
+            return true;
+          });
+    }
+  }
+
+  /// @throws RefusedException if the VM has mirrors, and its domain still exists
+  public static void requireDomainGone(VmConnector connector, RegisteredVm vm, String action)
+      throws IOException {
+    if (vm.isMirrored() && hasDomain(connector, vm)) {
+      vm.requireOwned(action + " while its domain exists");
+    }
+  }
+
+  public static boolean hasDomain(VmConnector connector, RegisteredVm vm) throws IOException {
+    try (VmSession _ = connector.hypervisor(vm)) {
+      return true;
+    } catch (VmGoneException _) {
+      return false;
+    }
+  }
+
+  /// Makes the mirrors of a VM whose domain is gone its own disks. Does nothing for a VM without
+  /// mirrors.
+  public void takeOver(String name, String action) throws IOException {
+    RegisteredVm vm = connector.catalog().require(name);
+    if (vm.isMirrored()) {
+      requireDomainGone(connector, vm, action);
+      try (PoolLocks.Held _ = lock(vm)) {
+        discardPartial(vm);
+        finish(vm);
+      }
+    }
+  }
+
+  /// The VM's record changes last, so that an interrupted call can be repeated.
+  void finish(RegisteredVm vm) throws IOException {
+    unmark(context, new VmMembership(context).mirrors(vm).values());
+    connector.catalog().publisher().clearMirrors(vm.name());
+  }
+
+  public static void unmark(Context context, Collection<ResolvedDisk> mirrors) {
+    for (ResolvedDisk mirror : mirrors) {
+      context.write(tx -> MirrorRow.ROWS.in(tx, mirror.disk().pool()).delete(mirror.disk().id()));
+    }
+  }
+
+  /// Removes what the pulls have added to the domain and its images, if it still exists.
+  public static void cleanDomain(VmConnector connector, RegisteredVm vm) throws IOException {
+    Mirrors.Settings settings = vm.mirrors();
+    UUID owner = vm.vmId();
+    if (settings != null && owner != null && hasDomain(connector, vm)) {
+      try (VmSession session = connector.hypervisor(vm)) {
+        session.vm().backup().cleanUp(owner, settings.bitmaps());
+      }
+    }
+  }
+}

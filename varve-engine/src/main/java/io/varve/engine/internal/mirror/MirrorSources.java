@@ -1,0 +1,137 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.engine.internal.mirror;
+
+import io.varve.engine.ProblemCode;
+import io.varve.engine.RefusedException;
+import io.varve.engine.catalog.CatalogTx;
+import io.varve.engine.internal.lifecycle.MirrorRow;
+import io.varve.engine.internal.machine.RegisteredVm;
+import io.varve.engine.internal.machine.ServedFiles;
+import io.varve.engine.internal.machine.VmConnector;
+import io.varve.engine.internal.machine.VmMembership;
+import io.varve.engine.internal.machine.VmSession;
+import io.varve.engine.internal.pool.Context;
+import io.varve.engine.internal.pool.PoolDirectory;
+import io.varve.engine.internal.tree.DiskChanges;
+import io.varve.engine.internal.tree.ResolvedDisk;
+import io.varve.engine.internal.tree.Resolver;
+import io.varve.engine.view.Mirrors;
+import io.varve.engine.vm.RunningVm;
+import io.varve.engine.vm.ServedDisk;
+import io.varve.engine.vm.VmBackup;
+import io.varve.engine.vm.VmDescription;
+import io.varve.engine.vm.VmDisk;
+import io.varve.engine.vm.VmGoneException;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
+
+/// Decides which disks of a VM are mirrored, and whether they need a pull. It writes nothing.
+public record MirrorSources(Context context, VmConnector connector) {
+  /// @param required the devices that must not be left out if they cannot be mirrored
+  List<VmBackup.Source> select(
+      VmSession session, Mirrors.Settings settings, Predicate<String> required) throws IOException {
+    if (usesPools(session.vm())) {
+      throw new RefusedException(
+          ProblemCode.VM_REFUSED,
+          "VM '%s' has a disk in a pool, so its disks cannot be mirrored".formatted(session.name()),
+          "Omit --leave-disks. If the VM has mirrors, detach that disk, or repeat an interrupted"
+              + " varve vm adopt.");
+    }
+    List<VmBackup.Source> selected = new ArrayList<>();
+    for (VmBackup.Source source : session.vm().backup().sources()) {
+      if (settings.exclude().contains(source.device())) {
+        continue;
+      }
+      boolean secret = source.encrypted() && !settings.plain();
+      if (source.obstacle() == null && !secret) {
+        selected.add(source);
+      } else if (required.test(source.device())) {
+        throw new RefusedException(
+            ProblemCode.VM_REFUSED,
+            "disk %s of VM '%s' %s"
+                .formatted(
+                    source.device(),
+                    session.name(),
+                    secret ? "is encrypted, and its mirror would not be" : source.obstacle()),
+            "Protect the VM with %s--exclude %s."
+                .formatted(
+                    secret ? "--plain-mirror to accept that, or with " : "", source.device()));
+      }
+    }
+    if (selected.isEmpty()) {
+      throw new RefusedException(
+          ProblemCode.VM_REFUSED,
+          "VM '%s' has no disk to mirror".formatted(session.name()),
+          "Attach a writable disk, or exclude fewer.");
+    }
+    return selected;
+  }
+
+  /// Includes a layer beneath another tool's overlay, and a disk from Varve's server.
+  boolean usesPools(RunningVm vm) throws IOException {
+    VmDescription description = vm.describe();
+    List<PoolDirectory> pools =
+        context.read(CatalogTx::pools).stream()
+            .map(PoolDirectory::new)
+            .filter(PoolDirectory::virtual)
+            .toList();
+    ServedFiles served = new ServedFiles(context, new Resolver(context), connector);
+    for (ServedDisk export : description.served()) {
+      if (served.find(export) != null) {
+        return true;
+      }
+    }
+    return description.disks().stream()
+        .filter(VmDisk::writable)
+        .flatMap(disk -> description.chain(disk).stream())
+        .anyMatch(file ->
+            pools.stream()
+                .anyMatch(pool ->
+                    file.startsWith(pool.folder())
+                        || file.startsWith(pool.root().resolve(PoolDirectory.RESTORING))));
+  }
+
+  /// The token of the pull whose contents all these mirrors still have, or null.
+  @Nullable String token(Collection<ResolvedDisk> mirrors) throws IOException {
+    Set<String> tokens = new HashSet<>();
+    for (ResolvedDisk mirror : mirrors) {
+      MirrorRow row = MirrorRow.of(context, mirror.disk()).orElseThrow();
+      String token = row.token();
+      if (token == null
+          || !mirror.disk().activeLayer().equals(row.layer())
+          || !DiskChanges.isUnchanged(context, mirror)) {
+        return null;
+      }
+      tokens.add(token);
+    }
+    return tokens.size() == 1 ? tokens.iterator().next() : null;
+  }
+
+  /// False if the VM's disks are as they were at the last pull, or if its domain is gone.
+  public boolean needsPull(RegisteredVm vm) throws IOException {
+    Map<String, ResolvedDisk> mirrors = new VmMembership(context).mirrors(vm);
+    try (VmSession session = connector.hypervisor(vm)) {
+      String token = token(mirrors.values());
+      return token == null
+          || !session
+              .vm()
+              .backup()
+              .isUnchanged(
+                  select(session, Objects.requireNonNull(vm.mirrors()), mirrors::containsKey)
+                      .stream()
+                      .map(VmBackup.Source::device)
+                      .toList(),
+                  token);
+    } catch (VmGoneException _) {
+      return false;
+    }
+  }
+}

@@ -1,0 +1,196 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.engine.internal.mirror;
+
+import io.varve.engine.InvalidRequestException;
+import io.varve.engine.NotFoundException;
+import io.varve.engine.ProblemCode;
+import io.varve.engine.RefusedException;
+import io.varve.engine.internal.lifecycle.GenerationRow;
+import io.varve.engine.internal.machine.RecordedDisk;
+import io.varve.engine.internal.machine.RegisteredVm;
+import io.varve.engine.internal.machine.VmCatalog;
+import io.varve.engine.internal.machine.VmConnector;
+import io.varve.engine.internal.machine.VmProtection;
+import io.varve.engine.internal.machine.VmSession;
+import io.varve.engine.internal.pool.Context;
+import io.varve.engine.internal.pool.PoolLocks;
+import io.varve.engine.internal.pool.Problems;
+import io.varve.engine.internal.tree.FreeNames;
+import io.varve.engine.internal.tree.Resolver;
+import io.varve.engine.view.Mirrors;
+import io.varve.engine.vm.RunningVm;
+import io.varve.engine.vm.VmBackup;
+import io.varve.engine.vm.VmException;
+import io.varve.engine.vm.VmGoneException;
+import io.varve.engine.vm.VmIdentity;
+import java.io.IOException;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
+
+/// Implements [Mirrors].
+public record MirrorsImpl(MirrorDisks mirrors, VmProtection protection) implements Mirrors {
+  private VmCatalog catalog() {
+    return mirrors.connector().catalog();
+  }
+
+  @Override
+  public Optional<Mirrors.Settings> settings(String vm) {
+    return Problems.guard(() -> catalog().find(vm).map(RegisteredVm::mirrors));
+  }
+
+  @Override
+  public Optional<Mirrors.Domain> domain(String address) {
+    return Problems.guard(() -> {
+      try (VmSession session = VmConnector.hypervisor(address, address)) {
+        RunningVm vm = session.vm();
+        String manager = vm.backup().manager();
+        VmIdentity identity = Objects.requireNonNull(vm.identity());
+        String named = VmConnector.addressBeside(address, identity.name());
+        // Two URIs may lead to one daemon.
+        Optional<RegisteredVm> known =
+            catalog().all().stream()
+                .filter(each ->
+                    each.id() == null
+                        ? each.guestAddress().equals(named)
+                        : identity.id().equals(each.id()))
+                .findFirst();
+        return Optional.of(
+            new Mirrors.Domain(
+                named,
+                identity.id(),
+                identity.name(),
+                known.map(RegisteredVm::name).orElse(null),
+                vm.stored() != null,
+                mirrors.selection().usesPools(vm),
+                known.filter(this::isDrill).isPresent(),
+                manager));
+      } catch (VmGoneException _) {
+        return Optional.empty();
+      }
+    });
+  }
+
+  private boolean isDrill(RegisteredVm vm) {
+    Context context = mirrors.context();
+    return vm.recordedDisks().stream()
+        .map(RecordedDisk::id)
+        .filter(Objects::nonNull)
+        .flatMap(id -> context.read(tx -> tx.disk(id)).stream())
+        .anyMatch(disk -> GenerationRow.isCopy(context, disk));
+  }
+
+  @Override
+  public Map<String, String> domains(String address) {
+    return Problems.guard(() -> VmConnector.identities(address)).stream()
+        .collect(
+            Collectors.toMap(
+                VmIdentity::id, each -> VmConnector.addressBeside(address, each.name())));
+  }
+
+  @Override
+  public Mirrors.Plan enable(
+      String address, @Nullable String successorOf, Mirrors.Settings settings, boolean dryRun) {
+    Mirrors.Domain domain =
+        domain(address)
+            .orElseThrow(() ->
+                new NotFoundException(
+                    ProblemCode.VM_NOT_FOUND,
+                    "there is no domain " + address,
+                    "List the domains: virsh list --all"));
+    if (!domain.persistent()) {
+      throw new RefusedException(
+          ProblemCode.VM_REFUSED,
+          "domain '%s' is transient".formatted(domain.name()),
+          "Make it persistent with virsh define.");
+    }
+    return Problems.guard(() -> {
+      String name =
+          domain.vm() != null ? domain.vm() : successorOf != null ? successorOf : freeName(domain);
+      RegisteredVm known = catalog().find(name).orElse(null);
+      if (known != null) {
+        requireNoOwnDisks(known);
+      }
+      try (VmSession session = VmConnector.hypervisor(name, address);
+          PoolLocks.Held _ =
+              dryRun || known == null || !known.isMirrored()
+                  ? PoolLocks.nothing()
+                  : mirrors.release().lock(known)) {
+        Mirrors.Settings before = known == null ? null : known.mirrors();
+        if (before == null || !before.exclude().equals(settings.exclude())) {
+          requireDevices(session, settings.exclude());
+        }
+        List<Mirrors.Disk> planned =
+            mirrors.plan(
+                session, settings, mirrors.selection().select(session, settings, _ -> true));
+        if (!dryRun) {
+          if (known != null && !settings.bitmaps()) {
+            MirrorRelease.cleanDomain(mirrors.connector(), known);
+          }
+          catalog().publisher().setMirrors(name, domain.address(), domain.uuid(), settings);
+          mirrors.create(session, planned);
+          protection.resume(name);
+        }
+        return new Mirrors.Plan(name, planned);
+      }
+    });
+  }
+
+  /// An outdated definition may name other images than the VM's disks.
+  private void requireNoOwnDisks(RegisteredVm vm) throws IOException {
+    catalog().requirePools(vm.name());
+    if (!vm.isMirrored()
+        && catalog().pools(vm.name()).stream()
+            .anyMatch(pool -> new Resolver(mirrors.context()).pool(pool).virtual())) {
+      throw new RefusedException(
+          ProblemCode.VM_REFUSED,
+          "VM '%s' has a disk in a pool, so its disks cannot be mirrored".formatted(vm.name()),
+          "Omit --leave-disks.");
+    }
+  }
+
+  private String freeName(Mirrors.Domain domain) throws IOException {
+    return FreeNames.derive(
+        domain.name(),
+        catalog().all().stream()
+            .map(RegisteredVm::name)
+            .collect(Collectors.toCollection(HashSet::new)));
+  }
+
+  private static void requireDevices(VmSession session, List<String> wanted) throws VmException {
+    List<String> devices =
+        session.vm().backup().sources().stream().map(VmBackup.Source::device).toList();
+    for (String device : wanted) {
+      if (!devices.contains(device)) {
+        throw new InvalidRequestException(
+            ProblemCode.INVALID_REQUEST,
+            "VM '%s' has no writable disk '%s'".formatted(session.name(), device),
+            "Name one of: " + String.join(", ", devices));
+      }
+    }
+  }
+
+  @Override
+  public void cleanUp(String name) {
+    Problems.guard(() -> {
+      RegisteredVm vm = catalog().require(name);
+      Mirrors.Settings settings = Objects.requireNonNull(vm.mirrors());
+      try (PoolLocks.Held _ = mirrors.release().lock(vm)) {
+        MirrorRelease.cleanDomain(mirrors.connector(), vm);
+        catalog()
+            .publisher()
+            .setMirrors(
+                name,
+                vm.address(),
+                Objects.requireNonNull(vm.id()),
+                new Mirrors.Settings(settings.pool(), settings.exclude(), false, settings.plain()));
+        mirrors.release().discardPartial(vm);
+      }
+      return true;
+    });
+  }
+}

@@ -1,0 +1,169 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.ops.protection;
+
+import io.varve.api.ApiException;
+import io.varve.api.protection.ProtectVm;
+import io.varve.api.protection.ProtectionPart;
+import io.varve.engine.model.VmView;
+import io.varve.engine.view.EngineViews;
+import io.varve.engine.view.Mirrors;
+import io.varve.ops.Addresses;
+import io.varve.ops.ByteSize;
+import io.varve.ops.OperationContext;
+import io.varve.ops.machine.UncoveredDisks;
+import io.varve.ops.relocate.RelocateHandlers;
+import io.varve.ops.vm.VmAddresses;
+import java.util.List;
+import java.util.Objects;
+import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
+
+/// Plans the mirrors of a VM whose disks stay where they are.
+///
+/// @param successorOf see [Mirrors#enable]
+record MirrorSteps(
+    OperationContext context,
+    String address,
+    @Nullable String successorOf,
+    Mirrors.Settings settings,
+    Mirrors.Plan preview) {
+  /// From this size on, the plan recommends bitmaps.
+  private static final long LARGE = 100L << 30;
+
+  /// Null unless the request asks for mirrors, or the VM has them.
+  static @Nullable MirrorSteps of(
+      ProtectVm request, @Nullable VmView known, OperationContext context) {
+    Mirrors mirrors = EngineViews.of(context.varve()).mirrors();
+    String address = known == null ? VmAddresses.LIBVIRT + request.vm() : known.address();
+    String vm =
+        known != null ? known.name() : mirrors.domain(address).map(Mirrors.Domain::vm).orElse(null);
+    Mirrors.Settings before = vm == null ? null : mirrors.settings(vm).orElse(null);
+    if (before == null && !request.leaveDisks()) {
+      if (request.bitmaps() != null || request.plainMirror()) {
+        throw ApiException.usage(
+            "`bitmaps` and `plainMirror` apply only to disks that stay in place",
+            "add `leaveDisks`, or omit them");
+      }
+      return null;
+    }
+    if (request.takeIn() != null) {
+      throw ApiException.usage(
+          "`takeIn` does not apply to disks that stay in place", "omit `takeIn`");
+    }
+    if (!VmAddresses.isLibvirt(address)) {
+      throw ApiException.usage(
+          "`leaveDisks` needs a libvirt domain whose disks are outside the pools",
+          "omit `leaveDisks`");
+    }
+    String successorOf = null;
+    if (known != null) {
+      // This follows a rename of the domain.
+      VmView now = context.varve().vms().show(known.name());
+      address = now.address();
+      if (now.program() == null) {
+        if (now.problem() != null
+            || !request.leaveDisks()
+            || mirrors.domain(address).filter(each -> each.vm() == null).isEmpty()) {
+          throw ProtectionPlan.failure(
+              "VM '%s' cannot be protected now: %s"
+                  .formatted(vm, Objects.requireNonNullElse(now.problem(), "its domain is gone")),
+              Objects.requireNonNullElse(
+                  now.cure(),
+                  "To continue its history with an unregistered domain of the same name, add"
+                      + " `leaveDisks`."));
+        }
+        successorOf = vm;
+      }
+    }
+    Mirrors.Settings settings = settings(request, before, context);
+    Mirrors.Plan preview = mirrors.enable(address, successorOf, settings, true);
+    String pool = Addresses.pool(preview.disks().getFirst().mirror());
+    if (request.pool() != null && !request.pool().equals(pool)) {
+      throw ApiException.usage(
+          "the mirrors of VM '%s' are in pool %s".formatted(vm, pool),
+          "omit `pool`, or see: varve vm move --help");
+    }
+    return new MirrorSteps(context, address, successorOf, settings, preview);
+  }
+
+  private static Mirrors.Settings settings(
+      ProtectVm request, Mirrors.@Nullable Settings stored, OperationContext context) {
+    Mirrors.Settings before =
+        stored != null
+            ? stored
+            : new Mirrors.Settings(
+                RelocateHandlers.poolOrOnly(request.pool(), context), List.of(), false, false);
+    List<String> exclude = request.exclude().isEmpty() ? before.exclude() : request.exclude();
+    return new Mirrors.Settings(
+        before.pool(),
+        exclude.equals(ReplicaSteps.NONE) ? List.of() : exclude,
+        Objects.requireNonNullElse(request.bitmaps(), before.bitmaps()),
+        request.plainMirror() || before.plain());
+  }
+
+  /// For a domain that is about to be adopted.
+  static void recommend(ProtectionPlan plan, String domain, OperationContext context) {
+    EngineViews.of(context.varve())
+        .mirrors()
+        .domain(VmAddresses.LIBVIRT + domain)
+        .map(Mirrors.Domain::manager)
+        .ifPresent(tool -> {
+          String text =
+              "%s seems to manage this domain, and expects its disks where they are; --leave-disks is recommended"
+                  .formatted(tool);
+          plan.attempt(ProtectionPart.DISKS, text, () -> text);
+        });
+  }
+
+  List<String> disks() {
+    return preview.disks().stream().map(Mirrors.Disk::mirror).toList();
+  }
+
+  void add(ProtectionPlan plan) {
+    String text =
+        "leave in place; mirror "
+            + preview.disks().stream()
+                .map(disk -> disk.device() + " as " + disk.mirror())
+                .collect(Collectors.joining(", "));
+    plan.require(
+        ProtectionPart.DISKS,
+        text,
+        () -> {
+          EngineViews.of(context.varve()).mirrors().enable(address, successorOf, settings, false);
+          UncoveredDisks.exclude(context, plan.vm(), settings.exclude());
+          return text;
+        });
+    if (successorOf != null) {
+      plan.notes.add(
+          "a new domain continues this history; retention deletes the former one's snapshots in"
+              + " time");
+    }
+    plan.notes.add("if the VM is off, it cannot start while a snapshot reads its disks");
+    settings
+        .exclude()
+        .forEach(device -> plan.notes.add("not protected: %s (excluded)".formatted(device)));
+    long tracked =
+        preview.disks().stream()
+            .filter(Mirrors.Disk::supportsBitmap)
+            .mapToLong(Mirrors.Disk::size)
+            .sum();
+    if (settings.bitmaps()) {
+      preview.disks().stream()
+          .filter(disk -> !disk.supportsBitmap())
+          .forEach(disk ->
+              plan.notes.add(disk.device() + " is not qcow2, so it is always read in full"));
+    } else if (tracked >= LARGE) {
+      plan.notes.add(
+          "each snapshot reads up to %s of qcow2 disks; --bitmaps is recommended, which reads only the changes"
+              .formatted(ByteSize.human(tracked)));
+    }
+    if (tracked >= (settings.bitmaps() ? 1 : LARGE)) {
+      plan.notes.add(
+          "with a bitmap, reverting to an internal snapshot of libvirt can fail and leave the VM"
+              + " off");
+    }
+    if (settings.plain()) {
+      plan.notes.add("the mirrors of encrypted disks are not encrypted");
+    }
+  }
+}

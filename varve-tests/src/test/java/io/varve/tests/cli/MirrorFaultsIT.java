@@ -1,0 +1,277 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.tests.cli;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.varve.testkit.LibvirtDaemon;
+import io.varve.testkit.LoopDevice;
+import io.varve.testkit.QemuTools;
+import io.varve.testkit.Rotated;
+import io.varve.testkit.ScratchFileSystem;
+import io.varve.testkit.ToolRun;
+import io.varve.testkit.VirtInstall;
+import java.io.Closeable;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.attribute.UserPrincipal;
+import java.util.Arrays;
+import java.util.List;
+import java.util.UUID;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+
+/// Pulls from unusual disks, with bitmaps, and through failures.
+@Tag("libvirt")
+@Rotated(1)
+class MirrorFaultsIT {
+  private static LibvirtDaemon daemon;
+  private MirrorBed bed;
+
+  @BeforeAll
+  static void startDaemon() throws IOException {
+    daemon = LibvirtDaemon.startWithoutHook();
+  }
+
+  @AfterAll
+  static void stopDaemon() throws IOException {
+    if (daemon != null) {
+      daemon.close();
+    }
+  }
+
+  @BeforeEach
+  void createHost() throws IOException {
+    bed = new MirrorBed(daemon);
+  }
+
+  @AfterEach
+  void removeDomains() throws IOException {
+    bed.close();
+  }
+
+  private String bitmaps() throws IOException {
+    return bed.isOff("web")
+        ? QemuTools.require()
+            .img("info", "--backing-chain", bed.files("web").getFirst().toString())
+            .ok()
+            .out()
+        : bed.virsh("qemu-monitor-command web query-named-block-nodes");
+  }
+
+  @Test
+  void trustsABitmapOnlyWithinOneQemuAndLeavesOthersAlone() throws IOException {
+    bed.define("web");
+    bed.virsh(
+        "start web --paused; checkpoint-create-as web theirs --diskspec vda --diskspec"
+            + " vdb,checkpoint=no");
+    assertThat(bed.protect("web", "--bitmaps")).contains("internal snapshot", "vdb is not qcow2");
+    bed.write("web");
+    assertThat(bed.pull("web", "a")).isEmpty();
+    bed.virsh("blockresize web vda 1028; blockresize web vda 8192");
+    assertThat(bed.pull("web", "b")).isEmpty();
+    bed.virsh("destroy web");
+    // No bitmap records a change of the backing file.
+    QemuTools.require().io(bed.host.folder.resolve("web-base.qcow2"), List.of("write -P 7 5M 1M"));
+    bed.virsh("start web --paused");
+    assertThat(bed.pull("web", "c")).contains("restarted");
+    assertThat(bed.virsh("checkpoint-list web --name").strip()).isEqualTo("theirs");
+    assertThat(bitmaps()).contains("varve-");
+    bed.ok("vm protect web --no-bitmaps");
+    assertThat(bitmaps()).contains("theirs").doesNotContain("varve-");
+    bed.ok("vm protect web --bitmaps");
+    bed.pull("web", "d");
+    bed.virsh("destroy web");
+    List<byte[]> before = bed.contents("web");
+    assertThat(bitmaps()).contains("varve-");
+    bed.ok("vm protect web --off");
+    assertThat(bitmaps()).contains("theirs").doesNotContain("varve-");
+    MirrorBed.assertEqual(bed.contents("web"), before);
+    QemuTools.require().img("check", bed.files("web").getFirst().toString()).ok();
+    Path job =
+        Files.writeString(
+            bed.host.folder.resolve("job.xml"),
+            "<domainbackup mode='pull'><incremental>theirs</incremental><server transport='unix' socket='%s/s'/><disks><disk name='vda' type='file'><scratch file='%<s/scratch'/></disk></disks></domainbackup>"
+                .formatted(bed.host.folder));
+    bed.virsh("start web --paused; backup-begin web " + job);
+    assertThat(bed.fails("vm snapshot web@busy")).contains("another backup");
+    bed.virsh("backup-dumpxml web");
+  }
+
+  @Test
+  void internalSnapshotsKeepWorking() throws IOException {
+    bed.define(
+        VirtInstall.BIOS, "web", MirrorBed.disk(bed.image("web.qcow2", "-f qcow2 %s 8M"), "vda"));
+    bed.virsh("start web --paused; snapshot-create-as web theirs");
+    bed.protect("web", "--bitmaps");
+    bed.write("web");
+    assertThat(bed.pull("web", "a")).contains("internal snapshots");
+    bed.virsh("snapshot-revert web theirs");
+    bed.pull("web", "b");
+  }
+
+  @Test
+  void readsAnOldImageWithoutABitmap() throws IOException {
+    bed.define(
+        VirtInstall.BIOS,
+        "web",
+        MirrorBed.disk(bed.image("web.qcow2", "-f qcow2 -o compat=0.10 %s 8M"), "vda"));
+    bed.virsh("start web --paused");
+    bed.protect("web", "--bitmaps");
+    assertThat(bed.pull("web", "a")).contains("refused the bitmap");
+  }
+
+  @Test
+  void aFullPoolEndsThePullAndNotTheGuestsWrites() throws IOException {
+    bed.define("web");
+    try (ScratchFileSystem small = ScratchFileSystem.tmpfs(bed.host.folder, 64 << 20)) {
+      bed.ok("pool create small " + small.root() + "/pool");
+      LibvirtDaemon.give(small.root().resolve("pool/layers"));
+      bed.virsh("start web --paused");
+      try (Closeable _ = () -> bed.virsh("destroy web")) {
+        bed.ok("vm protect %s --leave-disks --pool small --keep 7d".formatted(bed.address("web")));
+        assertThatThrownBy(() ->
+                bed.pull(
+                    "web",
+                    "full",
+                    "verify",
+                    () -> {
+                      // The watchdog is held up, so only the reservation helps these writes.
+                      String watchdog =
+                          String.valueOf(
+                              ProcessHandle.current()
+                                  .children()
+                                  .filter(each ->
+                                      each.info()
+                                          .commandLine()
+                                          .orElse("")
+                                          .contains("BackupWatchdog"))
+                                  .findFirst()
+                                  .orElseThrow()
+                                  .pid());
+                      ToolRun.of(List.of("kill", "-STOP", watchdog)).ok();
+                      try (Closeable _ =
+                          () -> ToolRun.of(List.of("kill", "-CONT", watchdog)).ok()) {
+                        small.fill();
+                        bed.write("web");
+                      }
+                      bed.awaitWatchdog("web");
+                    }))
+            .hasMessageContaining("too little free space");
+        bed.write("web");
+        bed.fails("vm snapshot web@full");
+        Files.delete(small.root().resolve("rest"));
+        bed.pull("web", "full");
+      }
+    }
+  }
+
+  @Test
+  void readsABlockDevice() throws IOException {
+    try (LoopDevice loop = LoopDevice.require(bed.host.folder.resolve("volume"), 8 << 20)) {
+      UserPrincipal owner = Files.getOwner(loop.path());
+      try (Closeable _ = () -> Files.setOwner(loop.path(), owner)) {
+        Files.setOwner(loop.path(), Files.getOwner(bed.host.folder));
+        bed.define(
+            VirtInstall.BIOS,
+            "web",
+            MirrorBed.disk(loop.path(), "vda")
+                .replace("type='file'", "type='block'")
+                .replace("file=", "dev="));
+        bed.protect("web", "");
+        bed.write("web");
+        bed.host.passHours(24);
+        assertThat(bed.ok("upkeep")).contains("took");
+        bed.pull("web", "off");
+        bed.virsh("start web --paused");
+        bed.write("web");
+        List<byte[]> expected = bed.contents("web");
+        bed.pull("web", "on");
+        bed.virsh("destroy web");
+        bed.ok("vm clone web@on twin");
+        MirrorBed.assertEqual(bed.contents("twin"), expected);
+      }
+    }
+  }
+
+  @Test
+  void readsNetworkAndEncryptedDisks() throws IOException {
+    Path remote = bed.image("remote.raw", "-f raw %s 4M");
+    Path socket = bed.host.folder.resolve("nbd");
+    Path pid = bed.host.folder.resolve("nbd.pid");
+    ToolRun.of(
+            List.of(
+                "qemu-nbd",
+                "--fork",
+                "-t",
+                "-e",
+                "2",
+                "-f",
+                "raw",
+                "--pid-file=" + pid,
+                "-k",
+                socket.toString(),
+                remote.toString()))
+        .ok();
+    bed.host.atEnd(() ->
+        ProcessHandle.of(Long.parseLong(Files.readString(pid).strip()))
+            .ifPresent(ProcessHandle::destroy));
+    LibvirtDaemon.give(socket);
+    Path secret =
+        bed.image(
+            "secret.qcow2",
+            "-f qcow2 --object secret,id=s,data=abc -o"
+                + " encrypt.format=luks,encrypt.iter-time=10,encrypt.key-secret=s %s 4M");
+    UUID key = UUID.randomUUID();
+    bed.virsh(
+        "secret-define "
+            + Files.writeString(
+                bed.host.folder.resolve("key.xml"), "<secret><uuid>" + key + "</uuid></secret>"));
+    bed.virsh("secret-set-value " + key + " YWJj");
+    bed.define(
+        VirtInstall.BIOS,
+        "web",
+        "<disk type='network'><driver name='qemu' type='raw'/><source protocol='nbd' name=''><host transport='unix' socket='%s'/></source><target dev='vda'/></disk>"
+                .formatted(socket)
+            + MirrorBed.disk(secret, "vdb")
+                .replace(
+                    "</disk>",
+                    "<encryption format='luks'><secret type='passphrase' uuid='"
+                        + key
+                        + "'/></encryption></disk>"));
+    bed.virsh("start web --paused");
+    assertThat(
+            bed.fails(
+                "vm protect %s --leave-disks --pool p --keep 7d".formatted(bed.address("web"))))
+        .contains("--plain-mirror");
+    bed.virsh(
+        "qemu-monitor-command web --hmp '%s0/%s; qemu-monitor-command web --hmp '%1$s1/%2$s"
+            .formatted(
+                "qemu-io -d /machine/peripheral/virtio-disk",
+                "virtio-backend \"write -P 5 0 4M\"'"));
+    bed.protect("web", "--plain-mirror --to other");
+    bed.ok("status");
+    byte[] expected = new byte[4 << 20];
+    Arrays.fill(expected, (byte) 5);
+    bed.ok("vm clone web twin");
+    bed.ok("vm restore other/web --pool p --as drill --libvirt " + daemon.uri());
+    for (String copy : List.of("twin", "drill")) {
+      bed.virsh("start --paused " + copy);
+      MirrorBed.assertEqual(bed.contents(copy), List.of(expected, expected));
+    }
+    bed.virsh("destroy web");
+    bed.ok("vm snapshot web@off");
+    bed.assertStored("p/web", "off", List.of(expected, expected));
+    bed.ok("vm protect web --exclude vdb");
+    assertThatThrownBy(() ->
+            bed.pull(
+                "web", "started", "verify", () -> bed.virsh("start web --paused; destroy web")))
+        .hasMessageContaining("was started");
+    assertThat(bed.virsh("list --all")).doesNotContain("varve-read");
+  }
+}

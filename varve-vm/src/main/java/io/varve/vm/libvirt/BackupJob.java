@@ -1,0 +1,361 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.vm.libvirt;
+
+import io.varve.engine.BusyException;
+import io.varve.engine.ProblemCode;
+import io.varve.engine.model.Consistency;
+import io.varve.engine.vm.Freeze;
+import io.varve.engine.vm.VmBackup;
+import io.varve.engine.vm.VmException;
+import io.varve.engine.vm.VmStorage;
+import io.varve.ffi.FileStat;
+import io.varve.ffi.libvirt.LibvirtBackup;
+import io.varve.ffi.libvirt.LibvirtException;
+import io.varve.nbd.ClientOptions;
+import io.varve.nbd.NbdAddress;
+import io.varve.nbd.NbdClient;
+import java.io.IOException;
+import java.net.UnixDomainSocketAddress;
+import java.nio.file.Files;
+import java.nio.file.LinkOption;
+import java.nio.file.Path;
+import java.nio.file.attribute.PosixFileAttributeView;
+import java.time.Duration;
+import java.util.HashMap;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.concurrent.locks.LockSupport;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+import org.w3c.dom.Document;
+import org.w3c.dom.Element;
+
+/// A pull-mode backup job of libvirt: QEMU exports the disks as of its start over NBD.
+final class BackupJob implements VmBackup.Reading {
+  private static final String BITMAP = "varve-changes";
+  private static final Duration POLL = Duration.ofMillis(10);
+  private static final int POLLS_UNTIL_ENDED = 6000;
+
+  private final Domain domain;
+  private final DomainStorage.Caller caller;
+  private final VmBackup.Request request;
+  private final BackupBitmaps bitmaps;
+  private final Definition live;
+  private final Path runFolder;
+  private final String name;
+  private final BackupWatchdog watchdog;
+  private final Map<String, Long> sizes = new LinkedHashMap<>();
+  private final Map<String, Path> scratch = new HashMap<>();
+  private final Map<String, BackupExport> exports = new HashMap<>();
+  private BackupBitmaps.Plan plan = BackupBitmaps.Plan.NONE;
+  private Consistency consistency = Consistency.CRASH;
+  private boolean frozen;
+
+  private BackupJob(
+      Domain domain,
+      DomainStorage.Caller caller,
+      VmBackup.Request request,
+      VmBackup.Workspace workspace)
+      throws IOException {
+    this.domain = domain;
+    this.caller = caller;
+    this.request = request;
+    bitmaps = new BackupBitmaps(domain, request.owner());
+    name = bitmaps.prefix() + Long.toHexString(System.nanoTime()) + "-";
+    live = caller.answer(domain::now);
+    runFolder =
+        runFolder(
+            caller.answer(() -> StateFolders.of(domain.uri(), domain.connection())).domains(),
+            live,
+            domain.name());
+    Map<Path, Long> files = new HashMap<>();
+    for (String device : request.devices()) {
+      long size = caller.answer(() -> domain.calls().backup().capacity(device));
+      Path file = workspace.scratch(device, size);
+      Files.getFileAttributeView(file, PosixFileAttributeView.class, LinkOption.NOFOLLOW_LINKS)
+          .setOwner(Files.getOwner(runFolder));
+      sizes.put(device, size);
+      scratch.put(device, file);
+      files.put(file, size);
+    }
+    watchdog =
+        new BackupWatchdog(
+            new DomainAddress(domain.uri(), caller.answer(domain.calls()::uuid)),
+            runFolder,
+            name,
+            bitmaps.prefix(),
+            files,
+            request.keepFree());
+  }
+
+  /// The domain's private directory, where AppArmor and SELinux let QEMU create a socket. libvirt
+  /// names it after the domain's ID and the start of its name.
+  private static Path runFolder(Path parent, Definition live, String domain) throws IOException {
+    String prefix = "domain-" + live.root().getAttribute("id") + "-";
+    for (int length = domain.length(); length > 0; length = domain.offsetByCodePoints(length, -1)) {
+      Path folder = parent.resolve(prefix + domain.substring(0, length));
+      if (Files.isWritable(folder)) {
+        return folder;
+      }
+    }
+    throw new VmException(
+        "cannot access the directory of '%s' in %s".formatted(domain, parent),
+        "Run Varve as root.");
+  }
+
+  static BackupJob begin(
+      Domain domain,
+      DomainStorage.Caller caller,
+      @Nullable Freeze freeze,
+      VmBackup.Request request,
+      VmBackup.Workspace workspace)
+      throws IOException {
+    if (caller.answer(domain.calls()::hasJob)) {
+      throw new BusyException(
+          ProblemCode.BUSY,
+          "'%s' has another backup or libvirt job in progress".formatted(domain.name()),
+          "Try again when it has ended. See: "
+              + new DomainAddress(domain.uri(), domain.name()).virsh("domjobinfo"));
+    }
+
+    BackupJob job = new BackupJob(domain, caller, request, workspace);
+    try {
+      job.prepareBitmaps();
+      job.start(freeze, workspace);
+      job.connect();
+      return job;
+    } catch (IOException | RuntimeException e) {
+      try (job) {
+        throw e;
+      }
+    }
+  }
+
+  private void prepareBitmaps() throws IOException {
+    if (request.bitmaps()) {
+      // IDs repeat after a reboot, but each QEMU process gets a new monitor socket.
+      FileStat monitor = FileStat.of(runFolder.resolve("monitor.sock"));
+      String process =
+          live.root().getAttribute("id") + ":" + monitor.inode() + ":" + monitor.modified();
+      boolean internal =
+          new DomainStorage(domain, caller)
+              .snapshots().stream()
+                  .flatMap(each -> each.disks().stream())
+                  .anyMatch(VmStorage.Member::internal);
+      plan =
+          caller.answer(() -> {
+            try {
+              return bitmaps.prepare(live, process, sizes, request.since(), internal);
+            } catch (LibvirtException e) {
+              // An old bitmap may be in a backing file that QEMU must not write to.
+              return BackupBitmaps.Plan.without(
+                  "libvirt could not renew the bitmap: " + e.getMessage());
+            }
+          });
+    }
+  }
+
+  private void start(@Nullable Freeze freeze, VmBackup.Workspace workspace) throws IOException {
+    try {
+      if (freeze != null) {
+        watchdog.report(BackupWatchdog.Event.FREEZING);
+        frozen = true;
+        if (freeze.begin(Objects.requireNonNull(request.freeze())) > 0) {
+          consistency = Consistency.QUIESCED;
+        }
+      }
+      watchdog.check();
+      caller.answer(() -> {
+        submit();
+        return true;
+      });
+      workspace.atInstant();
+    } finally {
+      if (freeze != null && freeze.end()) {
+        frozen = false;
+      }
+    }
+    if (frozen) {
+      throw new VmException(
+          "the guest of '%s' did not thaw its file systems".formatted(domain.name()),
+          "Run: " + new DomainAddress(domain.uri(), domain.name()).virsh("domfsthaw"));
+    }
+    watchdog.report(BackupWatchdog.Event.THAWED);
+    Definition now =
+        caller.answer(() -> {
+          String base = plan.base();
+          if (base != null) {
+            // The job exports a copy of it.
+            domain.calls().backup().deleteCheckpoint(base, true);
+          }
+          bitmaps.forget();
+          return domain.now();
+        });
+    watchdog.report(BackupWatchdog.Event.BEGUN);
+    if (!BackupBitmaps.images(now, sizes).equals(BackupBitmaps.images(live, sizes))) {
+      throw ended();
+    }
+  }
+
+  private void submit() throws LibvirtException {
+    String next = plan.next();
+    LibvirtBackup calls = domain.calls().backup();
+    try {
+      calls.begin(xml(), next == null ? null : BackupBitmaps.xml(next, live, tracked()));
+    } catch (LibvirtException e) {
+      if (next == null || calls.job().isPresent()) {
+        throw e;
+      }
+      // Version 2 of qcow2 cannot store one.
+      plan = BackupBitmaps.Plan.without("libvirt refused the bitmap: " + e.getMessage());
+      calls.begin(xml(), null);
+    }
+  }
+
+  private List<String> tracked() {
+    return BackupBitmaps.tracked(live, sizes.keySet());
+  }
+
+  private boolean isIncremental(String device) {
+    return plan.base() != null && tracked().contains(device);
+  }
+
+  private Path socket() {
+    return runFolder.resolve("varve.sock");
+  }
+
+  private String xml() {
+    Document document = Xml.empty();
+    Element root = document.createElementNS(null, "domainbackup");
+    document.appendChild(root);
+    root.setAttribute("mode", "pull");
+    Element server = Xml.add(root, "server");
+    server.setAttribute("transport", "unix");
+    server.setAttribute("socket", socket().toString());
+    Element disks = Xml.add(root, "disks");
+    for (String device : sizes.keySet()) {
+      Element disk = Xml.add(disks, "disk");
+      disk.setAttribute("name", device);
+      disk.setAttribute("backup", "yes");
+      disk.setAttribute("type", "file");
+      disk.setAttribute("exportname", name + device);
+      if (isIncremental(device)) {
+        disk.setAttribute("backupmode", "incremental");
+        disk.setAttribute("incremental", plan.base());
+        disk.setAttribute("exportbitmap", BITMAP);
+      }
+      Xml.add(disk, "driver").setAttribute("type", "qcow2");
+      Xml.add(disk, "scratch").setAttribute("file", String.valueOf(scratch.get(device)));
+    }
+    return Xml.text(document);
+  }
+
+  private void connect() throws IOException {
+    for (String device : sizes.keySet()) {
+      String context = isIncremental(device) ? "qemu:dirty-bitmap:" + BITMAP : null;
+      NbdClient client =
+          NbdClient.open(
+              new NbdAddress(UnixDomainSocketAddress.of(socket()), name + device, false),
+              ClientOptions.readOnly()
+                  .withContexts(context == null ? List.of() : List.of(context)));
+      exports.put(device, new BackupExport(client, context, watchdog));
+    }
+  }
+
+  @Override
+  public VmBackup.Image image(String device) {
+    return Objects.requireNonNull(exports.get(device));
+  }
+
+  @Override
+  public Consistency consistency() {
+    return consistency;
+  }
+
+  /// An export outlasts its aborted job for a moment, and then returns the guest's newer data.
+  @Override
+  public void verify() throws IOException {
+    watchdog.check();
+    boolean running =
+        caller.answer(() -> {
+          for (String device : sizes.keySet()) {
+            if (!exists(domain, name) || domain.calls().blockJob(device).total() == 0) {
+              return false;
+            }
+          }
+          return exists(domain, name);
+        });
+    if (!running) {
+      throw ended();
+    }
+  }
+
+  private VmException ended() {
+    return new VmException(
+        "the backup job of '%s' ended early: the VM was stopped or changed, or the job was aborted"
+            .formatted(domain.name()),
+        "Try again.");
+  }
+
+  @Override
+  public @Nullable String token() {
+    return plan.token();
+  }
+
+  @Override
+  public List<String> notes() {
+    return Stream.ofNullable(plan.reason())
+        .map("The disks were read in full, because %s."::formatted)
+        .toList();
+  }
+
+  private static boolean exists(Domain domain, String prefix) throws LibvirtException {
+    return domain
+        .calls()
+        .backup()
+        .job()
+        .filter(xml -> xml.contains("exportname='" + prefix))
+        .isPresent();
+  }
+
+  /// Ends the job whose exports have this prefix, if there is one.
+  static void abort(Domain domain, String prefix) throws LibvirtException, VmException {
+    try {
+      if (exists(domain, prefix)) {
+        domain.calls().backup().abort();
+      }
+    } catch (LibvirtException e) {
+      if (exists(domain, prefix)) {
+        throw e;
+      }
+    }
+    for (int polls = 0; exists(domain, prefix); polls++) {
+      if (polls == POLLS_UNTIL_ENDED) {
+        throw new VmException(
+            "the backup job of '%s' does not end".formatted(domain.name()),
+            "Check it with virsh domjobinfo.");
+      }
+      LockSupport.parkNanos(POLL.toNanos());
+    }
+  }
+
+  /// If this fails, the watchdog takes over.
+  @Override
+  public void close() throws IOException {
+    try (watchdog) {
+      for (BackupExport export : exports.values()) {
+        export.client().close();
+      }
+      caller.answer(() -> {
+        abort(domain, name);
+        bitmaps.forget();
+        return true;
+      });
+      if (!frozen) {
+        watchdog.report(BackupWatchdog.Event.DONE);
+      }
+    }
+  }
+}

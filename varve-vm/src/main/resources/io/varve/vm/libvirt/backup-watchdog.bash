@@ -1,0 +1,78 @@
+# SPDX-License-Identifier: Apache-2.0
+# Ends a libvirt backup job if its reader dies or its scratch space runs low. See BackupWatchdog.
+# systemd signals the whole unit when its main process has died.
+trap '' HUP INT TERM PIPE
+export LC_ALL=C
+uri=$1 domain=$2 run_folder=$3 job=$4 checkpoint=$5 floor=$6 window=$7
+shift 7
+# Each is LARGEST-SIZE:PATH.
+scratch=("$@")
+
+call() { timeout -s KILL 60 virsh -q -c "$uri" "$1" "$domain" "${@:2}" </dev/null 2>&1; }
+
+# Allocates a window beyond the end of each file. Without fallocate, that much must stay free.
+reserve() {
+  local each file size blocks wanted missing free
+  for each in "${scratch[@]}"; do
+    file=${each#*:}
+    read -r size blocks < <(stat -c '%s %b' "$file") || return
+    free=$(stat -f -c '%a * %S' "$file") || return
+    wanted=$((size + window < ${each%%:*} ? size + window : ${each%%:*}))
+    missing=$((wanted > blocks * 512 ? wanted - blocks * 512 : 0))
+    ((free - missing >= floor)) || return
+    ((missing == 0)) || fallocate --keep-size --length "$wanted" "$file"
+  done
+  return 0
+}
+
+command -v virsh >/dev/null || exit
+reserve || { echo full; exit; }
+echo ready
+
+frozen= begun= line=
+while :; do
+  read -r -t 0.2 part
+  status=$?
+  # A timeout may split a line.
+  line+=$part
+  if ((status > 128)); then
+    reserve || { echo full; break; }
+  elif ((status != 0)); then
+    break
+  else
+    case $line in
+      *done) exit ;;
+      *freezing) frozen=yes ;;
+      *thawed) frozen= ;;
+      *begun) begun=yes ;;
+    esac
+    line=
+  fi
+done
+
+# A request that libvirt has not started yet fails without its files.
+[ "$begun" ] || rm -f "${scratch[@]#*:}"
+[ -z "$frozen" ] || { call domfsthaw >/dev/null && frozen=; }
+
+# libvirt deletes this folder when QEMU exits. Its daemon may be down until then.
+while [ -d "$run_folder" ]; do
+  if xml=$(call backup-dumpxml); then
+    [[ $xml == *"$job"* ]] || break
+    call domjobabort >/dev/null
+  elif info=$(call domjobinfo); then
+    [[ $info == *Backup* ]] || break
+  elif [[ $(call domstate) == "shut off"* ]]; then
+    break
+  else
+    reserve
+    sleep 0.5
+  fi
+  sleep 0.1
+done
+
+[ -z "$frozen" ] || call domfsthaw >/dev/null
+if [ -z "$begun" ]; then
+  call checkpoint-delete "${checkpoint}0" --metadata >/dev/null
+  call checkpoint-delete "${checkpoint}1" --metadata >/dev/null
+fi
+rm -f "${scratch[@]#*:}"
