@@ -115,8 +115,9 @@ public record Keep(int last, int hourly, int daily, int weekly, int monthly, int
   }
 
   /// Like [#past(List, Function, Instant, ZoneId)], but an additional snapshot never displaces a
-  /// scheduled one. The rule applies to each kind separately. An additional snapshot that is older
-  /// than all retained scheduled ones stays only if the rule retains it among both kinds.
+  /// scheduled one. The rule applies to each kind separately. An additional snapshot that is from
+  /// an earlier period than all retained scheduled ones stays only if the rule retains it among
+  /// both kinds.
   public <T> List<T> past(
       List<T> all, Predicate<T> scheduled, Function<T, Instant> taken, Instant now, ZoneId zone) {
     Set<T> expired = new HashSet<>(past(all.stream().filter(scheduled).toList(), taken, now, zone));
@@ -126,10 +127,22 @@ public record Keep(int last, int hourly, int daily, int weekly, int monthly, int
             .filter(each -> scheduled.test(each) && !expired.contains(each))
             .map(taken)
             .min(Comparator.naturalOrder())
+            .map(time -> periodStart(time, zone))
             .orElse(Instant.MIN);
     return past(all, taken, now, zone).stream()
         .filter(each -> expired.contains(each) || taken.apply(each).isBefore(oldest))
         .toList();
+  }
+
+  /// The start of the rule's shortest period that contains a time.
+  private Instant periodStart(Instant time, ZoneId zone) {
+    int[] counts = {hourly, daily, weekly, monthly, yearly};
+    for (int i = 0; i < STEPS.length; i++) {
+      if (counts[i] > 0) {
+        return new Cadence(1, STEPS[i]).begin(time, zone);
+      }
+    }
+    return time;
   }
 
   /// The most snapshots that it keeps.

@@ -16,6 +16,7 @@ import io.varve.api.schedule.RunUpkeep;
 import io.varve.api.schedule.ScheduleOperations;
 import io.varve.api.schedule.SetSchedule;
 import io.varve.engine.DiskAddress;
+import io.varve.engine.model.Keep;
 import io.varve.engine.model.SnapshotKindChoice;
 import io.varve.engine.model.SnapshotView;
 import io.varve.engine.model.VmRevertSpec;
@@ -224,5 +225,13 @@ class AdditionalBackupTest {
 
     assertThat(snapshots("usb/a")).hasSize(2).startsWith(scheduled);
     assertThat(snapshots("main/a")).hasSize(2).startsWith(scheduled);
+  }
+
+  @Test
+  void aManualBackupOutlivesALaterScheduledOneOfItsDay() {
+    List<Instant> backups = List.of(now.minusSeconds(90), now);
+    assertThat(
+            Keep.parse("7d").past(backups, now::equals, time -> time, now, ZoneId.systemDefault()))
+        .isEmpty();
   }
 }
