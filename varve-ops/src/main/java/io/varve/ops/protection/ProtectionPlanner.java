@@ -95,10 +95,10 @@ final class ProtectionPlanner {
     RelocationReport adoption = null;
     if (domain != null
         && (known == null || request.pool() != null || VmResults.disksInPools(known).isEmpty())) {
-      adopt = new AdoptVm(domain, request.pool(), null, request.exclude(), false, false);
+      adopt = new AdoptVm(domain, pool(), null, request.exclude(), false, false);
       adoption =
           RelocateHandlers.adopt(
-              new AdoptVm(domain, request.pool(), null, request.exclude(), false, true), context);
+              new AdoptVm(domain, pool(), null, request.exclude(), false, true), context);
       // The domain may be registered under another name.
       known = registered(Objects.requireNonNull(adoption.vm()));
     }
@@ -188,6 +188,15 @@ final class ProtectionPlanner {
         || (namesRule
             && !(before.history().equals(HistoryPolicy.NONE)
                 && ReplicaSteps.wanted(request.to(), current.to()).isEmpty()));
+  }
+
+  /// The requested pool, or the only one that is no destination.
+  private @Nullable String pool() {
+    List<String> others =
+        EngineViews.of(varve).poolNames().stream()
+            .filter(name -> !request.to().contains(name))
+            .toList();
+    return request.pool() == null && others.size() == 1 ? others.getFirst() : request.pool();
   }
 
   private boolean changesOnlyDisks() {

@@ -156,9 +156,13 @@ final class OtherToolsBed implements AutoCloseable {
   }
 
   List<AttentionItem> findings() throws IOException {
-    // The test's system daemon has its hook in a namespace.
+    // The test's system daemon has its hook in a namespace, and libvirt 11 warns from 12 layers.
     return new FindingReporters(host, null)
-        .status().stream().filter(item -> item.code() != FindingCode.START_UNGUARDED).toList();
+        .status().stream()
+            .filter(item ->
+                item.code() != FindingCode.START_UNGUARDED
+                    && item.code() != FindingCode.CHAIN_NEAR_LIMIT)
+            .toList();
   }
 
   /// Expects one finding, and runs its first fix.

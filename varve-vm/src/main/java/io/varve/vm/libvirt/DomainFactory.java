@@ -283,8 +283,11 @@ final class DomainFactory implements VmFactory {
     if (existing.isPresent() && !vm.replace()) {
       throw new VmException(
           "libvirt already has a domain '" + address.domain() + "'",
-          "Restore it under another name with --as, or remove it: "
-              + address.virsh("undefine --nvram"));
+          existing.get().running()
+              ? "That domain is running or saved. Restore under another name with --as, or shut it"
+                    + " down first."
+              : "Restore it under another name with --as, or remove it: "
+                  + address.virsh("undefine --nvram"));
     }
     DomainBuilder builder = new DomainBuilder(vm);
     String name = existing.map(Existing::name).orElse(address.domain());
