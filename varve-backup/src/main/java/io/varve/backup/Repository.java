@@ -320,7 +320,9 @@ public final class Repository implements AutoCloseable {
     List<Backup> expired = new ArrayList<>();
     if (previous != null && same && !repair && isIntact(previous)) {
       return new Written(
-          previous, new BackupTarget.Stored(false, Map.of(), List.of(), generation), expired);
+          previous,
+          new BackupTarget.Stored(false, Map.of(), List.of(), generation, restorable(history)),
+          expired);
     }
     listingCurrent = false;
     if (!fresh) {
@@ -399,8 +401,26 @@ public final class Repository implements AutoCloseable {
     return new Written(
         backup,
         new BackupTarget.Stored(
-            !backup.equals(previous), writer.bytes(uploaded), notes, generation),
+            !backup.equals(previous),
+            writer.bytes(uploaded),
+            notes,
+            generation,
+            restorable(history)),
         expired);
+  }
+
+  private Map<UUID, Map<UUID, String>> restorable(List<Backup> history) {
+    Map<UUID, Map<UUID, String>> byDisk = new HashMap<>();
+    for (Backup each : history) {
+      if (!inventory.isIncomplete(each)) {
+        for (Manifest.Disk disk : each.manifest().disks()) {
+          byDisk
+              .computeIfAbsent(disk.id(), _ -> new HashMap<>())
+              .put(disk.snapshot().id(), disk.snapshot().name());
+        }
+      }
+    }
+    return byDisk;
   }
 
   /// Deletes the backups that the rule does not keep, and returns them.

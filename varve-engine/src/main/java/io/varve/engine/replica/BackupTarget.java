@@ -41,7 +41,14 @@ public interface BackupTarget {
   /// @param bytes that were uploaded, by [Disk#name]
   /// @param notes what else the target did, one sentence each
   /// @param generation that of the backup; the source's disks are raised to it
-  record Stored(boolean isNew, Map<String, Long> bytes, List<String> notes, long generation) {}
+  /// @param snapshots the names of those in the source's complete backups, by disk id and snapshot
+  ///   id
+  record Stored(
+      boolean isNew,
+      Map<String, Long> bytes,
+      List<String> notes,
+      long generation,
+      Map<UUID, Map<UUID, String>> snapshots) {}
 
   /// Returns when the backup is complete and durable.
   Stored store(Source source) throws IOException;

@@ -74,10 +74,7 @@ public final class RepositoryTarget implements BackupTarget, AutoCloseable {
     Schedule schedule = source.state() == null ? null : scheduleOf(source.name());
     String text = options.keep;
     Keep given = text == null || text.equals(KEEP_ALL) ? null : Keep.parse(text);
-    if (schedule != null
-        && schedule.history().destKeep() != null
-        && Replicas.of(context.varve())
-            .isFollowed(new Copies.Followed(schedule.subject().argument(), label, List.of()))) {
+    if (schedule != null && schedule.history().destKeep() != null && isFollowed(schedule)) {
       Keep set = schedule.history().limit();
       if (text != null && !Objects.equals(given, set)) {
         throw new RefusedException(
@@ -88,13 +85,30 @@ public final class RepositoryTarget implements BackupTarget, AutoCloseable {
       }
       return set;
     }
+    Keep needed =
+        schedule != null && schedule.history().offload() && isFollowed(schedule)
+            ? schedule.keep()
+            : Keep.NONE;
+    if (given != null && !given.covers(needed)) {
+      throw new RefusedException(
+          ProblemCode.CONFLICT,
+          "VM '%s' relies on its backups to keep %s".formatted(source.name(), needed),
+          "Use --keep %s, or shorten both: varve vm protect %s --keep %s --dest-keep %s"
+              .formatted(given.union(needed), source.name(), given, given));
+    }
     if (text != null) {
       return given;
     }
     if (previous != null) {
-      return previous.keep();
+      Keep current = previous.keep();
+      return current == null || current.covers(needed) ? current : current.union(needed);
     }
     return schedule == null || schedule.keep().isNone() ? null : schedule.keep();
+  }
+
+  private boolean isFollowed(Schedule schedule) {
+    return Replicas.of(context.varve())
+        .isFollowed(new Copies.Followed(schedule.subject().argument(), label, List.of()));
   }
 
   private @Nullable Schedule scheduleOf(String vm) {

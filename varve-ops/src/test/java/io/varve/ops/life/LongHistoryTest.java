@@ -8,6 +8,7 @@ import io.varve.api.Role;
 import io.varve.api.backup.AddRepository;
 import io.varve.api.backup.BackupOperations;
 import io.varve.api.backup.CreateBackups;
+import io.varve.api.backup.DeleteBackup;
 import io.varve.api.protection.ProtectVm;
 import io.varve.api.protection.ProtectionOperations;
 import io.varve.api.protection.ProtectionReport;
@@ -238,6 +239,67 @@ class LongHistoryTest {
     pass(3);
 
     assertThat(local()).hasSize(3).contains(oldest);
+    pass(4);
+    assertThat(local()).isEqualTo(newest(3));
+  }
+
+  private void setRule(Host on, String subject, String keep) {
+    on.call(ScheduleOperations.SET, new SetSchedule(subject, keep, null, "100", null, null));
+  }
+
+  @Test
+  void aBackupHostThatDeletesARetainedStateIsReported() throws IOException {
+    protect("1h", "3h", Site.VAULT);
+    setRule(site.nas, "pool:vault", "3h");
+    pass(3);
+    site.upkeep(site.nas);
+    site.upkeep(host);
+    assertThat(storedIn(Site.VAULT)).isEqualTo(newest(3));
+    assertThat(host.problems()).isEmpty();
+
+    setRule(site.nas, "pool:vault", "2h");
+    site.upkeep(site.nas);
+    site.upkeep(host);
+    assertThat(host.problems())
+        .singleElement()
+        .matches(each -> each.code() == FindingCode.DESTINATION_LOSS)
+        .matches(each -> each.message().contains(newest(3).getFirst()));
+    host.apply(host.problems().getFirst().fix());
+    site.upkeep(host);
+    assertThat(host.problems()).isEmpty();
+  }
+
+  @Test
+  void aSnapshotWhoseBackupWasDeletedStaysUntilItExpires() throws IOException {
+    addRepository();
+    protect("7h", null, REPOSITORY);
+    pass(1);
+    String oldest = taken.firstEntry().getKey();
+    host.call(BackupOperations.DELETE, new DeleteBackup("safe", "shop", oldest));
+    pass(5);
+    assertThat(local()).contains(oldest);
+
+    pass(2);
+    assertThat(local()).isEqualTo(newest(3));
+    assertThat(host.problems()).isEmpty();
+  }
+
+  @Test
+  void aRepositoryKeepsWhatTheVmOffloads() throws IOException {
+    addRepository();
+    protect("7h", null, REPOSITORY);
+    setRule(host, "vm:shop", "9h");
+    pass(7);
+    assertThat(storedIn(REPOSITORY)).isEqualTo(newest(8));
+
+    CreateBackups shorter =
+        ApiJson.mapper()
+            .convertValue(
+                Map.of("what", "vm:shop", "repository", "safe", "keep", "1h"), CreateBackups.class);
+    assertThat(OpsBed.refusal(() -> host.call(BackupOperations.CREATE, shorter)))
+        .isEqualTo("conflict");
+    protect("1h", "1h");
+    assertThat(storedIn(REPOSITORY)).isEqualTo(newest(1));
   }
 
   @Test

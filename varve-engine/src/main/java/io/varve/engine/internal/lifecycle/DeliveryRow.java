@@ -10,7 +10,7 @@ import java.util.UUID;
 /// Records that a destination has stored a snapshot of a VM's schedule, with its VM state. A
 /// [ReplicationRow] does not show that: a backup does not include the ancestors of its snapshot.
 ///
-/// @param present false if a replica has deleted it since
+/// @param present false if the destination has deleted it since
 public record DeliveryRow(UUID snapshot, String destination, boolean present) {
   public static final RowType<DeliveryRow> ROWS =
       RowType.<DeliveryRow>of(

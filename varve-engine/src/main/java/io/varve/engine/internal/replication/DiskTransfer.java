@@ -10,6 +10,7 @@ import io.varve.engine.internal.lifecycle.ReplicationRow;
 import io.varve.engine.internal.lifecycle.SourceId;
 import io.varve.engine.internal.metadata.ClusterRow;
 import io.varve.engine.internal.replication.source.ReplicationState;
+import io.varve.engine.internal.replication.source.RetainedHistory;
 import io.varve.engine.internal.replication.source.SourceHistory;
 import io.varve.engine.internal.schedule.EngineServices;
 import io.varve.engine.internal.tree.Beneath;
@@ -17,10 +18,12 @@ import io.varve.engine.internal.tree.Layers;
 import io.varve.engine.internal.tree.ResolvedDisk;
 import io.varve.engine.internal.tree.Resolver;
 import io.varve.engine.model.CopyOutcome;
+import io.varve.engine.model.Keep;
 import io.varve.engine.model.SnapshotView;
 import io.varve.image.words.ShellWord;
 import java.io.IOException;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -56,6 +59,7 @@ final class DiskTransfer {
   private boolean moved;
   private boolean lost;
   private boolean described;
+  private @Nullable RetainedHistory retained;
   private String name;
   private SourceHistory history = new SourceHistory(List.of(), null);
   private @Nullable String problem;
@@ -111,6 +115,7 @@ final class DiskTransfer {
     String former = Objects.requireNonNullElse(located, name);
     // Read before the listing, because a concurrent transfer may advance both.
     ReplicationRow recorded = replication.find(disk, to).orElse(null);
+    retained = RetainedHistory.read(dependencies.context(), disk, to);
     ReplicaLookup lookup =
         new ReplicaLookup(dependencies.context(), sender, disk, to, agreed, warnings);
     ReplicaLookup.Target target =
@@ -184,8 +189,33 @@ final class DiskTransfer {
   }
 
   /// Call it once the receiver has the VM states too.
-  void recordDeliveries() {
+  ///
+  /// @param rule see [RetainedHistory#update]
+  void recordDeliveries(Keep rule) {
     replication.delivered(disk, to, own, entries.keySet());
+    if (retained != null && !generation.isSuperseded()) {
+      Map<UUID, String> listed = new HashMap<>();
+      entries.values().forEach(entry -> listed.put(entry.id(), entry.name()));
+      Map<UUID, SnapshotView> local = new HashMap<>();
+      history.all().forEach(view -> local.put(idThere(view.id()), view));
+      retained.update(rule, listed, local, names -> recordDeleted(names, rule));
+    }
+  }
+
+  private void recordDeleted(List<String> names, Keep rule) {
+    String loss =
+        "the replica of %s has lost @%s%s, which %s retains"
+            .formatted(
+                disk.address(),
+                names.getFirst(),
+                names.size() == 1
+                    ? ""
+                    : " and %d more up to @%s".formatted(names.size() - 1, names.getLast()),
+                rule);
+    warnings.add(loss);
+    if (!lost) {
+      replication.recordLoss(disk, to, loss + " (check the schedule and the time zone there)");
+    }
   }
 
   boolean sentAny() {

@@ -14,6 +14,7 @@ import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.EngineCall;
 import io.varve.engine.internal.pool.Problems;
 import io.varve.engine.internal.replication.source.ReplicationState;
+import io.varve.engine.internal.replication.source.RetainedHistory;
 import io.varve.engine.internal.replication.source.SourceGroup;
 import io.varve.engine.internal.replication.source.SourceHistory;
 import io.varve.engine.internal.replication.source.SourceSnapshots;
@@ -22,6 +23,7 @@ import io.varve.engine.internal.state.SavedVmState;
 import io.varve.engine.internal.tree.AutomaticNames;
 import io.varve.engine.internal.tree.ResolvedDisk;
 import io.varve.engine.model.CopyOutcome;
+import io.varve.engine.model.Keep;
 import io.varve.engine.model.SnapshotView;
 import io.varve.engine.model.VmDiskView;
 import io.varve.engine.model.VmView;
@@ -33,6 +35,7 @@ import io.varve.engine.replica.ReplicaSnapshot;
 import io.varve.engine.replica.ReplicaState;
 import java.io.IOException;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -108,19 +111,19 @@ record GroupBackup(
   /// Backs up the scheduled snapshots that were missed, and then the selected one.
   ///
   /// @param pin is released before unneeded snapshots are deleted
-  /// @param backfill see [SourceSnapshots#missed]
+  /// @param rule see [RetainedHistory#update]
   /// @return the outcome for each disk
   List<CopyOutcome> store(
       SourceSnapshots.Selection selection,
       SourceSnapshots snapshots,
       TransferPin pin,
       BackupTarget target,
-      boolean backfill)
+      Keep rule)
       throws IOException {
     List<String> warnings = new ArrayList<>(group.leftOut());
     List<Written> written = new ArrayList<>();
     for (SourceSnapshots.Selection missed :
-        EngineCall.withCachedRows(() -> snapshots.missed(selection, to, backfill))) {
+        EngineCall.withCachedRows(() -> snapshots.missed(selection, to, !rule.isNone()))) {
       try {
         written.add(write(missed, target));
       } catch (DamagedException | RefusedException e) {
@@ -131,6 +134,7 @@ record GroupBackup(
       }
     }
     written.add(write(selection, target));
+    group.disks().forEach(disk -> recordListing(disk, written.getLast().stored, rule));
     warnings.addAll(selection.warnings());
     written.forEach(each -> warnings.addAll(each.stored.notes()));
     pin.close();
@@ -256,5 +260,16 @@ record GroupBackup(
     Set<UUID> stored = Set.of(disk.snapshot().id());
     new ReplicationState(dependencies.context()).delivered(found, to, stored, stored);
     dependencies.replicaHolds().afterTransfer(address(found));
+  }
+
+  /// A snapshot whose backup is gone must not leave the VM.
+  private void recordListing(ResolvedDisk found, BackupTarget.Stored stored, Keep rule) {
+    Context context = dependencies.context();
+    Map<UUID, SnapshotView> local = new HashMap<>();
+    SourceHistory.of(services, address(found)).all().forEach(view -> local.put(view.id(), view));
+    Map<UUID, String> listed = stored.snapshots().getOrDefault(found.disk().id(), Map.of());
+    new ReplicationState(context).delivered(found, to, local.keySet(), listed.keySet());
+    // A repository reports its own losses, and can tell them from deletes.
+    RetainedHistory.read(context, found, to).update(rule, listed, local, _ -> {});
   }
 }

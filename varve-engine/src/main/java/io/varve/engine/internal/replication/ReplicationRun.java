@@ -29,6 +29,8 @@ import io.varve.engine.internal.state.VmStates;
 import io.varve.engine.internal.tree.Beneath;
 import io.varve.engine.internal.tree.ResolvedDisk;
 import io.varve.engine.model.CopyOutcome;
+import io.varve.engine.model.Keep;
+import io.varve.engine.model.Schedule;
 import io.varve.engine.model.VmDiskView;
 import io.varve.engine.model.VmView;
 import io.varve.engine.replica.BackupTarget;
@@ -74,7 +76,7 @@ final class ReplicationRun implements Copies.Run {
   private @Nullable Map<String, VmView> vmsByDisk;
   private long listedNanos;
   private @Nullable Set<String> dailyDisks;
-  private @Nullable Set<String> offloadingVms;
+  private @Nullable List<Schedule> storedSchedules;
   private HookRunner hooks = HookRunner.NONE;
 
   /// @param selected addresses of all disks that the run replicates
@@ -149,7 +151,7 @@ final class ReplicationRun implements Copies.Run {
     SourceSnapshots.Selection selection =
         snapshots.pin(pin, to, () -> select(group, snapshots, to, false));
     List<CopyOutcome> outcomes =
-        backup.store(selection, snapshots, pin, target, offloads(group.vm()));
+        backup.store(selection, snapshots, pin, target, offloadedRule(group.vm()));
     VarveException noSnapshot = selection.failure();
     if (noSnapshot != null) {
       throw GroupTransfer.stale(noSnapshot);
@@ -296,14 +298,19 @@ final class ReplicationRun implements Copies.Run {
         : Copies.Snapshotting.IF_CHANGED;
   }
 
-  private synchronized boolean offloads(@Nullable VmView vm) {
+  /// What a VM relies on its destinations to keep; [Keep#NONE] unless it offloads.
+  private synchronized Keep offloadedRule(@Nullable VmView vm) {
     if (vm == null) {
-      return false;
+      return Keep.NONE;
     }
-    if (offloadingVms == null) {
-      offloadingVms = ((VmSchedules) schedules).offloading();
+    if (storedSchedules == null) {
+      storedSchedules = ((VmSchedules) schedules).stored();
     }
-    return offloadingVms.contains(vm.name());
+    return storedSchedules.stream()
+        .filter(each -> each.history().offload() && each.subject().name().equals(vm.name()))
+        .map(each -> Objects.requireNonNullElse(each.history().limit(), each.keep()))
+        .findFirst()
+        .orElse(Keep.NONE);
   }
 
   private long cloneDepth(ResolvedDisk disk) {
@@ -444,7 +451,8 @@ final class ReplicationRun implements Copies.Run {
       together(states::run);
       each((_, transfer) -> transfer.sendBranches());
       together(states::run);
-      together(() -> transfers.values().forEach(DiskTransfer::recordDeliveries));
+      together(() ->
+          transfers.values().forEach(each -> each.recordDeliveries(offloadedRule(group.vm()))));
       warnings.addAll(states.warnings());
     }
 

@@ -5,7 +5,9 @@ import io.varve.engine.catalog.CatalogTx;
 import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.catalog.SnapshotRow;
 import io.varve.engine.internal.lifecycle.DeliveryRow;
+import io.varve.engine.internal.lifecycle.RemarkRow;
 import io.varve.engine.internal.lifecycle.ReplicationRow;
+import io.varve.engine.internal.lifecycle.RetainedRow;
 import io.varve.engine.internal.lifecycle.ThinnedRow;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.tree.Layers;
@@ -16,6 +18,7 @@ import io.varve.engine.model.NodeRole;
 import io.varve.engine.model.Schedule;
 import java.time.Instant;
 import java.util.ArrayList;
+import java.util.Collection;
 import java.util.Comparator;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
@@ -89,7 +92,12 @@ final class Offload {
     staying.removeIf(name -> !kept.contains(name) && !waiting.contains(name));
 
     // Side branches count here, or their snapshots would never leave.
-    Set<String> own = retained(schedule.keep());
+    Set<String> own =
+        retained(
+            schedule.keep(),
+            snapshots.entrySet().stream()
+                .map(each -> withOffloaded(each.getKey(), each.getValue()))
+                .toList());
     Set<String> moved =
         staying.stream()
             .filter(name ->
@@ -132,9 +140,36 @@ final class Offload {
         .toList();
   }
 
+  /// Adds the snapshots that have left the VM. A rule that is longer than the chain would never
+  /// expire one without them.
+  private List<RetentionCandidate> withOffloaded(
+      ResolvedDisk disk, List<RetentionCandidate> local) {
+    List<RetentionCandidate> all = new ArrayList<>(local);
+    Set<String> names = new HashSet<>(names());
+    for (RetainedRow row : context.read(tx -> RetainedRow.of(tx, disk.disk()))) {
+      if (destinations.contains(row.destination()) && names.add(row.name())) {
+        // The local ones keep their order, which does not depend on the clock.
+        int at = (int) all.stream().takeWhile(each -> !each.taken().isAfter(row.taken())).count();
+        all.add(
+            at,
+            new RetentionCandidate(
+                row.snapshot(),
+                row.name(),
+                row.taken(),
+                false,
+                RemarkRow.empty(row.snapshot(), row.disk())));
+      }
+    }
+    return all;
+  }
+
   private Set<String> retained(Keep rule) {
+    return retained(rule, snapshots.values());
+  }
+
+  private Set<String> retained(Keep rule, Collection<List<RetentionCandidate>> disks) {
     Set<String> names = new HashSet<>();
-    for (List<RetentionCandidate> ofDisk : snapshots.values()) {
+    for (List<RetentionCandidate> ofDisk : disks) {
       Set<UUID> expendable = retention.expendable(ofDisk, List.of(rule), schedule.every(), now);
       ofDisk.stream()
           .filter(each -> !expendable.contains(each.id()))

@@ -11,6 +11,7 @@ import io.varve.engine.internal.lifecycle.DeliveryRow;
 import io.varve.engine.internal.lifecycle.RemarkRow;
 import io.varve.engine.internal.lifecycle.ReplicaLossRow;
 import io.varve.engine.internal.lifecycle.ReplicationRow;
+import io.varve.engine.internal.lifecycle.RetainedRow;
 import io.varve.engine.internal.lifecycle.ThinnedRow;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.HiddenPools;
@@ -178,6 +179,9 @@ public record ReplicationState(Context context) {
   public void forget(ResolvedDisk disk, String to) {
     context.write(tx -> {
       table(tx, disk).delete(ReplicationRow.key(disk.disk().id(), to));
+      RetainedRow.of(tx, disk.disk()).stream()
+          .filter(row -> row.destination().equals(to))
+          .forEach(row -> RetainedRow.ROWS.in(tx, disk.disk().pool()).delete(row.key()));
       for (SnapshotRow row : tx.snapshots(disk.disk().id())) {
         DeliveryRow.ROWS.in(tx, disk.disk().pool()).delete(DeliveryRow.key(row.id(), to));
       }
