@@ -138,6 +138,17 @@ record HistorySteps(
     }
   }
 
+  /// A new destination gets only the snapshots that the VM still has.
+  void noteFormerDestinations(CurrentProtection current) {
+    for (String to : current.to()) {
+      if (current.history().offload() && !destinations.contains(to)) {
+        plan.notes.add(
+            "the older states in %s are not moved, so keep it while you need them; revert with --fetch-from %s"
+                .formatted(to, to));
+      }
+    }
+  }
+
   private static boolean isBackupHost(Destination to) {
     return to.host() != null && !to.isRepository();
   }

@@ -174,6 +174,7 @@ final class ProtectionPlanner {
       new ReplicaSteps(context, plan, pools(), disks.size()).add(request.to(), current.to());
     }
     history.add(keep, division);
+    history.noteFormerDestinations(current);
     bootTest(plan, current, excluded);
     return plan;
   }

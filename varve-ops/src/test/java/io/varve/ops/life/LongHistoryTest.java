@@ -315,7 +315,7 @@ class LongHistoryTest {
 
     protect("24h,4w", "24h,30d", "fast");
     assertThat(OpsBed.refusal(() -> protect(null, null, "none"))).isEqualTo("vm-refused");
-    protect("3h", null, "none");
+    assertThat(protect("3h", null, "none").notes().toString()).contains("--fetch-from fast");
     assertThat(VmSchedules.of(host.varve).offloading()).isEmpty();
   }
 
