@@ -104,6 +104,63 @@ class MirrorFaultsIT {
   }
 
   @Test
+  void distrustsTheBitmapAfterThePoolWasRolledBack() throws IOException {
+    bed.define("web");
+    bed.virsh("start web --paused");
+    bed.protect("web", "--bitmaps");
+    List<Path> folders = List.of(bed.host.home, bed.host.folder.resolve("pool"));
+    for (Path folder : folders) {
+      ToolRun.of(List.of("cp", "-a", folder.toString(), folder + ".earlier")).ok();
+    }
+    // The bitmap has its former name again after two pulls.
+    bed.pull("web", "a");
+    bed.pull("web", "b");
+    for (Path folder : folders) {
+      Files.move(folder, Path.of(folder + ".later"));
+      Files.move(Path.of(folder + ".earlier"), folder);
+    }
+    assertThat(bed.pull("web", "c")).contains("read in full");
+    assertThat(bed.pull("web", "d")).isEmpty();
+  }
+
+  @Test
+  void aRefusedDefineKeepsTheMirrors() throws IOException {
+    bed.define("web");
+    bed.protect("web", "");
+    bed.virsh("undefine web");
+    bed.define("web");
+    String definition = bed.host.libvirt.stored("web");
+    assertThat(bed.fails("vm define web")).contains("another domain");
+    assertThat(bed.host.libvirt.stored("web")).isEqualTo(definition);
+    assertThat(bed.ok("vm protect web --leave-disks")).contains("continues this history");
+    bed.pull("web", "a");
+  }
+
+  @Test
+  void theNamesakeOfARemovedVmGetsItsOwnSchedule() throws IOException {
+    bed.define("web");
+    bed.protect("web", "");
+    bed.ok("vm remove web");
+    assertThat(bed.protect("web", "")).contains("vm web: protected");
+    bed.ok("vm remove web");
+    bed.virsh("undefine web");
+    bed.define("web");
+    assertThat(bed.protect("web", "")).contains("took @auto");
+    bed.write("web");
+    bed.host.passHours(24);
+    assertThat(bed.ok("upkeep")).contains("took @auto");
+  }
+
+  @Test
+  void aBlockedStartKeepsTheSavedMemory() throws IOException {
+    bed.define("web");
+    bed.protect("web", "");
+    bed.virsh("start web; managedsave web");
+    bed.pull("web", "a", "verify", () -> assertThat(daemon.virsh("start web").exit()).isNotZero());
+    assertThat(bed.virsh("start web; domstate web --reason")).contains("running (restored)");
+  }
+
+  @Test
   void internalSnapshotsKeepWorking() throws IOException {
     bed.define(
         VirtInstall.BIOS, "web", MirrorBed.disk(bed.image("web.qcow2", "-f qcow2 %s 8M"), "vda"));

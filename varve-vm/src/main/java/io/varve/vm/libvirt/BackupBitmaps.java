@@ -51,10 +51,14 @@ record BackupBitmaps(Domain domain, UUID owner) {
   /// only while one QEMU process has had the same images open.
   ///
   /// @param process identifies that process
+  /// @param lastJob the last job that has started a bitmap in that process, or null
+  /// @param job the job that is about to begin
   /// @param sizes of the disks to read, by device
   Plan prepare(
       Definition live,
       String process,
+      @Nullable String lastJob,
+      String job,
       Map<String, Long> sizes,
       @Nullable String since,
       boolean internalSnapshots)
@@ -72,7 +76,7 @@ record BackupBitmaps(Domain domain, UUID owner) {
     }
     String images = images(live, sizes);
     List<String> last = since == null ? List.of() : List.of(since.split(" ", -1));
-    boolean known = last.size() == 3 && names().contains(last.getFirst());
+    boolean known = last.size() == 4 && names().contains(last.getFirst());
     int used = known ? names().indexOf(last.getFirst()) : 1;
     String base = names().get(used);
     String next = names().get(1 - used);
@@ -87,6 +91,8 @@ record BackupBitmaps(Domain domain, UUID owner) {
       reason = "the VM was restarted or reverted";
     } else if (!last.get(2).equals(images)) {
       reason = "a disk was added, resized or given another image";
+    } else if (!last.get(3).equals(lastJob)) {
+      reason = "the last read failed, or the pool was restored to an earlier state";
     } else if (!domain.calls().backup().redefine(xml(base, live, tracked), true)) {
       reason = "a bitmap is missing or inconsistent";
     }
@@ -94,7 +100,7 @@ record BackupBitmaps(Domain domain, UUID owner) {
       remove(List.of(base));
     }
     return new Plan(
-        reason == null ? base : null, next, String.join(" ", next, process, images), reason);
+        reason == null ? base : null, next, String.join(" ", next, process, images, job), reason);
   }
 
   /// libvirt gives a source a new index whenever QEMU opens it.

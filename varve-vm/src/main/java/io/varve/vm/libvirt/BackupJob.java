@@ -65,11 +65,7 @@ final class BackupJob implements VmBackup.Reading {
     bitmaps = new BackupBitmaps(domain, request.owner());
     name = bitmaps.prefix() + Long.toHexString(System.nanoTime()) + "-";
     live = caller.answer(domain::now);
-    runFolder =
-        runFolder(
-            caller.answer(() -> StateFolders.of(domain.uri(), domain.connection())).domains(),
-            live,
-            domain.name());
+    runFolder = runFolder(domain, caller, live);
     Map<Path, Long> files = new HashMap<>();
     for (String device : request.devices()) {
       long size = caller.answer(() -> domain.calls().backup().capacity(device));
@@ -88,6 +84,14 @@ final class BackupJob implements VmBackup.Reading {
             bitmaps.prefix(),
             files,
             request.keepFree());
+  }
+
+  private static Path runFolder(Domain domain, DomainStorage.Caller caller, Definition live)
+      throws IOException {
+    return runFolder(
+        caller.answer(() -> StateFolders.of(domain.uri(), domain.connection())).domains(),
+        live,
+        domain.name());
   }
 
   /// The domain's private directory, where AppArmor and SELinux let QEMU create a socket. libvirt
@@ -133,12 +137,25 @@ final class BackupJob implements VmBackup.Reading {
     }
   }
 
+  /// A symbolic link whose text is the last job that has started a bitmap. The names of bitmaps
+  /// repeat, so they cannot show that a pool was rolled back. libvirt deletes it when QEMU exits.
+  private static Path marker(Path runFolder, BackupBitmaps bitmaps) {
+    return runFolder.resolve(bitmaps.prefix() + "last");
+  }
+
+  static void removeMarker(Domain domain, DomainStorage.Caller caller, BackupBitmaps bitmaps)
+      throws IOException {
+    Files.deleteIfExists(marker(runFolder(domain, caller, caller.answer(domain::now)), bitmaps));
+  }
+
   private void prepareBitmaps() throws IOException {
     if (request.bitmaps()) {
       // IDs repeat after a reboot, but each QEMU process gets a new monitor socket.
       FileStat monitor = FileStat.of(runFolder.resolve("monitor.sock"));
       String process =
           live.root().getAttribute("id") + ":" + monitor.inode() + ":" + monitor.modified();
+      Path marker = marker(runFolder, bitmaps);
+      String last = Files.isSymbolicLink(marker) ? Files.readSymbolicLink(marker).toString() : null;
       boolean internal =
           new DomainStorage(domain, caller)
               .snapshots().stream()
@@ -147,7 +164,7 @@ final class BackupJob implements VmBackup.Reading {
       plan =
           caller.answer(() -> {
             try {
-              return bitmaps.prepare(live, process, sizes, request.since(), internal);
+              return bitmaps.prepare(live, process, last, name, sizes, request.since(), internal);
             } catch (LibvirtException e) {
               // An old bitmap may be in a backing file that QEMU must not write to.
               return BackupBitmaps.Plan.without(
@@ -167,6 +184,11 @@ final class BackupJob implements VmBackup.Reading {
         }
       }
       watchdog.check();
+      if (plan.next() != null) {
+        Path marker = marker(runFolder, bitmaps);
+        Files.deleteIfExists(marker);
+        Files.createSymbolicLink(marker, Path.of(name));
+      }
       caller.answer(() -> {
         submit();
         return true;

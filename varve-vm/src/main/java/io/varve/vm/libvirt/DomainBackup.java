@@ -156,6 +156,7 @@ record DomainBackup(Domain domain, DomainStorage.Caller caller, GuestControl gue
         own.remove(own.names());
         return true;
       });
+      BackupJob.removeMarker(domain, caller, own);
     }
   }
 }

@@ -6,8 +6,10 @@ import io.varve.engine.NotFoundException;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
 import io.varve.engine.internal.lifecycle.GenerationRow;
+import io.varve.engine.internal.lifecycle.MirrorRow;
 import io.varve.engine.internal.machine.RecordedDisk;
 import io.varve.engine.internal.machine.RegisteredVm;
+import io.varve.engine.internal.machine.RemovedVms;
 import io.varve.engine.internal.machine.VmCatalog;
 import io.varve.engine.internal.machine.VmConnector;
 import io.varve.engine.internal.machine.VmProtection;
@@ -29,6 +31,8 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.Set;
+import java.util.UUID;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
@@ -110,7 +114,9 @@ public record MirrorsImpl(MirrorDisks mirrors, VmProtection protection) implemen
     }
     return Problems.guard(() -> {
       String name =
-          domain.vm() != null ? domain.vm() : successorOf != null ? successorOf : freeName(domain);
+          domain.vm() != null
+              ? domain.vm()
+              : successorOf != null ? successorOf : freeName(domain, settings);
       RegisteredVm known = catalog().find(name).orElse(null);
       if (known != null) {
         requireNoOwnDisks(known);
@@ -153,12 +159,46 @@ public record MirrorsImpl(MirrorDisks mirrors, VmProtection protection) implemen
     }
   }
 
-  private String freeName(Mirrors.Domain domain) throws IOException {
-    return FreeNames.derive(
-        domain.name(),
-        catalog().all().stream()
-            .map(RegisteredVm::name)
-            .collect(Collectors.toCollection(HashSet::new)));
+  /// A VM that was removed, or is registered in another home, keeps its name unless this domain
+  /// continues its mirrors. Its schedule would otherwise be mistaken for the domain's.
+  private String freeName(Mirrors.Domain domain, Mirrors.Settings settings) throws IOException {
+    Set<UUID> continued = formerMirrors(domain, settings);
+    Set<String> taken = new HashSet<>();
+    catalog().all().forEach(vm -> taken.add(vm.name()));
+    for (RegisteredVm vm : catalog().listed()) {
+      if (!taken.contains(vm.name()) && hasNone(vm.recordedDisks(), continued)) {
+        taken.add(vm.name());
+      }
+    }
+    for (RemovedVms.Removed vm : new RemovedVms(mirrors.context()).all()) {
+      if (hasNone(vm.disks(), continued)) {
+        taken.add(vm.name());
+      }
+    }
+    return FreeNames.derive(domain.name(), taken);
+  }
+
+  private static boolean hasNone(List<RecordedDisk> disks, Set<UUID> ids) {
+    return disks.stream().map(RecordedDisk::id).filter(Objects::nonNull).noneMatch(ids::contains);
+  }
+
+  /// The mirrors that [MirrorDisks#plan] will use again for an unregistered domain.
+  private Set<UUID> formerMirrors(Mirrors.Domain domain, Mirrors.Settings settings)
+      throws IOException {
+    Context context = mirrors.context();
+    UUID pool = new Resolver(context).pool(settings.pool()).row().id();
+    try (VmSession session = VmConnector.hypervisor(domain.name(), domain.address())) {
+      List<String> devices =
+          session.vm().backup().sources().stream()
+              .map(VmBackup.Source::device)
+              .filter(device -> !settings.exclude().contains(device))
+              .toList();
+      return context.read(tx -> tx.disksOfPool(pool)).stream()
+          .flatMap(disk -> MirrorRow.of(context, disk).stream())
+          .filter(row -> row.domain().equals(domain.uuid()) && devices.contains(row.device()))
+          .map(MirrorRow::disk)
+          .collect(Collectors.toSet());
+    }
   }
 
   private static void requireDevices(VmSession session, List<String> wanted) throws VmException {
