@@ -127,13 +127,15 @@ class ProtectionTest {
   }
 
   @Test
-  void aPlanAsksNoOtherVmAndTheMetricsAskEachOnce() throws IOException {
+  void aPlanAsksNoOtherVmAndTheMetricsRepeatNoQuery() throws IOException {
     try (var other = new SimulatedLibvirt.Daemon(folder.resolve("second"), UUID::randomUUID)) {
       protectNeighbour(other);
       bed.call(ProtectionOperations.PROTECT, request("7d", true, "usb"));
       assertThat(other.connections).hasValue(0);
       assertThat(lapsed()).isEmpty();
-      assertThat(other.connections).as("one for the VM, one for the daemon's hook").hasValue(2);
+      assertThat(other.connections)
+          .as("for the VM, for libvirt's snapshots of it, and for the daemon's hook")
+          .hasValue(3);
     }
   }
 
