@@ -63,6 +63,9 @@ final class StatusAction extends Action {
       lines.add("not protected: " + String.join(", ", unprotected));
       lines.add(
           "  next: varve vm protect %s --keep 7d".formatted(ShellWord.of(unprotected.getFirst())));
+      if (!status.domains().isEmpty()) {
+        lines.add("  that moves a domain's disks into a pool, unless you add --leave-disks");
+      }
     }
     if (status.ok()) {
       lines.add("no problems found");

@@ -13,6 +13,7 @@ import io.varve.engine.model.ExcludedDisk;
 import io.varve.engine.model.PoolView;
 import io.varve.engine.model.ScheduleSubject;
 import io.varve.engine.model.VmView;
+import io.varve.engine.view.EngineViews;
 import io.varve.engine.view.Inspection;
 import io.varve.engine.view.Inspection.VmFault;
 import io.varve.engine.view.VmDirectory;
@@ -274,8 +275,43 @@ final class VmChecks {
         : Optional.empty();
   }
 
+  /// Its own disks may be newer than its mirrors, so the first fix does not switch to those.
+  private void missingWithMirrors(VmFault fault) {
+    String vm = fault.vm();
+    Optional<FixCommand> define = define(vm);
+    Finding finding =
+        found
+            .add(
+                FindingCode.DOMAIN_MISSING,
+                ScheduleSubject.vm(vm),
+                fault.problem(),
+                FixCommand.manual(
+                    "If its disks still exist, define it on them with your own tool. If it gets a new UUID, run: varve vm protect %s --leave-disks"
+                        .formatted(vm)))
+            .asCause()
+            .asConsequence();
+    define.ifPresent(command ->
+        finding.or(
+            command.to(
+                "Define it on its mirrors, which discards the writes since its last"
+                    + " snapshot")));
+    RestoreSource.of(found, inventory.disksOf(vm))
+        .ifPresent(source ->
+            finding.or(
+                source
+                    .replace(vm)
+                    .to(
+                        "Restore it into the pool, which discards any later writes; "
+                            + source.describe())));
+    finding.or(unprotect(vm));
+  }
+
   private void missing(VmFault fault) {
     String vm = fault.vm();
+    if (EngineViews.of(context.varve()).mirrors().settings(vm).isPresent()) {
+      missingWithMirrors(fault);
+      return;
+    }
     Finding finding =
         found
             .add(

@@ -49,6 +49,7 @@ import org.jspecify.annotations.Nullable;
 public final class HostRuleRun {
   private static final String UNPROTECTED = "none";
   private static final String OWN = "own";
+  private static final String HAS_OWN = ": has its own settings";
 
   private final OperationContext context;
   private final Mirrors mirrors;
@@ -101,7 +102,12 @@ public final class HostRuleRun {
       store.delete();
     }
     return new HostProtection(
-        result.libvirt(), result.done(), result.ok(), List.of(), result.ended(), List.of());
+        result.libvirt(),
+        result.done(),
+        result.ok(),
+        List.of(),
+        result.ended(),
+        result.skipped().stream().filter(each -> each.endsWith(HAS_OWN)).toList());
   }
 
   /// Applies the stored rules to the domains that they have not handled yet.
@@ -296,7 +302,7 @@ public final class HostRuleRun {
         member == null ? UNPROTECTED : Objects.requireNonNullElse(member.settings(), settings);
     String obstacle = obstacle(domain);
     if (!settings.equals(expected)) {
-      skipped.add(domain.name() + ": has its own settings");
+      skipped.add(domain.name() + HAS_OWN);
       record(domain, HostRules.version(rule), OWN);
     } else if (excepted) {
       end(domain);

@@ -483,7 +483,10 @@ final class ProtectionPlanner {
     }
     return events.isEmpty()
         ? "none is due"
-        : events.stream().map(UpkeepEvent::text).distinct().collect(Collectors.joining("; "));
+        : events.stream()
+            .map(event -> event.text().replaceFirst("[.]$", ""))
+            .distinct()
+            .collect(Collectors.joining("; "));
   }
 
   private void bootTest(ProtectionPlan plan, CurrentProtection current, List<String> excluded) {

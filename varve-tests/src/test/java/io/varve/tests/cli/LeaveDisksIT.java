@@ -146,7 +146,9 @@ class LeaveDisksIT {
     bed.killPull("web", "verify", false);
     assertThat(bed.fails("disk read p/web 0 512")).contains("incomplete");
     bed.virsh("destroy web; undefine web --nvram");
-    assertThat(bed.fails("status")).contains("varve vm define web");
+    assertThat(bed.fails("status"))
+        .containsSubsequence(
+            "If its disks still exist", "discards the writes", "varve vm define web");
     bed.ok(command);
     assertThat(daemon.variables("web")).hasBinaryContent(variables);
     bed.host.assertStarts("web");
@@ -196,7 +198,7 @@ class LeaveDisksIT {
     assertThat(bed.ok("snapshot list -H other/web")).isEqualTo(snapshots);
     assertThat(bed.ok("snapshot list -H p/web")).containsOnlyOnce("storage");
     assertThat(bed.ok(all + " --off"))
-        .contains("vm web-2: no longer protected", "the rule is removed")
+        .contains("vm web-2: no longer protected", "own: has its own", "the rule is removed")
         .doesNotContain("vm own");
     bed.define("after");
     bed.host.upkeep();

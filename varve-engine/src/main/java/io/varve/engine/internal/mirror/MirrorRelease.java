@@ -100,6 +100,12 @@ public record MirrorRelease(
         discardPartial(vm);
         finish(vm);
       }
+      context
+          .config()
+          .progress()
+          .warning(
+              "VM '%s' continues on its mirrors in the pool; later writes stay in its former disks"
+                  .formatted(name));
     }
   }
 
