@@ -118,7 +118,7 @@ final class Timeline {
               problem.detail(),
               ssh && !(e instanceof ApiException)
                   ? "Check the host. If this key may only send, select the read key:"
-                        + " VARVE_SSH_READ='ssh -T -i FILE'"
+                      + " VARVE_SSH_READ='ssh -T -i FILE'"
                   : problem.cure()));
     }
   }

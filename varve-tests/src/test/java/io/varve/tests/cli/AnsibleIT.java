@@ -29,9 +29,9 @@ class AnsibleIT {
       Files.setPosixFilePermissions(varve, PosixFilePermissions.fromString("rwx------"));
       String play =
           ("LC_ALL=C.UTF-8 ANSIBLE_HOME=%s/ansible ANSIBLE_REMOTE_TMP=%1$s/ansible"
-               + " VARVE_HOME=%1$s/home ansible-playbook -i localhost, -c local %s -e"
-               + " 'ansible_python_interpreter=/usr/bin/python3 vm=shop pool=p domain_type=qemu"
-               + " memory_mib=32 image=%s varve=%s uri=%s' 2>&1 </dev/null | cat")
+                  + " VARVE_HOME=%1$s/home ansible-playbook -i localhost, -c local %s -e"
+                  + " 'ansible_python_interpreter=/usr/bin/python3 vm=shop pool=p domain_type=qemu"
+                  + " memory_mib=32 image=%s varve=%s uri=%s' 2>&1 </dev/null | cat")
               .formatted(
                   bed.folder,
                   Checkout.root().resolve("examples/ansible/protect.yml"),

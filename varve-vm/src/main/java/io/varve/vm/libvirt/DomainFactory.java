@@ -285,7 +285,7 @@ final class DomainFactory implements VmFactory {
           "libvirt already has a domain '" + address.domain() + "'",
           existing.get().running()
               ? "That domain is running or saved. Restore under another name with --as, or shut it"
-                    + " down first."
+                  + " down first."
               : "Restore it under another name with --as, or remove it: "
                   + address.virsh("undefine --nvram"));
     }

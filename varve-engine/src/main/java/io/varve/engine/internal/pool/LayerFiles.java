@@ -414,7 +414,7 @@ public final class LayerFiles {
                   + rescan(layer)
                   + "."
               : "If another program has changed the chain of a libvirt VM, run 'varve vm take-in"
-                    + " VM'. Otherwise restore the right file; 'varve doctor' lists the choices.");
+                  + " VM'. Otherwise restore the right file; 'varve doctor' lists the choices.");
     }
   }
 
