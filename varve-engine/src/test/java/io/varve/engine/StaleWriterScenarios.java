@@ -16,15 +16,22 @@ import io.varve.engine.model.SnapshotKindChoice;
 import io.varve.engine.model.VmAdoptSpec;
 import io.varve.engine.model.VmRevertSpec;
 import io.varve.engine.model.VmSnapshotSpec;
+import io.varve.engine.view.VmIntakes;
 import io.varve.engine.vm.FakeVm;
 import io.varve.engine.vm.VmRollbacks;
 import io.varve.image.LayerFormat;
+import io.varve.image.qcow2.Qcow2Layer;
+import io.varve.image.qcow2.Qcow2Options;
+import io.varve.image.storage.FileAccess;
+import io.varve.image.storage.FileStorage;
+import io.varve.image.storage.LockMode;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.UUID;
@@ -174,6 +181,7 @@ final class StaleWriterScenarios {
     add(all, "clone a VM", StaleWriterScenarios::cloneVm);
     add(all, "adopt a VM", p -> p.adoptVm(false));
     add(all, "adopt a copy of a VM", p -> p.adoptVm(true));
+    add(all, "take an image in", StaleWriterScenarios::takeIn);
     add(all, "release a VM", StaleWriterScenarios::releaseVm);
     add(all, "live revert", p -> p.vm().then(v -> v.vms().revert("vm", "s", restart)));
     add(all, "revert with a definition", StaleWriterScenarios::revertDefinition);
@@ -406,6 +414,23 @@ final class StaleWriterScenarios {
     vm.shutDown();
     VmAdoptSpec spec = new VmAdoptSpec(vm.address(), "b", POOL, List.of(), copy, false);
     return v -> v.relocations().adopt(spec);
+  }
+
+  /// The definition names a foreign image with an internal snapshot.
+  private Consumer<Varve> takeIn() throws IOException {
+    Path image = root.resolve("outside.qcow2");
+    disk("a").varve.disks().exportImage(at("a"), image, ExportSpec.of(LayerFormat.QCOW2));
+    try (Qcow2Layer layer =
+        Qcow2Layer.open(
+            FileStorage.open(image, FileAccess.READ_WRITE, LockMode.WRITER),
+            Qcow2Options.readWrite())) {
+      layer.snapshots().create("theirs", Instant.ofEpochSecond(1_900_000_000));
+    }
+    vm = new FakeVm("displaced", file("a")).persistent();
+    off().varve.vms().add("vm", "defining:displaced");
+    varve.vms().snapshot("vm", "s", VmSnapshotSpec.PLAIN);
+    write("a", 1, 1, 2).vm.define("vda", image);
+    return v -> VmIntakes.of(v).takeIn("vm", VmIntakes.Mode.LOSSLESS);
   }
 
   /// The released file is outside the pool, where no fence applies.

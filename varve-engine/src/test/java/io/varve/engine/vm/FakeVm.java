@@ -94,7 +94,7 @@ public final class FakeVm implements AutoCloseable {
   private boolean persistent;
   private boolean countsLayers;
   private Answer answer = Answer.DONE;
-  private boolean connected;
+  boolean connected;
   private boolean hangs;
   private int calls;
 
