@@ -12,7 +12,7 @@ call() { timeout -s KILL 60 virsh -q -c "$uri" "$1" "$domain" "${@:2}" </dev/nul
 
 # Allocates a window beyond the end of each file. Without fallocate, that much must stay free.
 reserve() {
-  local each file size blocks wanted missing free
+  local each file size blocks wanted missing free error
   for each in "${scratch[@]}"; do
     file=${each#*:}
     read -r size blocks < <(stat -c '%s %b' "$file") || return
@@ -20,7 +20,9 @@ reserve() {
     wanted=$((size + window < ${each%%:*} ? size + window : ${each%%:*}))
     missing=$((wanted > blocks * 512 ? wanted - blocks * 512 : 0))
     ((free - missing >= floor)) || return
-    ((missing == 0)) || fallocate --keep-size --length "$wanted" "$file"
+    # A quota can refuse what the file system has free.
+    ((missing == 0)) || error=$(fallocate --keep-size --length "$wanted" "$file" 2>&1) ||
+      [[ $error == *supported* ]] || return
   done
   return 0
 }
