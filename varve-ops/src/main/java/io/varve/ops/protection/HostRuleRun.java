@@ -88,6 +88,7 @@ public final class HostRuleRun {
 
   static HostProtection unprotect(UnprotectHost request, OperationContext context)
       throws IOException {
+    context.cluster().ifPresent(cluster -> cluster.view().requireQuorum());
     HostRules store = new HostRules(context.home(), request.libvirt());
     ProtectHost rule =
         store

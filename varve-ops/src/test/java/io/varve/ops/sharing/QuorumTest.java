@@ -72,7 +72,10 @@ class QuorumTest {
           "keepUp",
           "revokeToken",
           "sharePool",
-          "unsharePool");
+          "unprotectHost",
+          "unsharePool",
+          // Its handler refuses on any host of a cluster.
+          "protectHost");
 
   private static final UUID ID = new UUID(1, 1);
 
