@@ -7,6 +7,7 @@ import io.varve.api.protection.ProtectionPart;
 import io.varve.engine.model.VmView;
 import io.varve.engine.view.EngineViews;
 import io.varve.engine.view.Mirrors;
+import io.varve.engine.view.VmDirectory;
 import io.varve.ops.Addresses;
 import io.varve.ops.ByteSize;
 import io.varve.ops.OperationContext;
@@ -35,8 +36,13 @@ record MirrorSteps(
       ProtectVm request, @Nullable VmView known, OperationContext context) {
     Mirrors mirrors = EngineViews.of(context.varve()).mirrors();
     String address = known == null ? VmAddresses.LIBVIRT + request.vm() : known.address();
-    String vm =
-        known != null ? known.name() : mirrors.domain(address).map(Mirrors.Domain::vm).orElse(null);
+    String vm = known == null ? null : known.name();
+    // An unreachable libvirt must not hide a usage error where no VM has mirrors.
+    if (vm == null
+        && VmDirectory.of(context.varve()).list().stream()
+            .anyMatch(each -> mirrors.settings(each.name()).isPresent())) {
+      vm = mirrors.domain(address).map(Mirrors.Domain::vm).orElse(null);
+    }
     Mirrors.Settings before = vm == null ? null : mirrors.settings(vm).orElse(null);
     if (before == null && !request.leaveDisks()) {
       if (request.bitmaps() != null || request.plainMirror()) {
