@@ -25,6 +25,7 @@ final class TypedStage implements AutoCloseable {
   private static final Pattern ELSEWHERE =
       Pattern.compile(
           "varve (demo|console|(copy|replica) serve|pool (un)?share|cluster (?!status)|host|vm"
+              + " take-in|vm"
               + " (add|verify|restore|adopt|define|migrate|release|resume|serve|set|start|stop)|\\w+"
               + " (receive|(send|vms|protect|replicate)"
               + " .*(nas|vmhost):)|.*(\\.ova|--memory|@lunch|vm snapshot"
