@@ -7,7 +7,7 @@ import {
   useComputedColorScheme,
   useMantineColorScheme,
 } from "@mantine/core";
-import { IconLogout, IconMoon, IconSun } from "@tabler/icons-react";
+import { IconHelp, IconLogout, IconMoon, IconSun } from "@tabler/icons-react";
 import { useIsFetching } from "@tanstack/react-query";
 import type { ReactNode } from "react";
 import { Link, useLocation } from "wouter";
@@ -76,6 +76,18 @@ export function Layout({
           <Group className="account" gap="xs" wrap="nowrap">
             <span className="muted wide-only">{session.name}</span>
             <Tag>{session.role}</Tag>
+            <Tooltip label="Manual">
+              <ActionIcon
+                component="a"
+                href="/manual/"
+                target="_blank"
+                variant="default"
+                size="lg"
+                aria-label="Manual"
+              >
+                <IconHelp size={18} />
+              </ActionIcon>
+            </Tooltip>
             <Tooltip label={`Use the ${other} theme`}>
               <ActionIcon
                 variant="default"

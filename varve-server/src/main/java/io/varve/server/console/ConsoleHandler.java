@@ -12,7 +12,7 @@ import java.io.IOException;
 import java.util.List;
 import java.util.regex.Pattern;
 
-/// Serves the console's page and its logins, and passes every other request to the API.
+/// Serves the console's page, its logins and the manual, and passes other requests to the API.
 public final class ConsoleHandler implements HttpHandler {
   private static final String PAGE_POLICY =
       "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src 'self';"
@@ -28,6 +28,7 @@ public final class ConsoleHandler implements HttpHandler {
 
   private final ConsoleLogins logins;
   private final PageFiles files;
+  private final ManualFiles manual = new ManualFiles();
   private final HttpHandler api;
 
   /// @param api authenticates its requests with `logins`
@@ -81,7 +82,7 @@ public final class ConsoleHandler implements HttpHandler {
       return false;
     }
     if (!VIEW.matcher(path).matches()) {
-      return files.sendAsset(exchange);
+      return files.sendAsset(exchange) || manual.send(exchange);
     }
     site.requireOwnHost(exchange);
     List<String> code = exchange.query().getOrDefault("code", List.of());
