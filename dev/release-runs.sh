@@ -47,8 +47,8 @@ newer_libvirt() {
 
 full_guest() {
   dev/install-test-tools --all
-  apt-get install -y -q --no-install-recommends mmdebstrap lvm2 dosfstools mtools
-  "$@" dev/full-guest/follow-readme
+  apt-get install -y -q --no-install-recommends mmdebstrap lvm2 guestfs-tools dnsmasq-base
+  "$@"
 }
 
 # The image is built for each run, so that it has Debian's current packages.
@@ -68,8 +68,9 @@ entry suite 'all checks and tests, with the extended suite' ./varve test --all -
 entry libvirt-11 'the libvirt tests against libvirt 11' newer_libvirt
 entry debian-12 'the package on a default Debian 12 host with AppArmor' stock_host bookworm
 entry debian-13 'the same on Debian 13' stock_host trixie
-entry full-guest 'the README with a full Debian guest, through UEFI and with a TPM' full_guest
-entry full-guest-11 'the same with libvirt 11' full_guest dev/with-libvirt-backports
+entry full-guest 'the README with a full Debian guest, through UEFI and with a TPM' full_guest dev/full-guest/follow-readme
+entry full-guest-11 'the same with libvirt 11' full_guest dev/with-libvirt-backports dev/full-guest/follow-readme
+entry full-guest-clones 'clones of the full guest with cloud-init and with virt-sysprep' full_guest dev/full-guest/clone-template
 entry package 'the guide, with the installed package under systemd' campaign tests 1 PackageIT
 
 entry image-parity "random and damaged images, compared with QEMU's tools" image_parity

@@ -114,6 +114,26 @@ test("counts saved memory in what a delete frees", async ({ page }) => {
   expect(Number(freed)).toBeGreaterThanOrEqual(memoryBytes);
 });
 
+test("clones a VM with cloud-init", async ({ page }) => {
+  await libvirt.define("debian");
+  await site.varve("vm", "adopt", `${libvirt.uri}#debian`, "--pool", "main");
+  await site.varve("vm", "snapshot", "debian@v1");
+  await page.goto(`${origin}/vms/debian`);
+  await snapshot(page, "v1").check();
+  await button(page, "Clone").click();
+  await page.getByLabel("New identity with cloud-init").check();
+  await page.getByLabel("User data").fill("timezone: UTC");
+  await page.getByLabel("Start after cloning").check();
+  await expect(dialog(page)).toContainText("--cloud-init user-data.yaml --start");
+  await submit(page);
+  await expect(notices(page)).toContainText("#cloud-config");
+  expect(await libvirt.virsh("domblklist", "debian-clone")).toContain("vdb");
+
+  await libvirt.virsh("destroy", "debian-clone");
+  for (const vm of ["debian-clone", "debian"])
+    await site.varve("vm", "delete", vm, "--undefine", "--yes");
+});
+
 test("shows a boot test after a reload, and reports its failure", async ({ page }) => {
   await page.goto(`${origin}/vms/web/protection`);
   await button(page, "Test boot").click();

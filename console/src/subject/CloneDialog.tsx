@@ -10,6 +10,7 @@ import { message } from "../format/message";
 import { count } from "../format/units";
 import { ActionDialog } from "../ui/ActionDialog";
 import { useText } from "../ui/state";
+import { useCloneIdentity } from "./cloneIdentity";
 import { forbidden, type Subject, subjectName, usePool } from "./subject";
 
 const SNAPSHOT = "/pools/{pool}/disks/{disk}/snapshots/{snapshot}";
@@ -32,17 +33,20 @@ export function CloneDialog({
   const [number, numberInput] = useText("1");
   const [wantsFull, setFull] = useState(false);
   const full = wantsFull || Boolean(noFast);
-  const many = !full && Number(number) > 1 ? Number(number) : undefined;
+  const identity = useCloneIdentity();
+  const countable = Boolean(vm) || !full;
+  const many = countable && Number(number) > 1 ? Number(number) : undefined;
 
-  function send() {
+  async function send() {
     const params = { path: snapshotPath(disk, snapshot) };
     if (vm) {
-      return result(
+      const { clones, warnings } = await result(
         longApi.POST("/vms/{vm}/snapshots/{snapshot}/clones", {
           params: { path: { vm: vm.name, snapshot } },
-          body: { name, full, count: many },
+          body: { name, full, count: many, ...identity.body },
         }),
       );
+      return { warnings: [...(warnings ?? []), ...clones.flatMap((clone) => clone.warnings)] };
     }
     return full
       ? result(longApi.POST(`${SNAPSHOT}/copies`, { params, body: { to: name } }))
@@ -65,6 +69,7 @@ export function CloneDialog({
     name || "NAME",
     vm && full && "--full",
     option("--count", many?.toString()),
+    identity.words,
   );
   return (
     <ActionDialog title={`Clone ${source}`} submitLabel="Clone" command={line} run={run}>
@@ -93,7 +98,7 @@ export function CloneDialog({
           <Radio value="full" label="Full clone" description="An independent copy." />
         </Stack>
       </Radio.Group>
-      {!full && (
+      {countable && (
         <TextInput
           label="Number of clones"
           type="number"
@@ -105,6 +110,7 @@ export function CloneDialog({
           {...numberInput}
         />
       )}
+      {vm && identity.inputs}
     </ActionDialog>
   );
 }

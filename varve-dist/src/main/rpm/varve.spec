@@ -18,7 +18,7 @@ License: Apache-2.0
 # The bundled runtime must not provide its libraries to other packages.
 AutoReqProv: no
 Requires: bash, coreutils, glibc >= 2.17
-Recommends: e2fsprogs, fuse3, libguestfs, libguestfs-xfs, libnbd, libvirt-libs, nbdfuse, ntfs-3g, openssh-clients
+Recommends: e2fsprogs, fuse3, guestfs-tools, libguestfs, libguestfs-xfs, libnbd, libvirt-libs, nbdfuse, ntfs-3g, openssh-clients
 Suggests: etcd, libvirt-daemon-kvm, qemu-img, restic
 
 %description

@@ -6,6 +6,7 @@ import static io.varve.engine.TestBed.POOL;
 import static io.varve.engine.TestBed.at;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.varve.engine.internal.pool.BackingName;
 import io.varve.engine.model.DiskSpec;
 import io.varve.engine.model.DiskView;
 import io.varve.engine.model.DoctorReport;
@@ -13,6 +14,7 @@ import io.varve.engine.model.DoctorSpec;
 import io.varve.engine.model.VmDeleteSpec;
 import io.varve.engine.model.VmDiskView;
 import io.varve.engine.model.VmView;
+import io.varve.engine.view.VmTemplates;
 import io.varve.engine.vm.FakeVm;
 import io.varve.engine.vm.FakeVmLink;
 import io.varve.engine.vm.VmFile;
@@ -21,6 +23,7 @@ import io.varve.testkit.MemoryFolder;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.Arrays;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
@@ -145,6 +148,61 @@ class VmCloneCrashTest {
     assertThat(bed.read("shop", 0)).isEqualTo(1);
     assertThat(outcomes).containsExactlyInAnyOrder(true, false);
     assertThat(bed.varve.upkeep().doctor(POOL, new DoctorSpec(false, false)).ailments()).isEmpty();
+  }
+
+  /// Writes 7 to the second block of the first disk.
+  private final class Marking implements VmTemplates.Preparation {
+    @Override
+    public void check(List<Path> snapshot) {
+      assertThat(disks()).containsExactlyInAnyOrder("shop", "b");
+    }
+
+    @Override
+    public void apply(List<Path> overlays) throws IOException {
+      try (FakeVm tool = new FakeVm("tool-" + clone, overlays.toArray(Path[]::new))) {
+        tool.write("vda", BLOCK, 7, BLOCK);
+      }
+    }
+  }
+
+  private Consumer<Varve> preparing(boolean full, String... names) {
+    byte[] seed = new byte[BLOCK];
+    Arrays.fill(seed, (byte) 5);
+    VmTemplates.Setup setup = new VmTemplates.Setup(_ -> seed, new Marking(), true);
+    return varve -> VmTemplates.of(varve).clone("shop", null, List.of(names), full, setup);
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void leavesAPreparedCloneWithItsSeedOrNothingAtEveryStep(boolean full) throws IOException {
+    vm.shutDown();
+    boolean died = true;
+    for (int cut = 0; died; cut++) {
+      died = bed.diesAt(cut, preparing(full, clone));
+      recover();
+      bed.runJobs();
+      if (!died || vms().contains(clone)) {
+        assertThat(bed.read(clone, 0)).isEqualTo(1);
+        assertThat(bed.read(clone, BLOCK)).isEqualTo(7);
+        assertThat(bed.read(clone + "-seed", 0)).isEqualTo(5);
+        deleteClone(true);
+        bed.runJobs();
+      }
+      assertAbsent(clone);
+      assertThat(disks()).containsExactlyInAnyOrder("shop", "b");
+      assertThat(bed.read("shop", BLOCK)).isZero();
+      assertSnapshots(0);
+    }
+    assertThat(bed.varve.upkeep().doctor(POOL, new DoctorSpec(false, false)).ailments()).isEmpty();
+  }
+
+  @Test
+  void preparedClonesShareOneLayer() throws IOException {
+    vm.shutDown();
+    preparing(false, clone + "-1", clone + "-2").accept(bed.varve);
+    List<Path> first = BackingName.chain(file(clone + "-1"));
+    assertThat(first).hasSize(3);
+    assertThat(BackingName.chain(file(clone + "-2"))).containsAll(first.subList(1, 3));
   }
 
   private void deleteClone(boolean defined) throws IOException {

@@ -18,4 +18,7 @@ public record ClonedVm(
     @Doc("True if it gets its disks from the server, like the original.") boolean served,
     @Doc("Steps that failed without harm to the clone.") List<String> warnings,
     @Doc("For plain QEMU, the QMP socket at which it is registered.")
-        @Nullable String monitorSocket) {}
+        @Nullable String monitorSocket,
+    @Doc("The host name in its seed; null for an exact copy.") @Nullable String hostName,
+    @Doc("Its `${address}` in the network configuration.") @Nullable String ipAddress,
+    @Doc("True if it was started. If that failed, `warnings` has the reason.") boolean started) {}

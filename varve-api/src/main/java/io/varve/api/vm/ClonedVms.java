@@ -5,4 +5,7 @@ import io.varve.api.Doc;
 import java.util.List;
 
 @Doc("The VMs that were created.")
-public record ClonedVms(@Doc("The clones.") List<ClonedVm> clones) {}
+public record ClonedVms(
+    @Doc("The clones.") List<ClonedVm> clones,
+    @Doc("What their guests have in common with the original's, one phrase each.")
+        List<String> shared) {}

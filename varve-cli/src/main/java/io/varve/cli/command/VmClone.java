@@ -6,13 +6,23 @@ import io.varve.api.vm.CloneVm;
 import io.varve.api.vm.ClonedVm;
 import io.varve.api.vm.ClonedVms;
 import io.varve.api.vm.VmOperations;
+import io.varve.cli.ExitCode;
+import io.varve.cli.UsageException;
 import io.varve.cli.text.Elapsed;
 import io.varve.cli.text.Table;
 import io.varve.cli.text.Table.Column;
 import io.varve.engine.model.Count;
 import io.varve.ops.vm.VmAddresses;
+import java.io.IOException;
+import java.io.InputStream;
+import java.nio.ByteBuffer;
+import java.nio.charset.CharacterCodingException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
@@ -32,17 +42,23 @@ import picocli.CommandLine.Parameters;
       "dropped. The output lists these changes. For plain QEMU, it lists the options to",
       "start the clone with.",
       "",
-      "The guest keeps its host name, static IP addresses, SSH host keys, machine-id",
-      "and file system UUIDs. Change them before both VMs join the same network, for",
-      "example with virt-sysprep or cloud-init.",
+      "By default the guest is an exact copy, with the same host name, machine ID and",
+      "SSH host keys. With --cloud-init, --ssh-key or --network-config, each clone gets",
+      "a seed disk NEW-seed, from which cloud-init creates a new identity. --sysprep",
+      "does the same for a Linux guest without cloud-init, and needs virt-sysprep. Use",
+      "both if the template's cloud-init is disabled or has a seed inside the image.",
     },
     footerHeading = "%nExamples:%n",
     footer = {
       "  varve vm clone shop@clean test",
       "  varve vm clone shop test --full",
       "  varve vm clone shop@clean desk --count 20     # desk-001 to desk-020",
+      "  varve vm clone debian@v1 web --count 20 --cloud-init user-data.yaml --start",
+      "  varve vm clone debian@v1 lab --sysprep --ssh-key id_ed25519.pub --start",
     })
 final class VmClone extends Action {
+  private static final int MAX_FILE = 1 << 20;
+
   @Parameters(index = "0", paramLabel = "VM[@SNAP]")
   String source = "";
 
@@ -59,22 +75,102 @@ final class VmClone extends Action {
       description = "create N clones, NEW-001 to NEW-N")
   int count;
 
+  @Option(names = "--cloud-init", paramLabel = "FILE", description = "user data for cloud-init")
+  @Nullable Path userData;
+
+  @Option(
+      names = "--ssh-key",
+      paramLabel = "FILE",
+      description = "public keys for the default user; with --sysprep alone, for root")
+  List<Path> sshKeys = new ArrayList<>();
+
+  @Option(
+      names = "--network-config",
+      paramLabel = "FILE",
+      description = "for cloud-init; $${address} and $${name} differ for each clone")
+  @Nullable Path networkConfig;
+
+  @Option(
+      names = "--first-address",
+      paramLabel = "CIDR",
+      description = "the first clone's $${address}, such as 192.0.2.10/24")
+  @Nullable String firstAddress;
+
+  @Option(names = "--sysprep", description = "reset the guest's identity with virt-sysprep")
+  boolean sysprep;
+
+  @Option(names = "--start", description = "start the clones")
+  boolean startClones;
+
   @Override
-  void run(Session session) {
+  void run(Session session) throws IOException {
     long start = System.nanoTime();
     VmSnapshots.Point point = source.contains("@") ? VmSnapshots.Point.of(source, null) : null;
+    CloneVm request =
+        new CloneVm(
+            point == null ? source : point.vm(),
+            point == null ? null : point.snapshot(),
+            name,
+            full,
+            count,
+            userData == null ? null : read(userData),
+            keys(),
+            networkConfig == null ? null : read(networkConfig),
+            firstAddress,
+            sysprep,
+            startClones);
     ClonedVms made =
-        point == null
-            ? session.call(VmOperations.CLONE, new CloneVm(source, null, name, full, count))
-            : session.call(
-                VmOperations.CLONE_SNAPSHOT,
-                new CloneVm(point.vm(), point.snapshot(), name, full, count));
+        session.call(point == null ? VmOperations.CLONE : VmOperations.CLONE_SNAPSHOT, request);
     List<String> lines = new ArrayList<>();
     made.clones().forEach(clone -> lines.addAll(lines(session, clone)));
+    if (!made.shared().isEmpty()) {
+      lines.add("shared with %s:".formatted(request.vm()));
+      lines.add("  " + String.join(", ", made.shared()));
+      if (made.clones().getFirst().hostName() == null) {
+        lines.add("  for a new identity, clone with --cloud-init, --ssh-key or --sysprep");
+      }
+    }
     lines.add(
         "%s in %s"
             .formatted(Count.of(made.clones().size(), "VM"), Elapsed.human(Elapsed.since(start))));
     session.answer(made, lines);
+    if (startClones && !made.clones().stream().allMatch(ClonedVm::started)) {
+      session.exitWith(ExitCode.ERROR);
+    }
+  }
+
+  private @Nullable String keys() throws IOException {
+    List<String> texts = new ArrayList<>();
+    for (Path file : sshKeys) {
+      texts.add(read(file));
+      // It must not even be sent to a server.
+      if (texts.getLast().contains("PRIVATE KEY")) {
+        throw new UsageException(
+            file + " is a private key", "give its public key, usually " + file + ".pub");
+      }
+    }
+    return texts.isEmpty() ? null : String.join("\n", texts);
+  }
+
+  /// Reads UTF-8, or UTF-16 with a byte order mark, which PowerShell writes.
+  private static String read(Path file) throws IOException {
+    if (Files.isDirectory(file)) {
+      throw new UsageException(file + " is a directory", "give a file");
+    }
+    try (InputStream in = Files.newInputStream(file)) {
+      byte[] bytes = in.readNBytes(MAX_FILE);
+      if (bytes.length == MAX_FILE) {
+        throw new UsageException(file + " is too large", "put large files into the template");
+      }
+      boolean wide = bytes.length > 0 && Byte.toUnsignedInt(bytes[0]) >= 0xfe;
+      return (wide ? StandardCharsets.UTF_16 : StandardCharsets.UTF_8)
+          .newDecoder()
+          .decode(ByteBuffer.wrap(bytes))
+          .toString()
+          .replaceFirst("^\\x{feff}", "");
+    } catch (CharacterCodingException _) {
+      throw new UsageException(file + " is not a text file", "save it uncompressed, as UTF-8");
+    }
   }
 
   private List<String> lines(Session session, ClonedVm clone) {
@@ -92,6 +188,12 @@ final class VmClone extends Action {
     }
     clone.files().forEach(file -> files.row("UEFI variables", file));
     lines.addAll(session.table(files, "  "));
+    if (clone.hostName() != null) {
+      lines.add(
+          "  host name "
+              + clone.hostName()
+              + (clone.ipAddress() == null ? "" : ", address " + clone.ipAddress()));
+    }
     if (clone.served()) {
       lines.add("  its disks come from varve serve, like those of the original");
     }
@@ -103,7 +205,7 @@ final class VmClone extends Action {
         VmText.changes(
             clone.changes().stream().filter(each -> !listed.contains(each.item())).toList()));
     clone.warnings().forEach(warning -> lines.add("  ! " + warning));
-    lines.addAll(start(clone));
+    lines.addAll(clone.started() ? List.of("  started") : start(clone));
     return lines;
   }
 

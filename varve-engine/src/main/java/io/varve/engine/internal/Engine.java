@@ -71,6 +71,7 @@ import io.varve.engine.view.Inspection;
 import io.varve.engine.view.Mirrors;
 import io.varve.engine.view.VmDirectory;
 import io.varve.engine.view.VmIntakes;
+import io.varve.engine.view.VmTemplates;
 import io.varve.engine.vm.VmRollbacks;
 import java.util.List;
 import java.util.Set;
@@ -80,6 +81,7 @@ public final class Engine
     implements Varve,
         VmRollbacks.Provider,
         VmIntakes.Provider,
+        VmTemplates.Provider,
         Integrity.Provider,
         EngineViews,
         DiskHost.Provider,
@@ -289,6 +291,11 @@ public final class Engine
   @Override
   public VmRollbacks rollbacks() {
     return vms.rollbacks();
+  }
+
+  @Override
+  public VmTemplates templates() {
+    return vms.clones();
   }
 
   @Override

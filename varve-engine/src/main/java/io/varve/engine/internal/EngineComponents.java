@@ -95,6 +95,8 @@ import io.varve.engine.internal.tree.Resolver;
 import io.varve.engine.internal.vm.CloneVm;
 import io.varve.engine.internal.vm.ColdRevert;
 import io.varve.engine.internal.vm.ComputeVmSnapshots;
+import io.varve.engine.internal.vm.PreparedLayers;
+import io.varve.engine.internal.vm.SeedDisks;
 import io.varve.engine.internal.vm.VmClones;
 import io.varve.engine.internal.vm.VmDeletes;
 import io.varve.engine.internal.vm.VmFileRestore;
@@ -516,7 +518,16 @@ public record EngineComponents(
             snapshotter),
         vmRevert,
         new VmClones(
-            context, connector, servedFiles(), cloneVm(), clones(), snapshotter, disks, snapshots),
+            context,
+            connector,
+            servedFiles(),
+            cloneVm(),
+            clones(),
+            snapshotter,
+            disks,
+            snapshots,
+            new SeedDisks(context, disks()),
+            new PreparedLayers(context, clones(), disks(), diskSnapshots())),
         vmDeletes(),
         snapshots,
         diskMoments(),

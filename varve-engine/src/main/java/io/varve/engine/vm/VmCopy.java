@@ -5,6 +5,7 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import org.jspecify.annotations.Nullable;
 
 /// A clone of a VM to define, with its own identity.
 ///
@@ -12,4 +13,19 @@ import java.util.Set;
 /// @param disks the image files, by device name
 /// @param left the devices to omit, because their files belong to the original
 /// @param files that belong to it alone, such as `uefi-vars`
-public record VmCopy(String name, Map<String, Path> disks, Set<String> left, List<VmFile> files) {}
+/// @param seed null to keep the original's
+public record VmCopy(
+    String name,
+    Map<String, Path> disks,
+    Set<String> left,
+    List<VmFile> files,
+    @Nullable Seed seed) {
+  /// A NoCloud seed to add as a virtio disk.
+  ///
+  /// @param replaces the devices that have a seed of the original
+  public record Seed(Path file, Set<String> replaces) {}
+
+  public VmCopy(String name, Map<String, Path> disks, Set<String> left, List<VmFile> files) {
+    this(name, disks, left, files, null);
+  }
+}

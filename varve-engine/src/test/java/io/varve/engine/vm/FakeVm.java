@@ -369,6 +369,9 @@ public final class FakeVm implements AutoCloseable {
       try {
         FakeVm made = new FakeVm(copy.name());
         copy.disks().forEach(made::define);
+        if (copy.seed() != null) {
+          made.define("vdz", copy.seed().file());
+        }
         copy.files().forEach(made::has);
       } catch (IOException e) {
         throw new VmException(e.toString(), "", e);

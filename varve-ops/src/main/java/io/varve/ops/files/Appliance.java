@@ -53,13 +53,7 @@ final class Appliance {
       throws IOException {
     ProcessBuilder command =
         guestfish.command("--no-sync").redirectInput(ProcessBuilder.Redirect.PIPE);
-    Map<String, String> variables = command.environment();
-    // The libvirt backend runs QEMU as another user, who cannot open the socket.
-    variables.put("LIBGUESTFS_BACKEND", "direct");
-    variables.put("LIBGUESTFS_TMPDIR", workspace.directory().toString());
-    variables.put("XDG_RUNTIME_DIR", workspace.directory().toString());
-    // Nested KVM can hang instead of failing, and libguestfs then never falls back to TCG.
-    variables.put(SETTINGS, environment.getOrDefault(SETTINGS, hostIsVm() ? "force_tcg" : ""));
+    configure(command, environment, workspace);
     Appliance appliance = new Appliance(workspace, workspace.start(command));
     appliance.require(
         "add \"\" format:raw protocol:nbd %s blocksize:%d"
@@ -68,6 +62,18 @@ final class Appliance {
     appliance.require(
         "run", "libguestfs cannot start its appliance (diagnose it with libguestfs-test-tool)");
     return appliance;
+  }
+
+  static void configure(
+      ProcessBuilder command, Map<String, String> environment, Workspace workspace)
+      throws IOException {
+    Map<String, String> variables = command.environment();
+    // The libvirt backend runs QEMU as another user, who cannot open the socket.
+    variables.put("LIBGUESTFS_BACKEND", "direct");
+    variables.put("LIBGUESTFS_TMPDIR", workspace.directory().toString());
+    variables.put("XDG_RUNTIME_DIR", workspace.directory().toString());
+    // Nested KVM can hang instead of failing, and libguestfs then never falls back to TCG.
+    variables.put(SETTINGS, environment.getOrDefault(SETTINGS, hostIsVm() ? "force_tcg" : ""));
   }
 
   private static boolean hostIsVm() throws IOException {

@@ -106,7 +106,7 @@ final class Workspace implements Closeable {
     return new IOException(message);
   }
 
-  private static boolean exits(Process program, long millis) throws IOException {
+  static boolean exits(Process program, long millis) throws IOException {
     try {
       return program.waitFor(millis, TimeUnit.MILLISECONDS);
     } catch (InterruptedException _) {

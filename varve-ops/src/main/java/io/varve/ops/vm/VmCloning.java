@@ -6,11 +6,13 @@ import io.varve.api.export.AttachDisk;
 import io.varve.api.vm.CloneVm;
 import io.varve.api.vm.ClonedVm;
 import io.varve.api.vm.ClonedVms;
+import io.varve.api.vm.VmRequest;
 import io.varve.engine.NotFoundException;
 import io.varve.engine.Varve;
 import io.varve.engine.VarveException;
 import io.varve.engine.model.VmCloneOutcome;
 import io.varve.engine.serve.VhostSockets;
+import io.varve.engine.view.VmTemplates;
 import io.varve.image.words.ShellWord;
 import io.varve.ops.OperationContext;
 import io.varve.ops.Problems;
@@ -18,6 +20,8 @@ import io.varve.ops.clone.CloneNames;
 import io.varve.ops.disk.DiskResults;
 import io.varve.ops.export.ExportHandlers;
 import io.varve.ops.machine.VmResults;
+import io.varve.ops.seed.Seeds;
+import io.varve.ops.seed.Sysprep;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -33,13 +37,23 @@ final class VmCloning {
   static ClonedVms create(CloneVm request, OperationContext context) {
     List<String> names =
         CloneNames.of(request.name(), Objects.requireNonNullElse(request.count(), 1));
+    Seeds seeds = Seeds.areNeeded(request) ? new Seeds(request, names, context::warn) : null;
+    VmTemplates.Setup setup =
+        new VmTemplates.Setup(
+            seeds == null ? null : seeds::image,
+            seeds != null && request.sysprep()
+                ? new Sysprep(context, seeds.needsCloudInit())
+                : null,
+            request.start());
     List<ClonedVm> clones = new ArrayList<>();
     for (VmCloneOutcome clone :
-        context.varve().vms().clone(request.vm(), request.snapshot(), names, request.full())) {
+        VmTemplates.of(context.varve())
+            .clone(request.vm(), request.snapshot(), names, request.full(), setup)) {
       clone.disks().forEach(each -> context.concerns(each.disk().pool()));
       List<String> warnings = new ArrayList<>(clone.warnings());
       boolean served =
           !clone.served().isEmpty() && clone.address() != null && serve(clone, context, warnings);
+      boolean started = request.start() && start(clone.name(), context, warnings);
       clones.add(
           new ClonedVm(
               clone.name(),
@@ -50,9 +64,35 @@ final class VmCloning {
               VmResults.changes(clone.changes()),
               served,
               warnings,
-              clone.address() == null ? monitorSocket(context.varve(), clone.name()) : null));
+              clone.address() == null ? monitorSocket(context.varve(), clone.name()) : null,
+              seeds == null ? null : seeds.hostName(clone.name()),
+              seeds == null ? null : seeds.address(clone.name()),
+              started));
     }
-    return new ClonedVms(clones);
+    return new ClonedVms(clones, shared(request));
+  }
+
+  private static List<String> shared(CloneVm request) {
+    List<String> shared = new ArrayList<>();
+    if (!Seeds.areNeeded(request)) {
+      shared.addAll(List.of("host name", "machine ID", "SSH host keys"));
+    }
+    if (request.networkConfig() == null) {
+      shared.add("static IP addresses");
+    }
+    shared.add("file system UUIDs");
+    return shared;
+  }
+
+  /// A clone that does not start is complete nevertheless, and others may be running already.
+  private static boolean start(String vm, OperationContext context, List<String> warnings) {
+    try {
+      VmHandlers.start(new VmRequest(vm), context);
+      return true;
+    } catch (VarveException | ApiException e) {
+      warnings.add("%s did not start: %s".formatted(vm, Problems.of(e).detail()));
+      return false;
+    }
   }
 
   /// The clone of a served VM is served too. If that fails, it still works with its files.

@@ -214,7 +214,7 @@ public final class VmHandlers {
     return reverted;
   }
 
-  private static Vm start(VmRequest request, OperationContext context) {
+  static Vm start(VmRequest request, OperationContext context) {
     EngineViews.of(context.varve()).poolsOfVm(request.vm()).forEach(context::concerns);
     VmMoves.fetch(context, request.vm(), true);
     Hypervisors.of(context.varve()).start(request.vm());

@@ -148,7 +148,7 @@ final class DomainCopy {
     }
   }
 
-  private void disks(Definition stored, Definition live) {
+  private void disks(Definition stored, Definition live) throws VmException {
     List<DefinedDisk> others = new ArrayList<>(stored.disks());
     Map<String, Path> unplaced = new TreeMap<>(copy.disks());
     // By source first: a pending edit may have moved a disk to another device.
@@ -162,9 +162,49 @@ final class DomainCopy {
     for (String device : unplaced.keySet()) {
       edits.dropped("disk " + device, "cloned, but the stored definition does not have it");
     }
+    VmCopy.Seed seed = copy.seed();
     for (DefinedDisk disk : others) {
-      if (disk.writable() && hasMedium(disk)) {
+      if (seed != null && seed.replaces().contains(disk.device())) {
+        edits.drop(disk.element(), "disk " + disk.device(), "the original's cloud-init seed");
+      } else if (disk.writable() && hasMedium(disk)) {
         edits.drop(disk.element(), "disk " + disk.device(), "writable, and not cloned");
+      }
+    }
+    if (seed != null) {
+      addSeed(stored, seed.file());
+    }
+  }
+
+  /// The seed comes after all other virtio disks, so that the firmware does not try to boot it.
+  private void addSeed(Definition stored, Path file) throws VmException {
+    int last =
+        stored.disks().stream()
+            .map(DefinedDisk::device)
+            .filter(device -> device.matches("vd[a-z]"))
+            .mapToInt(device -> device.charAt(2))
+            .max()
+            .orElse('a' - 1);
+    if (last == 'z') {
+      throw new VmException(
+          "there is no device name after vdz for the seed", "Rename the disk vdz with virsh edit.");
+    }
+    Element disk = Xml.add(Xml.child(domain, "devices").orElseThrow(), "disk");
+    disk.setAttribute("device", "disk");
+    Element driver = Xml.add(disk, "driver");
+    driver.setAttribute("name", "qemu");
+    // The file system may not support direct I/O, or a migration may require it.
+    if (stored.disks().stream().anyMatch(each -> each.writable() && !each.isCached())) {
+      driver.setAttribute("cache", "none");
+    }
+    Element target = Xml.add(disk, "target");
+    target.setAttribute("dev", "vd" + (char) (last + 1));
+    target.setAttribute("bus", "virtio");
+    new DefinedDisk(disk).pointAt(file);
+
+    for (Element entry : Xml.descendants(domain, "sysinfo", "system", "entry")) {
+      if (entry.getAttribute("name").equals("serial")
+          && entry.getTextContent().contains("ds=nocloud")) {
+        edits.drop(entry, "SMBIOS serial number", "it would override the seed");
       }
     }
   }

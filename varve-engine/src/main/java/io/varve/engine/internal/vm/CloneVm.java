@@ -78,6 +78,8 @@ public final class CloneVm extends StepListOperation<CloneVm.Batch> {
   /// @param taken the operation takes the snapshot itself
   /// @param covered the disks of the snapshot, including read-only ones
   /// @param disks the IDs of the new disks: for each name, one for each source
+  /// @param seeds the ID of each clone's seed disk; null if they get none
+  /// @param prepared the ID of each source's temporary disk ([PreparedLayers]), or null
   record Batch(
       String vm,
       String address,
@@ -88,14 +90,31 @@ public final class CloneVm extends StepListOperation<CloneVm.Batch> {
       List<UUID> covered,
       List<Source> sources,
       List<String> names,
-      List<UUID> disks) {
+      List<UUID> disks,
+      @Nullable List<UUID> seeds,
+      @Nullable List<UUID> prepared) {
+    List<UUID> temporaryDisks() {
+      return prepared == null ? List.of() : prepared;
+    }
+
+    DiskAddress snapshotOf(ResolvedDisk disk) {
+      return DiskAddress.parse(disk.address()).at(snapshot);
+    }
+
+    /// One for each source, and then the seed.
     List<UUID> disksOf(String clone) {
       int first = names.indexOf(clone) * sources.size();
-      return disks.subList(first, first + sources.size());
+      List<UUID> own = new ArrayList<>(disks.subList(first, first + sources.size()));
+      if (seeds != null) {
+        own.add(seeds.get(names.indexOf(clone)));
+      }
+      return own;
     }
 
     String diskName(String clone, int source) {
-      return CloneDiskNames.of(vm, sources.get(source).name, clone);
+      return source == sources.size()
+          ? clone + "-seed"
+          : CloneDiskNames.of(vm, sources.get(source).name, clone);
     }
 
     /// Null if the driver cannot predict the address of a clone.
@@ -196,6 +215,17 @@ public final class CloneVm extends StepListOperation<CloneVm.Batch> {
     }
   }
 
+  /// @param merge false leaves the merge queued, which a layer with only one clone gets
+  void deleteTemporaryDisks(Batch batch, boolean merge) {
+    for (ResolvedDisk disk : find(batch.temporaryDisks())) {
+      step("delete-temporary-disk");
+      List<UUID> queued = disks.delete(address(disk), true, Duration.ZERO).jobs();
+      if (merge) {
+        Problems.guard(() -> jobs.runAll(job -> queued.contains(job.id())));
+      }
+    }
+  }
+
   /// @param merge false leaves the merges queued
   void deleteSnapshot(Batch batch, boolean merge) {
     step("delete-snapshot");
@@ -245,6 +275,7 @@ public final class CloneVm extends StepListOperation<CloneVm.Batch> {
     for (String clone : batch.names.reversed()) {
       kept |= recoverClone(batch, clone, state, crashed);
     }
+    deleteTemporaryDisks(batch, false);
     if (batch.taken && (batch.full || !kept) && hasSnapshot(batch)) {
       // After a crash, the merges must not delay the unrelated command that recovers.
       deleteSnapshotOrWarn(batch, !crashed);
@@ -294,7 +325,7 @@ public final class CloneVm extends StepListOperation<CloneVm.Batch> {
       step("undefine");
       VmConnector.deleteDefinition(address);
     }
-    if (own.size() == batch.sources.size()) {
+    if (own.size() >= batch.sources.size()) {
       deleteCopies(firmware(batch.vm, clone, state));
     }
     for (ResolvedDisk disk : own.reversed()) {
@@ -384,11 +415,17 @@ public final class CloneVm extends StepListOperation<CloneVm.Batch> {
         || !context.read(tx -> tx.snapshots(id)).isEmpty()) {
       return true;
     }
+    if (index == batch.sources.size()) {
+      // Guests only read a seed.
+      return ImageUse.of(disk.poolDir().file(Layers.active(context, disk.disk()))).read();
+    }
     if (!batch.full) {
       return LayerUse.of(disk.poolDir(), disk.disk().activeLayer());
     }
 
-    List<ResolvedDisk> source = find(List.of(batch.sources.get(index).disk));
+    UUID origin =
+        batch.prepared == null ? batch.sources.get(index).disk : batch.prepared.get(index);
+    List<ResolvedDisk> source = find(List.of(origin));
     return ImageUse.of(disk.poolDir().file(Layers.active(context, disk.disk()))).read()
         || source.isEmpty()
         || !snapshots.has(source.getFirst(), batch.snapshot)

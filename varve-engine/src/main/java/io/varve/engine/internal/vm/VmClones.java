@@ -7,6 +7,7 @@ import io.varve.engine.InvalidRequestException;
 import io.varve.engine.Names;
 import io.varve.engine.NotFoundException;
 import io.varve.engine.ProblemCode;
+import io.varve.engine.RefusedException;
 import io.varve.engine.VarveException;
 import io.varve.engine.catalog.DiskRow;
 import io.varve.engine.internal.clone.ClonesImpl;
@@ -22,9 +23,11 @@ import io.varve.engine.internal.machine.VmSession;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.Ownership;
 import io.varve.engine.internal.pool.PoolAccess;
+import io.varve.engine.internal.pool.Problems;
 import io.varve.engine.internal.state.SavedVmState;
 import io.varve.engine.internal.state.StateFileCopy;
 import io.varve.engine.internal.tree.AutomaticNames;
+import io.varve.engine.internal.tree.FreeNames;
 import io.varve.engine.internal.tree.Layers;
 import io.varve.engine.internal.tree.Policy;
 import io.varve.engine.internal.tree.ResolvedDisk;
@@ -34,6 +37,7 @@ import io.varve.engine.model.VmCloneOutcome;
 import io.varve.engine.model.VmSnapshotSpec;
 import io.varve.engine.policy.Verb;
 import io.varve.engine.serve.VhostSockets;
+import io.varve.engine.view.VmTemplates;
 import io.varve.engine.vm.NonFileDisk;
 import io.varve.engine.vm.RunningVm;
 import io.varve.engine.vm.ServedDisk;
@@ -55,6 +59,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
 import java.util.UUID;
+import java.util.function.Function;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
@@ -68,7 +73,10 @@ public record VmClones(
     ClonesImpl clones,
     VmSnapshotter snapshotter,
     VmDisks disks,
-    VmSnapshots states) {
+    VmSnapshots states,
+    SeedDisks seeds,
+    PreparedLayers layers)
+    implements VmTemplates {
 
   /// The VM that is cloned.
   ///
@@ -76,24 +84,37 @@ public record VmClones(
   /// @param inPools its disks in pools, including read-only ones; its snapshots cover all of them
   /// @param left its other writable devices
   /// @param served the protocol of those `devices` that come from the server
+  /// @param seeds the devices with a seed that the clones replace; they are not in `devices` or
+  ///   `left`
   private record Original(
       RegisteredVm entry,
       Map<String, ResolvedDisk> devices,
       List<ResolvedDisk> inPools,
       Set<String> left,
-      Map<String, String> served) {
+      Map<String, String> served,
+      Set<String> seeds) {
     List<ResolvedDisk> disks() {
       return List.copyOf(devices.values());
     }
   }
 
-  List<VmCloneOutcome> make(String vm, @Nullable String snapshot, List<String> names, boolean full)
+  @Override
+  public List<VmCloneOutcome> clone(
+      String vm, @Nullable String snapshot, List<String> names, boolean full, Setup setup) {
+    return Problems.guard(() -> make(vm, snapshot, names, full, setup));
+  }
+
+  private List<VmCloneOutcome> make(
+      String vm, @Nullable String snapshot, List<String> names, boolean full, Setup setup)
       throws IOException {
     connector.catalog().requireListed(vm);
     disks.settle(vm);
-    Original original = original(vm);
+    Original original = setup.seeds() == null ? original(vm) : withoutSeeds(original(vm));
     requireFree(names);
     for (ResolvedDisk disk : original.disks()) {
+      if (setup.preparation() != null) {
+        layers.requirePossible(disk);
+      }
       Policy.require(context, disk.poolDir(), full ? Verb.FULL_CLONE : Verb.FAST_CLONE);
       names.forEach(name -> Names.check("disk", CloneDiskNames.of(vm, disk.disk().name(), name)));
     }
@@ -107,6 +128,12 @@ public record VmClones(
               definition.previewCopy(first);
               return true;
             });
+    if (setup.needsDefinition() && !stored) {
+      throw new RefusedException(
+          ProblemCode.VM_REFUSED,
+          "VM '" + vm + "' has no stored definition, so Varve cannot start its clones",
+          "Omit --start, and start them yourself.");
+    }
     if (snapshot != null) {
       requireState(original, snapshot);
     }
@@ -122,13 +149,56 @@ public record VmClones(
             original.inPools.stream().map(disk -> disk.disk().id()).toList(),
             original.disks().stream().map(CloneVm.Source::of).toList(),
             names,
-            Stream.generate(context::newId)
-                .limit((long) names.size() * original.devices.size())
-                .toList());
+            newIds(names.size() * original.devices.size()),
+            setup.seeds() == null ? null : newIds(names.size()),
+            setup.preparation() == null ? null : newIds(original.devices.size()));
+    if (setup.seeds() != null) {
+      List<String> seedNames =
+          names.stream()
+              .map(name -> Names.check("disk", batch.diskName(name, original.devices.size())))
+              .toList();
+      new FreeNames(context).requireForDisks(original.disks().getFirst().poolDir(), seedNames);
+    }
     List<VmCloneOutcome> made = new ArrayList<>();
     operation.run(
-        original.disks().getFirst().poolDir(), batch, () -> made.addAll(make(original, batch)));
+        original.disks().getFirst().poolDir(),
+        batch,
+        () -> made.addAll(make(original, batch, setup)));
     return made;
+  }
+
+  private List<UUID> newIds(int count) {
+    return Stream.generate(context::newId).limit(count).toList();
+  }
+
+  /// The original's seed may have passwords, and cloud-init might prefer it to the clone's.
+  private Original withoutSeeds(Original original) throws IOException {
+    Set<String> found = new LinkedHashSet<>();
+    for (Map.Entry<String, ResolvedDisk> disk : original.devices.entrySet()) {
+      if (seeds.isSeed(disk.getValue())) {
+        found.add(disk.getKey());
+      }
+    }
+    try (VmSession session = connector.hypervisor(original.entry.name())) {
+      for (VmDisk device : servedFiles.withLocal(session.vm())) {
+        if (!device.writable()) {
+          ResolvedDisk disk = disks.disk(device);
+          if (disk == null ? seeds.isSeed(device.file()) : seeds.isSeed(disk)) {
+            found.add(device.device());
+          }
+        }
+      }
+    } catch (VmGoneException _) {
+      // Plain QEMU that is off has no other devices.
+    }
+    Map<String, ResolvedDisk> devices = new LinkedHashMap<>(original.devices);
+    Map<String, String> served = new LinkedHashMap<>(original.served);
+    Set<String> left = new LinkedHashSet<>(original.left);
+    Stream.of(devices.keySet(), served.keySet(), left).forEach(each -> each.removeAll(found));
+    if (devices.isEmpty()) {
+      throw VmDisks.noneInPools(original.entry.name(), List.of());
+    }
+    return new Original(original.entry, devices, original.inPools, left, served, found);
   }
 
   private Original original(String name) throws IOException {
@@ -173,7 +243,8 @@ public record VmClones(
     if (devices.isEmpty()) {
       throw VmDisks.noneInPools(name, List.of());
     }
-    return new Original(connector.catalog().require(name), devices, inPools, left, served);
+    return new Original(
+        connector.catalog().require(name), devices, inPools, left, served, Set.of());
   }
 
   private Original mirrored(RegisteredVm entry) throws IOException {
@@ -181,7 +252,7 @@ public record VmClones(
     Set<String> left = new LinkedHashSet<>();
     machine.excluded().forEach(disk -> left.add(disk.device()));
     return new Original(
-        entry, new VmMembership(context).mirrors(entry), machine.found(), left, Map.of());
+        entry, new VmMembership(context).mirrors(entry), machine.found(), left, Map.of(), Set.of());
   }
 
   private void requireFree(List<String> names) throws IOException {
@@ -189,6 +260,7 @@ public record VmClones(
       throw new InvalidRequestException(
           ProblemCode.INVALID_REQUEST, "the clone has no name", "Give at least one name.");
     }
+    List<RegisteredVm> registered = connector.catalog().all();
     for (String name : names) {
       Names.check("VM", name);
       if (names.indexOf(name) != names.lastIndexOf(name)) {
@@ -197,7 +269,7 @@ public record VmClones(
             "the name '" + name + "' is given twice",
             "Give each clone its own name.");
       }
-      if (connector.catalog().all().stream().anyMatch(entry -> entry.name().equals(name))) {
+      if (registered.stream().anyMatch(entry -> entry.name().equals(name))) {
         throw new AlreadyExistsException(
             ProblemCode.VM_EXISTS, "VM '" + name + "' already exists", "Choose another name.");
       }
@@ -224,7 +296,8 @@ public record VmClones(
     return AutomaticNames.forClone(clone, context.config().clock().instant(), taken::contains);
   }
 
-  private List<VmCloneOutcome> make(Original original, CloneVm.Batch batch) throws IOException {
+  private List<VmCloneOutcome> make(Original original, CloneVm.Batch batch, Setup setup)
+      throws IOException {
     if (batch.taken()) {
       operation.step("snapshot");
       snapshotter.take(batch.vm(), batch.snapshot(), VmSnapshotSpec.PLAIN);
@@ -241,16 +314,27 @@ public record VmClones(
       requireFree(operation.firmware(batch.vm(), name, state), name);
     }
 
+    Preparation preparation = setup.preparation();
+    List<DiskAddress> sources =
+        preparation == null
+            ? original.disks().stream().map(batch::snapshotOf).toList()
+            : layers.create(batch, original.disks(), preparation);
     Map<String, List<CloneOutcome>> made = new LinkedHashMap<>();
     for (Map.Entry<String, ResolvedDisk> disk : original.devices.entrySet()) {
-      made.put(disk.getKey(), cloneDisk(batch, made.size(), disk.getValue()));
+      made.put(
+          disk.getKey(), cloneDisk(batch, made.size(), disk.getValue(), sources.get(made.size())));
     }
 
     List<VmCloneOutcome> outcomes = new ArrayList<>();
     for (String name : batch.names()) {
       Map<String, CloneOutcome> own = new LinkedHashMap<>();
       made.forEach((device, all) -> own.put(device, all.get(outcomes.size())));
-      outcomes.add(makeVm(original, batch, name, own, state));
+      outcomes.add(
+          makeVm(original, batch, name, own, makeSeed(original, batch, name, setup), state));
+    }
+    if (preparation != null) {
+      operation.deleteTemporaryDisks(batch, true);
+      outcomes.replaceAll(layers::refresh);
     }
     return batch.taken() && batch.full() ? deleteSnapshot(batch, outcomes) : outcomes;
   }
@@ -271,9 +355,9 @@ public record VmClones(
   /// Clones one disk for each new VM.
   ///
   /// @param index of the disk in [CloneVm.Batch#sources]
-  private List<CloneOutcome> cloneDisk(CloneVm.Batch batch, int index, ResolvedDisk disk)
-      throws IOException {
-    DiskAddress source = DiskAddress.parse(disk.address()).at(batch.snapshot());
+  /// @param source the snapshot of the disk, or its prepared layer
+  private List<CloneOutcome> cloneDisk(
+      CloneVm.Batch batch, int index, ResolvedDisk disk, DiskAddress source) throws IOException {
     List<String> names = batch.names().stream().map(name -> batch.diskName(name, index)).toList();
     List<UUID> ids = batch.names().stream().map(name -> batch.disksOf(name).get(index)).toList();
     List<CloneOutcome> made = new ArrayList<>();
@@ -287,14 +371,46 @@ public record VmClones(
       made.addAll(clones.fast(source, names, ids));
     }
 
-    // QEMU runs the clones as the same user as the original.
-    DiskRow now = context.read(tx -> tx.disk(disk.disk().id())).orElseThrow();
-    Ownership owner =
-        PoolAccess.of(disk.poolDir()).successorOf(disk.poolDir().file(Layers.active(context, now)));
+    Ownership owner = ownerLike(context, disk);
     for (CloneOutcome clone : made) {
       owner.giveTo(clone.disk().file());
     }
-    return made;
+    String origin = disk.address() + "@" + batch.snapshot();
+    return made.stream()
+        .map(each ->
+            new CloneOutcome(
+                each.disk(),
+                origin,
+                false,
+                each.copiedBytes(),
+                each.sharedBytes(),
+                each.skippedBytes()))
+        .toList();
+  }
+
+  /// QEMU runs the clones as the same user as the original.
+  static Ownership ownerLike(Context context, ResolvedDisk disk) throws IOException {
+    DiskRow now = context.read(tx -> tx.disk(disk.disk().id())).orElseThrow();
+    return PoolAccess.of(disk.poolDir())
+        .successorOf(disk.poolDir().file(Layers.active(context, now)));
+  }
+
+  private @Nullable CloneOutcome makeSeed(
+      Original original, CloneVm.Batch batch, String name, Setup setup) throws IOException {
+    Function<String, byte[]> images = setup.seeds();
+    if (images == null) {
+      return null;
+    }
+    operation.step("seed");
+    ResolvedDisk first = original.disks().getFirst();
+    CloneOutcome seed =
+        seeds.create(
+            first.poolDir(),
+            batch.diskName(name, original.devices.size()),
+            batch.disksOf(name).getLast(),
+            images.apply(name));
+    ownerLike(context, first).giveTo(seed.disk().file());
+    return seed;
   }
 
   /// @param own the disks of the new VM, by device
@@ -303,6 +419,7 @@ public record VmClones(
       CloneVm.Batch batch,
       String name,
       Map<String, CloneOutcome> own,
+      @Nullable CloneOutcome seed,
       @Nullable SavedVmState state)
       throws IOException {
     List<VmFile> files = copy(operation.firmware(batch.vm(), name, state));
@@ -311,12 +428,26 @@ public record VmClones(
     Map<String, String> served = new LinkedHashMap<>();
     original.served.forEach((device, protocol) ->
         served.put(Objects.requireNonNull(own.get(device)).disk().address(), protocol));
-    VmCopy copy = new VmCopy(name, opens, original.left, files);
+    List<CloneOutcome> all = new ArrayList<>(own.values());
+    if (seed != null) {
+      all.add(seed);
+      // A VM migrates only if all its disks are served.
+      original.served.values().stream()
+          .findFirst()
+          .ifPresent(protocol -> served.put(seed.disk().address(), protocol));
+    }
+    VmCopy copy =
+        new VmCopy(
+            name,
+            opens,
+            original.left,
+            files,
+            seed == null ? null : new VmCopy.Seed(seed.disk().file(), original.seeds));
     List<VmCloneChange> changes = changes(original, copy);
     return new VmCloneOutcome(
         name,
-        define(original, batch.addressOf(name), copy, own),
-        List.copyOf(own.values()),
+        define(original, batch.addressOf(name), copy, all),
+        List.copyOf(all),
         files.stream().map(VmFile::file).toList(),
         List.copyOf(original.left),
         changes,
@@ -346,7 +477,7 @@ public record VmClones(
   ///
   /// @param address null if the driver cannot predict it; the output asks the user to add the clone
   private @Nullable String define(
-      Original original, @Nullable String address, VmCopy copy, Map<String, CloneOutcome> disks)
+      Original original, @Nullable String address, VmCopy copy, List<CloneOutcome> disks)
       throws IOException {
     if (address == null) {
       return null;
@@ -369,7 +500,7 @@ public record VmClones(
       connector.catalog().expect(entry, copy.files());
     }
     operation.recordDisks(
-        copy.name(), disks.values().stream().map(made -> made.disk().address()).toList(), defined);
+        copy.name(), disks.stream().map(made -> made.disk().address()).toList(), defined);
     return defined ? address : null;
   }
 

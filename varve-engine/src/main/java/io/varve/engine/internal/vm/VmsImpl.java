@@ -34,6 +34,7 @@ import io.varve.engine.model.VmSnapshotSpec;
 import io.varve.engine.model.VmSnapshotView;
 import io.varve.engine.model.VmStatus;
 import io.varve.engine.model.VmView;
+import io.varve.engine.view.VmTemplates;
 import io.varve.engine.vm.VmRollbacks;
 import java.io.IOException;
 import java.time.Duration;
@@ -200,7 +201,7 @@ public record VmsImpl(
   @Override
   public List<VmCloneOutcome> clone(
       String name, @Nullable String snapshot, List<String> newNames, boolean full) {
-    return Problems.guard(() -> clones.make(name, snapshot, newNames, full));
+    return clones.clone(name, snapshot, newNames, full, VmTemplates.Setup.EXACT_COPY);
   }
 
   @Override

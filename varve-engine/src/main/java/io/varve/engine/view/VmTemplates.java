@@ -1,0 +1,45 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.engine.view;
+
+import io.varve.engine.Varve;
+import io.varve.engine.model.VmCloneOutcome;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.function.Function;
+import org.jspecify.annotations.Nullable;
+
+/// Creates VM clones whose guests get their own identity.
+public interface VmTemplates {
+  /// Implemented by the engine.
+  interface Provider {
+    VmTemplates templates();
+  }
+
+  static VmTemplates of(Varve engine) {
+    return ((Provider) engine).templates();
+  }
+
+  /// Changes the guest once for all clones. Both methods get a qcow2 file for each disk.
+  interface Preparation {
+    /// Refuses a guest that cannot be prepared. It must not write to the files.
+    void check(List<Path> snapshot) throws IOException;
+
+    /// Changes overlays of the snapshot, and closes them.
+    void apply(List<Path> overlays) throws IOException;
+  }
+
+  /// @param seeds returns the raw image of a clone's NoCloud seed, by the clone's name. It becomes
+  ///   the clone's last disk, in place of any seed of the original
+  /// @param needsDefinition refuse an original whose clones Varve could not start
+  record Setup(
+      @Nullable Function<String, byte[]> seeds,
+      @Nullable Preparation preparation,
+      boolean needsDefinition) {
+    public static final Setup EXACT_COPY = new Setup(null, null, false);
+  }
+
+  /// Like [io.varve.engine.Vms#clone], with the same guarantees after a failure or a crash.
+  List<VmCloneOutcome> clone(
+      String vm, @Nullable String snapshot, List<String> names, boolean full, Setup setup);
+}

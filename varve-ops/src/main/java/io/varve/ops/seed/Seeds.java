@@ -1,0 +1,162 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.ops.seed;
+
+import io.varve.api.ApiException;
+import io.varve.api.vm.CloneVm;
+import io.varve.engine.Names;
+import java.util.List;
+import java.util.Objects;
+import java.util.UUID;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+
+/// The NoCloud seeds of one request. The constructor refuses bad input.
+public final class Seeds {
+  private static final String NETWORK = "the network configuration";
+  private static final String ADDRESS = "${address}";
+  private static final String NAME = "${name}";
+  private static final String LABEL = "[A-Za-z0-9]([A-Za-z0-9-]*[A-Za-z0-9])?";
+
+  /// cloud-init keeps the machine ID, from which systemd-networkd derives its DHCP identity. This
+  /// is vendor data and a boot hook, so that no key of the user data replaces it.
+  private static final String RESET_MACHINE_ID =
+      """
+      #cloud-boothook
+      #!/bin/sh -e
+      marker=/var/lib/cloud/instance/varve-machine-id
+      [ -s /etc/machine-id ] && [ ! -e $marker ] || exit 0
+      uuid=$(cat /sys/class/dmi/id/product_uuid | tr -d - | tr A-F a-f)
+      # In either case, systemd has generated the ID for this VM.
+      if [ ! -e /run/machine-id ] && [ "$(cat /etc/machine-id)" != "$uuid" ]; then
+        tr -d - </proc/sys/kernel/random/uuid >/etc/machine-id
+        [ ! -e /var/lib/dbus/machine-id ] || ln -sf /etc/machine-id /var/lib/dbus/machine-id
+        sync
+        touch $marker
+        [ -d /run/systemd/system ] || exit 0
+        systemctl daemon-reexec
+        systemctl try-restart systemd-journald.service
+        if systemctl -q is-active systemd-networkd.service; then
+          systemctl restart systemd-networkd.service
+          /lib/systemd/systemd-networkd-wait-online --any --timeout=60
+        fi
+      fi
+      touch $marker
+      """;
+
+  private final List<String> names;
+  private final boolean cloudInit;
+  private final String userData;
+  private final List<String> keys;
+  private final @Nullable String network;
+  private final List<String> addresses;
+
+  /// False if the request is for exact copies.
+  public static boolean areNeeded(CloneVm request) {
+    return request.sysprep()
+        || request.userData() != null
+        || request.sshKeys() != null
+        || request.networkConfig() != null
+        || request.firstAddress() != null;
+  }
+
+  public Seeds(CloneVm request, List<String> names, Consumer<String> warnings) {
+    this.names = names;
+    cloudInit = !request.sysprep() || request.userData() != null || request.networkConfig() != null;
+    userData = SeedText.userData(Objects.requireNonNullElse(request.userData(), ""), warnings);
+    keys = request.sshKeys() == null ? List.of() : SeedText.publicKeys(request.sshKeys());
+    network =
+        request.networkConfig() == null
+            ? null
+            : SeedText.normalize(NETWORK, request.networkConfig());
+    addresses =
+        request.firstAddress() == null
+            ? List.of()
+            : AddressRange.of(request.firstAddress(), names.size());
+    checkNames();
+    checkNetwork(warnings);
+    if (!keys.isEmpty() && userData.contains("\nusers:") && !userData.contains("default")) {
+      warnings.accept(
+          "the SSH keys are for the default user, which 'users' in the user data does not list");
+    }
+  }
+
+  private void checkNames() {
+    String first = Names.check("VM", names.getFirst());
+    if (!hostName(first).matches(names.size() == 1 ? LABEL + "(\\." + LABEL + ")*" : LABEL)) {
+      throw ApiException.usage(
+          "'" + first + "' cannot be the host name of a clone",
+          "Use only ASCII letters, digits and '-'.");
+    }
+  }
+
+  private void checkNetwork(Consumer<String> warnings) {
+    boolean numbered = network != null && network.contains(ADDRESS);
+    if (numbered == addresses.isEmpty()) {
+      throw ApiException.usage(
+          "`firstAddress` and ${address} in the network configuration need each other",
+          "Give both or neither.");
+    }
+    if (network == null) {
+      return;
+    }
+    String last = expand(network, names.getLast());
+    SeedText.requireSize(NETWORK, last);
+    SeedText.requireMapping(NETWORK, last, "Give YAML in cloud-init's network format 1 or 2.");
+    if (last.contains("${")) {
+      throw ApiException.usage(
+          NETWORK + " has an unknown variable", "Use only ${address} and ${name}.");
+    }
+    if (!numbered
+        && names.size() > 1
+        && !network.matches("(?s).*(dhcp[46]: *(true|yes)|type: *dhcp).*")) {
+      warnings.accept(
+          NETWORK + " has neither DHCP nor ${address}, so the clones' addresses may collide");
+    }
+  }
+
+  /// False if the service that [Sysprep] installs does all the work.
+  public boolean needsCloudInit() {
+    return cloudInit;
+  }
+
+  public String hostName(String clone) {
+    return clone.replace('_', '-');
+  }
+
+  public @Nullable String address(String clone) {
+    return addresses.isEmpty() ? null : addresses.get(names.indexOf(clone));
+  }
+
+  /// The raw image of a clone's seed, with a new instance ID.
+  public byte[] image(String clone) {
+    UUID instance = UUID.randomUUID();
+    FatImage image = new FatImage(instance.hashCode());
+    StringBuilder metaData =
+        new StringBuilder(
+            "instance-id: %s\nlocal-hostname: '%s'\n".formatted(instance, hostName(clone)));
+    if (!keys.isEmpty()) {
+      metaData.append("public-keys:\n");
+      // A control character in a key's comment would invalidate the whole document.
+      keys.forEach(key ->
+          metaData
+              .append("- '")
+              .append(key.replace("'", "''").replaceAll("[\\p{C}\\p{Z}]", " "))
+              .append("'\n"));
+    }
+    image.add("meta-data", metaData.toString());
+    image.add("user-data", userData);
+    image.add("vendor-data", RESET_MACHINE_ID);
+    if (network != null) {
+      image.add("network-config", expand(network, clone));
+    }
+    if (!cloudInit && !keys.isEmpty()) {
+      image.add("authorized_keys", String.join("\n", keys) + "\n");
+    }
+    return image.toBytes();
+  }
+
+  private String expand(String text, String clone) {
+    return text.replace(NAME, hostName(clone))
+        .replace(ADDRESS, Objects.requireNonNullElse(address(clone), ""));
+  }
+}
