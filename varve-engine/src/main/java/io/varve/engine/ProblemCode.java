@@ -3,26 +3,33 @@ package io.varve.engine;
 
 /// Stable, machine-readable error codes, one for each case that a caller may handle differently.
 public enum ProblemCode {
-  /// A name breaks the rule of [Names].
+  /// A name is empty, too long, or has a character that is not allowed.
   INVALID_NAME,
   /// An address is not `disk`, `pool/disk`, or one of them with `@snapshot`.
   INVALID_ADDRESS,
   /// A size, an offset or a combination of options is invalid.
   INVALID_REQUEST,
+  /// There is no such pool.
   POOL_NOT_FOUND,
+  /// There is no such disk.
   DISK_NOT_FOUND,
+  /// There is no such snapshot.
   SNAPSHOT_NOT_FOUND,
+  /// There is no such job.
   JOB_NOT_FOUND,
   /// The requested file or directory does not exist.
   FILE_NOT_FOUND,
   /// A disk of that name is in more than one pool: use `pool/disk`.
   AMBIGUOUS_DISK,
+  /// A pool of that name already exists.
   POOL_EXISTS,
+  /// A disk of that name already exists.
   DISK_EXISTS,
+  /// A snapshot of that name already exists.
   SNAPSHOT_EXISTS,
   /// The file already exists, and replacing it was not requested.
   FILE_EXISTS,
-  /// The capability rule of the pool refuses the operation.
+  /// The pool's kind, hosts or file system do not allow the operation.
   NOT_ALLOWED_HERE,
   /// The disk still has snapshots.
   HAS_SNAPSHOTS,
@@ -66,11 +73,13 @@ public enum ProblemCode {
   UNSUPPORTED_IMAGE,
   /// The catalog cannot be opened, read or written.
   CATALOG,
-  /// The progress listener asked to stop.
+  /// The caller cancelled the operation.
   CANCELLED,
   /// Any other storage failure.
   IO_ERROR,
+  /// There is no such VM.
   VM_NOT_FOUND,
+  /// A VM of that name already exists.
   VM_EXISTS,
   /// A VM is unreachable, or refused a request.
   VM_REFUSED,
@@ -83,6 +92,7 @@ public enum ProblemCode {
   LOCK_LOST,
   /// The home has no such backup repository, or its location has none.
   REPOSITORY_NOT_FOUND,
+  /// A repository of that name already exists.
   REPOSITORY_EXISTS,
   /// The password opens no key of a repository.
   WRONG_PASSWORD,

@@ -72,18 +72,15 @@ public final class MetricsPage {
         gauges,
         List.of(
             counter(
-                "varve_disk_read_bytes",
-                "Read by clients.",
+                ServerMetric.DISK_READ_BYTES_TOTAL,
                 meters,
                 meter -> (double) meter.bytes(Request.READ)),
             counter(
-                "varve_disk_written_bytes",
-                "Written by clients.",
+                ServerMetric.DISK_WRITTEN_BYTES_TOTAL,
                 meters,
                 meter -> (double) meter.bytes(Request.WRITE)),
             counter(
-                "varve_disk_throttled_seconds",
-                "Delays of requests by the disk's limits.",
+                ServerMetric.DISK_THROTTLED_SECONDS_TOTAL,
                 meters,
                 meter -> meter.throttledNanos() / NANOS),
             latencies(meters),
@@ -96,18 +93,13 @@ public final class MetricsPage {
         .lastSuccesses()
         .forEach((name, time) ->
             samples.add(new Gauge.Sample(Map.of("task", name), (double) time.getEpochSecond())));
-    return new Gauge(
-        "varve_task_last_success_timestamp_seconds",
-        "When a periodic task of the server last succeeded; 0 if it has not yet.",
-        samples);
+    return ServerMetric.TASK_LAST_SUCCESS_TIMESTAMP_SECONDS.with(samples);
   }
 
   /// One sample for each pool that the caller sees.
   private Gauge backlog(List<Gauge> gauges) {
     Map<String, Long> bytes = host.backlog();
-    return new Gauge(
-        "varve_merge_backlog_bytes",
-        "Data that jobs have yet to move.",
+    return ServerMetric.MERGE_BACKLOG_BYTES.with(
         gauges.stream()
             .filter(gauge -> gauge.name().equals("varve_pool_up"))
             .flatMap(gauge -> gauge.samples().stream())
@@ -137,15 +129,17 @@ public final class MetricsPage {
       }
     }
     return List.of(
-        new Gauge("varve_disk_info", "A disk that is attached, or has had a client.", names),
-        new Gauge("varve_disk_chain_depth", "Layers of an open disk.", layers),
-        new Gauge("varve_disk_direct_io", "1 if an open disk bypasses the page cache.", direct),
-        new Gauge("varve_disk_clients", "Connections to an open disk.", clients));
+        ServerMetric.DISK_INFO.with(names),
+        ServerMetric.DISK_CHAIN_DEPTH.with(layers),
+        ServerMetric.DISK_DIRECT_IO.with(direct),
+        ServerMetric.DISK_CLIENTS.with(clients));
   }
 
   private static MetricSnapshot counter(
-      String name, String help, Map<String, DiskMeter> meters, ToDoubleFunction<DiskMeter> value) {
-    CounterSnapshot.Builder counter = CounterSnapshot.builder().name(name).help(help);
+      ServerMetric metric, Map<String, DiskMeter> meters, ToDoubleFunction<DiskMeter> value) {
+    // The library appends the suffix itself.
+    String name = metric.series().replace("_total", "");
+    CounterSnapshot.Builder counter = CounterSnapshot.builder().name(name).help(metric.help());
     meters.forEach((disk, meter) ->
         counter.dataPoint(
             CounterDataPointSnapshot.builder()
@@ -158,8 +152,8 @@ public final class MetricsPage {
   private static MetricSnapshot latencies(Map<String, DiskMeter> meters) {
     HistogramSnapshot.Builder histogram =
         HistogramSnapshot.builder()
-            .name("varve_disk_request_duration_seconds")
-            .help("Request latency.");
+            .name(ServerMetric.DISK_REQUEST_DURATION_SECONDS.series())
+            .help(ServerMetric.DISK_REQUEST_DURATION_SECONDS.help());
     meters.forEach((disk, meter) -> {
       for (Request request : Request.values()) {
         histogram.dataPoint(
@@ -172,8 +166,8 @@ public final class MetricsPage {
   private static MetricSnapshot pauses(Map<String, DiskMeter> meters) {
     HistogramSnapshot.Builder histogram =
         HistogramSnapshot.builder()
-            .name("varve_vm_pause_seconds")
-            .help("The longest request that completed during each snapshot.");
+            .name(ServerMetric.VM_PAUSE_SECONDS.series())
+            .help(ServerMetric.VM_PAUSE_SECONDS.help());
     meters.forEach(
         (disk, meter) -> histogram.dataPoint(point(Labels.of("disk", disk), meter.pauses())));
     return histogram.build();

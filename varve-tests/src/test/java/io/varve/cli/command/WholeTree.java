@@ -18,4 +18,12 @@ public final class WholeTree {
         new Terminal(InputStream.nullInputStream(), nowhere, nowhere, Terminal.Tty.NONE, Map.of());
     return CommandTree.whole(new Root(terminal)).getCommandSpec();
   }
+
+  public static String synopsis(CommandSpec spec) {
+    return Help.synopsis(spec);
+  }
+
+  public static String summary(CommandSpec spec) {
+    return Help.firstSentence(spec.usageMessage().description());
+  }
 }
