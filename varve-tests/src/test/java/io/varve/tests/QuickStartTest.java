@@ -119,7 +119,7 @@ class QuickStartTest {
   @Test
   void theProgramsForSingleDisksRunAsTheyArePrinted() throws IOException {
     assertThat(printedProgram("docs/java.md", 1, "Disk.java")).isEqualTo("first\n");
-    assertThat(printedProgram("docs/nbd.md", 1, "Serve.java")).isEqualTo("first\n");
+    assertThat(printedProgram("docs/java.md", 4, "Serve.java")).isEqualTo("first\n");
   }
 
   @Test

@@ -82,8 +82,8 @@ class GuideIT {
   void guideWorksAsShown() throws IOException {
     Path guide = Checkout.root().resolve("docs/guide");
     List<Path> pages =
-        Pattern.compile("\\]\\(([\\w-]+\\.md)\\)")
-            .matcher(Files.readString(guide.resolve("README.md")))
+        Pattern.compile("\\]\\(guide/([a-z-]+\\.md)\\)")
+            .matcher(Files.readString(guide.resolveSibling("SUMMARY.md")))
             .results()
             .map(link -> guide.resolve(link.group(1)))
             .toList();
