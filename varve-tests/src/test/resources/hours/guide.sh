@@ -40,7 +40,7 @@ guest() {
   [ "$1" = write ] || { pid=$(cat "/run/$2.pid") && kill "$pid" && tail --pid="$pid" -f /dev/null; }
 }
 virsh() { command virsh "${@/#shutdown/destroy}"; }
-as_nas() { setpriv --reuid=backup --regid=backup --init-groups env HOME=/srv/nas "$@"; }
+as_nas() { setpriv --reuid=varve --regid=varve --init-groups env HOME=/srv/nas "$@"; }
 export -f guest virsh as_nas
 
 # The package, made by "dev/package" a moment ago.
@@ -121,8 +121,8 @@ journalctl -o cat -u varve-upkeep | tee upkeep.log
 grep -q 'taken' upkeep.log || fail "the timer took no snapshots"
 
 # Another host: another user and another home, behind ssh.
-usermod -d /srv/nas -s /bin/bash backup
-install -d -o backup /srv/nas /srv/nas/.ssh
+grep '^useradd ' /given/guide/replication.md | sh
+install -d -o varve /srv/nas/.ssh
 install -d -m 755 /run/sshd
 mkdir -p ~/.ssh
 ssh-keygen -q -t ed25519 -N '' -f ~/.ssh/id_ed25519
@@ -134,7 +134,7 @@ key=$(cut -d ' ' -f 2 ~/.ssh/id_ed25519.pub)
 sed -n "/^restrict,/s#AAAA\.\.\.#$key#p" /given/guide/replication.md >/srv/nas/.ssh/authorized_keys
 cp /srv/nas/.ssh/id_ed25519.pub ~/.ssh/authorized_keys
 page replication
-varve replica send main backup@nas:vault
+varve replica send main varve@nas:vault
 same "$(as_nas varve disk path app-020)" app-020
 as_nas varve doctor
 
@@ -154,8 +154,8 @@ page move
 mkdir /mnt/usb
 mount -t tmpfs -o size=160M usb /mnt/usb
 varve pool create usb /mnt/usb/varve
-varve replica forget vm:shop backup@nas:vault
-varve replica forget main backup@nas:vault
+varve replica forget vm:shop varve@nas:vault
+varve replica forget main varve@nas:vault
 varve schedule set main --keep none
 varve schedule set main/app-007 --keep 6h,7d
 varve replica send main/app-007 usb --follow

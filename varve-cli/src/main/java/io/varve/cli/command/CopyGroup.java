@@ -71,7 +71,7 @@ final class CopyGroup {
             + " schedule.",
       },
       footerHeading = "%nExample:%n",
-      footer = "  varve vm replicate shop backup@nas:vault")
+      footer = "  varve vm replicate shop varve@nas:vault")
   static final class ReplicateVm extends Sending {
     @Parameters(index = "0", paramLabel = "VM")
     String vm = "";
@@ -98,7 +98,7 @@ final class CopyGroup {
       footerHeading = "%nExamples:%n",
       footer = {
         "  varve replica send shop usb",
-        "  varve replica send main backup@nas:main --follow",
+        "  varve replica send main varve@nas:main --follow",
         "  varve replica send shop ssh://nas:2222/main/shop-copy",
       })
   static final class Send extends Sending {

@@ -18,7 +18,7 @@ import picocli.CommandLine.Parameters;
     name = "vms",
     description = "Lists the VMs that can be restored from a pool.",
     footerHeading = "%nExamples:%n",
-    footer = {"  varve replica vms", "  varve replica vms backup@nas:vault"})
+    footer = {"  varve replica vms", "  varve replica vms varve@nas:vault"})
 final class ReplicaVms extends Action {
   @Parameters(
       arity = "0..1",

@@ -44,8 +44,8 @@ import picocli.CommandLine.Parameters;
     footerHeading = "%nExamples:%n",
     footer = {
       "  varve vm protect shop --keep 7d",
-      "  varve vm protect shop --keep 24h,7d --to backup@nas:vault --test-boot 1w",
-      "  varve vm protect shop --keep 24h --to backup@nas:vault --dest-keep 24h,30d",
+      "  varve vm protect shop --keep 24h,7d --to varve@nas:vault --test-boot 1w",
+      "  varve vm protect shop --keep 24h --to varve@nas:vault --dest-keep 24h,30d",
       "  varve vm protect shop --keep 7d --leave-disks --at 02:00",
       "  varve vm protect --all --except 'test-*' --keep 7d",
       "  varve vm protect shop --off",

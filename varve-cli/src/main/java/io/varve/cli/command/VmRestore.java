@@ -55,7 +55,7 @@ import picocli.CommandLine.Parameters;
     },
     footerHeading = "%nExamples:%n",
     footer = {
-      "  varve vm restore backup@nas:vault/shop --pool main --live",
+      "  varve vm restore varve@nas:vault/shop --pool main --live",
       "  varve vm restore usb/shop@monday --pool main --as shop-monday",
       "  varve vm restore nas:vault/shop --pool main --pool-dir /srv/varve",
       "  varve vm restore repo::offsite/shop --replace --start",

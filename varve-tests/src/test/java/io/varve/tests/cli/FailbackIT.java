@@ -20,7 +20,7 @@ import org.junit.jupiter.api.Test;
 /// the replicas as a local pool.
 @Tag("libvirt")
 class FailbackIT implements GuideIT.Host {
-  private static final String VAULT = "backup@nas:vault";
+  private static final String VAULT = "varve@nas:vault";
 
   private LibvirtBed first;
   private LibvirtBed second;
