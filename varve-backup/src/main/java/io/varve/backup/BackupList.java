@@ -19,6 +19,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.UUID;
+import java.util.function.Consumer;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import tools.jackson.databind.JsonNode;
@@ -74,6 +75,21 @@ public record BackupList(List<Backup> backups, List<String> damage, int others) 
     return file == null || file.blobs() != 1
         ? null
         : Json.MAPPER.readTree(blobs.read(file.blob(0), false));
+  }
+
+  /// The ids of the snapshot files that record this host name.
+  static Set<String> writtenOn(ResticRepository repository, String host, Consumer<String> damage) {
+    Set<String> ids = new HashSet<>();
+    repository.readAll(
+        ResticRepository.SNAPSHOTS,
+        repository.list(ResticRepository.SNAPSHOTS),
+        (id, file) -> {
+          if (host.equals(Json.MAPPER.readTree(file).path("hostname").stringValue(null))) {
+            ids.add(id.toString());
+          }
+        },
+        damage);
+    return ids;
   }
 
   /// Writes the snapshot file, which makes a backup visible.

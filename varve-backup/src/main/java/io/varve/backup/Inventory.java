@@ -150,10 +150,16 @@ public final class Inventory {
     }
   }
 
-  /// Returns false if the backup was not recorded as one of this home.
-  boolean forget(String tree) throws IOException {
+  /// True if this home is known to have written a backup. One that [LossDetector#adoptEarlier] has
+  /// recorded has no disks, and another home may have recorded it too.
+  boolean isOwn(String tree) throws IOException {
+    WrittenBackup backup = read(written, tree, Inventory::decodeBackup);
+    return backup != null && !backup.disks.isEmpty();
+  }
+
+  void forget(String tree) throws IOException {
     incomplete.delete(tree);
-    return written.delete(tree);
+    written.delete(tree);
   }
 
   /// Does nothing if the backup has been forgotten meanwhile.

@@ -49,10 +49,26 @@ record LossDetector(
   /// Deletes a backup so that no home reports it as lost.
   void delete(Backup backup) throws IOException {
     home.unusedSpace(entry).invalidate(false);
-    if (!inventory().forget(backup.tree())) {
+    boolean own = inventory().isOwn(backup.tree());
+    inventory().forget(backup.tree());
+    if (!own) {
       files.write(TOMBSTONES, Json.bytes(Json.object().put("tree", backup.tree())));
     }
     files.delete(ResticRepository.SNAPSHOTS, Id.parse(backup.id()));
+  }
+
+  /// Records this host's backups if the repository was added by a release without inventories,
+  /// which has left no copy of a key. Call it before [#compareKeys].
+  void adoptEarlier(Supplier<BackupList> listing) throws IOException {
+    if (entry.settings().asOf() != null || !inventory().keys().isEmpty()) {
+      return;
+    }
+    Set<String> local = BackupList.writtenOn(files, environment.host(), this::warn);
+    for (Backup backup : listing.get().backups()) {
+      if (local.contains(backup.id()) && !inventory().isOwn(backup.tree())) {
+        inventory().add(backup, List.of());
+      }
+    }
   }
 
   /// Lists the backups, and records those that are missing.

@@ -157,11 +157,18 @@ public final class Repository implements AutoCloseable {
   }
 
   /// Records the key files, so that their removal is noticed.
-  public void recordKeys() throws IOException {
-    keyProblems().forEach(environment.warnings);
+  ///
+  /// @param isNew the home has just added this repository, so it wrote none of its backups
+  public void recordKeys(boolean isNew) throws IOException {
+    (isNew ? compareKeys() : keyProblems()).forEach(environment.warnings);
   }
 
   private List<String> keyProblems() throws IOException {
+    losses.adoptEarlier(this::list);
+    return compareKeys();
+  }
+
+  private List<String> compareKeys() throws IOException {
     if (entry.settings().asOf() == null) {
       return losses.compareKeys(false);
     }
@@ -188,6 +195,7 @@ public final class Repository implements AutoCloseable {
   }
 
   private void repairKeys() throws IOException {
+    losses.adoptEarlier(this::list);
     List<String> keys = losses.compareKeys(true);
     if (!keys.isEmpty()) {
       throw new DamagedException(
@@ -499,7 +507,7 @@ public final class Repository implements AutoCloseable {
     }
     connection.requireClock();
     if (!backupsCompared) {
-      recordKeys();
+      recordKeys(false);
       losses.compareBackups(this::list);
     }
     Instant until =

@@ -92,12 +92,11 @@ final class RepositoryHandlers {
       home.remove(known);
     }
     home.put(added.entry());
+    try (Repository repository = RepositoryAccess.open(context, added.entry())) {
+      repository.recordKeys(known == null || !known.id().equals(added.entry().id()));
+    }
     if (RepositoryLocks.isLocked(added.entry())) {
       RepositoryLocks.extend(context, added.entry());
-    } else {
-      try (Repository repository = RepositoryAccess.open(context, added.entry())) {
-        repository.recordKeys();
-      }
     }
     S3Settings s3 = settings.s3();
     HttpProxy proxy = s3 == null ? null : HttpProxy.of(s3, context.environment());

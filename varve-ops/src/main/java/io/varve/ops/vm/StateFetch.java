@@ -6,6 +6,7 @@ import io.varve.api.vm.VmRevertEffect;
 import io.varve.api.vm.VmRevertPreview;
 import io.varve.engine.AlreadyExistsException;
 import io.varve.engine.Names;
+import io.varve.engine.NotFoundException;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
 import io.varve.engine.model.ExcludedDisk;
@@ -40,6 +41,12 @@ record StateFetch(OperationContext context, RevertVm request, VmView vm, Timelin
       return null;
     }
     Timeline.Copy copy = new Timeline(context, vm, request.fetchFrom()).find(request.snapshot());
+    if (copy == null && request.fetchFrom() != null) {
+      throw new NotFoundException(
+          ProblemCode.SNAPSHOT_NOT_FOUND,
+          "%s has no snapshot %s@%s".formatted(request.fetchFrom(), vm.name(), request.snapshot()),
+          "See where each snapshot is stored: varve vm show " + vm.name());
+    }
     if (copy == null
         && vm.snapshots().stream()
             .anyMatch(each -> each.name().equals(request.snapshot()) && each.problem() == null)) {

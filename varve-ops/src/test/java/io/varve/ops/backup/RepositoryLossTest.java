@@ -130,6 +130,21 @@ class RepositoryLossTest {
   }
 
   @Test
+  void backupsFromBeforeTheInventoryAreWatchedToo() throws IOException {
+    for (Path file : files(bed.folder.resolve("home/repository-inventory"))) {
+      Files.delete(file);
+    }
+    bed.upkeep();
+    restic.run("forget", "--keep-last", "1").ok();
+    bed.write("shop", 0, 512);
+    assertThat(bed.backUp("shop", "1", null, false).expired()).hasSize(1);
+    bed.upkeep();
+    assertThat(bed.losses())
+        .extracting(DestinationLosses.Loss::description)
+        .containsExactly("the backup shop@monday was missing");
+  }
+
+  @Test
   void retentionDeletesOnAnyHostTagsAndPrunesAreNoLoss() throws IOException {
     try (BackupBed other = newHost()) {
       other.ops.call(BackupOperations.DELETE, new DeleteBackup(BackupBed.REPO, "shop", "monday"));
