@@ -13,6 +13,10 @@ import org.jspecify.annotations.Nullable;
 /// @param disk the name of the disk that the file belongs to, if any
 public record Damage(
     Path file, String problem, List<Affected> affected, boolean modified, @Nullable String disk) {
+  /// The problem of a change that cannot be located, and so cannot be repaired.
+  public static final String WITHOUT_CHECKSUMS =
+      "a guest had it open for writing, and no checksums show what has changed";
+
   public Damage(Path file, String problem, List<Affected> affected) {
     this(file, problem, affected, false, null);
   }
@@ -47,6 +51,10 @@ public record Damage(
       return cure(pool);
     }
     String target = disk == null ? pool : pool + "/" + disk;
+    if (problem.equals(WITHOUT_CHECKSUMS)) {
+      return "Delete those snapshots, or keep them as they are now: varve scrub %s --accept."
+          .formatted(target);
+    }
     return ("Keep the change, and replicate it: varve scrub %s --accept. Or stop the VMs that use"
             + " it, and undo it from a replica: varve scrub %s --repair --damaged"
             + " --discard-changes.")

@@ -285,7 +285,12 @@ public final class Engine
   @Override
   public Integrity integrity() {
     return new IntegrityImpl(
-        parts.context(), parts.journal(), parts.resolver(), parts.operations(), parts.connector());
+        parts.context(),
+        parts.journal(),
+        parts.resolver(),
+        parts.operations(),
+        parts.connector(),
+        intakes()::rememberDiversions);
   }
 
   @Override
@@ -299,7 +304,7 @@ public final class Engine
   }
 
   @Override
-  public VmIntakes intakes() {
+  public VmIntakesImpl intakes() {
     return new VmIntakesImpl(
         parts.context(),
         parts.journal(),

@@ -307,15 +307,18 @@ record DamageChecks(OperationContext context, Inventory inventory, Findings foun
             : List.of(
                 repair.word(pool).flag("repair").flag("damaged").to("Repair it from a replica"),
                 accept.discarding("the checksums that a repair needs", "Keep the data as it is"));
-    found
-        .add(
-            FindingCode.CHECKSUM_MISMATCH,
-            SubjectKind.POOL,
-            pool,
-            damage.describe("a file"),
-            fixes.getFirst())
-        .or(fixes.getLast())
-        .affecting(inventory.withDependents(subject))
-        .explaining(damage.problem());
+    Finding finding =
+        found
+            .add(
+                FindingCode.CHECKSUM_MISMATCH,
+                SubjectKind.POOL,
+                pool,
+                damage.describe("a file"),
+                fixes.getFirst())
+            .affecting(inventory.withDependents(subject))
+            .explaining(damage.problem());
+    if (!damage.problem().equals(Damage.WITHOUT_CHECKSUMS)) {
+      finding.or(fixes.getLast());
+    }
   }
 }

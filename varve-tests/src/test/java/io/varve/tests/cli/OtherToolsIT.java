@@ -255,6 +255,28 @@ class OtherToolsIT {
     }
   }
 
+  @ParameterizedTest
+  @ValueSource(strings = {"vm list", "upkeep", "scrub p"})
+  void aCommitIntoASnapshotWithoutChecksumsIsReportedUntilAccepted(String between)
+      throws IOException {
+    try (LibvirtDaemon root = LibvirtDaemon.startAsRoot();
+        OtherToolsBed bed = new OtherToolsBed(root, "qcow2", "vda")) {
+      String changed = bed.snapshot();
+      bed.power(true);
+      bed.write();
+      bed.virsh("blockcommit web vda --active --pivot --shallow");
+      bed.power(false);
+      bed.run(between);
+      bed.fix(FindingCode.CHAIN_CHANGED);
+      assertThat(bed.run("vm revert web@%s --yes".formatted(changed)).err())
+          .contains("changed by another program");
+      bed.host.upkeep();
+      bed.fix(FindingCode.CHECKSUM_MISMATCH);
+      bed.snapshots.put(changed, List.copyOf(bed.data));
+      bed.assertProtected();
+    }
+  }
+
   @Test
   void aPoolThatIsSwappedUnderARunningVmIsNotMisread() throws IOException {
     try (OtherToolsBed bed = bed()) {

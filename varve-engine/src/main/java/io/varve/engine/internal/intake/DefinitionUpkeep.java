@@ -2,10 +2,12 @@
 package io.varve.engine.internal.intake;
 
 import io.varve.engine.catalog.DiskRow;
+import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.internal.drift.Drift;
 import io.varve.engine.internal.drift.FormerFiles;
 import io.varve.engine.internal.guard.StrandedFiles;
 import io.varve.engine.internal.integrity.KnownDamage;
+import io.varve.engine.internal.integrity.WrittenSnapshots;
 import io.varve.engine.internal.machine.RegisteredVm;
 import io.varve.engine.internal.machine.VmConnector;
 import io.varve.engine.internal.machine.VmSession;
@@ -13,6 +15,7 @@ import io.varve.engine.internal.open.OldLayer;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.pool.RefusedLayers;
+import io.varve.engine.internal.tree.OwnFiles;
 import io.varve.engine.vm.DiskReference;
 import io.varve.engine.vm.NewLayer;
 import io.varve.engine.vm.VmDescription;
@@ -30,6 +33,10 @@ record DefinitionUpkeep(Context context, VmConnector connector, RegisteredVm vm)
       if (drift.isDiverted() && ForeignState.isFrozen(context, drift.device().file())) {
         DiskRow disk = drift.disk().disk();
         context.write(tx -> FormerFiles.add(tx, disk.pool(), disk.id(), drift.device().file()));
+        LayerRow layer = new OwnFiles(context).layer(drift.device().file());
+        if (layer != null && layer.pool().equals(disk.pool())) {
+          new WrittenSnapshots(context, drift.disk().poolDir()).markIfWithoutChecksums(layer);
+        }
       } else if (drift.isDiverted()
           && !FormerFiles.contains(context, drift.disk().disk(), drift.device().file())) {
         StrandedFiles.remember(context, drift);

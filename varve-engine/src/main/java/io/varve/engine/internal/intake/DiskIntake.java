@@ -343,7 +343,7 @@ final class DiskIntake implements Closeable {
     LayerRow changed = written;
     if (changed != null) {
       notes.add(
-          "the guest has written to %s, which changed it and all snapshots based on it. Delete them, or repair them from a replica: varve scrub %s --repair --discard-changes"
+          "the guest has written to %s, which changed it and all snapshots based on it. See how to repair or keep them: varve scrub %s"
               .formatted(
                   context
                       .read(tx -> tx.snapshotOfLayer(changed.id()))

@@ -46,4 +46,9 @@ final class FileUsers {
                 ProcessFiles.folder(process).resolve("cmdline"), StandardCharsets.ISO_8859_1)
             .contains("-uuid\0" + vm.id());
   }
+
+  /// False if a reader could go unnoticed, as without root.
+  static boolean seesAllProcesses() throws IOException {
+    return ProcessFiles.of(ProcessFiles.processes()).complete();
+  }
 }

@@ -3,10 +3,9 @@ package io.varve.engine.internal.intake;
 
 import io.varve.engine.catalog.CatalogTx;
 import io.varve.engine.catalog.DiskRow;
-import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.internal.drift.FormerFiles;
 import io.varve.engine.internal.drift.LayerHeaders;
-import io.varve.engine.internal.integrity.AcceptedChange;
+import io.varve.engine.internal.integrity.WrittenSnapshots;
 import io.varve.engine.internal.journal.Journal;
 import io.varve.engine.internal.journal.StepListOperation;
 import io.varve.engine.internal.journal.Steps;
@@ -19,7 +18,6 @@ import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.LayerFiles;
 import io.varve.engine.internal.pool.SetAside;
 import io.varve.engine.internal.relocate.Handover;
-import io.varve.engine.internal.tree.Family;
 import io.varve.engine.internal.tree.Layers;
 import io.varve.engine.internal.tree.ResolvedDisk;
 import io.varve.engine.model.NodeRole;
@@ -149,6 +147,11 @@ public final class SwitchIntake extends StepListOperation<SwitchIntake.Switched>
             })
         .step("retire", () -> retire(steps, it))
         .commit(() -> {
+          UUID written = it.written;
+          if (written != null) {
+            new WrittenSnapshots(context, steps.poolDir())
+                .mark(context.read(tx -> Layers.require(tx, written)));
+          }
           long size = NewImage.of(next).size();
           return tx -> commit(tx, it, size);
         });
@@ -221,17 +224,5 @@ public final class SwitchIntake extends StepListOperation<SwitchIntake.Switched>
       tx.insert(Layers.name(it.snapshot, it.disk, it.keep, it.old, false, it.when));
     }
     it.images.forEach(file -> FormerFiles.add(tx, disk.pool(), it.disk, Path.of(file.name)));
-    if (it.written != null) {
-      markChanged(tx, Layers.require(tx, it.written));
-    }
-  }
-
-  /// The snapshots on a layer that a guest has written to no longer equal their replicas or fit
-  /// their memory.
-  private static void markChanged(CatalogTx tx, LayerRow written) {
-    for (UUID layer : Family.of(tx.layersOfFamily(written.family())).branch(written.id())) {
-      tx.snapshotOfLayer(layer)
-          .ifPresent(row -> AcceptedChange.addUnknown(tx, written.pool(), row.id()));
-    }
   }
 }

@@ -77,6 +77,11 @@ final class VmIntake implements Closeable {
     requirePossible(survey, mode);
     List<String> changes = survey.drifts.stream().map(Drift::problem).toList();
     List<String> notes = new ArrayList<>(survey.notes);
+    if (!FileUsers.seesAllProcesses()) {
+      notes.add(
+          "not all processes could be inspected; if one was copying the VM's files, repeat that"
+              + " copy");
+    }
     for (Drift drift : survey.drifts) {
       notes.addAll(new FrozenRewrite(context, drift.disk()).run(mode == Mode.DRY_RUN));
     }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.intake;
 
+import io.varve.engine.DamagedException;
 import io.varve.engine.DiskAddress;
 import io.varve.engine.catalog.DiskRow;
 import io.varve.engine.internal.attach.OwnerRows;
@@ -122,6 +123,21 @@ public record VmIntakesImpl(
           ? List.of()
           : operations.onDisks(addresses(entry), _ -> upkeep.correct());
     });
+  }
+
+  /// See [DefinitionUpkeep#rememberDiversions].
+  public void rememberDiversions() throws IOException {
+    for (RegisteredVm vm : connector.catalog().all()) {
+      VmDescription seen = vm.isDamaged() ? null : observe(vm);
+      if (seen != null) {
+        try {
+          new DefinitionUpkeep(context, connector, vm).rememberDiversions(seen);
+        } catch (IOException | DamagedException e) {
+          context.warn(
+              "the files of VM '%s' were not compared with its disks".formatted(vm.name()), e);
+        }
+      }
+    }
   }
 
   @Override

@@ -15,15 +15,28 @@ import java.util.UUID;
 /// so every difference that starts from it includes these ranges.
 ///
 /// @param resized its size may have changed too, so that no difference can start from it
-public record AcceptedChange(UUID snapshot, RangeSet ranges, boolean resized) {
-  private static final RowType<AcceptedChange> ROWS =
+/// @param pending the user has yet to accept it; see [WrittenSnapshots]
+public record AcceptedChange(UUID snapshot, RangeSet ranges, boolean resized, boolean pending) {
+  static final RowType<AcceptedChange> ROWS =
       RowType.<AcceptedChange>of(
               "accepted-change",
               AcceptedChange::snapshot,
               (row, out) ->
-                  out.id(row.snapshot).texts(StoredRanges.edges(row.ranges)).flag(row.resized),
-              in -> new AcceptedChange(in.id(), StoredRanges.of(in.texts()), in.flag()))
+                  out.id(row.snapshot)
+                      .texts(StoredRanges.edges(row.ranges))
+                      .flag(row.resized)
+                      .flag(row.pending),
+              in ->
+                  new AcceptedChange(
+                      in.id(),
+                      StoredRanges.of(in.texts()),
+                      in.flag(),
+                      Boolean.parseBoolean(in.textOrNull())))
           .ownedBy(AcceptedChange::snapshot);
+
+  AcceptedChange(UUID snapshot, RangeSet ranges, boolean resized) {
+    this(snapshot, ranges, resized, false);
+  }
 
   public static Optional<AcceptedChange> of(Context context, PoolDirectory poolDir, UUID snapshot) {
     return context.read(tx -> ROWS.in(tx, poolDir.row().id()).get(snapshot));
@@ -37,11 +50,7 @@ public record AcceptedChange(UUID snapshot, RangeSet ranges, boolean resized) {
         new AcceptedChange(
             snapshot,
             StoredRanges.widened(ranges.plus(earlier.ranges)),
-            resized || earlier.resized));
-  }
-
-  /// Records that any part of a snapshot may have changed.
-  public static void addUnknown(CatalogTx tx, UUID pool, UUID snapshot) {
-    new AcceptedChange(snapshot, RangeSet.NONE, true).add(tx, pool);
+            resized || earlier.resized,
+            pending || earlier.pending));
   }
 }

@@ -16,6 +16,7 @@ import io.varve.engine.internal.job.OperationRunner;
 import io.varve.engine.internal.journal.Journal;
 import io.varve.engine.internal.machine.VmConnector;
 import io.varve.engine.internal.pool.Context;
+import io.varve.engine.internal.pool.Fence;
 import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.pool.Problems;
 import io.varve.engine.internal.tree.ResolvedDisk;
@@ -26,12 +27,15 @@ import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 
 /// Checksums and scrubs.
+///
+/// @param beforeScrub records what only the present file stamps show
 public record IntegrityImpl(
     Context context,
     Journal journal,
     Resolver resolver,
     OperationRunner operations,
-    VmConnector connector)
+    VmConnector connector,
+    Fence.Action beforeScrub)
     implements Integrity {
 
   @Override
@@ -43,6 +47,7 @@ public record IntegrityImpl(
   public ScrubResult scrub(ScrubSpec spec) {
     return Problems.guard(() -> {
       journal.recoverAll(poolDir(spec.pool()));
+
       return pass(spec).scrub();
     });
   }
@@ -96,6 +101,7 @@ public record IntegrityImpl(
   }
 
   private ScrubPass pass(ScrubSpec spec) throws IOException {
+    beforeScrub.run();
     return new ScrubPass(context, connector.writers(), writable(spec.pool()), spec);
   }
 

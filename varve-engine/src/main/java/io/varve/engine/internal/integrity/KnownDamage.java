@@ -68,7 +68,7 @@ public record KnownDamage(Context context) {
   }
 
   List<Damage> of(PoolDirectory poolDir, Predicate<LayerRow> which) throws IOException {
-    List<Damage> all = new ArrayList<>();
+    List<Damage> all = new ArrayList<>(new WrittenSnapshots(context, poolDir).damage(which));
     for (Map.Entry<LayerRow, ChecksumRow> each : layers(poolDir).entrySet()) {
       if (which.test(each.getKey())) {
         Damage damage = describe(poolDir, each.getKey(), each.getValue());
@@ -150,6 +150,7 @@ public record KnownDamage(Context context) {
                 .read(tx -> tx.snapshot(disk.disk().id(), name))
                 .map(SnapshotRow::layer)
                 .orElse(disk.disk().activeLayer());
+    new WrittenSnapshots(context, disk.poolDir()).requireNone(top);
     requireRecordedSize(disk.poolDir(), top);
     requireNone(disk.poolDir(), top, ranges);
   }
@@ -195,6 +196,7 @@ public record KnownDamage(Context context) {
   /// Refuses a chain with a layer that another program has changed. A difference would lack that
   /// change, although the disk has it.
   void requireUnmodified(PoolDirectory poolDir, UUID top) throws IOException {
+    new WrittenSnapshots(context, poolDir).requireNone(top);
     for (Map.Entry<LayerRow, ChecksumRow> each : inFamily(top).entrySet()) {
       LayerRow layer = each.getKey();
       if (each.getValue().modified()

@@ -285,6 +285,7 @@ public final class ScrubPass {
         states.read(file, null, this::read);
       }
     }
+    new WrittenSnapshots(context, poolDir).accept(Set.copyOf(layers())::contains);
     List<Damage> remaining = damage();
     return new RepairResult(without(before, remaining), remaining, List.copyOf(failed));
   }
