@@ -28,6 +28,7 @@ public interface Mirrors {
       String name,
       @Nullable String vm,
       boolean persistent,
+      boolean hasDisks,
       boolean inPools,
       boolean drill,
       @Nullable String manager) {}

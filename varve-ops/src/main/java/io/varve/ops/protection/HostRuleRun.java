@@ -318,6 +318,9 @@ public final class HostRuleRun {
     if (!domain.persistent()) {
       return "transient";
     }
+    if (!domain.hasDisks()) {
+      return "has no writable disk";
+    }
     if (domain.drill()) {
       return "a drill";
     }

@@ -165,6 +165,7 @@ class LeaveDisksIT {
     }
     bed.virsh("start gone --paused; undefine gone");
     bed.host.vm("pooled");
+    bed.define(VirtInstall.BIOS, "netboot", "");
     bed.protect("own", "--to other");
     bed.ok("vm restore other/own --pool p --as drill --libvirt " + daemon.uri());
     String all = "vm protect --all --libvirt " + daemon.uri();
@@ -178,6 +179,7 @@ class LeaveDisksIT {
             "vm web: protected",
             "vm pooled: protected",
             "gone: transient",
+            "netboot: has no writable disk",
             "drill: a drill",
             "own: has its own",
             "test-1: excepted");

@@ -19,6 +19,7 @@ import java.nio.file.attribute.UserPrincipal;
 import java.util.Arrays;
 import java.util.List;
 import java.util.UUID;
+import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
@@ -146,6 +147,40 @@ class MirrorFaultsIT {
     bed.virsh("undefine web");
     bed.define("web");
     assertThat(bed.protect("web", "")).contains("took @auto");
+    bed.write("web");
+    bed.host.passHours(24);
+    assertThat(bed.ok("upkeep")).contains("took @auto");
+  }
+
+  @Test
+  void aDeleteDoesNotInterruptAPull() throws IOException {
+    bed.define("web");
+    bed.protect("web", "");
+    bed.pull(
+        "web",
+        "a",
+        "verify",
+        () ->
+            assertThat(CompletableFuture.supplyAsync(() -> bed.fails("vm delete web --yes")).join())
+                .contains("reading the disks"));
+    bed.assertStored("p/web", "a", bed.contents("web"));
+  }
+
+  @Test
+  void protectionEndsAlthoughAnImageIsMissing() throws IOException {
+    bed.define("web");
+    bed.protect("web", "--bitmaps");
+    Files.delete(bed.files("web").getFirst());
+    assertThat(bed.ok("vm protect web --off")).contains("no longer protected");
+  }
+
+  @Test
+  void addingARemovedVmNamesTheCommandThatResumesItsMirrors() throws IOException {
+    bed.define("web");
+    bed.protect("web", "");
+    bed.ok("vm remove web");
+    String refusal = bed.fails("vm add web --libvirt " + bed.address("web"));
+    bed.ok(refusal.replaceFirst("(?s).*: varve ", "").replace("'", ""));
     bed.write("web");
     bed.host.passHours(24);
     assertThat(bed.ok("upkeep")).contains("took @auto");

@@ -209,7 +209,7 @@ final class StoppedDisks implements VmBackup.Reading {
   /// libvirt removes bitmaps only from a running domain. Images without them are not written.
   static void removeBitmaps(Definition definition, List<String> names) throws IOException {
     for (DefinedDisk disk : definition.disks()) {
-      if (BackupBitmaps.supports(disk)) {
+      if (BackupBitmaps.supports(disk) && disk.file().filter(Files::notExists).isEmpty()) {
         for (Path file : filesWith(definition, disk.device(), names)) {
           try (FileStorage storage =
                   FileStorage.open(file, FileAccess.READ_WRITE, LockMode.WRITER);

@@ -32,6 +32,11 @@ public record MirrorRelease(
     Context context, VmConnector connector, OperationRunner operations, RevertDisk revert) {
   /// Excludes other changes to the mirrors of a VM.
   PoolLocks.Held lock(RegisteredVm vm) throws IOException {
+    return lock(context, connector, vm);
+  }
+
+  public static PoolLocks.Held lock(Context context, VmConnector connector, RegisteredVm vm)
+      throws IOException {
     connector.catalog().requirePools(vm.name());
     String pool =
         connector.catalog().pools(vm.name()).stream()

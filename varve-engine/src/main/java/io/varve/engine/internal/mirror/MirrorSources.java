@@ -4,6 +4,7 @@ package io.varve.engine.internal.mirror;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
 import io.varve.engine.catalog.CatalogTx;
+import io.varve.engine.catalog.PoolRow;
 import io.varve.engine.internal.lifecycle.MirrorRow;
 import io.varve.engine.internal.machine.RegisteredVm;
 import io.varve.engine.internal.machine.ServedFiles;
@@ -22,6 +23,7 @@ import io.varve.engine.vm.VmBackup;
 import io.varve.engine.vm.VmDescription;
 import io.varve.engine.vm.VmDisk;
 import io.varve.engine.vm.VmGoneException;
+import io.varve.image.words.ShellWord;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.Collection;
@@ -130,6 +132,36 @@ public record MirrorSources(Context context, VmConnector connector) {
                       .map(VmBackup.Source::device)
                       .toList(),
                   token);
+    } catch (VmGoneException _) {
+      return false;
+    }
+  }
+
+  /// Refuses `vm add` for a domain that has mirrors, because it would not update them.
+  public void requireNoMirrors(RegisteredVm vm) throws IOException {
+    for (PoolRow pool : vm.hasDefinition() ? context.respondingPools() : List.<PoolRow>of()) {
+      List<String> domains =
+          context.read(tx ->
+              MirrorRow.ROWS.in(tx, pool.id()).list().stream()
+                  .filter(row -> tx.disk(row.disk()).isPresent())
+                  .map(MirrorRow::domain)
+                  .toList());
+      if (!domains.isEmpty() && keepsDisks(vm, domains)) {
+        throw new RefusedException(
+            ProblemCode.VM_REFUSED,
+            "this domain keeps its own disks, and has mirrors in pool '%s'".formatted(pool.name()),
+            "Continue them, adding any earlier --exclude or --bitmaps: varve vm protect %s --leave-disks --pool %s"
+                .formatted(
+                    ShellWord.of(vm.guestAddress().substring(vm.guestAddress().indexOf(':') + 1)),
+                    pool.name()));
+      }
+    }
+  }
+
+  private boolean keepsDisks(RegisteredVm vm, List<String> domains) throws IOException {
+    try (VmSession session = VmConnector.hypervisor(vm.name(), vm.guestAddress())) {
+      return domains.contains(Objects.requireNonNull(session.vm().identity()).id())
+          && !usesPools(session.vm());
     } catch (VmGoneException _) {
       return false;
     }

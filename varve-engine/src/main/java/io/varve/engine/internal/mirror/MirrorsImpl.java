@@ -70,6 +70,7 @@ public record MirrorsImpl(MirrorDisks mirrors, VmProtection protection) implemen
                 identity.name(),
                 known.map(RegisteredVm::name).orElse(null),
                 vm.stored() != null,
+                !vm.backup().sources().isEmpty(),
                 mirrors.selection().usesPools(vm),
                 known.filter(this::isDrill).isPresent(),
                 manager));

@@ -22,6 +22,7 @@ import io.varve.engine.internal.machine.VmSession;
 import io.varve.engine.internal.mirror.MirrorRelease;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.PoolDirectory;
+import io.varve.engine.internal.pool.PoolLocks;
 import io.varve.engine.internal.snapshot.SnapshotDeletes;
 import io.varve.engine.internal.snapshot.SnapshotTrash;
 import io.varve.engine.internal.snapshot.compute.DeleteInside;
@@ -175,6 +176,15 @@ public record VmDeletes(
     }
     connector.catalog().requireListed(vm);
     RegisteredVm entry = connector.catalog().require(vm);
+    try (PoolLocks.Held _ =
+        entry.isMirrored() ? MirrorRelease.lock(context, connector, entry) : PoolLocks.nothing()) {
+      return delete(entry, spec);
+    }
+  }
+
+  private Map<DiskAddress, DeleteOutcome> delete(RegisteredVm entry, VmDeleteSpec spec)
+      throws IOException {
+    String vm = entry.name();
     disks.settle(vm);
     disks.recordedDisks(entry).forEach(this::recover);
     for (ResolvedDisk disk : disks.recordedDisks(entry)) {

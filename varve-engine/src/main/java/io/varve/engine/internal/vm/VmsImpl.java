@@ -15,6 +15,7 @@ import io.varve.engine.internal.machine.VmDisks;
 import io.varve.engine.internal.machine.VmProtection;
 import io.varve.engine.internal.machine.VmRegistration;
 import io.varve.engine.internal.mirror.MirrorRelease;
+import io.varve.engine.internal.mirror.MirrorSources;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.EngineCall;
 import io.varve.engine.internal.pool.Problems;
@@ -67,7 +68,9 @@ public record VmsImpl(
     Names.check("VM", name);
     return Problems.guard(() -> {
       VmConnector.requireAddress(address);
-      new VmRegistration(context, connector).add(new RegisteredVm(name, address));
+      RegisteredVm added = new RegisteredVm(name, address);
+      new MirrorSources(context, connector).requireNoMirrors(added);
+      new VmRegistration(context, connector).add(added);
       disks.settle(name);
       disks.updateAddress(name);
       VmView view = view(connector.catalog().require(name));
