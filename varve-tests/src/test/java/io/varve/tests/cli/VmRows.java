@@ -136,6 +136,24 @@ final class VmRows {
               RUN.then(VmRows::restart)),
           row(
               FindingCode.DEFINITION_WRONG,
+              "a disk detached while off",
+              bed -> {
+                bed.libvirt.define(
+                    "web",
+                    "<devices>%s%s</devices>"
+                        .formatted(
+                            bed.libvirt.diskXml("web", "vda"), bed.libvirt.diskXml("data", "vdb")));
+                bed.ok("vm protect web --keep 7d");
+                bed.libvirt.virsh("detach-disk web vdb --config");
+              },
+              (bed, fix) ->
+                  assertThat(
+                          bed.cli
+                              .ok(fix.description().replaceFirst(".*: varve ", "").split(" "))
+                              .err())
+                      .contains("no longer has the disk p/data")),
+          row(
+              FindingCode.DEFINITION_WRONG,
               "a detached export",
               bed -> {
                 bed.atEnd(serve(bed, "web")::close);

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.doctor;
 
+import io.varve.engine.Names;
 import io.varve.engine.catalog.CatalogTx;
 import io.varve.engine.catalog.DiskRow;
 import io.varve.engine.catalog.LayerRow;
@@ -149,7 +150,7 @@ final class VmInspector {
       disks.stream()
           .filter(disk ->
               attached.values().stream().noneMatch(each -> each.disk().id().equals(disk.id())))
-          .forEach(disk -> displaced(vm, seen, disk));
+          .forEach(disk -> detached(vm, seen, disk));
     }
     for (VmFirmware.Missing lost : VmFirmware.deleted(connector, vm.name())) {
       add(
@@ -183,20 +184,21 @@ final class VmInspector {
     }
   }
 
-  /// A recorded disk has left the definition, which names an image outside the pools.
-  private void displaced(RegisteredVm vm, HostView.Observation seen, DiskRow disk) {
-    seen.description().disks().stream()
-        .filter(device -> device.writable() && !seen.disks().containsKey(device))
-        .findFirst()
-        .ifPresent(device ->
-            add(
-                vm,
-                Kind.DEFINITIONS_DIFFER,
-                "its definition lacks its disk '%s', and names %s"
-                    .formatted(disk.name(), device.file()),
-                "Correct it with virsh edit. If the change is intended: varve vm snapshot "
-                    + vm.name(),
-                ""));
+  /// A recorded disk has left the definition.
+  private void detached(RegisteredVm vm, HostView.Observation seen, DiskRow disk) {
+    String instead =
+        seen.description().disks().stream()
+            .filter(device -> device.writable() && !seen.disks().containsKey(device))
+            .findFirst()
+            .map(device -> ", and names " + device.file())
+            .orElse("");
+    add(
+        vm,
+        Kind.DEFINITIONS_DIFFER,
+        "its definition lacks its disk '%s'%s".formatted(disk.name(), instead),
+        "Correct it with virsh edit. If the change is intended: varve vm snapshot %s@%s"
+            .formatted(vm.name(), Names.withSuffix(disk.name(), "-detached")),
+        "");
   }
 
   private void live(RegisteredVm vm, VmDescription description) throws IOException {

@@ -182,6 +182,7 @@ public final class VmDisks {
       connector.catalog().publisher().joinByDisks(vm, addresses(machine));
       requireNoDrift(machine);
       requireNoHiddenDisk(machine);
+      warnOfDetachedDisks(machine);
       recordAddress(machine);
       connector.catalog().recordDisks(vm, addresses(machine));
       machine = machine.withId(connector.catalog().require(vm).vmId());
@@ -190,6 +191,19 @@ public final class VmDisks {
           ? requireDisks(asServed(machine))
           : machine;
     });
+  }
+
+  private void warnOfDetachedDisks(Machine machine) throws IOException {
+    for (ResolvedDisk disk : recordedDisks(connector.catalog().require(machine.name()))) {
+      if (machine.disk(disk).isEmpty()) {
+        context
+            .config()
+            .progress()
+            .warning(
+                "VM '%s' no longer has the disk %s, so its new snapshots lack it"
+                    .formatted(machine.name(), disk.address()));
+      }
+    }
   }
 
   /// A guest that has not connected to the server may report no disks, so the recorded ones are

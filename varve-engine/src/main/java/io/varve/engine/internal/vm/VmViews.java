@@ -79,7 +79,7 @@ public record VmViews(
             && entry.hasDefinition()
             && !entry.isServed()
             && !entry.isMirrored()
-            && !isDisplaced(entry, machine)) {
+            && !lacksRecordedDisk(entry, machine)) {
           disks.recordDisks(machine);
         }
       }
@@ -110,11 +110,10 @@ public record VmViews(
     }
   }
 
-  /// An outside image may have taken the place of a recorded disk. The record then stays for the
-  /// checks, until an operation on the VM accepts the change.
-  private boolean isDisplaced(RegisteredVm entry, Machine machine) throws IOException {
+  /// A disk that has left the definition stays recorded for the checks, until an operation on the
+  /// VM accepts the change.
+  private boolean lacksRecordedDisk(RegisteredVm entry, Machine machine) throws IOException {
     return !machine.runs()
-        && !machine.outside().isEmpty()
         && disks.recordedDisks(entry).stream().anyMatch(disk -> machine.disk(disk).isEmpty());
   }
 
