@@ -135,7 +135,19 @@ class ReplaceIT implements GuideIT.Host {
       assertThat(foreign).exists();
 
       Files.writeString(tpm, "newer");
+      String namesake =
+          bed.stored("web").replaceAll("(?s)<uuid>.*</uuid>|<devices>.*</devices>", "");
       undefine();
+      bed.store(namesake);
+      assertThat(varve.run("vm", "restore", "vault/web", "--replace", "--yes").err())
+          .contains("domrename", "NAME_VARS");
+      bed.virsh("domrename web other");
+      for (String command : List.of("vm restore vault/web --replace --yes", "vm define web")) {
+        assertThat(varve.run(command.split(" ")).err())
+            .contains("domain 'other' uses " + variables);
+        assertThat(variables).hasContent("newer");
+      }
+      bed.store(bed.stored("other").replace(variables.toString(), variables + ".other"));
       varve.ok("vm", "restore", "vault/web", "--replace", "--yes");
       assertThat(bed.settings("web")).isEqualTo(settings);
       assertThat(variables).hasContent("saved");

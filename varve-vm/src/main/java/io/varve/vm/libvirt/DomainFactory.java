@@ -314,6 +314,9 @@ final class DomainFactory implements VmFactory {
           "domain '" + name + "' is using its UEFI variables or TPM state",
           "Shut it down first: " + address.virsh("shutdown"));
     }
+    if (existing.isEmpty()) {
+      SharedState.requireOwnVariables(connection, builder.definition().root(), folders);
+    }
     requirePlaces(builder, folders, existing.isPresent());
     return builder;
   }

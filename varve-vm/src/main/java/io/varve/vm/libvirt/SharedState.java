@@ -1,9 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.vm.libvirt;
 
+import io.varve.engine.vm.VmException;
+import io.varve.ffi.libvirt.LibvirtConnection;
 import io.varve.ffi.libvirt.LibvirtDomain;
 import io.varve.ffi.libvirt.LibvirtException;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
 import java.util.stream.Collectors;
@@ -23,9 +26,33 @@ record SharedState(boolean nvram, boolean tpm) {
       return shared;
     }
     StateFolders folders = StateFolders.of(domain.uri(), domain.connection());
-    for (String uuid : domain.connection().domainUuids()) {
-      try (LibvirtDomain each = domain.connection().domainByUuid(uuid)) {
-        shared = shared.or(between(own, stored(each), folders));
+    for (Element other : all(domain.connection())) {
+      shared = shared.or(between(own, other, folders));
+    }
+    return shared;
+  }
+
+  /// Refuses a new definition that would use the UEFI variables of an existing domain. A renamed
+  /// domain keeps the file of its former name.
+  static void requireOwnVariables(LibvirtConnection connection, Element own, StateFolders folders)
+      throws LibvirtException, VmException {
+    for (Path file : nvram(own, folders)) {
+      for (Element other : all(connection)) {
+        if (between(own, other, folders).nvram) {
+          throw new VmException(
+              "domain '%s' uses %s for its UEFI variables"
+                  .formatted(Xml.child(other, "name").orElseThrow().getTextContent(), file),
+              "Shut that domain down, rename the file, and correct its <nvram> with virsh edit.");
+        }
+      }
+    }
+  }
+
+  private static List<Element> all(LibvirtConnection connection) throws LibvirtException {
+    List<Element> all = new ArrayList<>();
+    for (String uuid : connection.domainUuids()) {
+      try (LibvirtDomain each = connection.domainByUuid(uuid)) {
+        all.add(stored(each));
       } catch (LibvirtException e) {
         // A domain that was undefined since the listing shares nothing.
         if (e.code() != LibvirtException.NO_DOMAIN) {
@@ -33,7 +60,7 @@ record SharedState(boolean nvram, boolean tpm) {
         }
       }
     }
-    return shared;
+    return all;
   }
 
   static SharedState between(Element own, Element other, StateFolders folders) {

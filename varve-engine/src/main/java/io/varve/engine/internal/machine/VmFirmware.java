@@ -28,6 +28,11 @@ import java.util.stream.Stream;
 /// @param missing what cannot be saved
 public record VmFirmware(
     String vm, List<FirmwareStore> stores, List<VmFile> files, List<Missing> missing) {
+  /// The fix if another domain has the name of a lost VM. libvirt does not rename its variables.
+  public static final String RENAME_NAMESAKE =
+      "Rename that domain with virsh domrename. If it has UEFI, also rename its file NAME_VARS.fd"
+          + " in libvirt's directory nvram, and in its <nvram> element.";
+
   /// @param reason a clause
   public record Missing(Kind kind, String reason, String cure) {}
 
@@ -185,7 +190,9 @@ public record VmFirmware(
               "%s@%s has the disks, but not the %s%s"
                   .formatted(
                       vm, snapshot, kind.label(), cause.map(it -> ": " + it.reason).orElse("")),
-              cause.map(Missing::cure).orElse("Take a new snapshot: varve vm snapshot " + vm));
+              cause
+                  .map(Missing::cure)
+                  .orElse("Take a new snapshot: varve vm snapshot " + vm + "@NAME"));
         });
   }
 }

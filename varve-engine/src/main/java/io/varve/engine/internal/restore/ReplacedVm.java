@@ -167,7 +167,7 @@ final class ReplacedVm {
       throw new RefusedException(
           ProblemCode.CONFLICT,
           "the domain of VM '%s' is gone, and another one has its name".formatted(entry.name()),
-          "Rename that one with virsh domrename.");
+          VmFirmware.RENAME_NAMESAKE);
     }
   }
 
@@ -411,7 +411,8 @@ final class ReplacedVm {
           ReturnFiles.replace(file.file(), target);
         }
       } else if (!VariablesFile.isSame(target, file.file())) {
-        if (!kept) {
+        // Without a domain, the file may be that of a renamed namesake.
+        if (!kept || lacksDomain()) {
           Path aside =
               new SetAside(overlays.poolDir()).unused(entry.name() + "-" + target.getFileName());
           StateFileCopy.create(target, target, aside);

@@ -267,8 +267,7 @@ record DefinitionRepair(
       throw new RefusedException(
           ProblemCode.VM_REFUSED,
           "another domain has the name of VM '%s'".formatted(vm.name()),
-          "Rename that domain with virsh domrename. If it has UEFI, also rename its file"
-              + " NAME_VARS.fd in libvirt's directory nvram.");
+          VmFirmware.RENAME_NAMESAKE);
     }
     List<ResolvedDisk> own = disks.look(vm.name()).found();
     SavedVmState state =
