@@ -139,7 +139,7 @@ public record BackupList(List<Backup> backups, List<String> damage, int others) 
   }
 
   /// Like [#select], by the name of a disk.
-  public Backup selectDisk(String disk, String selector) {
+  public Backup selectDisk(String disk, @Nullable String selector) {
     List<Backup> having =
         backups.stream()
             .filter(

@@ -9,8 +9,8 @@ import org.jspecify.annotations.Nullable;
 public record CopyFiles(
     @Doc("The pool of the disk; by default, the only pool that has a disk of this name.")
         @Nullable String pool,
-    @Doc("The name of the disk.") String disk,
-    @Doc("The name of the snapshot.") String snapshot,
+    @Doc("The name of the disk, or of a VM that has a disk in the pool.") String disk,
+    @Doc("The name of the snapshot; in a repository, `-` for the newest backup.") String snapshot,
     @Doc("A file or directory in the guest.") String path,
     @Doc("The partition to read; logical partitions count from 5.") @Nullable Integer partition,
     @Doc("The LVM logical volume to read, as VG/LV.") @Nullable String volume,

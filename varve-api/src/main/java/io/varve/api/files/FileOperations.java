@@ -8,6 +8,9 @@ import io.varve.api.Placement;
 
 /// The operations on the files in snapshots.
 public final class FileOperations {
+  /// In place of a snapshot's name, selects the newest backup in a repository.
+  public static final String NEWEST = "-";
+
   private static final String FILES = "/pools/{pool}/disks/{disk}/snapshots/{snapshot}/files";
 
   public static final Operation<ListFiles, FileList> LIST =

@@ -28,18 +28,21 @@ import picocli.CommandLine.Parameters;
 @Command(
     name = "files",
     description = {
-      "Lists or copies files from a guest file system in a snapshot.",
-      "Reads ext2, ext3, ext4, XFS and NTFS on MBR and GPT partitions, and ext and XFS on LVM. The"
-          + " ext or XFS journal is replayed on a scratch overlay; the snapshot is never modified."
-          + " The NTFS journal is not replayed, and a warning reports pending changes in it.",
+      "Lists or copies a guest's files from a snapshot or a backup.",
+      "PATH is the path in the guest. Varve finds the root file system, and follows its /etc/fstab"
+          + " to other volumes and to the VM's other disks. On a data disk, and with --partition or"
+          + " --volume, PATH starts at the top of one file system.",
       "",
-      "ext needs e2fsprogs and nbdfuse. NTFS needs ntfs-3g, nbdfuse and root. XFS and LVM need"
-          + " guestfish, which boots a small VM. If KVM does not work on this host, set"
+      "Reads ext2, ext3, ext4, XFS, Btrfs and FAT, also on LVM, and NTFS. Journals are replayed on"
+          + " a scratch overlay; the snapshot is never modified. The NTFS journal is not replayed,"
+          + " and a warning reports pending changes in it.",
+      "",
+      "ext needs e2fsprogs and nbdfuse. NTFS needs ntfs-3g, nbdfuse and root. The others and LVM"
+          + " need guestfish, which boots a small VM. If KVM does not work on this host, set"
           + " LIBGUESTFS_BACKEND_SETTINGS=force_tcg.",
       "",
-      "PATH starts at the root of the selected file system. For NTFS it is case-sensitive and has"
-          + " no drive letter: /Users/Ann. Junctions count as links. Owners, ACLs and alternate"
-          + " streams of NTFS are not copied.",
+      "For NTFS, PATH is case-sensitive and has no drive letter: /Users/Ann. Junctions count as"
+          + " links. Owners, ACLs and alternate streams of NTFS are not copied.",
       "",
       "A listing marks directories with /, links with @, FIFOs with |, sockets with = and devices"
           + " with #. Links are copied as links; a link within PATH is resolved in the guest. A"
@@ -56,8 +59,9 @@ import picocli.CommandLine.Parameters;
 final class SnapshotFiles extends Action {
   @Parameters(
       index = "0",
-      paramLabel = "DISK@NAME",
-      description = "in a backup: repo::REPO/DISK@NAME")
+      paramLabel = "VM@NAME",
+      description =
+          "snapshot of a VM or a disk; for a backup, repo::REPO/VM[@NAME] (default: the newest)")
   String snapshot = "";
 
   @Parameters(
@@ -76,12 +80,13 @@ final class SnapshotFiles extends Action {
   @Option(
       names = "--partition",
       paramLabel = "N",
-      description =
-          "partition to read; logical partitions count from 5 (default: the only ext partition, or"
-              + " the only readable volume)")
+      description = "read only this partition; logical partitions count from 5")
   @Nullable Integer partition;
 
-  @Option(names = "--volume", paramLabel = "VG/LV", description = "LVM logical volume to read")
+  @Option(
+      names = "--volume",
+      paramLabel = "VG/LV",
+      description = "read only this LVM logical volume")
   @Nullable String volume;
 
   @Option(
@@ -92,7 +97,8 @@ final class SnapshotFiles extends Action {
   @Override
   void run(Session session) throws IOException {
     int inRepository = snapshot.startsWith("repo::") ? snapshot.indexOf('/') + 1 : 0;
-    DiskAddress address = DiskAddress.parseSnapshot(snapshot.substring(inRepository));
+    String newest = inRepository > 0 && !snapshot.contains("@") ? "@" + FileOperations.NEWEST : "";
+    DiskAddress address = DiskAddress.parseSnapshot(snapshot.substring(inRepository) + newest);
     String pool = inRepository == 0 ? address.pool() : snapshot.substring(0, inRepository - 1);
     String name = SnapshotGroup.nameOf(address);
     if (stdout && (to != null || session.json())) {
@@ -128,8 +134,13 @@ final class SnapshotFiles extends Action {
   private void note(Session session, FileSource source) {
     List<GuestVolume> others = new ArrayList<>(source.volumes());
     others.remove(source.volume());
-    if (partition == null && volume == null && !others.isEmpty()) {
-      session.note("note: reading volume " + source.volume().describe());
+    others.removeIf(
+        each -> each.disk() != null && !each.disk().equals(source.volumes().getFirst().disk()));
+    if (!snapshot.contains("@")) {
+      session.note("note: the newest backup is " + source.snapshot());
+    }
+    if (partition == null && volume == null && source.root() == null && !others.isEmpty()) {
+      session.note("note: found no root file system; reading volume " + source.volume().describe());
       session.note("  other volumes (--partition, --volume): " + GuestVolume.describe(others));
     }
     source.warnings().forEach(each -> session.note("warning: " + each));

@@ -2,6 +2,8 @@
 package io.varve.ops.files;
 
 import io.varve.api.files.GuestVolume;
+import io.varve.api.files.JournalState;
+import io.varve.ops.files.PartitionTable.Partition;
 import io.varve.ops.io.Tool;
 import java.io.BufferedReader;
 import java.io.IOException;
@@ -11,15 +13,18 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
 
 /// A libguestfs appliance, driven through guestfish. Its kernel activates LVM and replays the XFS
-/// log, which no user-space tool can do. It runs until its [Workspace] closes. Not thread-safe.
+/// and Btrfs logs, which no user-space tool can do. It runs until its [Workspace] closes. Not
+/// thread-safe.
 final class Appliance {
   private static final String SETTINGS = "LIBGUESTFS_BACKEND_SETTINGS";
   private static final int TIMEOUT_MINUTES = 10;
@@ -28,37 +33,43 @@ final class Appliance {
   private static final String LV_PATH = "/dev/[\\w+.-]+/[\\w+.-]+";
 
   private final Workspace workspace;
+  private final List<GuestDisks.Disk> disks;
   private final Process process;
   private final Writer input;
   private final BufferedReader output;
   private final String endMarker = UUID.randomUUID().toString();
+  private int mounts;
 
   /// The output of a command, and its error messages.
   private record Reply(List<String> lines, String error) {}
 
-  private Appliance(Workspace workspace, Process process) {
+  private Appliance(Workspace workspace, List<GuestDisks.Disk> disks, Process process) {
+    this.disks = disks;
     this.workspace = workspace;
     this.process = process;
     input = process.outputWriter(StandardCharsets.UTF_8);
     output = process.inputReader(StandardCharsets.UTF_8);
   }
 
-  /// Boots an appliance with the NBD export at `socket` as `/dev/sda`.
+  /// Boots an appliance with these disks.
   static Appliance launch(
       Tool guestfish,
       Map<String, String> environment,
       Workspace workspace,
-      Path socket,
-      int sectorSize)
+      List<GuestDisks.Disk> disks)
       throws IOException {
     ProcessBuilder command =
         guestfish.command("--no-sync").redirectInput(ProcessBuilder.Redirect.PIPE);
     configure(command, environment, workspace);
-    Appliance appliance = new Appliance(workspace, workspace.start(command));
-    appliance.require(
-        "add \"\" format:raw protocol:nbd %s blocksize:%d"
-            .formatted(quoted("server:unix:" + socket), sectorSize),
-        "libguestfs cannot open the snapshot");
+    Appliance appliance = new Appliance(workspace, disks, workspace.start(command));
+    for (GuestDisks.Disk disk : disks) {
+      Path socket = workspace.directory().resolve("nbd" + disks.indexOf(disk));
+      disk.window().export(0, socket);
+      appliance.require(
+          "add \"\" format:raw protocol:nbd %s blocksize:%d"
+              .formatted(quoted("server:unix:" + socket), disk.table().sectorSize()),
+          "libguestfs cannot open the snapshot");
+    }
     appliance.require(
         "run", "libguestfs cannot start its appliance (diagnose it with libguestfs-test-tool)");
     return appliance;
@@ -84,8 +95,8 @@ final class Appliance {
   }
 
   /// Lists all logical volumes, including those that cannot be read.
-  List<GuestVolume> logicalVolumes() throws IOException {
-    List<GuestVolume> volumes = new ArrayList<>();
+  List<Volume> logicalVolumes() throws IOException {
+    List<Volume> volumes = new ArrayList<>();
     List<String> unlisted = new ArrayList<>();
     for (String line : require("lvs-full", "LVM cannot read its metadata")) {
       if (line.strip().startsWith("lv_name: ")) {
@@ -99,31 +110,125 @@ final class Appliance {
       }
     }
     // Thin pools, and volumes that are marked to skip activation.
-    unlisted.forEach(name -> volumes.add(new GuestVolume(null, name, "unknown", "not active")));
+    unlisted.forEach(name -> volumes.add(inactive(name, "not active")));
     return volumes;
   }
 
-  private GuestVolume probe(String device) throws IOException {
+  private Volume inactive(String name, String problem) {
+    return new Volume(
+        disks.getFirst(),
+        null,
+        Content.UNKNOWN,
+        new GuestVolume(null, name, "unknown", problem, null),
+        Set.of());
+  }
+
+  private Volume probe(String device) throws IOException {
     String name = device.substring("/dev/".length());
     Reply reply = send("vfs-type " + device);
     if (!reply.error.isEmpty()) {
-      return new GuestVolume(null, name, "unknown", "not active; it may need another disk");
+      return inactive(name, "not active; it may need another disk");
     }
     String type = reply.lines.isEmpty() ? "unknown" : reply.lines.getLast();
-    return switch (type) {
-      case "ext2", "ext3", "ext4" -> new GuestVolume(null, name, Content.EXT.label, null);
-      case "xfs" -> new GuestVolume(null, name, Content.XFS.label, null);
-      default -> new GuestVolume(null, name, type, VolumeOpener.UNSUPPORTED);
-    };
+    Content content =
+        switch (type) {
+          case "ext2", "ext3", "ext4" -> Content.EXT;
+          case "xfs" -> Content.XFS;
+          case "btrfs" -> Content.BTRFS;
+          case "vfat" -> Content.FAT;
+          case "crypto_LUKS" -> Content.LUKS;
+          default -> Content.UNKNOWN;
+        };
+    if (!content.isSupported()) {
+      return new Volume(
+          diskOf(name),
+          null,
+          content,
+          new GuestVolume(null, name, type, VolumeOpener.UNSUPPORTED, null),
+          Set.of());
+    }
+    return new Volume(
+        diskOf(name),
+        null,
+        content,
+        new GuestVolume(null, name, content.label, null, null),
+        DeviceNames.ofLogicalVolume(
+            name, value("vfs-uuid " + device), value("vfs-label " + device)));
   }
 
-  /// Mounts a device in the appliance, which replays its journal, and exposes its files at
-  /// [Workspace#files]. No other call may follow.
-  ///
-  /// @param name of the volume, for messages
-  void mount(String device, String name) throws IOException {
-    require("mount-ro " + device + " /", "cannot mount volume " + name);
-    Path point = Files.createDirectory(workspace.files());
+  /// The first disk with a physical volume of the group of `VG/LV`.
+  private GuestDisks.Disk diskOf(String name) throws IOException {
+    if (disks.size() > 1) {
+      List<String> members =
+          require(
+              "vgpvuuids " + name.substring(0, name.indexOf('/')), "LVM cannot read its metadata");
+      for (GuestDisks.Disk disk : disks) {
+        for (Partition each : disk.table().partitions()) {
+          if (each.content() == Content.LVM
+              && members.contains(value("pvuuid " + device(disk, each)))) {
+            return disk;
+          }
+        }
+      }
+    }
+    return disks.getFirst();
+  }
+
+  /// A property of a device; empty if it has none.
+  private String value(String command) throws IOException {
+    return String.join("", send(command).lines);
+  }
+
+  private String device(GuestDisks.Disk disk, Partition partition) throws IOException {
+    return require("list-devices", "libguestfs cannot list its disks").get(disks.indexOf(disk))
+        + (partition.start() == 0 ? "" : partition.slot());
+  }
+
+  /// Mounts a volume in the appliance, which replays its journal. Its files are readable after
+  /// [#expose].
+  VolumeOpener.Opened mount(Volume volume) throws IOException {
+    Partition partition = volume.partition();
+    String device =
+        partition == null
+            ? "/dev/" + volume.view().logicalVolume()
+            : device(volume.disk(), partition);
+    String options =
+        switch (volume.content()) {
+          // An LVM snapshot has the UUID of its origin.
+          case XFS -> "ro,nouuid";
+          case BTRFS -> "ro,subvolid=" + Subvolumes.TOP_LEVEL;
+          case FAT, FAT32 -> "ro,utf8";
+          default -> "ro";
+        };
+    String directory = "volume" + mounts++;
+    String failure = "cannot mount volume " + volume.view().describe();
+    require("mkmountpoint /" + directory, failure);
+    require("mount-options %s %s /%s".formatted(options, device, directory), failure);
+    return new VolumeOpener.Opened(
+        new MountedFiles(workspace.files().resolve(directory), false),
+        volume.content().isFat() ? JournalState.CLEAN : JournalState.REPLAYED,
+        null,
+        volume.content() == Content.BTRFS ? subvolumes("/" + directory, failure) : Subvolumes.NONE);
+  }
+
+  private Subvolumes subvolumes(String point, String failure) throws IOException {
+    Map<String, String> paths = new HashMap<>(Subvolumes.NONE.paths());
+    String id = "";
+    for (String line : require("btrfs-subvolume-list " + point, failure)) {
+      String value = line.substring(line.indexOf(':') + 1).strip();
+      if (line.strip().startsWith("btrfssubvolume_id:")) {
+        id = value;
+      } else if (line.strip().startsWith("btrfssubvolume_path:")) {
+        paths.put(id, "/" + value);
+      }
+    }
+    return new Subvolumes(
+        paths, String.join("", require("btrfs-subvolume-get-default " + point, failure)));
+  }
+
+  /// Exposes the mounted volumes below [Workspace#files]. No other call may follow.
+  void expose() throws IOException {
+    Path point = Files.createDirectories(workspace.files());
     Reply reply = send("mount-local " + quoted(point.toString()) + " readonly:true");
     if (!reply.error.isEmpty()) {
       throw Workspace.mountFailure("guestfish", String.join(" ", reply.lines) + reply.error);

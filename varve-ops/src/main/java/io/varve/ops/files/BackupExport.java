@@ -6,30 +6,21 @@ import io.varve.engine.replica.ReplicaDisk;
 import io.varve.engine.replica.ReplicaReader;
 import io.varve.engine.replica.SnapshotContent;
 import io.varve.nbd.Export;
-import io.varve.ops.OperationContext;
-import io.varve.ops.peer.Destination;
-import io.varve.ops.repository.RepositoryAccess;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import org.jspecify.annotations.Nullable;
 
 /// A disk in a backup, read-only. Thread-safe.
 final class BackupExport implements Export {
-  private final ReplicaReader reader;
+
   private final SnapshotContent content;
   private volatile @Nullable VarveException failure;
 
+  /// @param reader of one backup; the caller closes it
   /// @param disk its name in the backup
-  BackupExport(OperationContext context, Destination repository, String disk, String snapshot)
-      throws IOException {
-    this.reader = RepositoryAccess.readDisk(context, repository.pool(), disk, snapshot);
-    try {
-      ReplicaDisk stored = reader.list().disk(disk).orElseThrow();
-      this.content = reader.open(disk, stored.snapshots().getFirst().id());
-    } catch (RuntimeException e) {
-      reader.close();
-      throw e;
-    }
+  BackupExport(ReplicaReader reader, String disk) {
+    ReplicaDisk stored = reader.list().disk(disk).orElseThrow();
+    this.content = reader.open(disk, stored.snapshots().getFirst().id());
   }
 
   @Override
@@ -81,6 +72,5 @@ final class BackupExport implements Export {
   @Override
   public void close() {
     content.close();
-    reader.close();
   }
 }

@@ -33,7 +33,15 @@ enum Content {
   }
 
   boolean isSupported() {
-    return this == EXT || this == NTFS || this == XFS || this == LVM;
+    return this == EXT || this == NTFS || needsAppliance();
+  }
+
+  boolean needsAppliance() {
+    return this == XFS || this == LVM || this == BTRFS || isFat();
+  }
+
+  boolean isFat() {
+    return this == FAT || this == FAT32;
   }
 
   static Content at(DiskReader disk, long start) throws IOException {

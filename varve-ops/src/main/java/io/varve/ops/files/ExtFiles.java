@@ -24,6 +24,11 @@ record ExtFiles(Debugfs debugfs) implements GuestFiles {
   }
 
   @Override
+  public boolean isEmpty(String directory) throws IOException {
+    return new ExtFolders(debugfs).list(List.of(find(directory))).getFirst().isEmpty();
+  }
+
+  @Override
   public Copy copy(String path, Path staging) throws IOException {
     return new ExtCopy(debugfs).copy(path, staging);
   }

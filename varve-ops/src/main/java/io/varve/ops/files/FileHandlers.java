@@ -10,17 +10,12 @@ import io.varve.api.files.FileEntry;
 import io.varve.api.files.FileKind;
 import io.varve.api.files.FileList;
 import io.varve.api.files.FileOperations;
-import io.varve.api.files.FileSource;
 import io.varve.api.files.ListFiles;
-import io.varve.engine.DiskAddress;
-import io.varve.ops.Addresses;
 import io.varve.ops.Enums;
 import io.varve.ops.Handlers;
 import io.varve.ops.NameFilter;
 import io.varve.ops.OperationContext;
 import io.varve.ops.Page;
-import io.varve.ops.peer.Destination;
-import io.varve.ops.repository.RepositoryAccess;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -42,21 +37,14 @@ public final class FileHandlers {
     handlers.add(FileOperations.DOWNLOAD, FileHandlers::download);
   }
 
-  /// @param repository null for a snapshot in a pool
-  private record Source(DiskAddress address, @Nullable Destination repository) {
-    static Source of(@Nullable String pool, String disk, String snapshot) {
-      return pool != null && pool.startsWith(RepositoryAccess.PREFIX)
-          ? new Source(Addresses.of(null, disk, snapshot), Destination.parse(pool))
-          : new Source(Addresses.of(pool, disk, snapshot), null);
-    }
-  }
+  private record Source(@Nullable String pool, String disk, String snapshot) {}
 
   private interface Reader<R> {
-    R read(GuestFileSystem files, FileSource source) throws IOException;
+    R read(GuestFileSystem files) throws IOException;
   }
 
   private static FileList list(ListFiles request, OperationContext context) throws IOException {
-    Source snapshot = Source.of(request.pool(), request.disk(), request.snapshot());
+    Source snapshot = new Source(request.pool(), request.disk(), request.snapshot());
     String path = Objects.requireNonNullElse(request.path(), "/");
     NameFilter filter = new NameFilter(request.match());
     return read(
@@ -64,9 +52,9 @@ public final class FileHandlers {
         snapshot,
         path,
         new VolumeChoice(request.partition(), request.volume()),
-        (files, source) -> {
+        files -> {
           List<FileEntry> all =
-              files.list(path).stream()
+              files.list().stream()
                   .filter(each -> filter.matches(each.name()))
                   .map(each ->
                       new FileEntry(
@@ -77,12 +65,12 @@ public final class FileHandlers {
                           each.modified()))
                   .toList();
           Page<FileEntry> page = Page.of(all, request.limit(), request.offset());
-          return new FileList(source, page.items(), page.total());
+          return new FileList(files.source(), page.items(), page.total());
         });
   }
 
   private static CopiedFiles copy(CopyFiles request, OperationContext context) throws IOException {
-    Source snapshot = Source.of(request.pool(), request.disk(), request.snapshot());
+    Source snapshot = new Source(request.pool(), request.disk(), request.snapshot());
     Path target = Path.of(request.to()).toAbsolutePath();
     GuestFileSystem.requireAbsolute(request.path());
     GuestFileSystem.requireNew(target);
@@ -91,17 +79,17 @@ public final class FileHandlers {
         snapshot,
         request.path(),
         new VolumeChoice(request.partition(), request.volume()),
-        (files, source) -> {
-          List<String> leftOut = files.copy(request.path(), target);
+        files -> {
+          List<String> leftOut = files.copy(target);
           String link =
               Files.isSymbolicLink(target) ? Files.readSymbolicLink(target).toString() : null;
-          return new CopiedFiles(source, target.toString(), leftOut, link);
+          return new CopiedFiles(files.source(), target.toString(), leftOut, link);
         });
   }
 
   private static Download download(DownloadFiles request, OperationContext context)
       throws IOException {
-    Source snapshot = Source.of(request.pool(), request.disk(), request.snapshot());
+    Source snapshot = new Source(request.pool(), request.disk(), request.snapshot());
     StagedDownload download = new StagedDownload(request.path(), context.environment());
     try {
       return read(
@@ -109,9 +97,9 @@ public final class FileHandlers {
           snapshot,
           request.path(),
           new VolumeChoice(request.partition(), request.volume()),
-          (files, source) -> {
-            source.warnings().forEach(context::warn);
+          files -> {
             download.stage(files).forEach(each -> context.warn("left out special file: " + each));
+            files.source().warnings().forEach(context::warn);
             return download;
           });
     } catch (IOException | RuntimeException e) {
@@ -130,54 +118,15 @@ public final class FileHandlers {
           "`partition` and `volume` are mutually exclusive", "use only one of them");
     }
     READERS.acquireUninterruptibly();
-    try {
-      DiskAddress address = snapshot.address;
-      Destination repository = snapshot.repository;
-      if (repository == null) {
-        return read(
-            SnapshotWindow.open(context.varve(), address), context, snapshot, path, choice, reader);
-      }
-      BackupExport backup =
-          new BackupExport(
-              context, repository, address.disk(), Objects.requireNonNull(address.snapshot()));
-      try {
-        return read(
-            new SnapshotWindow(backup, backup.size(), backup),
-            context,
-            snapshot,
-            path,
-            choice,
-            reader);
+    try (GuestDisks disks = new GuestDisks(context, choice)) {
+      disks.open(snapshot.pool, snapshot.disk, snapshot.snapshot);
+      try (VolumeOpener volumes = new VolumeOpener(disks, choice, context.environment())) {
+        return reader.read(new GuestFileSystem(disks, volumes, choice, path));
       } finally {
-        // It is the cause of whatever else has failed.
-        backup.requireNoFailure();
+        disks.requireNoDamage();
       }
     } finally {
       READERS.release();
-    }
-  }
-
-  private static <R> R read(
-      SnapshotWindow window,
-      OperationContext context,
-      Source snapshot,
-      String path,
-      VolumeChoice choice,
-      Reader<R> reader)
-      throws IOException {
-    try (GuestFileSystem files =
-        GuestFileSystem.open(window, snapshot.address, choice, context.environment())) {
-      return reader.read(
-          files,
-          new FileSource(
-              (snapshot.repository == null ? "" : snapshot.repository + "/") + snapshot.address,
-              path,
-              files.volume(),
-              files.volumes(),
-              files.journal(),
-              files.warnings()));
-    } finally {
-      window.requireNoDamage();
     }
   }
 }

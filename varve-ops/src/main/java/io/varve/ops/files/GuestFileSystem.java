@@ -2,99 +2,126 @@
 package io.varve.ops.files;
 
 import io.varve.api.ApiException;
-import io.varve.api.files.GuestVolume;
-import io.varve.api.files.JournalState;
-import io.varve.engine.DiskAddress;
-import io.varve.engine.Varve;
+import io.varve.api.files.FileSource;
 import io.varve.ops.io.Folders;
 import java.io.Closeable;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.LinkOption;
 import java.nio.file.Path;
+import java.nio.file.attribute.PosixFileAttributes;
+import java.util.ArrayList;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.stream.Collectors;
 
-/// One file system of a snapshot, open for reading. The snapshot is never modified. Not
+/// One path in the files of a snapshot, open for reading. The snapshot is never modified. Not
 /// thread-safe; several instances may be open at once.
 ///
-/// Paths are absolute within the file system. A request that cannot work as given throws
-/// [ApiException].
-public final class GuestFileSystem implements Closeable {
-  private final VolumeOpener opener;
-  private final VolumeOpener.Opened opened;
+/// The path is the guest's own, and may lead to any file system in its fstab. If the caller selects
+/// a volume, or no root file system is found, it is a path within one volume. A request that cannot
+/// work as given throws [ApiException].
+final class GuestFileSystem {
+  private final String snapshot;
+  private final String path;
+  private final Set<String> warnings;
+  private final boolean guestPaths;
+  private final GuestTree tree;
+  private final String canonical;
+  private final Location location;
+  private final GuestFile file;
 
-  private GuestFileSystem(VolumeOpener opener, VolumeOpener.Opened opened) {
-    this.opener = opener;
-    this.opened = opened;
-  }
+  /// The mount points inside the path whose file systems a copy of one volume leaves out.
+  private final List<String> notFollowed = new ArrayList<>();
 
-  /// Finds the volume and replays its journal on a scratch overlay. For XFS and LVM this boots a
-  /// libguestfs appliance, which takes seconds.
-  ///
-  /// @param environment provides `PATH` and `LIBGUESTFS_BACKEND_SETTINGS`
-  public static GuestFileSystem open(
-      Varve varve, DiskAddress snapshot, VolumeChoice choice, Map<String, String> environment)
+  /// Finds the file, and replays the journals on its way on scratch overlays.
+  GuestFileSystem(GuestDisks disks, VolumeOpener volumes, VolumeChoice choice, String path)
       throws IOException {
-    return open(SnapshotWindow.open(varve, snapshot), snapshot, choice, environment);
-  }
-
-  /// @param window closed with the file system
-  /// @param snapshot for messages
-  static GuestFileSystem open(
-      SnapshotWindow window,
-      DiskAddress snapshot,
-      VolumeChoice choice,
-      Map<String, String> environment)
-      throws IOException {
-    VolumeOpener opener = new VolumeOpener(window, snapshot, environment);
+    this.path = path;
+    snapshot = disks.name();
+    warnings = new LinkedHashSet<>(disks.warnings());
+    Optional<Location> root =
+        choice.isDefault()
+            ? new RootSearch(volumes, warnings).find(disks.named())
+            : Optional.empty();
+    guestPaths = root.isPresent();
     try {
-      return new GuestFileSystem(opener, opener.open(choice));
-    } catch (IOException | RuntimeException e) {
-      try (opener) {
-        throw e;
-      }
-    }
-  }
-
-  /// The volume that is open.
-  public GuestVolume volume() {
-    return opened.volume();
-  }
-
-  /// All partitions of the disk, and its logical volumes if LVM was started.
-  public List<GuestVolume> volumes() {
-    return opener.volumes();
-  }
-
-  public JournalState journal() {
-    return opened.journal();
-  }
-
-  /// Describes what could not be read: an unreplayed journal, or a damaged partition table.
-  public List<String> warnings() {
-    return opener.warnings();
-  }
-
-  private GuestFile find(String path) throws IOException {
-    requireAbsolute(path);
-    try {
-      return opened.files().find(path);
+      tree = root.isPresent() ? new GuestTree(volumes, root.get()).mounted() : oneVolume(volumes);
+      canonical = tree.canonical(path, false);
+      location = tree.locate(canonical);
+      file = tree.find(location, path);
     } catch (ApiException e) {
-      if (volumes().size() == 1) {
-        throw e;
-      }
+      // What could not be read may be the reason.
+      String detail = e.problem().detail();
       throw ApiException.usage(
-          "%s, on volume %s".formatted(e.getMessage(), volume().describe()),
-          "%s, or select a volume with `partition` or `volume`: %s"
-              .formatted(e.problem().cure(), GuestVolume.describe(volumes())));
+          warnings.stream()
+              .filter(each -> !each.contains(detail) && !detail.contains(each))
+              .map(each -> "; " + each)
+              .collect(Collectors.joining("", detail, "")),
+          e.problem().cure());
     }
+    warnOfJournal(location);
+    if (!guestPaths) {
+      checkHiddenMounts();
+    } else if (isEmptyDirectory()) {
+      new UnlistedMounts(tree).refuse(canonical);
+    }
+  }
+
+  private static GuestTree oneVolume(VolumeOpener volumes) throws IOException {
+    Volume volume = volumes.select();
+    return new GuestTree(volumes, new Location(volume, volumes.open(volume), ""));
+  }
+
+  private boolean isEmptyDirectory() throws IOException {
+    return file.isFolder() && location.isEmpty();
+  }
+
+  private void warnOfJournal(Location read) {
+    Optional.ofNullable(read.opened().warning()).ifPresent(warnings::add);
+  }
+
+  /// A selected volume shows what is underneath its mount points, which is not what the guest sees.
+  private void checkHiddenMounts() throws IOException {
+    GuestTree mounted;
+    try {
+      mounted = tree.mounted();
+    } catch (IOException e) {
+      warnings.add("the guest's mount points are unknown: " + e.getMessage());
+      return;
+    }
+    notFollowed.addAll(mounted.below(canonical).keySet());
+    FstabEntry entry = mounted.mountOf(canonical).map(Map.Entry::getValue).orElse(null);
+    if (entry != null) {
+      String message =
+          "the guest mounts %s from %s, and not from volume %s"
+              .formatted(entry.point(), entry.device(), location.volume().view().describe());
+      if (isEmptyDirectory()) {
+        throw ApiException.usage(
+            message, "leave out `partition` and `volume`, or select that file system");
+      }
+      warnings.add(message);
+    }
+  }
+
+  /// Describes what has been read so far.
+  FileSource source() {
+    return new FileSource(
+        snapshot,
+        path,
+        location.volume().view(),
+        tree.volumes().views(),
+        location.opened().journal(),
+        List.copyOf(warnings),
+        guestPaths ? tree.root().volume().view() : null);
   }
 
   /// Lists a directory. For any other file, returns its own entry.
-  public List<GuestFile> list(String path) throws IOException {
-    GuestFile found = find(path);
-    return found.isFolder() ? opened.files().list(path) : List.of(found);
+  List<GuestFile> list() throws IOException {
+    return file.isFolder() ? location.list() : List.of(file);
   }
 
   /// Copies a file, link or directory to a new path on the host. The target appears when the copy
@@ -102,18 +129,17 @@ public final class GuestFileSystem implements Closeable {
   ///
   /// @return the guest paths of the devices, FIFOs and sockets, which are not copied
   /// @throws IOException naming each file that could not be copied; the target has all others
-  public List<String> copy(String path, Path target) throws IOException {
+  List<String> copy(Path target) throws IOException {
     Path parent = requireNew(target);
-    GuestFile source = find(path);
-    if (!source.hasContent()) {
+    if (!file.hasContent()) {
       throw ApiException.usage(
-          "%s is a %s and has no content to copy".formatted(path, source.kind().word()),
+          "%s is a %s and has no content to copy".formatted(path, file.kind().word()),
           "specify a file, a symbolic link or a directory");
     }
     Path staging = Files.createTempDirectory(parent, ".varve-files");
     GuestFiles.Copy copy;
     try (Closeable _ = () -> Folders.delete(staging)) {
-      copy = opened.files().copy(path, staging);
+      copy = copyWithMounts(staging);
       if (copy.failures().isEmpty() || Files.exists(copy.file(), LinkOption.NOFOLLOW_LINKS)) {
         move(copy.file(), target);
       }
@@ -131,8 +157,57 @@ public final class GuestFileSystem implements Closeable {
     return copy.leftOut();
   }
 
+  private GuestFiles.Copy copyWithMounts(Path staging) throws IOException {
+    GuestFiles.Copy top = location.copy(canonical, staging);
+    List<String> leftOut = new ArrayList<>(top.leftOut());
+    List<String> failures = new ArrayList<>(top.failures());
+    notFollowed.forEach(point -> warnings.add("not copied: the file system mounted at " + point));
+    for (var mount : tree.below(canonical).entrySet()) {
+      String point = mount.getKey();
+      try {
+        Location source = tree.locate(point);
+        warnOfJournal(source);
+        GuestFiles.Copy part = source.copy(point, staging);
+        leftOut.addAll(part.leftOut());
+        failures.addAll(part.failures());
+        graft(part.file(), top.file(), point.substring(canonical.length() + 1));
+      } catch (ApiException e) {
+        (mount.getValue().isOptional() ? warnings : failures)
+            .add("not copied: " + e.problem().detail());
+      } catch (IOException e) {
+        failures.add(point + ": " + MountedFiles.reason(e));
+      }
+    }
+    return new GuestFiles.Copy(top.file(), leftOut, failures);
+  }
+
+  /// Replaces a mount point in a copy by the copy of its file system. Follows no link, which would
+  /// lead to the host's files.
+  private static void graft(Path part, Path top, String relative) throws IOException {
+    Path parent = top;
+    Path point = top;
+    for (String name : relative.split("/", -1)) {
+      if (Files.isSymbolicLink(point)) {
+        throw new IOException("the mount point is behind a symbolic link");
+      }
+      parent = Files.createDirectories(point);
+      point = parent.resolve(name);
+    }
+    PosixFileAttributes before = Files.readAttributes(parent, PosixFileAttributes.class);
+    Files.setAttribute(parent, "unix:mode", 0700);
+    try {
+      if (Files.exists(point, LinkOption.NOFOLLOW_LINKS)) {
+        Folders.delete(point);
+      }
+      move(part, point);
+    } finally {
+      Files.setLastModifiedTime(parent, before.lastModifiedTime());
+      Files.setPosixFilePermissions(parent, before.permissions());
+    }
+  }
+
   /// Checks a guest path; callers may do so before they open the file system.
-  public static void requireAbsolute(String path) {
+  static void requireAbsolute(String path) {
     if (!path.startsWith("/")) {
       throw ApiException.usage(
           "'%s' is not an absolute path".formatted(path), "start the path with /");
@@ -141,7 +216,7 @@ public final class GuestFileSystem implements Closeable {
 
   /// Checks the target of a copy and returns its directory; callers may do so before they open the
   /// file system.
-  public static Path requireNew(Path target) {
+  static Path requireNew(Path target) {
     Path absolute = target.toAbsolutePath();
     Path parent = absolute.getParent();
     if (parent == null || Files.exists(absolute, LinkOption.NOFOLLOW_LINKS)) {
@@ -162,10 +237,5 @@ public final class GuestFileSystem implements Closeable {
     } else {
       Files.move(from, to);
     }
-  }
-
-  @Override
-  public void close() throws IOException {
-    opener.close();
   }
 }

@@ -24,6 +24,9 @@ interface GuestFiles {
   /// Lists a directory, without `.` and `..`.
   List<GuestFile> list(String directory) throws IOException;
 
+  /// True if a directory has no entries. Does not fail because one of them is unreadable.
+  boolean isEmpty(String directory) throws IOException;
+
   /// Copies a file, link or directory into an empty directory, and continues after read errors.
   Copy copy(String path, Path staging) throws IOException;
 

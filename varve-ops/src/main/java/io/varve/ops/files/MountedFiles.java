@@ -43,6 +43,15 @@ record MountedFiles(Path root, boolean ntfs) implements GuestFiles {
   }
 
   @Override
+  public boolean isEmpty(String directory) throws IOException {
+    try {
+      return children(locate(directory)).isEmpty();
+    } catch (IOException e) {
+      throw unreadable(directory, e);
+    }
+  }
+
+  @Override
   public Copy copy(String path, Path staging) throws IOException {
     return new MountedCopy(this, number(staging, "unix:uid") == 0)
         .copy(locate(path), path.replaceFirst("/+$", ""), staging.resolve("copy"));

@@ -7,6 +7,7 @@ import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
+import org.jspecify.annotations.Nullable;
 
 /// The partitions of a GPT or an MBR, with 512-byte or 4096-byte sectors. A disk without a table
 /// has one partition that covers it.
@@ -75,6 +76,16 @@ record PartitionTable(int sectorSize, List<Partition> partitions, List<String> p
         add(disk, partitions.size() + 1, i + 1, entries.getLong(i * size + 32), false);
       }
     }
+  }
+
+  /// The entry of a partition; null without a GPT.
+  @Nullable ByteBuffer gptEntry(DiskReader disk, Partition partition) throws IOException {
+    ByteBuffer header = disk.read(sectorSize, 92);
+    if (header.getLong(0) != GPT_SIGNATURE || partition.slot == 0) {
+      return null;
+    }
+    long size = Math.clamp(header.getInt(84), 128, 4096);
+    return disk.read(offset(disk, header.getLong(72)) + (partition.slot - 1) * size, 128);
   }
 
   private void readMbr(DiskReader disk) throws IOException {

@@ -16,7 +16,8 @@ import java.io.Closeable;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
-import org.jspecify.annotations.Nullable;
+import java.util.ArrayList;
+import java.util.List;
 
 /// Exports a snapshot over NBD for the duration of one command, without `varve serve`. Clients may
 /// write; their writes go to a [ScratchOverlay] and never reach the snapshot. Not thread-safe.
@@ -24,8 +25,8 @@ public final class SnapshotWindow implements Closeable {
   private final Closeable snapshot;
   private final long size;
   private final Export readOnly;
-  private @Nullable ScratchOverlay overlay;
-  private @Nullable NbdServer server;
+  private final List<ScratchOverlay> overlays = new ArrayList<>();
+  private final Resources exports = new Resources();
 
   /// @param snapshot closed with the window
   SnapshotWindow(Export readOnly, long size, Closeable snapshot) {
@@ -52,39 +53,34 @@ public final class SnapshotWindow implements Closeable {
     readOnly.read(offset, into);
   }
 
-  /// Exports the snapshot from byte `start` on, with an empty overlay. Ends any earlier export.
+  /// Exports the snapshot from byte `start` on, with an empty overlay of its own.
   public void export(long start, Path socket) throws IOException {
-    endExport();
-    overlay = new ScratchOverlay(new PartOfDisk(readOnly, start, false));
-    server = NbdServer.start(ServerOptions.unix(socket), Exports.one("", overlay));
+    ScratchOverlay overlay = new ScratchOverlay(new PartOfDisk(readOnly, start, false));
+    overlays.add(overlay);
+    exports.add(overlay);
+    exports.add(NbdServer.start(ServerOptions.unix(socket), Exports.one("", overlay))::close);
   }
 
   /// Throws the first failure of a client's write, which the client may have ignored.
   public void requireNoError() throws IOException {
-    if (overlay != null) {
+    for (ScratchOverlay overlay : overlays) {
       overlay.requireNoError();
     }
   }
 
-  /// Throws if a client has tried to read a block that is recorded as damaged.
+  /// Throws if a client has tried to read a block that is damaged.
   void requireNoDamage() {
     if (readOnly instanceof IntactExport export) {
       export.requireNoFailure();
-    }
-  }
-
-  private void endExport() throws IOException {
-    try (ScratchOverlay _ = overlay;
-        NbdServer _ = server) {
-      overlay = null;
-      server = null;
+    } else if (readOnly instanceof BackupExport export) {
+      export.requireNoFailure();
     }
   }
 
   @Override
   public void close() throws IOException {
     try (snapshot) {
-      endExport();
+      exports.close();
     }
   }
 }

@@ -39,7 +39,7 @@ final class StagedDownload implements Download {
   /// Copies the files, and returns the special files that were left out.
   List<String> stage(GuestFileSystem files) throws IOException {
     Files.createDirectory(workspace.copies());
-    List<String> leftOut = files.copy(path, copy());
+    List<String> leftOut = files.copy(copy());
     if (!Files.isRegularFile(copy(), LinkOption.NOFOLLOW_LINKS)) {
       tar =
           Tool.find("tar", environment.getOrDefault("PATH", "") + ":/usr/bin:/bin")

@@ -3,6 +3,7 @@ package io.varve.ops.files;
 
 import io.varve.ops.files.PartitionTable.Partition;
 import java.util.List;
+import java.util.Set;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
@@ -16,8 +17,8 @@ public record VolumeChoice(@Nullable Integer partition, @Nullable String logical
 
   /// Returns the supported partitions that match. An LVM partition represents its logical volumes.
   ///
-  /// By default, primary ext partitions come before primary NTFS partitions, and those before the
-  /// rest. Scripts rely on this order.
+  /// If no root file system is found, primary ext partitions come before primary NTFS partitions,
+  /// and those before the rest. Scripts rely on this order.
   List<Partition> candidates(List<Partition> all) {
     List<Predicate<Partition>> preferences;
     if (logicalVolume != null) {
@@ -31,7 +32,11 @@ public record VolumeChoice(@Nullable Integer partition, @Nullable String logical
           List.of(
               each -> !each.logical() && each.content() == Content.EXT,
               each -> !each.logical() && each.content() == Content.NTFS,
-              _ -> true);
+              each ->
+                  Set.of(Content.EXT, Content.NTFS, Content.XFS, Content.LVM)
+                      .contains(each.content()),
+              // Beside other partitions, FAT is only the firmware's.
+              each -> !each.content().isFat() || all.size() == 1);
     }
     for (Predicate<Partition> preference : preferences) {
       List<Partition> found = all.stream().filter(preference).toList();

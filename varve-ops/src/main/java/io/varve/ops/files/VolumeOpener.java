@@ -4,185 +4,248 @@ package io.varve.ops.files;
 import io.varve.api.ApiException;
 import io.varve.api.files.GuestVolume;
 import io.varve.api.files.JournalState;
-import io.varve.engine.DiskAddress;
 import io.varve.image.words.ShellWord;
 import io.varve.ops.files.PartitionTable.Partition;
 import io.varve.ops.io.Tool;
+import io.varve.ops.repository.RepositoryAccess;
 import java.io.Closeable;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
-/// Selects a volume of a snapshot and starts the programs that read it. Owns the snapshot, the
-/// export and the programs until it is closed.
+/// Lists the volumes of a guest's disks, and starts the programs that read them when they are first
+/// needed. Owns the programs until it is closed. Not thread-safe.
 final class VolumeOpener implements Closeable {
   static final String UNSUPPORTED = "not supported";
 
-  record Opened(GuestVolume volume, GuestFiles files, JournalState journal) {}
-
-  private final SnapshotWindow window;
-  private final DiskAddress snapshot;
-  private final Map<String, String> environment;
-  private final DiskReader disk;
-  private final List<GuestVolume> volumes = new ArrayList<>();
-  private final List<String> warnings = new ArrayList<>();
-  private @Nullable Workspace workspace;
-  private boolean lvmListed;
-
-  VolumeOpener(SnapshotWindow window, DiskAddress snapshot, Map<String, String> environment) {
-    this.window = window;
-    this.snapshot = snapshot;
-    this.environment = environment;
-    disk = new DiskReader(window.size(), window::read);
+  /// @param warning why the journal was not replayed
+  record Opened(
+      GuestFiles files, JournalState journal, @Nullable String warning, Subvolumes subvolumes) {
+    Opened(GuestFiles files, JournalState journal) {
+      this(files, journal, null, Subvolumes.NONE);
+    }
   }
 
-  List<GuestVolume> volumes() {
+  private final GuestDisks disks;
+  private final VolumeChoice choice;
+  private final Map<String, String> environment;
+  private final Resources workspaces = new Resources();
+  private final List<Volume> volumes = new ArrayList<>();
+  private final Map<Volume, Opened> opened = new HashMap<>();
+  private final Map<Volume, IOException> mountFailures = new HashMap<>();
+  private @Nullable Appliance appliance;
+  private @Nullable IOException launchFailure;
+
+  /// @param environment provides `PATH` and `LIBGUESTFS_BACKEND_SETTINGS`
+  VolumeOpener(GuestDisks disks, VolumeChoice choice, Map<String, String> environment)
+      throws IOException {
+    this.disks = disks;
+    this.choice = choice;
+    this.environment = environment;
+    for (GuestDisks.Disk disk : disks.all()) {
+      for (Partition each : disk.table().partitions()) {
+        Content content = each.content();
+        GuestVolume view =
+            new GuestVolume(
+                each.number(),
+                null,
+                content.label,
+                content.isSupported() ? null : UNSUPPORTED,
+                disks.all().size() > 1 ? disk.address() : null);
+        volumes.add(new Volume(disk, each, content, view, DeviceNames.of(disk, each)));
+      }
+    }
+  }
+
+  /// All partitions, and the logical volumes if the appliance was started.
+  List<Volume> known() {
     return List.copyOf(volumes);
   }
 
-  List<String> warnings() {
-    return List.copyOf(warnings);
+  /// All volumes. Starts the appliance if a disk has LVM.
+  List<Volume> all() throws IOException {
+    if (hasLvm()) {
+      appliance();
+    }
+    return known();
   }
 
-  Opened open(VolumeChoice choice) throws IOException {
-    PartitionTable table = PartitionTable.read(disk);
-    table.partitions().forEach(each -> volumes.add(VolumeOpener.volume(each)));
-    warnings.addAll(table.problems());
-    List<Partition> candidates = choice.candidates(table.partitions());
-    if (candidates.stream().anyMatch(each -> each.content() == Content.LVM)) {
-      return openLvm(table, choice, candidates);
+  private boolean hasLvm() {
+    return volumes.stream().anyMatch(each -> each.content() == Content.LVM);
+  }
+
+  List<GuestVolume> views() {
+    return volumes.stream().map(Volume::view).toList();
+  }
+
+  /// The volume that the caller selected, or the default of a disk without a root file system.
+  Volume select() throws IOException {
+    GuestDisks.Disk disk = disks.all().getFirst();
+    List<Partition> partitions = disk.table().partitions();
+    List<Partition> candidates = choice.candidates(partitions);
+    String wanted = choice.logicalVolume();
+    Stream<Volume> matches;
+    if (wanted != null) {
+      matches =
+          all().stream()
+              .filter(
+                  each -> wanted.replaceFirst("^/dev/", "").equals(each.view().logicalVolume()));
+    } else if (candidates.stream().anyMatch(each -> each.content() == Content.LVM)) {
+      // A default is safe only if the candidates are exactly the physical volumes of the disk.
+      boolean safe =
+          candidates.equals(
+              partitions.stream().filter(each -> each.content() == Content.LVM).toList());
+      matches =
+          all().stream()
+              .filter(each -> safe && each.partition() == null && each.disk().equals(disk));
+    } else {
+      matches =
+          volumes.stream()
+              .filter(each ->
+                  each.disk().equals(disk)
+                      && each.partition() != null
+                      && candidates.contains(each.partition()));
     }
-    if (candidates.size() != 1) {
-      throw noSingleVolume(choice);
+    List<Volume> found = matches.filter(Volume::isReadable).toList();
+    if (found.size() != 1) {
+      throw noSingleVolume(disk);
     }
-    Partition partition = candidates.getFirst();
-    return switch (partition.content()) {
-      case EXT -> openExt(partition);
-      case NTFS -> openNtfs(partition);
-      default -> {
-        Workspace space = export(0);
-        String device = "/dev/sda" + (partition.slot() == 0 ? "" : partition.slot());
-        yield mount(launch(space, table), space, device, VolumeOpener.volume(partition));
+    return found.getFirst();
+  }
+
+  Opened open(Volume volume) throws IOException {
+    if (!opened.containsKey(volume) && !mountFailures.containsKey(volume)) {
+      Partition partition = volume.partition();
+      if (partition == null || volume.needsAppliance()) {
+        mountInAppliance(volume);
+      } else {
+        opened.put(
+            volume,
+            volume.content() == Content.EXT
+                ? openExt(volume.disk(), partition)
+                : openNtfs(volume.disk(), partition));
       }
-    };
+    }
+    IOException failure = mountFailures.get(volume);
+    if (failure != null) {
+      throw failure;
+    }
+    return Objects.requireNonNull(opened.get(volume));
   }
 
-  private Opened openExt(Partition partition) throws IOException {
+  private Opened openExt(GuestDisks.Disk disk, Partition partition) throws IOException {
     Tool debugfs = require("debugfs", "e2fsprogs");
-    JournalState journal = JournalState.CLEAN;
-    if (ExtJournal.needsReplay(disk, partition.start())) {
+    Optional<String> failure = Optional.empty();
+    if (ExtJournal.needsReplay(disk.reader(), partition.start())) {
       Tool e2fsck = require("e2fsck", "e2fsprogs");
-      Path file = asFile(export(partition.start()), "-s");
-      Optional<String> failure = ExtJournal.replay(e2fsck, file);
-      window.requireNoError();
+      Path file = asFile(workspace(), disk, partition, "-s");
+      failure = ExtJournal.replay(e2fsck, file);
+      disk.window().requireNoError();
       if (failure.isEmpty()) {
-        return new Opened(
-            VolumeOpener.volume(partition),
-            new ExtFiles(new Debugfs(debugfs, file)),
-            JournalState.REPLAYED);
+        return new Opened(new ExtFiles(new Debugfs(debugfs, file)), JournalState.REPLAYED);
       }
-      journal = notReplayed("ext journal", failure.get());
     }
-    // A new export also discards the writes of a failed replay.
-    Path file = asFile(export(partition.start()), "-r");
-    return new Opened(
-        VolumeOpener.volume(partition), new ExtFiles(new Debugfs(debugfs, file)), journal);
+    // A new export lacks the writes of a failed replay.
+    GuestFiles files =
+        new ExtFiles(new Debugfs(debugfs, asFile(workspace(), disk, partition, "-r")));
+    return failure.isEmpty()
+        ? new Opened(files, JournalState.CLEAN)
+        : notReplayed(files, "ext journal", failure.get());
   }
 
-  private Opened openNtfs(Partition partition) throws IOException {
+  private Opened openNtfs(GuestDisks.Disk disk, Partition partition) throws IOException {
     Tool ntfs3g = require("ntfs-3g", "ntfs-3g");
-    Workspace space = export(partition.start());
-    Path file = asFile(space, "-r");
+    Workspace space = workspace();
+    Path file = asFile(space, disk, partition, "-r");
     Path root = space.files();
     // With ro, ntfs-3g also accepts a volume that Windows left dirty or hibernated.
     space.mount(root, ntfs3g, "-o", "ro,no_detach,nodev,nosuid,noexec", file, root);
-    JournalState journal;
+    GuestFiles files = new MountedFiles(root, true);
     try {
-      journal =
-          NtfsLog.isClean(root)
-              ? JournalState.CLEAN
-              : notReplayed("NTFS journal ($LogFile)", "only Windows can replay it");
+      return NtfsLog.isClean(root)
+          ? new Opened(files, JournalState.CLEAN)
+          : notReplayed(files, "NTFS journal ($LogFile)", "only Windows can replay it");
     } catch (IOException e) {
-      journal = notReplayed("NTFS journal ($LogFile)", MountedFiles.reason(e));
+      return notReplayed(files, "NTFS journal ($LogFile)", MountedFiles.reason(e));
     }
-    return new Opened(VolumeOpener.volume(partition), new MountedFiles(root, true), journal);
   }
 
-  private JournalState notReplayed(String journal, String reason) {
-    warnings.add(
+  private static Opened notReplayed(GuestFiles files, String journal, String reason) {
+    return new Opened(
+        files,
+        JournalState.NOT_REPLAYED,
         "the %s was not replayed, so recently changed files may be stale or missing (%s)"
-            .formatted(journal, reason));
-    return JournalState.NOT_REPLAYED;
+            .formatted(journal, reason),
+        Subvolumes.NONE);
   }
 
-  private Opened openLvm(PartitionTable table, VolumeChoice choice, List<Partition> candidates)
-      throws IOException {
-    Workspace space = export(0);
-    Appliance appliance = launch(space, table);
-    List<GuestVolume> logical = appliance.logicalVolumes();
-    volumes.addAll(logical);
-    lvmListed = true;
-    String wanted = choice.logicalVolume();
-    List<GuestVolume> matches =
-        logical.stream()
-            .filter(each -> each.problem() == null)
-            .filter(each ->
-                wanted == null || wanted.replaceFirst("^/dev/", "").equals(each.logicalVolume()))
-            .toList();
-    // A default is safe only if the candidates are exactly the physical volumes of the disk.
-    List<Partition> physical =
-        table.partitions().stream().filter(each -> each.content() == Content.LVM).toList();
-    if (matches.size() != 1 || !candidates.equals(physical)) {
-      throw noSingleVolume(choice);
+  private Appliance appliance() throws IOException {
+    if (launchFailure != null) {
+      throw launchFailure;
     }
-    GuestVolume volume = matches.getFirst();
-    return mount(appliance, space, "/dev/" + volume.logicalVolume(), volume);
+    if (appliance == null) {
+      Tool guestfish = require("guestfish", "guestfish libguestfs-xfs");
+      List<GuestDisks.Disk> needed =
+          volumes.stream().filter(Volume::needsAppliance).map(Volume::disk).distinct().toList();
+      try {
+        Appliance started = Appliance.launch(guestfish, environment, workspace(), needed);
+        if (hasLvm()) {
+          volumes.addAll(started.logicalVolumes());
+        }
+        appliance = started;
+      } catch (IOException e) {
+        launchFailure = e;
+        throw e;
+      }
+    }
+    return appliance;
   }
 
-  private Appliance launch(Workspace space, PartitionTable table) throws IOException {
-    Tool guestfish = require("guestfish", "guestfish libguestfs-xfs");
-    return Appliance.launch(guestfish, environment, space, socket(space), table.sectorSize());
-  }
-
-  private Opened mount(Appliance appliance, Workspace space, String device, GuestVolume volume)
-      throws IOException {
-    try {
-      appliance.mount(device, volume.describe());
-    } finally {
+  /// The appliance takes no commands while it serves files, so this mounts every volume that a path
+  /// may lead to.
+  private void mountInAppliance(Volume wanted) throws IOException {
+    Appliance running = appliance();
+    Map<Volume, Opened> mounted = new HashMap<>();
+    for (Volume each : choice.isDefault() ? volumes : List.of(wanted)) {
+      if (each.isReadable() && each.needsAppliance()) {
+        try {
+          mounted.put(each, running.mount(each));
+        } catch (IOException e) {
+          mountFailures.put(each, e);
+        }
+      }
+    }
+    for (GuestDisks.Disk disk : disks.all()) {
       // A full overlay is the cause of whatever the appliance reports.
-      window.requireNoError();
+      disk.window().requireNoError();
     }
-    return new Opened(volume, new MountedFiles(space.files(), false), JournalState.REPLAYED);
+    if (!mounted.isEmpty()) {
+      running.expose();
+      opened.putAll(mounted);
+    }
   }
 
-  /// Exports the snapshot from `start` with an empty overlay, in place of any earlier export.
-  private Workspace export(long start) throws IOException {
-    if (workspace != null) {
-      workspace.close();
-    }
+  private Workspace workspace() throws IOException {
     Workspace space = new Workspace();
-    workspace = space;
-    window.export(start, socket(space));
+    workspaces.add(space);
     return space;
   }
 
-  private static Path socket(Workspace space) {
-    return space.directory().resolve("nbd");
-  }
-
   /// @param option of nbdfuse: `-r` for read-only, or `-s` for one writing thread
-  private Path asFile(Workspace space, String option) throws IOException {
+  private Path asFile(Workspace space, GuestDisks.Disk disk, Partition partition, String option)
+      throws IOException {
+    Path socket = space.directory().resolve("nbd");
+    disk.window().export(partition.start(), socket);
     space.mount(
-        space.disk(),
-        require("nbdfuse", "libnbd-bin"),
-        option,
-        space.disk(),
-        "--unix",
-        socket(space));
+        space.disk(), require("nbdfuse", "libnbd-bin"), option, space.disk(), "--unix", socket);
     return space.disk().resolve("nbd");
   }
 
@@ -191,50 +254,52 @@ final class VolumeOpener implements Closeable {
         .orElseThrow(() ->
             ApiException.usage(
                 "%s is required to read %s, which has: %s"
-                    .formatted(program, snapshot, GuestVolume.describe(volumes)),
+                    .formatted(program, disks.name(), GuestVolume.describe(views())),
                 "install it: apt install " + packages));
   }
 
-  private ApiException noSingleVolume(VolumeChoice choice) {
+  private ApiException noSingleVolume(GuestDisks.Disk disk) {
+    List<String> warnings = disks.warnings();
     String all =
-        GuestVolume.describe(volumes)
+        GuestVolume.describe(views())
             + (warnings.isEmpty() ? "" : "; " + String.join("; ", warnings));
-    List<String> options = new ArrayList<>();
-    for (GuestVolume each : volumes) {
-      boolean container = each.type().equals(Content.LVM.label) && lvmListed;
-      if (each.problem() == null && !container) {
-        options.add(
-            each.partition() == null
-                ? "`volume` " + each.logicalVolume()
-                : "`partition` " + each.partition());
-      }
-    }
+    List<Volume> options =
+        volumes.stream()
+            .filter(
+                each -> each.isReadable() || (each.content() == Content.LVM && appliance == null))
+            .toList();
     if (options.isEmpty()) {
       return ApiException.usage(
-          "%s has no readable ext, XFS or NTFS file system; it has: %s".formatted(snapshot, all),
-          "attach the snapshot and open its NBD address with another program: varve attach "
-              + ShellWord.of(snapshot));
+          "%s has no readable ext, XFS, Btrfs, FAT or NTFS file system; it has: %s"
+              .formatted(disks.name(), all),
+          disk.address().startsWith(RepositoryAccess.PREFIX)
+              ? "restore the backup, and open its disk with another program"
+              : "attach the snapshot and open its NBD address with another program: varve attach "
+                  + ShellWord.of(
+                      disk.address() + disks.name().substring(disks.name().indexOf('@'))));
     }
     return ApiException.usage(
         (choice.isDefault()
                 ? "%s has no default volume; it has: %s"
                 : "the selection does not match exactly one readable volume; %s has: %s")
-            .formatted(snapshot, all),
-        "select one with " + String.join(" or ", options));
+            .formatted(disks.name(), all),
+        "select one with " + options(options));
   }
 
-  static GuestVolume volume(Partition partition) {
-    Content content = partition.content();
-    return new GuestVolume(
-        partition.number(), null, content.label, content.isSupported() ? null : UNSUPPORTED);
+  /// How a request selects each of these volumes.
+  String options(List<Volume> choices) {
+    return choices.stream()
+        .map(each ->
+            each.option()
+                + (each.disk().equals(disks.all().getFirst())
+                    ? ""
+                    : " of disk " + each.disk().address()))
+        .distinct()
+        .collect(Collectors.joining(" or "));
   }
 
   @Override
   public void close() throws IOException {
-    try (window) {
-      if (workspace != null) {
-        workspace.close();
-      }
-    }
+    workspaces.close();
   }
 }

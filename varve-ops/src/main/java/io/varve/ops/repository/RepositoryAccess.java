@@ -86,12 +86,6 @@ public final class RepositoryAccess {
         });
   }
 
-  /// Reads the one backup that has a snapshot of a disk.
-  public static ReplicaReader readDisk(
-      OperationContext context, String name, String disk, String snapshot) throws IOException {
-    return read(open(context, name, null), list -> List.of(list.selectDisk(disk, snapshot)));
-  }
-
   /// Reads the newest backup of a VM state.
   public static ReplicaReader readState(OperationContext context, String name, UUID state)
       throws IOException {

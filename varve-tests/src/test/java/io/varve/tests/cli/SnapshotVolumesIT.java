@@ -23,7 +23,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 import tools.jackson.databind.JsonNode;
 
 /// `snapshot files` on journals, partition tables, LVM and XFS. Each use of LVM or XFS boots a
-/// libguestfs appliance, so only two of those run by default.
+/// libguestfs appliance, so only three of those run by default.
 @Tag("interop")
 @Tag("guest")
 class SnapshotVolumesIT {
@@ -80,10 +80,11 @@ class SnapshotVolumesIT {
     varve.ok("snapshot", "create", "d@s");
   }
 
-  private void snapshotOfLvm() throws IOException {
-    Path image = folder.resolve("lvm.qcow2");
+  private void snapshotOf(String fixture) throws IOException {
+    Path image = folder.resolve("disk.qcow2");
     try (InputStream in =
-        new GZIPInputStream(getClass().getResourceAsStream("/guest-disks/lvm.qcow2.gz"))) {
+        new GZIPInputStream(
+            getClass().getResourceAsStream("/guest-disks/" + fixture + ".qcow2.gz"))) {
       Files.copy(in, image);
     }
     snapshot(image, "qcow2");
@@ -155,8 +156,8 @@ class SnapshotVolumesIT {
 
   @Test
   void replaysXfsOnALogicalVolume() throws IOException {
-    snapshotOfLvm();
-    assertThat(varve.ok("snapshot", "files", "d@s").err()).contains("1 (ext)", "5 (LVM)");
+    snapshotOf("lvm");
+
     JsonNode result = copy("/etc/link/.", "--volume=vg/root");
     assertThat(out.resolve("hosts")).hasContent("in the XFS log");
     assertThat(Files.readAttributes(out.resolve("hosts"), "unix:mode,uid,gid"))
@@ -170,7 +171,7 @@ class SnapshotVolumesIT {
   @Test
   @Extended
   void replaysExtOnALogicalVolumeAndNamesTheChoices() throws IOException {
-    snapshotOfLvm();
+    snapshotOf("lvm");
     assertThat(varve.refused(2, "snapshot", "files", "d@s", "--partition=5").err())
         .contains("--volume vg/home", "--volume vg/root", "vg/swap (swap, not supported)");
     copy("/note", "--volume=/dev/vg/home");
@@ -179,13 +180,13 @@ class SnapshotVolumesIT {
 
   @Test
   void aMissingGuestfishIsNamedAndNotNeededForExt() throws IOException {
-    snapshotOfLvm();
+    snapshotOf("lvm");
     Path bin = Files.createDirectory(folder.resolve("bin"));
     Files.createSymbolicLink(bin.resolve("nbdfuse"), Path.of("/usr/bin/nbdfuse"));
     Cli bare = new Cli(folder.resolve("home"), Map.of("PATH", bin.toString()));
     assertThat(bare.ok("snapshot", "files", "d@s").out()).contains("lost+found/");
     assertThat(bare.run("snapshot", "files", "d@s", "/etc/hosts", "--json").err())
-        .contains("no such file", "5 (LVM)");
+        .contains("no such file", "5 (LVM)", "apt install guestfish");
     assertThat(bare.refused(2, "snapshot", "files", "d@s", "--volume=vg/root").err())
         .contains("apt install guestfish");
   }
@@ -195,5 +196,17 @@ class SnapshotVolumesIT {
     snapshot("truncate -s 1M disk.raw; mkswap disk.raw");
     assertThat(varve.refused(2, "snapshot", "files", "d@s").err())
         .contains("1 (swap, not supported)");
+  }
+
+  @Test
+  void findsARootSubvolumeOnLvmAndFollowsItsMounts() throws IOException {
+    snapshotOf("btrfs");
+    JsonNode result = varve.ok("snapshot", "files", "d@s", "/", "--to=" + out, "--json").json();
+    assertThat(result.at("/root/logicalVolume").asString()).isEqualTo("my-vg/root");
+    assertThat(out.resolve("etc/hostname")).hasContent("current");
+    assertThat(out.resolve("home/note")).hasContent("in another subvolume");
+    assertThat(out.resolve("home/nested/note")).hasContent("in a nested subvolume");
+    assertThat(out.resolve("srv/note")).hasContent("in the default subvolume");
+    assertThat(out.resolve("boot/efi/Long name.txt")).hasContent("on FAT");
   }
 }
