@@ -237,4 +237,10 @@ class VmReplicationTest {
   void aDiskThatIsNotSelectedIsNamed() {
     assertThat(link.send("p/a").warnings()).anyMatch(each -> each.contains("p/b of VM 'shop'"));
   }
+
+  @Test
+  void aReadOnlyDriveCausesNoWarning() {
+    vm.readOnly("vdc");
+    assertThat(link.sendAll("vm:shop", Snapshotting.IF_CHANGED).warnings()).isEmpty();
+  }
 }

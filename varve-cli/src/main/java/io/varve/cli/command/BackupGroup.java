@@ -63,8 +63,8 @@ final class BackupGroup {
             + " another one. If the command is interrupted, repeat it.",
         "",
         "The retention is stored in the backup, and applies until --keep changes it. The first"
-            + " backup of a VM takes that of its schedule, or keeps all. Only scheduled backups"
-            + " expire a scheduled backup.",
+            + " backup of a VM uses the retention of its schedule; without a schedule, all backups"
+            + " are kept. Only scheduled backups expire a scheduled backup.",
       },
       footerHeading = "%nExamples:%n",
       footer = {
@@ -81,7 +81,9 @@ final class BackupGroup {
     @Parameters(index = "1", paramLabel = "REPO")
     String repository = "";
 
-    @Option(names = "--follow", description = "also back up on every upkeep")
+    @Option(
+        names = "--follow",
+        description = "repeat this backup automatically, each time 'varve upkeep' runs")
     boolean follow;
 
     @Option(
@@ -93,7 +95,9 @@ final class BackupGroup {
     @Option(names = "--no-snapshot", description = "use the newest existing snapshot")
     boolean noSnapshot;
 
-    @Option(names = "--take-over", description = "even if the VM was restored on another host")
+    @Option(
+        names = "--take-over",
+        description = "back up even if the VM was restored on another host")
     boolean takeOver;
 
     @Option(
@@ -182,7 +186,7 @@ final class BackupGroup {
       name = "check",
       description = {
         "Checks that backups can be restored.",
-        "It checks that every chunk is in an existing pack and, for a repository with --lock, that"
+        "It checks that the repository has all their data and, for a repository with --lock, that"
             + " every object is locked. 'restic check' also covers unused data.",
       },
       footerHeading = "%nExamples:%n",
@@ -232,7 +236,10 @@ final class BackupGroup {
     @Parameters(index = "0", paramLabel = "REPO")
     String repository = "";
 
-    @Parameters(index = "1", paramLabel = "VM@SNAP", description = "or VM@ID, from the list")
+    @Parameters(
+        index = "1",
+        paramLabel = "VM@SNAP",
+        description = "the backup; or VM@ID, from 'varve backup list'")
     String backup = "";
 
     @Override

@@ -67,7 +67,7 @@ final class PoolGroup {
   @Command(
       name = "create",
       description = {
-        "Creates a pool in DIR and probes the capabilities of its storage. Virtual storage",
+        "Creates a pool, which stores VM disks and their snapshots in DIR. Virtual storage",
         "supports storage snapshots (external snapshots, in libvirt's terms) and fast clones.",
         "External storage supports compute snapshots (internal snapshots).",
         "",
@@ -141,6 +141,9 @@ final class PoolGroup {
     }
 
     private String next(CreatedPool created) {
+      if (created.pool().kind() == PoolKind.VIRTUAL) {
+        return "varve vm protect DOMAIN --keep 7d --pool " + name;
+      }
       return !created.blockDevice()
           ? "varve disk create %s/NAME 10G, or varve disk import %s/NAME FILE".formatted(name, name)
           : ("varve disk create %s/NAME 10G --format-device; or, if the device contains a"

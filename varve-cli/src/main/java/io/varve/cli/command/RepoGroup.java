@@ -62,9 +62,9 @@ final class RepoGroup {
         "Adds a repository, and creates it if the location is empty.",
         "LOCATION is a directory, or s3:https://HOST/BUCKET[/PREFIX]. The password is read from"
             + " --password-file, RESTIC_PASSWORD_FILE or RESTIC_PASSWORD, and the credentials from"
-            + " --credentials, or AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY. The home stores the"
-            + " repository's master key and the credentials. Every command obeys HTTPS_PROXY,"
-            + " HTTP_PROXY and NO_PROXY.",
+            + " --credentials, or AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY. Varve's home"
+            + " directory stores the repository's master key and the credentials. Every command"
+            + " obeys HTTPS_PROXY, HTTP_PROXY and NO_PROXY.",
         "",
         "With --lock, every object stays under Object Lock in compliance mode for at least that"
             + " time. Nobody can delete it earlier, and it is billed until then.",
@@ -83,13 +83,16 @@ final class RepoGroup {
     @Parameters(index = "1", paramLabel = "LOCATION")
     String location = "";
 
-    @Option(names = "--password-file", paramLabel = "FILE", description = "contains the password")
+    @Option(
+        names = "--password-file",
+        paramLabel = "FILE",
+        description = "file with the repository's password")
     @Nullable Path passwordFile;
 
     @Option(
         names = "--credentials",
         paramLabel = "FILE",
-        description = "has the lines AWS_ACCESS_KEY_ID=... and AWS_SECRET_ACCESS_KEY=...")
+        description = "file with the lines AWS_ACCESS_KEY_ID=... and AWS_SECRET_ACCESS_KEY=...")
     @Nullable Path credentialsFile;
 
     @Option(
@@ -104,7 +107,9 @@ final class RepoGroup {
         description = "path (default) sends to HOST/BUCKET, and virtual to BUCKET.HOST")
     @Nullable String addressing;
 
-    @Option(names = "--recreate", description = "create it again if the location has lost it")
+    @Option(
+        names = "--recreate",
+        description = "create the repository again if its location is now empty")
     boolean recreate;
 
     @Option(
@@ -177,8 +182,8 @@ final class RepoGroup {
       }
       lines.add(
           repository.location().startsWith("/")
-              ? "  keep the password away from this host; a restore needs it"
-              : "  keep the location, the credentials and the password away from this host;");
+              ? "  store a copy of the password outside this host; a restore needs it"
+              : "  store the location, the credentials and the password outside this host;");
       if (!repository.location().startsWith("/")) {
         lines.add("  a restore needs all three");
       }

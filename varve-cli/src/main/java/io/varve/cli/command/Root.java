@@ -12,8 +12,8 @@ import picocli.CommandLine.ScopeType;
 @Command(
     name = "varve",
     description = {
-      "Snapshots, reverts and clones VM disks, using standard qcow2 files that QEMU",
-      "can open without Varve.",
+      "Protects KVM virtual machines with snapshots, replicas and backups, and clones",
+      "them. Disks are standard qcow2 files that QEMU can open without Varve.",
       "",
       "Disks are stored in pools. On virtual storage, the default, a pool is a",
       "directory that Varve manages, and each snapshot is a file: a storage snapshot",
@@ -21,16 +21,15 @@ import picocli.CommandLine.ScopeType;
       "one image with compute snapshots (internal snapshots) inside it.",
       "",
       "A snapshot is not a backup: it is stored with its disk and is lost with it.",
-      "Replicate snapshots to other storage (varve replica).",
+      "Replicate snapshots to other storage (varve vm protect --to).",
     },
     footerHeading = "%nStart here:%n",
     footer = {
       "  varve demo                              # a tour in a temporary directory",
       "  varve pool create main /srv/varve       # create a pool for disks",
-      "  varve disk import main/shop shop.qcow2  # import an image",
-      "  varve snapshot create shop@clean        # take a snapshot",
-      "  varve snapshot revert shop@clean        # revert to it",
-      "  varve help snapshot create              # show the help of a command",
+      "  varve vm protect DOMAIN --keep 7d       # daily snapshots of a libvirt VM",
+      "  varve status                            # check that every VM is protected",
+      "  varve help vm protect                   # show the help of a command",
     })
 final class Root {
   private final Terminal terminal;

@@ -29,7 +29,8 @@ import picocli.CommandLine.Command;
       "Shows whether every VM is protected, and what needs fixing.",
       "SNAPSHOT, REPLICA and BOOT TEST are the ages of the newest ones. A problem begins with '!'"
           + " and makes the exit code 1: something that was set up is not happening, or data is"
-          + " damaged. A VM for which nothing was set up is listed, but is no problem.",
+          + " damaged. A VM for which nothing was set up is listed, but does not count as a"
+          + " problem.",
     },
     footerHeading = "%nExamples:%n",
     footer = {"  varve status", "  varve status --json"})

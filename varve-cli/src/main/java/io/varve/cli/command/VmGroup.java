@@ -204,8 +204,8 @@ final class VmGroup {
           list,
           table.withColumn("HOST", list.vms().stream().map(Vm::host).toList()),
           name == null
-              ? "no VMs yet: varve vm adopt DOMAIN, or for plain QEMU: varve vm add NAME --qmp"
-                  + " SOCKET"
+              ? "no VMs yet: varve vm protect DOMAIN --keep 7d, or for plain QEMU: varve vm add"
+                    + " NAME --qmp SOCKET"
               : "nothing matches '" + name + "'");
     }
 
@@ -226,8 +226,8 @@ final class VmGroup {
             + " tree that ends in \"you are here\"; STATE is their consistency. With -H, prints one"
             + " line per disk: device, disk, file.",
         "",
-        "For a VM with replicas or backups, it then asks each destination, and lists all states"
-            + " with where they are stored. 'varve vm revert' takes any of them.",
+        "For a VM with replicas or backups, it also lists the timeline: every recoverable snapshot,"
+            + " and where it is stored. 'varve vm revert' takes any of them.",
       },
       footerHeading = "%nExamples:%n",
       footer = {"  varve vm show shop", "  varve vm show shop --definition before-upgrade"})
@@ -245,7 +245,8 @@ final class VmGroup {
         names = "--timeline",
         negatable = true,
         description =
-            "print only the list of all states, also for --json and -H; or contact no destination")
+            "print only the timeline, also with --json and -H; --no-timeline contacts no"
+                + " destination")
     @Nullable Boolean timeline;
 
     @Override

@@ -27,8 +27,9 @@ import picocli.CommandLine.Parameters;
     description = {
       "Sets up snapshots, replication and boot tests of a VM.",
       "It checks everything and shows its plan. Then it moves the disks of a libvirt domain into a"
-          + " pool, sets the schedule and the pool's scrub, enables the upkeep timer, and takes and"
-          + " sends the first snapshot. The VM keeps running.",
+          + " pool, schedules snapshots and the pool's scrub (a checksum verification), enables the"
+          + " timer that runs them ('varve upkeep'), and takes and sends the first snapshot. The VM"
+          + " keeps running.",
       "",
       "If libvirt cannot start the VM with as many snapshots as --keep needs, the VM keeps the"
           + " newest that fit, and its destinations keep the others.",
@@ -60,22 +61,24 @@ final class VmProtect extends Action {
   @Option(
       names = "--keep",
       paramLabel = "RULE",
-      description = "the snapshots to keep, such as 7d or 24h,7d,4w")
+      description =
+          "the snapshots to take and keep: 7d is 7 daily; 24h,7d,4w adds hourly and weekly ones")
   @Nullable String keep;
 
   @Option(
       names = "--to",
       paramLabel = "DEST",
       description =
-          "replicate to POOL, HOST:POOL or repo::NAME, and nowhere else; may be repeated; or none")
+          "replicate to POOL or HOST:POOL, or back up to repo::NAME; repeatable; replaces the"
+              + " current destinations, and none removes them")
   List<String> to = new ArrayList<>();
 
   @Option(
       names = "--dest-keep",
       paramLabel = "RULE",
       description =
-          "what the destinations keep of this VM, such as 24h,30d,12m; all; or unset, which leaves"
-              + " each its own rule")
+          "retention at the destinations, such as 24h,30d,12m; all keeps everything, and unset uses"
+              + " each destination's own retention")
   @Nullable String destKeep;
 
   @Option(
@@ -93,7 +96,8 @@ final class VmProtect extends Action {
   @Option(
       names = "--pool",
       paramLabel = "POOL",
-      description = "for its disks that are in no pool; needed if there are several")
+      description =
+          "the pool for disks that are not in one yet; required if there are several pools")
   @Nullable String pool;
 
   @Option(
@@ -105,7 +109,8 @@ final class VmProtect extends Action {
   @Option(
       names = "--take-in",
       paramLabel = "auto|manual",
-      description = "whether upkeep takes in the snapshots from virt-manager, Cockpit and virsh")
+      description =
+          "whether snapshots from virt-manager, Cockpit and virsh are imported automatically")
   @Nullable String takeIn;
 
   @Option(
@@ -205,8 +210,7 @@ final class VmProtect extends Action {
     report.notes().forEach(note -> lines.add("  note: " + note));
     if (!report.authorizedKeys().isEmpty()) {
       lines.add(
-          "unless the keys are restricted already, use these lines in ~/.ssh/authorized_keys"
-              + " there:");
+          "to restrict the ssh keys, use these lines in the destination's ~/.ssh/authorized_keys:");
       report.authorizedKeys().forEach(line -> lines.add("  " + line));
     }
     return lines;

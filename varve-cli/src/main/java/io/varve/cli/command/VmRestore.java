@@ -65,7 +65,7 @@ final class VmRestore extends Action {
   @Parameters(
       arity = "0..1",
       paramLabel = "SOURCE[@SNAP]",
-      description = "the last replicated state unless a snapshot is given")
+      description = "the replica or backup (default snapshot: the last one sent)")
   @Nullable String source;
 
   @Option(
@@ -300,6 +300,6 @@ final class VmRestore extends Action {
             each.pool(),
             each.live() ? "yes" : "no",
             each.active() ? "running" : "interrupted"));
-    session.answer(all, table, "no restore is unfinished");
+    session.answer(all, table, "no unfinished restores");
   }
 }

@@ -87,8 +87,8 @@ final class VmSnapshots {
     @Option(
         names = "--force",
         description =
-            "even if libvirt could not start the VM afterwards, or without its UEFI variables or"
-                + " TPM state")
+            "take it even if libvirt could not start the VM afterwards, or if its UEFI variables or"
+                + " TPM state cannot be saved")
     boolean force;
 
     @Mixin FreezeTimeout freezeTimeout = new FreezeTimeout();

@@ -111,7 +111,9 @@ record DamageChecks(OperationContext context, Inventory inventory, Findings foun
                   .add(FindingCode.SNAPSHOT_LOST, disk, fault.problem(), copyBack(fault))
                   .or(
                       giveUp(
-                          Objects.requireNonNull(fault.removal()), "that snapshot", "Give it up"))
+                          Objects.requireNonNull(fault.removal()),
+                          "that snapshot",
+                          "Continue without it"))
                   .explaining(files(fault));
           case NEEDS_RESCAN ->
               found

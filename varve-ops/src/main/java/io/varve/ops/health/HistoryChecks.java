@@ -48,7 +48,7 @@ record HistoryChecks(OperationContext context, Inventory inventory, Findings fou
         found.add(
             FindingCode.HISTORY_THINNED,
             source.subject,
-            "its chain was full, so it lost %s that no destination keeps: %s%s"
+            "it reached its snapshot limit, so it lost %s that no destination keeps: %s%s"
                 .formatted(
                     Count.of(names.size(), "state"),
                     names.stream().limit(NAMED).collect(Collectors.joining(", ")),
@@ -104,10 +104,10 @@ record HistoryChecks(OperationContext context, Inventory inventory, Findings fou
           .add(
               FindingCode.REPLICA_RETENTION,
               schedule.subject(),
-              "it relies on %s to keep %s, and a shorter rule applies there"
+              "it relies on %s to keep %s, and a shorter retention applies there"
                   .formatted(Findings.some(tooShort), needed),
               protect(vm, Objects.toString(history.limit(), RepositoryTarget.KEEP_ALL))
-                  .to("Set its rule there"))
+                  .to("Set the retention there"))
           .asConsequence();
     } else if (!unbounded.isEmpty()) {
       Keep suggested = Objects.requireNonNullElse(history.limit(), needed.union(SUGGESTED));
@@ -118,7 +118,9 @@ record HistoryChecks(OperationContext context, Inventory inventory, Findings fou
               "no retention is set for its replica in %s, which may grow without limit"
                   .formatted(Findings.some(unbounded)),
               protect(vm, RepositoryTarget.KEEP_ALL).to("Keep everything at its destinations"))
-          .or(protect(vm, suggested.toString()).discarding("the other states there", "Set a rule"))
+          .or(
+              protect(vm, suggested.toString())
+                  .discarding("the other snapshots there", "Set a retention"))
           .advice()
           .asConsequence();
     }

@@ -375,11 +375,12 @@ final class ProtectionPlanner {
     if (history.limit() != null
         && !Objects.equals(history.limit(), current.history().limit())
         && !current.to().isEmpty()) {
-      plan.notes.add("the destinations delete the states that their new rule does not keep");
+      plan.notes.add(
+          "the destinations delete the snapshots that their new retention does not keep");
     }
     boolean same = before != null && before.keep().equals(keep);
     if (!same && before != null) {
-      plan.notes.add("scheduled snapshots that the new rule does not keep are deleted");
+      plan.notes.add("scheduled snapshots that the new retention does not keep are deleted");
       for (String each : current.to()) {
         Destination to = Destination.parse(each);
         if (to.isRepository() && history.destKeep() == null) {
@@ -457,7 +458,8 @@ final class ProtectionPlanner {
     SystemdUnit timer = SystemdUnit.UPKEEP_TIMER;
     if (!timer.existsFor(context.home())) {
       plan.notes.add(
-          "this home has no systemd timer: run 'varve upkeep' every 15 minutes from cron");
+          "no systemd timer serves this Varve home directory: run 'varve upkeep' every 15 minutes"
+              + " from cron");
       return;
     }
     plan.attempt(

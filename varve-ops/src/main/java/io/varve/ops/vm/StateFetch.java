@@ -99,6 +99,7 @@ record StateFetch(OperationContext context, RevertVm request, VmView vm, Timelin
     List<String> disks =
         Histories.of(context.varve()).previewFetch(vm, copy.inventory(), copy.state());
     List<ExcludedDisk> excluded = new ArrayList<>(vm.excluded());
+    excluded.removeIf(disk -> !disk.writable());
     VmResults.disksInPools(vm).stream()
         .filter(disk -> !disks.contains(disk))
         .forEach(disk ->

@@ -102,7 +102,7 @@ final class Timeline {
       sources.add(
           new TimelineSource(
               from.toString(),
-              "this home does not replicate there automatically",
+              "this host does not replicate there automatically",
               "List its states: varve replica vms " + ShellWord.of(from.toString())));
       return;
     }

@@ -69,7 +69,7 @@ class BackupRestoreIT {
                     "--password-file",
                     password.toString())
                 .out())
-        .contains("keep the password away from this host");
+        .contains("copy of the password outside this host");
 
     byte[] data = new byte[1 << 20];
     new Random(51).nextBytes(data);

@@ -33,7 +33,7 @@ final class HistoryRows {
               .with(Trait.ADVICE),
           row(
               FindingCode.REPLICA_RETENTION,
-              "a shorter rule",
+              "a shorter retention",
               bed -> {
                 bed.protect("vault", "web");
                 bed.ok("vm protect web --dest-keep 30d");

@@ -29,7 +29,7 @@ final class TypedStage implements AutoCloseable {
               + " (add|verify|restore|adopt|define|migrate|release|resume|serve|set|start|stop)|\\w+"
               + " (receive|(send|vms|protect|replicate)"
               + " .*(nas|vmhost):)|.*(\\.ova|--memory|@lunch|vm snapshot"
-              + " web@|--undefine|--leave-disks|--cloud-init|--sysprep|protect --all)).*");
+              + " web@|--undefine|--leave-disks|--cloud-init|--sysprep|protect (--all|DOMAIN))).*");
 
   /// They leave the stage as it was.
   private static final Pattern LOOKS =

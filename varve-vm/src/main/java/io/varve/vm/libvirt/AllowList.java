@@ -212,7 +212,7 @@ final class AllowList {
   private static final String LIBOSINFO = "http://libosinfo.org/xmlns/libvirt/domain/1.0";
   private static final Pattern OS_ID = Pattern.compile("https?://[\\w./+-]{1,200}");
   private static final String TEXT = "#";
-  private static final String REASON = "not on the allow-list";
+  private static final String REASON = "not known to be safe on this host";
   private static final Map<String, Rule> BY_PATH = parse();
 
   private record Rule(Map<String, Pattern> values, Set<String> decisive, Set<String> generated) {}

@@ -17,7 +17,7 @@ import org.jspecify.annotations.Nullable;
 /// @param vm null for a disk that belongs to no known VM
 /// @param disks those that are selected for replication
 /// @param all those that the group's snapshots cover, selected or not
-/// @param leftOut names the VM's disks that are not replicated, one sentence each
+/// @param leftOut names the VM's writable disks that are not replicated, one sentence each
 public record SourceGroup(
     @Nullable VmView vm, List<ResolvedDisk> disks, List<ResolvedDisk> all, List<String> leftOut) {
   /// @param vm the disk's VM, if it has one
@@ -32,7 +32,7 @@ public record SourceGroup(
   private static SourceGroup of(Resolver resolver, VmView vm, Set<String> selected) {
     List<ResolvedDisk> all = new ArrayList<>();
     List<String> leftOut = new ArrayList<>();
-    for (ExcludedDisk each : vm.excluded()) {
+    for (ExcludedDisk each : vm.excluded().stream().filter(ExcludedDisk::writable).toList()) {
       leftOut.add(
           "disk %s is not replicated with VM '%s': the VM's snapshots cannot include it"
               .formatted(each.label(), vm.name()));
