@@ -21,7 +21,7 @@ import picocli.CommandLine.ScopeType;
       "one image with compute snapshots (internal snapshots) inside it.",
       "",
       "A snapshot is not a backup: it is stored with its disk and is lost with it.",
-      "Replicate snapshots to other storage (varve vm protect --to).",
+      "Replicate snapshots to other storage (varve vm protect VM --to DEST).",
     },
     footerHeading = "%nStart here:%n",
     footer = {

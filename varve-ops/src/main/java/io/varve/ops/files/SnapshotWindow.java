@@ -58,7 +58,7 @@ public final class SnapshotWindow implements Closeable {
     ScratchOverlay overlay = new ScratchOverlay(new PartOfDisk(readOnly, start, false));
     overlays.add(overlay);
     exports.add(overlay);
-    exports.add(NbdServer.start(ServerOptions.unix(socket), Exports.one("", overlay))::close);
+    exports.add(NbdServer.start(ServerOptions.unix(socket), Exports.one("", overlay)));
   }
 
   /// Throws the first failure of a client's write, which the client may have ignored.
