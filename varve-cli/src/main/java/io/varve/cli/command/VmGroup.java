@@ -205,7 +205,7 @@ final class VmGroup {
           table.withColumn("HOST", list.vms().stream().map(Vm::host).toList()),
           name == null
               ? "no VMs yet: varve vm protect DOMAIN --keep 7d, or for plain QEMU: varve vm add"
-                    + " NAME --qmp SOCKET"
+                  + " NAME --qmp SOCKET"
               : "nothing matches '" + name + "'");
     }
 

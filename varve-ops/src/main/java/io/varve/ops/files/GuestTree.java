@@ -197,7 +197,7 @@ record GuestTree(
             .formatted(entry.point(), entry.device(), entry.type(), why),
         entry.isOnDevice()
             ? "name its disk, select its volume with `partition` or `volume`, and give the path"
-                  + " within that volume. Found: "
+                + " within that volume. Found: "
                 + GuestVolume.describe(volumes.views())
             : "read the files at their source");
   }
