@@ -12,7 +12,7 @@ import {
 } from "@mantine/core";
 import { IconDownload, IconFile, IconFolderFilled, IconLink } from "@tabler/icons-react";
 import { useQuery } from "@tanstack/react-query";
-import { diskUrl, snapshotPath } from "../api/address";
+import { diskPath, diskUrl, snapshotPath } from "../api/address";
 import { api, BASE_PATH, result, type Schemas } from "../api/client";
 import { STATIC } from "../api/queries";
 import { command, option } from "../format/command";
@@ -20,7 +20,7 @@ import { printable } from "../format/message";
 import { timestamp } from "../format/units";
 import { useRoleBlock } from "../shell/session";
 import { SnapshotChoice, useSnapshotNames } from "../subject/SnapshotChoice";
-import type { Subject } from "../subject/subject";
+import { disksOf, type Subject } from "../subject/subject";
 import { CommandLine } from "../ui/CommandLine";
 import { Bytes, Card, DataTable } from "../ui/page";
 import { useUrlState } from "../ui/state";
@@ -28,13 +28,36 @@ import { Empty, Loaded, Note, Warnings } from "../ui/states";
 
 const PAGE = 200;
 
-/** A partition's number, or a logical volume's VG/LV. */
-const volumeId = ({ partition, logicalVolume }: Schemas["GuestVolume"]) =>
-  `${partition ?? logicalVolume}`;
+type Volume = Schemas["GuestVolume"];
+
+/** A partition's number, with @DISK if the VM has several, or a logical volume's VG/LV. */
+const volumeId = ({ partition, logicalVolume, disk }: Volume) =>
+  `${partition ?? logicalVolume}${disk ? `@${disk}` : ""}`;
+
+const diskOf = (id: string, otherwise: string) => id.split("@")[1] ?? otherwise;
 
 function volumeFields(id: string): { partition?: number; volume?: string } {
   if (id === "") return {};
-  return /^\d+$/.test(id) ? { partition: Number(id) } : { volume: id };
+  return /^\d+(@|$)/.test(id) ? { partition: Number.parseInt(id, 10) } : { volume: id };
+}
+
+function volumeChoices(listing: Schemas["FileList"] | undefined, selected: string) {
+  const automatic = listing?.root ? "As the guest mounts them" : "Automatic";
+  // With a partition selected, the server reads only its disk and does not name that.
+  const volumes = (listing?.volumes ?? [])
+    .map((each) => (each.partition ? { ...each, disk: each.disk ?? diskOf(selected, "") } : each))
+    .map((each) => ({
+      value: volumeId(each),
+      label: `${each.partition ? "Partition " : ""}${volumeId(each).replace("@", " of ")}: ${each.problem ?? each.type}`,
+      disabled: each.problem !== null,
+    }));
+  const listed = selected === "" || volumes.some(({ value }) => value === selected);
+  return [{ value: "", label: automatic }, ...volumes, ...(listed ? [] : [selected])];
+}
+
+/** A VM's first disk stands for the VM, whose root file system may be on any of its disks. */
+function sourceOf({ disk, vm }: Subject): string {
+  return vm && disksOf(vm)[0] === disk ? `${diskPath(disk).pool}/${vm.name}` : disk;
 }
 
 function downloadUrl(disk: string, snapshot: string, volume: string, path: string): string {
@@ -42,7 +65,7 @@ function downloadUrl(disk: string, snapshot: string, volume: string, path: strin
     name,
     `${value}`,
   ]);
-  const [, , pool, name] = diskUrl(disk).split("/");
+  const [, , pool, name] = diskUrl(diskOf(volume, disk)).split("/");
   return `${BASE_PATH}/pools/${pool}/disks/${name}/snapshots/${encodeURIComponent(snapshot)}/files/content?${new URLSearchParams(fields)}`;
 }
 
@@ -113,7 +136,7 @@ function Browser({ disk, names }: { disk: string; names: string[] }) {
       result(
         api.GET("/pools/{pool}/disks/{disk}/snapshots/{snapshot}/files", {
           params: {
-            path: snapshotPath(disk, snapshot),
+            path: snapshotPath(diskOf(volume, disk), snapshot),
             query: { path, ...fields, limit: PAGE, offset: (page - 1) * PAGE },
           },
         }),
@@ -138,15 +161,12 @@ function Browser({ disk, names }: { disk: string; names: string[] }) {
             value={snapshot}
             onChange={(name) => change({ snapshot: name, page: "" })}
           />
-          {listing && listing.volumes.length > 1 && (
+          {(volume !== "" || (listing && listing.volumes.length > 1)) && (
             <NativeSelect
               label="Volume"
-              data={listing.volumes.map((each) => ({
-                value: volumeId(each),
-                label: `${volumeId(each)}: ${each.problem ?? each.type}`,
-                disabled: each.problem !== null,
-              }))}
-              value={volumeId(listing.volume)}
+              maw="100%"
+              data={volumeChoices(listing, volume)}
+              value={volume}
               onChange={(event) => change({ volume: event.target.value, path: "", page: "" })}
             />
           )}
@@ -210,7 +230,7 @@ function Browser({ disk, names }: { disk: string; names: string[] }) {
         <CommandLine
           text={command(
             "snapshot files",
-            `${disk}@${snapshot}`,
+            `${diskOf(volume, disk)}@${snapshot}`,
             path,
             option("--partition", fields.partition?.toString()),
             option("--volume", fields.volume),
@@ -235,7 +255,7 @@ export function FilesTab({ subject }: { subject: Subject }) {
     <Loaded query={names}>
       {(names) =>
         names.length > 0 ? (
-          <Browser disk={subject.disk} names={names} />
+          <Browser disk={sourceOf(subject)} names={names} />
         ) : (
           <Card>
             <Empty title="No snapshot to browse">Take a snapshot, and its files appear here.</Empty>
