@@ -146,7 +146,7 @@ public final class Sysprep implements VmTemplates.Preparation {
           "%s failed (test libguestfs with libguestfs-test-tool): %s"
               .formatted(
                   tool.program().getFileName(),
-                  result.text().strip().split("\n\n", 2)[0].replaceAll("\\s+", " ")));
+                  result.text().strip().split("\n(\n|Do:)", 2)[0].replaceAll("\\s+", " ")));
     }
   }
 }
