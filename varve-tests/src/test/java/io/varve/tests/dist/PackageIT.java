@@ -264,6 +264,14 @@ class PackageIT {
   }
 
   @Test
+  void bothPackagesHaveTheManual() throws Exception {
+    assumeTrue(Files.exists(Checkout.root().resolve("target/manual/html")), "mdBook has not run");
+    assertThat(folder.resolve("root/usr/share/doc/varve/html/index.html")).isNotEmptyFile();
+    Path tar = folder.resolve("any where/varve-" + version(program));
+    assertThat(tar.resolve("manual/index.html")).isNotEmptyFile();
+  }
+
+  @Test
   void bothPackagesHaveTheLicencesOfWhatTheyBundle() throws Exception {
     Path tar = folder.resolve("any where/varve-" + version(program));
     for (Path doc : List.of(tar, folder.resolve("root/usr/share/doc/varve"))) {
