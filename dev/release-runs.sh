@@ -55,11 +55,11 @@ full_guest() {
 stock_host() {
   STOCK_HOST=$(mktemp -d)
   export STOCK_HOST
-  trap 'dev/stock-host down --crash || true; rm -rf --one-file-system "$STOCK_HOST"' EXIT
+  trap 'dev/hosts/stock-host down --crash || true; rm -rf --one-file-system "$STOCK_HOST"' EXIT
   dev/package --fast --out "$STOCK_HOST/package"
-  SUITE=$1 dev/stock-host build "$STOCK_HOST"
-  if ! dev/stock-run "$STOCK_HOST"/package/varve_*.deb; then
-    timeout 120 dev/stock-host run journalctl -b -n 300 --no-pager
+  SUITE=$1 dev/hosts/stock-host build "$STOCK_HOST"
+  if ! dev/hosts/stock-run "$STOCK_HOST"/package/varve_*.deb; then
+    timeout 120 dev/hosts/stock-host run journalctl -b -n 300 --no-pager
     return 1
   fi
 }

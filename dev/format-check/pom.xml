@@ -48,7 +48,7 @@
               <workingDirectory>${project.basedir}/../..</workingDirectory>
               <arguments>
                 <argument>-c</argument>
-                <argument>find varve-* -path '*/src/*' -name '*.java'</argument>
+                <argument>find varve-* bench examples/java -path '*/src/*' -name '*.java'</argument>
               </arguments>
               <outputFile>${project.build.directory}/java-files</outputFile>
             </configuration>

@@ -11,7 +11,7 @@ import java.util.List;
 import java.util.Locale;
 import org.junit.jupiter.api.Assumptions;
 
-/// Three hosts in namespaces that share a real distributed file system; see `dev/three-hosts`.
+/// Three hosts in namespaces that share a real distributed file system; see `dev/hosts/three-hosts`.
 ///
 /// It needs root and the file system's Debian packages. Without them a test is skipped, or fails if
 /// `CI=true`.
@@ -64,7 +64,7 @@ public final class ThreeHosts implements Closeable {
           "three hosts need root and " + store.program);
     }
     ThreeHosts hosts =
-        new ThreeHosts(checkout.resolve("dev/three-hosts"), folder.resolve("bed"), lifetime);
+        new ThreeHosts(checkout.resolve("dev/hosts/three-hosts"), folder.resolve("bed"), lifetime);
     hosts.control(List.of("up", store.name().toLowerCase(Locale.ROOT))).ok();
     return hosts;
   }

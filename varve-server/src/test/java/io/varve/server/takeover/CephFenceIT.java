@@ -39,7 +39,7 @@ class CephFenceIT {
   @BeforeAll
   static void start() throws IOException {
     Path checkout = Path.of("").toAbsolutePath();
-    while (Files.notExists(checkout.resolve("dev/three-hosts"))) {
+    while (Files.notExists(checkout.resolve("dev/hosts/three-hosts"))) {
       checkout = checkout.getParent();
     }
     hosts = ThreeHosts.start(checkout, folder, ThreeHosts.Store.CEPH);
