@@ -72,6 +72,7 @@ entry full-guest 'the README with a full Debian guest, through UEFI and with a T
 entry full-guest-11 'the same with libvirt 11' full_guest dev/with-libvirt-backports dev/full-guest/follow-readme
 entry full-guest-clones 'clones of the full guest with cloud-init and with virt-sysprep' full_guest dev/full-guest/clone-template
 entry package 'the guide, with the installed package under systemd' campaign tests 1 PackageIT
+entry libraries 'a project outside the checkout that uses the libraries' dev/test-libraries
 
 entry image-parity "random and damaged images, compared with QEMU's tools" image_parity
 entry recovery 'every variant of recovery from a crash or from outdated metadata' campaign engine 1 BooksOfAMomentIT VmAfterKillIT

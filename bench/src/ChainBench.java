@@ -105,8 +105,8 @@ final class ChainBench {
     }
   }
 
-  private static void make(
-      Path folder, int depth, long size, long bytes, int piece, String data) throws IOException {
+  private static void make(Path folder, int depth, long size, long bytes, int piece, String data)
+      throws IOException {
     Files.createDirectories(folder);
     boolean tables = data.equals("tables");
     SplittableRandom random = new SplittableRandom(7);

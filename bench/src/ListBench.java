@@ -20,8 +20,8 @@ import java.util.stream.IntStream;
 
 /// What a list of many disks with its accounts of space costs, for `bench/list`.
 ///
-/// - `make FOLDER CLONES DISKS`: fast clones of one snapshot, one in four written to, and disks that
-///   stand alone.
+/// - `make FOLDER CLONES DISKS`: fast clones of one snapshot, one in four written to, and disks
+///   that stand alone.
 /// - `list FOLDER ROUNDS`: what `varve disk list` asks the engine for, first and again.
 final class ListBench {
   private static final long SIZE = 10L << 30;

@@ -26,8 +26,8 @@ import java.util.List;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
-/// What snapshots cost beside running VMs, for `bench/live`: FOLDER PROGRAM ROUNDS. Each part
-/// boots a VM of its own with new disks.
+/// What snapshots cost beside running VMs, for `bench/live`: FOLDER PROGRAM ROUNDS. Each part boots
+/// a VM of its own with new disks.
 final class LiveBench {
   private static final long DISK = 64 << 20;
 
@@ -94,8 +94,7 @@ final class LiveBench {
         String name = "s" + i;
         List<VmSnapshotOutcome> taken = new ArrayList<>();
         with[i] =
-            slowest(
-                guest, () -> taken.add(varve.vms().snapshot(vm, name, VmSnapshotSpec.PLAIN)));
+            slowest(guest, () -> taken.add(varve.vms().snapshot(vm, name, VmSnapshotSpec.PLAIN)));
         switches[i] = millis(taken.getFirst().pause());
       }
     }
@@ -164,9 +163,7 @@ final class LiveBench {
       small = disks(varve, 1);
       large = disks(varve, 8);
       varve.disks().create("p", "rest", DiskSpec.of(DISK));
-      varve
-          .snapshots()
-          .create(DiskAddress.disk("p", "rest"), "first", SnapshotKindChoice.AUTO);
+      varve.snapshots().create(DiskAddress.disk("p", "rest"), "first", SnapshotKindChoice.AUTO);
     }
     try (QemuGuest a = QemuGuest.boot(GuestSetup.on(small));
         QemuGuest b = QemuGuest.boot(GuestSetup.on(large))) {

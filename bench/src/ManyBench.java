@@ -30,8 +30,8 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.LockSupport;
 
-/// Many callers of one disk at once, for `bench/many`: on a store whose flush takes 20 ms, and
-/// on the real disk. The last column has the same calls on a plain file of the real disk: what the
+/// Many callers of one disk at once, for `bench/many`: on a store whose flush takes 20 ms, and on
+/// the real disk. The last column has the same calls on a plain file of the real disk: what the
 /// kernel and the machine make callers wait, whatever lies in the file.
 ///
 /// Arguments: the folder, MiB that are not flushed when a snapshot is taken, snapshots; a part of

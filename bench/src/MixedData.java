@@ -12,8 +12,8 @@ import java.util.SplittableRandom;
 final class MixedData {
   private static final String[] WORDS =
       ("the quick brown disk keeps every cluster that a snapshot holds and gives back what nobody"
-              + " needs while its guest writes on until the host is full or the work is done 0 1 2 3"
-              + " error warning info kernel service started stopped /usr/lib/x86_64 192.168.0.1")
+           + " needs while its guest writes on until the host is full or the work is done 0 1 2 3"
+           + " error warning info kernel service started stopped /usr/lib/x86_64 192.168.0.1")
           .split(" ");
 
   private MixedData() {}

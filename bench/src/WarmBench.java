@@ -36,8 +36,7 @@ final class WarmBench {
     commands.put("convert, qcow2 to qcow2", "convert -f qcow2 -O qcow2 q.qcow2 o");
     commands.put("convert, compressed qcow2 to raw", "convert -f qcow2 -O raw z.qcow2 o");
     commands.put("convert -c, zlib", "convert -c -f raw -O qcow2 m.raw o");
-    commands.put(
-        "convert -c, zstd", "convert -c -f raw -O qcow2 -o compression_type=zstd m.raw o");
+    commands.put("convert -c, zstd", "convert -c -f raw -O qcow2 -o compression_type=zstd m.raw o");
     commands.put("check", "check q.qcow2");
     commands.put("map --output=json", "map --output=json q.qcow2");
     commands.put("compare, raw with qcow2", "compare -f raw -F qcow2 m.raw q.qcow2");

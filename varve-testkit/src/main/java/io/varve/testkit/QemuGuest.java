@@ -127,7 +127,7 @@ public final class QemuGuest implements Closeable {
             List.of(
                 setup.program(),
                 "-accel",
-                "tcg",
+                Accelerator.QEMU,
                 "-m",
                 "128",
                 "-nodefaults",

@@ -33,7 +33,7 @@ public record VirtInstall(List<String> options) {
               "--boot", "uefi,firmware.feature0.name=secure-boot,firmware.feature0.enabled=no"));
 
   private static final String COMMON =
-      "--print-xml --import --name template --virt-type qemu --osinfo debian11 --memory 32"
+      "--print-xml --import --name template --osinfo debian11 --memory 32"
           + " --vcpus 1 --disk none --network none --graphics none --console none --channel none"
           + " --rng none --memballoon none --check all=off";
 
@@ -90,6 +90,7 @@ public record VirtInstall(List<String> options) {
       command.addAll(
           List.of(LibvirtDaemon.require("virt-install").toString(), "--connect", daemon.uri()));
       command.addAll(List.of(COMMON.split(" ")));
+      command.addAll(List.of("--virt-type", Accelerator.LIBVIRT));
       command.addAll(options);
       template =
           ToolRun.of(command)
