@@ -17,4 +17,19 @@ public record StoredBackup(
     @Doc("The virtual size of all disks.") long sizeBytes,
     @Doc("The retention that it was written with; absent if all backups are kept.")
         @Nullable String keep,
-    @Doc("The devices of the VM's disks that it lacks.") List<String> missingDisks) {}
+    @Doc("The devices of the VM's disks that it lacks.") List<String> missingDisks,
+    @Doc("The names of its disks, in the order of `files`.") List<String> disks) {
+
+  public StoredBackup(
+      String id,
+      String name,
+      String snapshot,
+      Instant taken,
+      Instant time,
+      List<String> files,
+      long sizeBytes,
+      @Nullable String keep,
+      List<String> missingDisks) {
+    this(id, name, snapshot, taken, time, files, sizeBytes, keep, missingDisks, List.of());
+  }
+}

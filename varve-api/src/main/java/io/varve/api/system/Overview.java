@@ -15,4 +15,15 @@ public record Overview(
     @Doc("What needs attention, most urgent kind first.") List<AttentionItem> attention,
     @Doc("The number of entries that match; present only with `limit` or `offset`.")
         @JsonInclude(JsonInclude.Include.NON_NULL)
-        @Nullable Integer total) {}
+        @Nullable Integer total,
+    @Doc("The host name of the server.") @Nullable String host) {
+
+  public Overview(
+      Instant time,
+      List<PoolSummary> pools,
+      List<OverviewRow> rows,
+      List<AttentionItem> attention,
+      @Nullable Integer total) {
+    this(time, pools, rows, attention, total, null);
+  }
+}

@@ -4,6 +4,7 @@ package io.varve.api.system;
 import io.varve.api.Operation;
 import io.varve.api.Permission;
 import io.varve.api.Placement;
+import java.util.List;
 
 /// The operations on an installation as a whole.
 public final class SystemOperations {
@@ -24,6 +25,12 @@ public final class SystemOperations {
           .requires(Permission.VIEW, "Summarizes pools, VMs and disks, and what needs attention")
           .runs(Placement.LOCAL)
           .returns(Overview.class);
+
+  public static final Operation<SystemRequest, List<SpaceSample>> SPACE_HISTORY =
+      Operation.get("listSpaceHistory", "/space-history", SystemRequest.class)
+          .requires(Permission.VIEW, "Lists the space of the pools over time, oldest first")
+          .runs(Placement.LOCAL)
+          .returnsList(SpaceSample.class);
 
   private SystemOperations() {}
 }

@@ -47,10 +47,27 @@ final class AuditAction extends Action {
       description = "only records of this user, token or schedule")
   @Nullable String actor;
 
+  @Option(
+      names = "--search",
+      paramLabel = "TEXT",
+      description = "only records with this text in their subject or actor")
+  @Nullable String search;
+
+  @Option(
+      names = "--operation",
+      paramLabel = "NAME",
+      description = "only records of this operation, such as revertVm")
+  @Nullable String operation;
+
+  @Option(names = "--failed", description = "only requests that failed or were denied")
+  boolean failed;
+
   @Override
   void run(Session session) {
     AuditPage page =
-        session.call(AuditOperations.READ, new ReadAudit(after, before, limit, pool, actor));
+        session.call(
+            AuditOperations.READ,
+            new ReadAudit(after, before, limit, pool, actor, search, operation, failed));
     Table table =
         new Table(
                 Table.Column.right("ID"),

@@ -4,16 +4,16 @@ package io.varve.ops.audit;
 import io.varve.api.Permission;
 import io.varve.api.Problem;
 import io.varve.api.audit.AuditRecord;
+import io.varve.api.audit.ReadAudit;
 import io.varve.ops.auth.Caller;
+import java.util.Locale;
 import org.jspecify.annotations.Nullable;
 
 /// Selects the audit records that a caller asks for and may see.
-record AuditFilter(Caller caller, @Nullable String pool, @Nullable String actor) {
+record AuditFilter(Caller caller, ReadAudit request) {
   /// The record as the caller sees it, or null if it is left out.
   @Nullable AuditRecord apply(AuditRecord record) {
-    if (!caller.sees(record)
-        || (pool != null && !record.pools().contains(pool))
-        || (actor != null && !record.actor().equals(actor))) {
+    if (!caller.sees(record) || !matches(record)) {
       return null;
     }
     // A request or an error may name files inside a guest, quote a guest, or name another pool.
@@ -21,6 +21,24 @@ record AuditFilter(Caller caller, @Nullable String pool, @Nullable String actor)
         caller.has(Permission.READ_DATA)
             && (!caller.isLimitedToPools() || caller.isActorOf(record));
     return complete ? record : withoutText(record);
+  }
+
+  /// Uses only the fields that [#withoutText] keeps, or a search would reveal the others.
+  private boolean matches(AuditRecord record) {
+    String search = request.search();
+    return (request.pool() == null || record.pools().contains(request.pool()))
+        && (request.actor() == null || record.actor().equals(request.actor()))
+        && (request.operation() == null || record.operation().equals(request.operation()))
+        && (!request.failed()
+            || record.outcome() == AuditRecord.Outcome.FAILED
+            || record.outcome() == AuditRecord.Outcome.DENIED)
+        && (search == null
+            || contains(record.subject(), search)
+            || contains(record.actor(), search));
+  }
+
+  private static boolean contains(String text, String part) {
+    return text.toLowerCase(Locale.ROOT).contains(part.toLowerCase(Locale.ROOT));
   }
 
   private static AuditRecord withoutText(AuditRecord record) {

@@ -31,7 +31,8 @@ public final class AuditHandlers {
       throws IOException {
     AuditLog log = new AuditLog(context.home());
     long after = request.after() == null ? log.end() - 1 : request.after();
-    return new AuditCursor(log, new AuditFilter(context.caller(), request.pool(), null), after);
+    ReadAudit selection = new ReadAudit(null, null, null, request.pool(), null);
+    return new AuditCursor(log, new AuditFilter(context.caller(), selection), after);
   }
 
   private static AuditPage read(ReadAudit request, OperationContext context) throws IOException {
@@ -40,7 +41,7 @@ public final class AuditHandlers {
       throw ApiException.usage("`limit` must be from 1 to " + MAX_LIMIT, null);
     }
     AuditLog log = new AuditLog(context.home());
-    AuditFilter filter = new AuditFilter(context.caller(), request.pool(), request.actor());
+    AuditFilter filter = new AuditFilter(context.caller(), request);
     long before = Math.min(log.end(), Objects.requireNonNullElse(request.before(), Long.MAX_VALUE));
     if (request.after() == null) {
       return new AuditPage(newest(log, filter, before, limit, context), Math.max(0, before - 1));

@@ -213,6 +213,7 @@ public final class BackupHandlers {
         manifest.disks().stream().map(Manifest.Disk::file).toList(),
         manifest.disks().stream().mapToLong(disk -> disk.snapshot().size()).sum(),
         Objects.toString(manifest.keep(), null),
-        state == null ? List.of() : state.missingDisks());
+        state == null ? List.of() : state.missingDisks(),
+        manifest.disks().stream().map(Manifest.Disk::name).toList());
   }
 }

@@ -19,6 +19,7 @@ import io.varve.ops.hook.HookCoverage;
 import io.varve.ops.job.FreedSpace;
 import io.varve.ops.job.JobResults;
 import io.varve.ops.job.StalledJobs;
+import io.varve.ops.pool.SpaceHistory;
 import io.varve.ops.sharing.ClusterSettings;
 import io.varve.ops.sharing.SharedUpkeep;
 import io.varve.ops.vm.LibvirtWarnings;
@@ -90,6 +91,9 @@ final class UpkeepTask {
       log.attempt("hooks", this::reportUnmatchedHooks);
       if (!dryRun) {
         runLongWork(work);
+      }
+      if (!dryRun && pool == null) {
+        log.attempt("space", () -> SpaceHistory.sample(context));
       }
       List<JobView> run = work.jobs();
       warnings.addAll(StalledJobs.warnings(run, context.clock().instant()));

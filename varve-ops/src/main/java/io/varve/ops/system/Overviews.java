@@ -36,6 +36,9 @@ import io.varve.ops.health.SnapshotHistory;
 import io.varve.ops.machine.VmResults;
 import io.varve.ops.repository.RepositoryLocks;
 import java.io.File;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -92,7 +95,8 @@ public final class Overviews {
             page.items().stream().map(Supplier::get).toList(),
             Checks.run(context, overview.inventory, overview.withSpace ? overview.history : null)
                 .items(),
-            page.total());
+            page.total(),
+            hostName(context));
     overview
         .figures
         .all()
@@ -124,6 +128,15 @@ public final class Overviews {
         attention,
         unregistered,
         RepositoryLocks.states(context));
+  }
+
+  private static @Nullable String hostName(OperationContext context) {
+    try {
+      return Files.readString(Path.of("/proc/sys/kernel/hostname")).strip();
+    } catch (IOException e) {
+      context.warn("cannot read the host name: " + e.getMessage());
+      return null;
+    }
   }
 
   private List<PoolSummary> pools() {

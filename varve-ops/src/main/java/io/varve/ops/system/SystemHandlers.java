@@ -10,6 +10,7 @@ import io.varve.engine.view.EngineViews;
 import io.varve.ops.Handlers;
 import io.varve.ops.OperationContext;
 import io.varve.ops.health.Checks;
+import io.varve.ops.pool.SpaceHistory;
 import java.util.List;
 
 /// Registers the handlers of [SystemOperations], and has those for the version and health.
@@ -20,6 +21,7 @@ public final class SystemHandlers {
     handlers.add(SystemOperations.VERSION, (_, _) -> version());
     handlers.add(SystemOperations.HEALTH, (_, context) -> health(context));
     handlers.add(SystemOperations.OVERVIEW, new OverviewCache(Overviews::collect));
+    handlers.add(SystemOperations.SPACE_HISTORY, (_, context) -> SpaceHistory.list(context));
   }
 
   /// The launcher reads the version and the commit from a file that the build writes.

@@ -1,0 +1,114 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.ops.pool;
+
+import io.varve.api.system.SpaceSample;
+import io.varve.engine.file.AtomicFile;
+import io.varve.engine.model.PoolView;
+import io.varve.engine.view.EngineViews;
+import io.varve.ops.OperationContext;
+import java.io.File;
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import java.util.stream.Collectors;
+
+/// The space of a home's pools over time. It is only displayed, and decides nothing.
+///
+/// The file has a line for each sample: epoch seconds, pool ID, used bytes and free bytes. It is
+/// bounded by count instead of age, so that a wrong clock cannot erase it.
+public final class SpaceHistory {
+  private static final String FILE = "space-history";
+  private static final long INTERVAL_SECONDS = Duration.ofHours(6).toSeconds();
+  private static final int MAX_ROUNDS = 360;
+  private static final Pattern LINE = Pattern.compile("(\\d{1,12}) (\\S+) (\\d{1,18}) (\\d{1,18})");
+
+  private record Sample(long time, String poolId, long used, long free) {
+    String line() {
+      return time + " " + poolId + " " + used + " " + free + "\n";
+    }
+  }
+
+  private SpaceHistory() {}
+
+  /// The samples of the pools that the caller sees, oldest first.
+  public static List<SpaceSample> list(OperationContext context) throws IOException {
+    Map<String, String> names = new HashMap<>();
+    for (PoolView pool : EngineViews.of(context.varve()).poolsWithoutSpace()) {
+      names.put(pool.id().toString(), pool.name());
+    }
+    List<SpaceSample> visible = new ArrayList<>();
+    for (Sample each : read(context)) {
+      String pool = names.get(each.poolId);
+      if (pool != null) {
+        visible.add(new SpaceSample(pool, Instant.ofEpochSecond(each.time), each.used, each.free));
+      }
+    }
+    visible.sort(Comparator.comparing(SpaceSample::time));
+    return visible;
+  }
+
+  /// Samples all pools if that is due. A failure is only a warning.
+  public static void sample(OperationContext context) {
+    Path file = context.home().resolve(FILE);
+    long now = context.clock().instant().getEpochSecond();
+    try {
+      List<Sample> samples = read(context);
+      if (samples.stream().anyMatch(each -> Math.abs(now - each.time) < INTERVAL_SECONDS)) {
+        return;
+      }
+      for (PoolView pool : context.varve().pools().list()) {
+        File folder = pool.path().toFile();
+        if (pool.problem() == null && folder.isDirectory()) {
+          samples.add(
+              new Sample(
+                  now, pool.id().toString(), pool.allocatedBytes(), folder.getUsableSpace()));
+        }
+      }
+      Set<Long> kept =
+          samples.reversed().stream()
+              .map(Sample::time)
+              .distinct()
+              .limit(MAX_ROUNDS)
+              .collect(Collectors.toSet());
+      samples.removeIf(each -> !kept.contains(each.time));
+      if (!samples.isEmpty()) {
+        AtomicFile.of(file).write(samples.stream().map(Sample::line).collect(Collectors.joining()));
+      }
+    } catch (IOException e) {
+      context.warn("cannot update %s: %s".formatted(file, e.getMessage()));
+    }
+  }
+
+  private static List<Sample> read(OperationContext context) throws IOException {
+    Path file = context.home().resolve(FILE);
+    List<String> lines =
+        Files.exists(file) ? Files.readAllLines(file, StandardCharsets.ISO_8859_1) : List.of();
+    List<Sample> samples = new ArrayList<>();
+    for (String line : lines) {
+      Matcher fields = LINE.matcher(line);
+      if (fields.matches()) {
+        samples.add(
+            new Sample(
+                Long.parseLong(fields.group(1)),
+                fields.group(2),
+                Long.parseLong(fields.group(3)),
+                Long.parseLong(fields.group(4))));
+      }
+    }
+    if (samples.size() < lines.size()) {
+      context.warn(file + " has damaged lines; upkeep drops them with its next sample");
+    }
+    return samples;
+  }
+}
