@@ -8,7 +8,7 @@ export default defineConfig({
     outDir: "target/page",
     // The content security policy allows no data: URLs.
     assetsInlineLimit: 0,
-    chunkSizeWarningLimit: 1000,
+    chunkSizeWarningLimit: 1300,
     license: { fileName: "licenses.md" },
   },
   test: { include: ["src/**/*.test.ts"] },

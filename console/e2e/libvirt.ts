@@ -21,7 +21,7 @@ const IS_ROOT = process.getuid?.() === 0;
 const NOBODY = 65534;
 
 /** Prints "login:" on the serial port and halts, so the guest needs almost no CPU time. */
-function bootSector(): Buffer {
+export function bootSector(): Buffer {
   const text = Buffer.from("login:\n");
   const code = [
     [0x31, 0xc0, 0x8e, 0xd8], // xor ax, ax; mov ds, ax

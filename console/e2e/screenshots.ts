@@ -1,6 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
+
 import { execFileSync } from "node:child_process";
+import { rmSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
 import { expect, type Page } from "@playwright/test";
+import { findings } from "./findings";
+import { Host } from "./host";
+import { IMAGE_INDEX, type Navigation, navigation } from "./images";
 import { button, SCREENS, settled, test } from "./site";
 
 const IN_DOCS = new Map<string, "light" | "dark">([
@@ -8,6 +14,11 @@ const IN_DOCS = new Map<string, "light" | "dark">([
   ["tree", "light"],
   ["vm-protection", "light"],
   ["map", "dark"],
+  ["timeline", "light"],
+  ["protection", "light"],
+  ["cluster", "light"],
+  ["activity", "light"],
+  ["schedules", "light"],
 ]);
 
 async function open(page: Page, origin: string, [name, path, text]: (typeof SCREENS)[number]) {
@@ -31,16 +42,45 @@ async function save(page: Page, name: string, fullPage: boolean): Promise<string
 }
 
 test("images of the docs", async ({ admin: page, demo }) => {
+  const index: Record<string, Navigation> = {};
+  async function publish(name: string) {
+    const image = `console-${name}.png`;
+    const path = await save(page, name, ["overview", "tree", "map"].includes(name));
+    execFileSync("pngquant", [
+      "--force",
+      "--strip",
+      "--output",
+      `../docs/images/${image}`,
+      "64",
+      path,
+    ]);
+    index[image] = await navigation(page);
+  }
   for (const screen of SCREENS) {
-    const [name] = screen;
-    const colorScheme = IN_DOCS.get(name);
+    const colorScheme = IN_DOCS.get(screen[0]);
     if (!colorScheme) continue;
     await page.emulateMedia({ colorScheme });
     await open(page, demo.origin, screen);
-    const output = `../docs/images/console-${name}.png`;
-    const path = await save(page, name, true);
-    execFileSync("pngquant", ["--force", "--strip", "--output", output, "64", path]);
+    await publish(screen[0]);
   }
+  const { site } = demo;
+  const password = join(site.folder, "password");
+  writeFileSync(password, "correct-horse-battery", { mode: 0o600 });
+  await site.varve(
+    "repo",
+    "add",
+    "offsite",
+    join(site.folder, "offsite"),
+    "--password-file",
+    password,
+  );
+  for (const vm of ["db", "shop"])
+    await site.varve("backup", "create", `vm:${vm}`, "offsite", "--no-snapshot");
+  await page.goto(`${demo.origin}/backups`);
+  await button(page, /backups? of shop/).click();
+  await publish("backups");
+  writeFileSync(IMAGE_INDEX, JSON.stringify(index));
+  execFileSync("node_modules/.bin/biome", ["format", "--write", IMAGE_INDEX]);
 });
 
 for (const colorScheme of ["light", "dark"] as const) {
@@ -68,3 +108,43 @@ for (const colorScheme of ["light", "dark"] as const) {
     });
   }
 }
+
+test("screenshots: 100 VMs, of which two are lost", async ({ page, context }) => {
+  test.setTimeout(1_800_000);
+  const host = new Host();
+  try {
+    await host.start();
+    await host.logIn(context);
+    for (let number = 1; number <= 100; number++) {
+      const vm = await host.libvirt.define(
+        `${["customer-portal-staging", "web", "db"][number % 3]}-${number}`,
+      );
+      const to = number <= 30 ? ["spare", "repo::offsite"] : [];
+      if (number <= 90)
+        await host.call("POST", "/protections", { vm, pool: "main", keep: "7d,4w", to });
+    }
+    rmSync(await host.site.varve("disk", "path", "main/web-1"));
+    await host.libvirt.virsh("undefine", "db-2");
+    const paths = [
+      ...SCREENS.map(([, path]) => path).filter((path) => !/^.(vms|disks)/.test(path)),
+      "/vms/web-1",
+      "/vms/web-1/timeline",
+      "/vms/db-2",
+      "/vms/web-4/timeline",
+    ];
+    for (const path of paths) {
+      await page.goto(host.origin + path);
+      for (const [colorScheme, width] of [
+        ["light", 1280],
+        ["dark", 360],
+      ] as const) {
+        await page.emulateMedia({ colorScheme });
+        await page.setViewportSize({ width, height: 800 });
+        await save(page, `large${path.replaceAll("/", "-")}-${width}`, true);
+        expect.soft(await findings(page), `${path}, ${width} px`).toEqual([]);
+      }
+    }
+  } finally {
+    await host.remove();
+  }
+});

@@ -95,7 +95,9 @@ test("protects a running domain with one dialog", async ({ page }) => {
   await expect(dialog(page)).toContainText("Retention: backup keeps 30 daily");
   await page.keyboard.press("Enter");
   await expect(notices(page)).toContainText("web is protected.", { timeout: 180_000 });
-  await expect(region(page, "Protection")).toContainText(/keeps 7d.*to backup.*booted.*every 1w/);
+  await expect(region(page, "Protection")).toContainText(
+    /keeps 7 daily.*to backup.*booted.*every week/,
+  );
   expect(await libvirt.virsh("domblklist", "web")).toContain(join(libvirt.folder, "main"));
 });
 

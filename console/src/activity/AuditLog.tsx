@@ -1,10 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
-import { Button, Table } from "@mantine/core";
+
+import { Button, Checkbox, NativeSelect, Table } from "@mantine/core";
+import { useDebouncedValue } from "@mantine/hooks";
 import { keepPreviousData, useQuery } from "@tanstack/react-query";
 import { api, result, type Schemas } from "../api/client";
-import { message } from "../format/message";
+import { STATIC } from "../api/queries";
+import { message, plainTerms } from "../format/message";
 import { operationName } from "../format/operation";
 import { timestamp } from "../format/units";
+import { SearchField } from "../ui/LongList";
 import { Card, DataTable, Tag, type Tone } from "../ui/page";
 import { useUrlState } from "../ui/state";
 import { Empty, Loaded } from "../ui/states";
@@ -19,6 +23,34 @@ const TONES: Record<Entry["outcome"], Tone> = {
   denied: "warn",
 };
 
+const CHANNELS: Record<string, string> = {
+  command: "command line",
+  socket: "local API",
+  network: "API token",
+};
+const SETTLE_MILLIS = 300;
+/** Offered as filters even if the current page has none of them. */
+const MAIN_OPERATIONS = [
+  "createBackups",
+  "createSnapshot",
+  "createToken",
+  "deleteBackup",
+  "deleteDisk",
+  "deleteSnapshot",
+  "deleteSnapshots",
+  "deleteVm",
+  "deleteVmSnapshot",
+  "downloadFiles",
+  "protectVm",
+  "restoreVm",
+  "revertDisk",
+  "revertVm",
+  "sendDisks",
+  "snapshotVm",
+  "unprotectVm",
+  "verifyVm",
+];
+
 /** The last record of each request, newest first. */
 function latest(records: Entry[]): Entry[] {
   return [...new Map(records.map((record) => [record.requestId, record])).values()].sort(
@@ -29,14 +61,52 @@ function latest(records: Entry[]): Entry[] {
 export function AuditLog() {
   const [params, change] = useUrlState();
   const before = Number(params.get("before")) || undefined;
+  const typed = params.get("search") ?? "";
+  const [search] = useDebouncedValue(typed.trim() || undefined, SETTLE_MILLIS);
+  const operation = params.get("operation") ?? undefined;
+  const failed = params.has("failed");
+  const filtered = Boolean(search || operation || failed);
+  const selection = { before, search, operation, failed, limit: PAGE };
   const query = useQuery({
-    queryKey: ["audit", before],
+    queryKey: ["audit", selection],
+    // A filter may read the whole log, so it is not repeated for each event.
+    ...(filtered && { ...STATIC, gcTime: 0 }),
     placeholderData: keepPreviousData,
     queryFn: async () =>
-      (await result(api.GET("/audit", { params: { query: { before, limit: PAGE } } }))).records,
+      (await result(api.GET("/audit", { params: { query: selection } }))).records,
   });
-  const paging = (
+  const operations = [
+    ...new Set([
+      ...MAIN_OPERATIONS,
+      ...params.getAll("operation"),
+      ...(query.data ?? []).map((each) => each.operation),
+    ]),
+  ]
+    .map((value) => ({ value, label: operationName(value) }))
+    .sort((a, b) => a.label.localeCompare(b.label));
+  const controls = (
     <>
+      <Checkbox
+        label="Only failed or denied"
+        checked={failed}
+        onChange={(event) => change({ failed: event.target.checked ? "1" : "", before: "" })}
+      />
+      <NativeSelect
+        aria-label="Operation"
+        data={[{ value: "", label: "All operations" }, ...operations]}
+        value={operation ?? ""}
+        onChange={(event) => change({ operation: event.target.value, before: "" })}
+      />
+      <SearchField
+        label="Search by VM, disk or user"
+        value={typed}
+        onChange={(search) => change({ search, before: "" })}
+      />
+      {filtered && (
+        <Button variant="default" size="xs" onClick={() => query.refetch()}>
+          Refresh
+        </Button>
+      )}
       {before && (
         <Button variant="default" size="xs" onClick={() => change({ before: "" }, "push")}>
           Newest
@@ -62,11 +132,13 @@ export function AuditLog() {
     </>
   );
   return (
-    <Card title="Audit log" actions={paging}>
+    <Card title="Audit log" actions={controls}>
       <Loaded query={query}>
         {(records) =>
           records.length === 0 ? (
-            <Empty title="Nothing has happened yet">
+            <Empty
+              title={filtered ? "No record matches these filters" : "Nothing has happened yet"}
+            >
               Changes from the console, the command line and schedules appear here.
             </Empty>
           ) : (
@@ -77,7 +149,8 @@ export function AuditLog() {
                     <time dateTime={record.time}>{timestamp(record.time)}</time>
                   </Table.Td>
                   <Table.Td>
-                    {operationName(record.operation)} <span className="name">{record.subject}</span>
+                    {operationName(record.operation)}{" "}
+                    <span className="name">{plainTerms(record.subject)}</span>
                     <div className="muted small narrow-only">
                       {timestamp(record.time)}, {record.actor}
                     </div>
@@ -88,7 +161,9 @@ export function AuditLog() {
                   <Table.Td className="wide-only">
                     {record.actor}{" "}
                     {record.channel !== "schedule" && (
-                      <span className="muted small">via {record.channel}</span>
+                      <span className="muted small">
+                        via {CHANNELS[record.channel] ?? record.channel}
+                      </span>
                     )}
                   </Table.Td>
                   <Table.Td w={110}>

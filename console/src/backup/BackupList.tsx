@@ -1,13 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
-import { Button, Stack } from "@mantine/core";
+import { Button, Group, Pagination } from "@mantine/core";
+import { IconChevronDown, IconChevronRight } from "@tabler/icons-react";
 import { useQuery } from "@tanstack/react-query";
 import { useState } from "react";
 import { api, result } from "../api/client";
-import { count } from "../format/units";
+import { retention } from "../format/policy";
+import { count, timestamp } from "../format/units";
 import { ActionButton } from "../ui/ActionButton";
 import { ActionItem, ActionMenu } from "../ui/ActionMenu";
+import { LongList, matches, SearchField } from "../ui/LongList";
 import { Bytes, Card, Tag, Time } from "../ui/page";
+import { useUrlState } from "../ui/state";
 import { Empty, Loaded, Warnings } from "../ui/states";
+import { BackupFiles } from "./BackupFiles";
 import {
   type Backup,
   DeleteBackupDialog,
@@ -15,55 +20,154 @@ import {
   TestBackupDialog,
 } from "./backupDialogs";
 
-/** How many of the newest backups of each VM are shown at first. */
-const SHOWN = 3;
+const PAGE = 25;
+
+/** `backups` has the newest first. */
+type Props = { repository: string; backups: Backup[] };
+
+const address = ({ name, snapshot }: Backup) => `${name}@${snapshot}`;
+const searchText = (backup: Backup) =>
+  [address(backup), timestamp(backup.taken), ...backup.disks].join(" ");
+
+function Missing({ backup: { missingDisks } }: { backup: Backup }) {
+  return missingDisks.length > 0 && <Tag tone="warn">lacks {missingDisks.join(", ")}</Tag>;
+}
 
 function BackupRow(props: { repository: string; backup: Backup }) {
-  const { id, name, snapshot, taken, sizeBytes, keep, missingDisks } = props.backup;
+  const [, change] = useUrlState();
+  const { id, snapshot, taken, sizeBytes, disks } = props.backup;
   return (
     <li>
       <div className="grow">
-        <span className="name">
-          {name}@{snapshot}
-        </span>{" "}
-        {missingDisks.length > 0 && <Tag tone="warn">lacks {missingDisks.join(", ")}</Tag>}
+        <span className="name">{timestamp(taken)}</span> <Missing backup={props.backup} />
         <div className="muted small">
-          <Time value={taken} /> · <Bytes value={sizeBytes} /> · retention {keep ?? "all"} · ID{" "}
+          {snapshot} · {count(disks.length, "disk")}, <Bytes value={sizeBytes} /> · ID{" "}
           {id.slice(0, 8)}
         </div>
       </div>
-      <ActionButton needs="admin" dialog={<RestoreBackupDialog {...props} />}>
-        Restore
-      </ActionButton>
-      <ActionMenu label={`More actions for ${name}@${snapshot}`}>
-        <ActionItem needs="admin" dialog={<TestBackupDialog {...props} />}>
-          Test boot
-        </ActionItem>
-        <ActionItem needs="admin" destructive dialog={<DeleteBackupDialog {...props} />}>
-          Delete
-        </ActionItem>
-      </ActionMenu>
+      <Group gap="xs">
+        <ActionButton needs="admin" dialog={<RestoreBackupDialog {...props} />}>
+          Restore
+        </ActionButton>
+        <ActionButton needs="admin" onClick={() => change({ backup: id, page: "" }, "push")}>
+          Files
+        </ActionButton>
+        <ActionMenu label={`More actions for ${address(props.backup)}`}>
+          <ActionItem needs="admin" dialog={<TestBackupDialog {...props} />}>
+            Test boot
+          </ActionItem>
+          <ActionItem needs="admin" destructive dialog={<DeleteBackupDialog {...props} />}>
+            Delete
+          </ActionItem>
+        </ActionMenu>
+      </Group>
     </li>
   );
 }
 
-/** The backups of one VM or disk, newest first. */
-function History({ repository, backups }: { repository: string; backups: Backup[] }) {
-  const [expanded, setExpanded] = useState(false);
-  const shown = expanded ? backups : backups.slice(0, SHOWN);
+/** The backups of one VM or disk. */
+function History({ repository, backups, alone }: Props & { alone: boolean }) {
+  const [toggled, setOpen] = useState<boolean>();
+  const open = toggled ?? alone;
+  const [newest] = backups;
+  if (!newest) return null;
+  const Chevron = open ? IconChevronDown : IconChevronRight;
   return (
-    <>
-      {shown.map((each) => (
-        <BackupRow key={each.id} repository={repository} backup={each} />
-      ))}
-      {shown.length < backups.length && (
-        <li>
-          <Button variant="default" size="xs" onClick={() => setExpanded(true)}>
-            Show {count(backups.length - SHOWN, "older backup")} of {backups[0]?.name}
-          </Button>
-        </li>
+    <li>
+      <div className="grow">
+        <h3>
+          {newest.name} <Missing backup={newest} />
+        </h3>
+        <div className="muted small">
+          Newest <Time value={newest.taken} /> · keeps {retention(newest.keep ?? "all")}
+        </div>
+      </div>
+      <Button
+        variant="default"
+        size="xs"
+        aria-expanded={open}
+        aria-label={`${count(backups.length, "backup")} of ${newest.name}`}
+        rightSection={<Chevron size={14} />}
+        onClick={() => setOpen(!open)}
+      >
+        {count(backups.length, "backup")}
+      </Button>
+      {open && (
+        <div className="card" style={{ flexBasis: "100%" }}>
+          <LongList
+            noun={`backups of ${newest.name}`}
+            rows={backups.map((each) => [
+              searchText(each),
+              <BackupRow key={each.id} repository={repository} backup={each} />,
+            ])}
+          />
+        </div>
       )}
-    </>
+    </li>
+  );
+}
+
+function Backups({ repository, backups }: Props) {
+  const [params, change] = useUrlState();
+  const wanted = params.get("backup");
+  const [browsed, ambiguous] = backups.filter(
+    (each) => wanted === each.id || wanted === address(each),
+  );
+  if (browsed && !ambiguous) {
+    return (
+      <BackupFiles
+        repository={repository}
+        backup={browsed}
+        history={backups.filter(({ name }) => name === browsed.name)}
+      />
+    );
+  }
+  const search = wanted ?? params.get("search") ?? "";
+  const found = search
+    ? backups.filter(
+        (each) =>
+          matches(searchText(each), search) || (search.length >= 8 && each.id.startsWith(search)),
+      )
+    : backups;
+  const names = [...new Set(found.map(({ name }) => name))].reverse();
+  const pages = Math.ceil(names.length / PAGE);
+  const page = Math.max(1, Math.min(pages, Number(params.get("page")) || 1));
+  const field = (
+    <SearchField
+      label="Search backups"
+      value={search}
+      onChange={(search) => change({ search, backup: "", page: "" })}
+    />
+  );
+  return (
+    <Card title={`Backups in ${repository}`} actions={backups.length > 0 && field}>
+      {backups.length === 0 ? (
+        <Empty title="No backups">Choose Back up to write the first one.</Empty>
+      ) : found.length === 0 ? (
+        <Empty title="Nothing matches this search">Search by VM, disk, snapshot, date or ID.</Empty>
+      ) : (
+        <ul className="rows">
+          {names.slice((page - 1) * PAGE, page * PAGE).map((name) => (
+            <History
+              key={name}
+              repository={repository}
+              backups={found.filter((each) => each.name === name)}
+              alone={names.length === 1}
+            />
+          ))}
+        </ul>
+      )}
+      {pages > 1 && (
+        <Pagination
+          className="padded"
+          size="sm"
+          total={pages}
+          value={page}
+          withControls={false}
+          onChange={(next) => change({ page: `${next}` }, "push")}
+        />
+      )}
+    </Card>
   );
 }
 
@@ -76,31 +180,13 @@ export function BackupList({ repository }: { repository: string }) {
       result(api.GET("/repositories/{repository}/backups", { params: { path: { repository } } })),
   });
   return (
-    <Card title={`Backups in ${repository}`}>
-      <Loaded query={query}>
-        {({ backups, problems }) => (
-          <>
-            {problems.length > 0 && (
-              <Stack className="padded">
-                <Warnings of={problems} />
-              </Stack>
-            )}
-            {backups.length === 0 ? (
-              <Empty title="No backups">Choose Back up to write the first one.</Empty>
-            ) : (
-              <ul className="rows">
-                {[...new Set(backups.map(({ name }) => name))].map((name) => (
-                  <History
-                    key={name}
-                    repository={repository}
-                    backups={backups.filter((each) => each.name === name).toReversed()}
-                  />
-                ))}
-              </ul>
-            )}
-          </>
-        )}
-      </Loaded>
-    </Card>
+    <Loaded query={query}>
+      {({ backups, problems }) => (
+        <>
+          <Warnings of={problems} />
+          <Backups repository={repository} backups={backups.toReversed()} />
+        </>
+      )}
+    </Loaded>
   );
 }

@@ -1,10 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
+
 import { useQuery } from "@tanstack/react-query";
 import { Link } from "wouter";
-import { api, result } from "../api/client";
+import { result } from "../api/client";
 import { longApi } from "../api/operations";
 import { message } from "../format/message";
 import { size, timestamp } from "../format/units";
+import { repositoriesQuery } from "../protection/queries";
 import { useRoleBlock } from "../shell/session";
 import { ActionButton } from "../ui/ActionButton";
 import { ActionItem, ActionMenu } from "../ui/ActionMenu";
@@ -71,10 +73,7 @@ function RepositoryRow({ repository }: { repository: Repository }) {
 }
 
 function Repositories({ selected }: { selected: string | undefined }) {
-  const query = useQuery({
-    queryKey: ["repositories"],
-    queryFn: () => result(api.GET("/repositories")),
-  });
+  const query = useQuery(repositoriesQuery);
   const name = selected ?? query.data?.[0]?.name;
   const add = (
     <ActionButton needs="admin" variant="filled" dialog={<RepositoryDialog />}>

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+
 import { Checkbox, TextInput } from "@mantine/core";
 import { useQuery } from "@tanstack/react-query";
 import { vmUrl } from "../api/address";
@@ -6,6 +7,7 @@ import { api, result, type Schemas } from "../api/client";
 import { longApi } from "../api/operations";
 import { overviewQuery } from "../api/queries";
 import { command, option } from "../format/command";
+import { interval } from "../format/policy";
 import { INTERVALS, useExcludedDisks, useLibvirtChoice, usePattern } from "../protection/choices";
 import { REPLACE_EFFECT, restoreRemarks, showPlan } from "../protection/RestoreDialog";
 import { usePoolChoice } from "../settings/PoolChoice";
@@ -146,7 +148,10 @@ export function TestBackupDialog({ repository, backup }: Props) {
     const { warnings } = await result(
       api.POST("/vms/{vm}/verification-schedule", { params, body: { ...test, every } }),
     );
-    return { text: `The newest backup of ${backup.name} is now tested every ${every}.`, warnings };
+    return {
+      text: `The newest backup of ${backup.name} is now tested every ${interval(every)}.`,
+      warnings,
+    };
   }
   async function verify() {
     const body = { ...test, snapshot: backup.id };

@@ -12,6 +12,7 @@ import {
 } from "@mantine/core";
 import { IconDownload, IconFile, IconFolderFilled, IconLink } from "@tabler/icons-react";
 import { useQuery } from "@tanstack/react-query";
+import type { ReactNode } from "react";
 import { diskPath, diskUrl, snapshotPath } from "../api/address";
 import { api, BASE_PATH, result, type Schemas } from "../api/client";
 import { STATIC } from "../api/queries";
@@ -119,9 +120,17 @@ function Entry({
   );
 }
 
-function Browser({ disk, names }: { disk: string; names: string[] }) {
+type BrowserProps = {
+  title: string;
+  /** In a pool or in a repository. */
+  disk: string;
+  snapshot: string;
+  /** The fields that choose the snapshot. */
+  children: ReactNode;
+};
+
+export function FileBrowser({ title, disk, snapshot, children }: BrowserProps) {
   const [params, change] = useUrlState();
-  const snapshot = params.get("snapshot") ?? names[0] ?? "";
   const volume = params.get("volume") ?? "";
   const folders = (params.get("path") ?? "").split("/").filter(Boolean);
   const page = Number(params.get("page")) || 1;
@@ -152,15 +161,10 @@ function Browser({ disk, names }: { disk: string; names: string[] }) {
     </>
   );
   return (
-    <Card title="Files in a snapshot">
+    <Card title={title}>
       <Stack className="padded">
         <Group align="flex-end">
-          <SnapshotChoice
-            label="Snapshot"
-            names={names}
-            value={snapshot}
-            onChange={(name) => change({ snapshot: name, page: "" })}
-          />
+          {children}
           {(volume !== "" || (listing && listing.volumes.length > 1)) && (
             <NativeSelect
               label="Volume"
@@ -244,6 +248,8 @@ function Browser({ disk, names }: { disk: string; names: string[] }) {
 export function FilesTab({ subject }: { subject: Subject }) {
   const blocked = useRoleBlock("operator");
   const names = useSnapshotNames(subject);
+  const [params, change] = useUrlState();
+  const snapshot = params.get("snapshot") ?? names.data?.[0] ?? "";
   if (blocked) {
     return (
       <Card>
@@ -255,7 +261,14 @@ export function FilesTab({ subject }: { subject: Subject }) {
     <Loaded query={names}>
       {(names) =>
         names.length > 0 ? (
-          <Browser disk={sourceOf(subject)} names={names} />
+          <FileBrowser title="Files in a snapshot" disk={sourceOf(subject)} snapshot={snapshot}>
+            <SnapshotChoice
+              label="Snapshot"
+              names={names}
+              value={snapshot}
+              onChange={(name) => change({ snapshot: name, page: "" })}
+            />
+          </FileBrowser>
         ) : (
           <Card>
             <Empty title="No snapshot to browse">Take a snapshot, and its files appear here.</Empty>

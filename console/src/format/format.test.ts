@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
+
 import { expect, test } from "vitest";
 import { command, option } from "./command";
-import { message, printable } from "./message";
+import { message, printable, problemText } from "./message";
+import { interval, retention } from "./policy";
 import { relative, sentence, size } from "./units";
 
 test("sizes have three significant digits", () => {
@@ -51,4 +53,16 @@ test("a message has the form's labels for fields and options, except in a comman
     "Run varve vm revert a@b --keep-as c. Omit “Name”, not --home.",
   );
   expect(message("Take a compute snapshot (--kind compute).")).toBe("Take a compute snapshot.");
+});
+
+test("settings, places and layers are shown in words, except in a command", () => {
+  expect(retention("3,24h,12m")).toBe("the last 3, 24 hourly, 12 monthly");
+  expect(["1w", "30d"].map(interval)).toEqual(["week", "30 days"]);
+  expect(sentence("vm-unavailable")).toBe("VM unavailable");
+  expect(message("It is in repo::usb. Run varve vm restore repo::usb/web")).toBe(
+    "It is in repository usb. Run varve vm restore repo::usb/web",
+  );
+  expect(problemText("/srv/main/layers/0a1b2c3d-11aa-4bcd.qcow2 is missing")).toBe(
+    "The layer file 0a1b2c3d is missing",
+  );
 });

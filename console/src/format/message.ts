@@ -7,9 +7,9 @@ export type Labels = (field: string) => string | undefined;
 /** Control characters, line separators and the marks that change the direction of text. */
 const INVISIBLE = /[\p{Cc}\p{Zl}\p{Zp}\p{Bidi_Control}]/gu;
 
-/** A command up to the end of its sentence, a request field, or an option outside a command. */
+/** A command up to the end of its sentence, or else a request field, an option or a repository. */
 const TERM =
-  /\b(?:varve|virsh|systemctl|qemu-img) .*?(?=[.,;] |$)|`(\w+)`|(?<![\w-])--([a-z][a-z-]*)/gm;
+  /\b(?:varve|virsh|systemctl|qemu-img) .*?(?=[.,;] |$)|`(\w+)`|(?<![\w-])--([a-z][a-z-]*)|(?:repository )?repo::(?!NAME)/gm;
 
 /** An option in parentheses, which only tells how to type what the sentence has described. */
 const ASIDE = / \(--[a-z][^)]*\)/g;
@@ -19,19 +19,36 @@ export function printable(text: string): string {
   return text.replace(INVISIBLE, (c) => `\\u${c.charCodeAt(0).toString(16).padStart(4, "0")}`);
 }
 
-/** A message of the API as a sentence, with the form's labels for its fields and options. */
-export function message(text: string, labels: Labels = () => undefined): string {
+/** A message of the API as a sentence. */
+export function message(text: string, labels?: Labels): string {
+  return plainTerms(
+    text.replace(/^[a-z](?=[a-z]*:? )/, (first) => first.toUpperCase()),
+    labels,
+  );
+}
+
+/** A text of the API, with the form's labels for its fields and options. */
+export function plainTerms(text: string, labels: Labels = () => undefined): string {
   return text
     .split("\n")
     .map(printable)
     .join("\n")
-    .replace(/^[a-z](?=[a-z]*:? )/, (first) => first.toUpperCase())
     .replace(ASIDE, "")
     .replace(TERM, (term, field: string | undefined, option: string | undefined) => {
+      if (/^(repository )?repo::$/.test(term)) return "repository ";
       const label = field
         ? (labels(field) ?? sentence(field))
         : option && labels(option.replace(/-(.)/g, (_, first: string) => first.toUpperCase()));
       return label ? `“${label}”` : term;
     })
     .replaceAll("`", "");
+}
+
+/** The file of a layer, with the first digits of its ID. */
+export const LAYER_PATH =
+  /(?:(?:its |the )?(?:layer|file) )?'?\/\S*\/layers\/([\da-f]{8})[\w-]*\.qcow2'?/;
+
+/** Like `message`, with short names for layers. Not for a fix, which may need their paths. */
+export function problemText(text: string): string {
+  return message(text.replace(new RegExp(LAYER_PATH, "g"), "the layer file $1"));
 }

@@ -2,14 +2,27 @@
 import { sentence } from "./units";
 
 const NAMES: Record<string, string> = {
+  addVm: "Register VM",
+  collectPool: "Release space",
+  copyDisk: "Full clone of disk",
+  copySnapshot: "Full clone of snapshot",
+  createBackups: "Back up",
+  detachWord: "Detach",
+  forgetCopy: "Stop replicating",
   keepUp: "Upkeep",
+  protectHost: "Protect all domains",
+  remarkSnapshot: "Describe snapshot",
+  scheduleVerification: "Schedule boot tests",
   sendDisks: "Replicate",
+  unprotectVm: "End protection",
+  unscheduleVerification: "End boot tests",
+  verifyCopies: "Compare replica",
   verifyVm: "Boot test",
 };
 
 /** An `operationId` in the console's words. */
 export function operationName(id: string): string {
-  return NAMES[id] ?? sentence(id).replace(/\bvm\b/i, "VM");
+  return NAMES[id] ?? sentence(id);
 }
 
 /** The `command` of a tracked operation: its name, and the names in its path. */

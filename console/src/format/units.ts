@@ -50,6 +50,10 @@ export function hex(offset: number): string {
 
 /** `needs-attention` and `needsAttention` both become "Needs attention". */
 export function sentence(word: string): string {
-  const words = word.replace(/-/g, " ").replace(/(?<=[a-z])[A-Z]/g, (c) => ` ${c.toLowerCase()}`);
+  const words = word
+    .replace(/-/g, " ")
+    .replace(/(?<=[a-z])[A-Z]/g, (c) => ` ${c.toLowerCase()}`)
+    .replace(/\bvm(?=s?\b)/g, "VM")
+    .replace(/\bio\b/, "I/O");
   return words.charAt(0).toUpperCase() + words.slice(1);
 }

@@ -1,11 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
+
 import { Button } from "@mantine/core";
 import { useState } from "react";
 import { Link } from "wouter";
 import { diskUrl, vmUrl } from "../api/address";
 import type { Schemas } from "../api/client";
-import { message } from "../format/message";
-import { sentence } from "../format/units";
+import { repositoryUrl } from "../backup/repositoryDialogs";
+import { findingTitle, fixText } from "../format/finding";
+import { LAYER_PATH, printable, problemText } from "../format/message";
+import { place, repositoryOf } from "../format/place";
 import { Card, Tag, type Tone } from "../ui/page";
 import { FixButton } from "./FixButton";
 
@@ -16,6 +19,7 @@ const FIRST = 5;
 function subjectUrl({ subjectKind, subject }: Item): string {
   if (subjectKind === "vm") return vmUrl(subject);
   if (subjectKind === "disk") return diskUrl(subject);
+  if (repositoryOf(subject)) return repositoryUrl(repositoryOf(subject) ?? "");
   if (subjectKind === "job") return "/activity";
   if (subjectKind === "pool") return "/settings/pools";
   if (subjectKind === "host" || subject === "cluster") return "/cluster";
@@ -44,17 +48,23 @@ export function Attention({ items }: { items: Item[] }) {
             <li key={`${item.kind} ${item.subject} ${item.message}`}>
               <div className="grow">
                 <Link className="name" href={subjectUrl(item)}>
-                  {item.subject}
+                  {item.subjectKind === "job" ? "Background job" : place(item.subject)}
                 </Link>{" "}
-                <Tag tone={tone}>{sentence(item.code)}</Tag>
-                <div>{message(item.message)}</div>
-                <div className="muted small">{message(item.fix.description, sentence)}</div>
+                <Tag tone={tone}>{findingTitle(item.code)}</Tag>
+                <div>{problemText(item.message)}</div>
+                <div className="muted small">{fixText(item.fix)}</div>
+                {LAYER_PATH.test(item.message) && (
+                  <details className="small">
+                    <summary>File names</summary>
+                    {printable(item.message)}
+                  </details>
+                )}
                 {item.alternatives.length > 0 && (
                   <details className="small">
                     <summary>Other fixes</summary>
                     {item.alternatives.map((fix) => (
                       <p key={fix.description}>
-                        {message(fix.description, sentence)} <FixButton item={item} fix={fix} />
+                        {fixText(fix)} <FixButton item={item} fix={fix} />
                       </p>
                     ))}
                   </details>

@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
+
 import { queryOptions } from "@tanstack/react-query";
 import { api, BASE_PATH, result, type Schemas } from "../api/client";
 import { longFetch } from "../api/operations";
 import { STATIC } from "../api/queries";
+import { fixText } from "../format/finding";
 import { message } from "../format/message";
 import { ActionDialog } from "../ui/ActionDialog";
 import { Note } from "../ui/states";
@@ -54,9 +56,7 @@ export function FixDialog({ item, fix, request: { url, method, body } }: Props) 
       run={run}
     >
       <div>{message(item.message)}</div>
-      <Note tone={fix.discards ? "warn" : "info"}>
-        {fix.description.replace(`: ${fix.command}`, ".")}
-      </Note>
+      <Note tone={fix.discards ? "warn" : "info"}>{fixText(fix)}</Note>
     </ActionDialog>
   );
 }

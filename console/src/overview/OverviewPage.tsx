@@ -3,33 +3,41 @@
 import { Menu } from "@mantine/core";
 import { IconPlus } from "@tabler/icons-react";
 import { useQuery } from "@tanstack/react-query";
-import type { Schemas } from "../api/client";
+import { api, result } from "../api/client";
 import { overviewQuery } from "../api/queries";
+import { message } from "../format/message";
 import { count } from "../format/units";
 import { ProtectDialog } from "../protection/ProtectDialog";
 import { ProtectHostDialog } from "../protection/ProtectHostDialog";
 import { Replicas, useLocalReplicas } from "../protection/Replicas";
 import { RestoreDialog } from "../protection/RestoreDialog";
 import { AdoptVmDialog } from "../relocate/relocateDialogs";
+import { useRoleBlock } from "../shell/session";
 import { ActionButton } from "../ui/ActionButton";
 import { ActionItem, ActionMenu } from "../ui/ActionMenu";
 import { PageTitle } from "../ui/page";
-import { Loaded, Warnings } from "../ui/states";
+import { Loaded, Note, Warnings } from "../ui/states";
 import { Attention } from "./Attention";
+import { BatchResults } from "./BatchResults";
 import { DeletedDisks } from "./DeletedDisks";
 import { FirstSteps } from "./FirstSteps";
 import { PoolCard } from "./PoolCard";
+import { domainRows, isUnprotected, type Row } from "./rows";
 import { SubjectTable } from "./SubjectTable";
 import { AddVmDialog, AdoptDiskDialog, CreateDiskDialog } from "./setupDialogs";
 
-const DAY_SECONDS = 86_400;
-
-function protection(rows: Schemas["OverviewRow"][]): string {
-  const recent = rows.filter(
-    (row) => row.newestSnapshot && row.newestSnapshot.ageSeconds < DAY_SECONDS,
-  );
-  const replicated = rows.filter((row) => row.newestReplica);
-  return `Of ${count(rows.length, "VM or disk", "VMs and disks")}: ${recent.length} with a snapshot from the last 24 hours, ${replicated.length} fully replicated.`;
+function summary(rows: Row[]): string {
+  const vms = rows.filter(({ kind }) => kind !== "disk");
+  const disks = rows.length - vms.length;
+  const unprotected = vms.filter(isUnprotected).length;
+  return [
+    count(vms.length, "VM"),
+    unprotected > 0 && `${unprotected} not protected`,
+    vms.length > 0 && `${vms.filter((row) => row.newestReplica).length} with a replica or backup`,
+    disks > 0 && `${count(disks, "disk")} without a VM`,
+  ]
+    .filter(Boolean)
+    .join(" · ");
 }
 
 function Actions({ hasPool, hasRows }: { hasPool: boolean; hasRows: boolean }) {
@@ -78,12 +86,26 @@ export function OverviewPage() {
   const query = full.isPending ? quick : full;
   const replicas = useLocalReplicas();
   const all = query.data?.rows ?? [];
-  const rows = replicas.loading
-    ? all.filter((row) => row.kind === "vm")
-    : all.filter((row) => row.kind === "vm" || !replicas.disks.has(row.name));
+  const isAdmin = !useRoleBlock("admin");
+  const domains = useQuery({
+    queryKey: ["unregistered"],
+    enabled: isAdmin,
+    queryFn: () => result(api.GET("/domains")),
+  });
+  const rows = [
+    ...all.filter(
+      (row) => row.kind === "vm" || !(replicas.loading || replicas.disks.has(row.name)),
+    ),
+    ...domainRows(domains.data ?? []),
+  ];
+  const host = query.data?.host;
   return (
     <>
-      <PageTitle title="Overview" detail={rows.length > 0 && !replicas.loading && protection(rows)}>
+      <PageTitle
+        title="Overview"
+        tags={host && <span className="name">Host {host}</span>}
+        detail={rows.length > 0 && !replicas.loading && !domains.isLoading && summary(rows)}
+      >
         {query.data && <Actions hasPool={query.data.pools.length > 0} hasRows={all.length > 0} />}
       </PageTitle>
       <Loaded query={query}>
@@ -92,15 +114,26 @@ export function OverviewPage() {
             <Warnings of={overview.warnings} />
             {all.length === 0 && <FirstSteps hasPool={overview.pools.length > 0} />}
             {overview.attention.length > 0 && <Attention items={overview.attention} />}
-            {rows.length > 0 && <SubjectTable rows={rows} />}
-            {(replicas.disks.size > 0 || replicas.vms.error) && <Replicas />}
+            <BatchResults />
+            {domains.error && !query.error && (
+              <Note tone="warn" title="Unprotected VMs may be missing from this page">
+                {message(domains.error.message)}
+              </Note>
+            )}
+            {rows.length > 0 && <SubjectTable rows={rows} attention={overview.attention} />}
+            {!isAdmin && (
+              <div className="muted small">
+                Only administrators see the libvirt domains that are not registered with Varve.
+              </div>
+            )}
             {overview.pools.length > 0 && (
               <div className="cards">
                 {overview.pools.map((pool) => (
-                  <PoolCard key={pool.name} pool={pool} />
+                  <PoolCard key={pool.name} pool={pool} time={overview.time} />
                 ))}
               </div>
             )}
+            {(replicas.disks.size > 0 || replicas.vms.error) && <Replicas />}
             <DeletedDisks />
           </>
         )}

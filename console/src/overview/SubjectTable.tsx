@@ -1,39 +1,38 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import { Group, Pagination, Table, TextInput, UnstyledButton } from "@mantine/core";
-import {
-  IconArrowDown,
-  IconArrowUp,
-  IconDatabase,
-  IconDeviceDesktop,
-  IconSearch,
-} from "@tabler/icons-react";
-import { Link } from "wouter";
-import { diskUrl, vmUrl } from "../api/address";
+import "./overview.css";
+import { Checkbox, Pagination, Table, UnstyledButton } from "@mantine/core";
+import { IconArrowDown, IconArrowUp } from "@tabler/icons-react";
+import { useQuery } from "@tanstack/react-query";
+import { useState } from "react";
 import type { Schemas } from "../api/client";
-import { BootTestTag } from "../protection/BootTests";
-import { ConsistencyTag, StatusTag } from "../subject/tags";
-import { Bytes, Card, DataTable, Tag, Time } from "../ui/page";
+import { findingTitle } from "../format/finding";
+import { copiesQuery } from "../protection/queries";
+import { matches, SearchField } from "../ui/LongList";
+import { Card, DataTable } from "../ui/page";
 import { useUrlState } from "../ui/state";
 import { Empty } from "../ui/states";
+import { isUnprotected, type Row, rowKey, rowName } from "./rows";
+import { SelectionBar } from "./SelectionBar";
+import { SubjectRow } from "./SubjectRow";
 
-type Row = Schemas["OverviewRow"];
 type Column = { id: string; label: string; className?: string; key: (row: Row) => string | number };
 
 const PAGE = 50;
 const NEVER = Number.MAX_SAFE_INTEGER;
 const COLLATOR = new Intl.Collator("en", { numeric: true });
 const COLUMNS: Column[] = [
-  { id: "name", label: "Name", key: (row) => row.name },
+  { id: "name", label: "Name", key: rowName },
   { id: "state", label: "State", className: "wide-only", key: (row) => row.status ?? "" },
   {
     id: "snapshot",
     label: "Newest snapshot",
+    className: "wide-only",
     key: (row) => row.newestSnapshot?.ageSeconds ?? NEVER,
   },
   {
     id: "replica",
-    label: "Newest replica",
+    label: "Replicas and backups",
     className: "wide-only",
     key: (row) => row.newestReplica?.ageSeconds ?? NEVER,
   },
@@ -56,93 +55,51 @@ function compare(a: string | number, b: string | number): number {
   return typeof a === "number" && typeof b === "number" ? a - b : COLLATOR.compare(`${a}`, `${b}`);
 }
 
-function SubjectRow({ row }: { row: Row }) {
-  const { newestSnapshot: snapshot, newestReplica: replica, bootTest, protection } = row;
-  const Icon = row.kind === "vm" ? IconDeviceDesktop : IconDatabase;
-  const state = row.problem ? (
-    <Tag tone="bad">problem</Tag>
-  ) : row.status ? (
-    <StatusTag status={row.status} />
-  ) : (
-    <Tag>no VM</Tag>
+type Props = { rows: Row[]; attention: Schemas["AttentionItem"][] };
+
+function trouble(row: Row, attention: Props["attention"]): string | undefined {
+  const item = attention.find(
+    ({ urgent, subjectKind, subject }) =>
+      urgent &&
+      (subjectKind === "vm"
+        ? row.kind === "vm" && subject === row.name
+        : row.disks.includes(subject)),
   );
-  return (
-    <Table.Tr>
-      <Table.Td>
-        <Group gap="sm" wrap="nowrap">
-          <Icon size={20} stroke={1.6} className="muted wide-only" aria-hidden />
-          <div>
-            <Link className="name" href={row.kind === "vm" ? vmUrl(row.name) : diskUrl(row.name)}>
-              {row.name}
-            </Link>
-            {row.kind === "vm" && (
-              <div className="muted small wide-only">{row.disks.join(", ")}</div>
-            )}
-            <div className="narrow-only">{state}</div>
-          </div>
-        </Group>
-      </Table.Td>
-      <Table.Td className="wide-only">
-        {state}
-        {row.host && <div className="muted small">on {row.host}</div>}
-      </Table.Td>
-      <Table.Td>
-        {snapshot ? (
-          <>
-            <Time value={snapshot.created} /> <ConsistencyTag consistency={snapshot.consistency} />
-          </>
-        ) : (
-          <span className="muted">none</span>
-        )}
-        <div className="muted small">
-          {protection.keep ? `keeps ${protection.keep}` : "no schedule"}
-        </div>
-      </Table.Td>
-      <Table.Td className="wide-only">
-        {replica ? (
-          <>
-            <Time value={replica.snapshotCreated ?? replica.updated} />{" "}
-            {replica.behind > 0 && <Tag tone="warn">{replica.behind} behind</Tag>}
-            <div className="muted small">{replica.to}</div>
-          </>
-        ) : (
-          <span className="muted">none</span>
-        )}
-      </Table.Td>
-      <Table.Td className="wide-only">
-        {bootTest ? (
-          <>
-            <Time value={bootTest.time} /> <BootTestTag passed={bootTest.passed} />
-          </>
-        ) : (
-          <span className="muted">{row.kind === "vm" ? "none" : "–"}</span>
-        )}
-        {protection.testBoot && <div className="muted small">every {protection.testBoot}</div>}
-      </Table.Td>
-      <Table.Td className="number wide-only">{row.snapshots.toLocaleString("en")}</Table.Td>
-      <Table.Td className="number wide-only">
-        <Bytes value={row.snapshotBytes} />
-      </Table.Td>
-    </Table.Tr>
-  );
+  return item ? findingTitle(item.code) : row.problem ? "Unavailable" : undefined;
 }
 
-export function SubjectTable({ rows }: { rows: Row[] }) {
+export function SubjectTable({ rows, attention }: Props) {
+  const copies = useQuery(copiesQuery).data?.copies;
+  const [selection, setSelection] = useState<ReadonlySet<string>>(new Set());
+  const isSelected = (row: Row) => selection.has(rowKey(row));
+  function select(some: Row[], selected: boolean) {
+    const next = new Set(selection);
+    for (const row of some) next[selected ? "add" : "delete"](rowKey(row));
+    setSelection(next);
+  }
   const [params, change] = useUrlState();
   const search = params.get("search") ?? "";
   const sort = params.get("sort") ?? "";
   const descending = sort.startsWith("-");
   const column = COLUMNS.find((each) => each.id === sort.replace("-", ""));
-  const needle = search.trim().toLowerCase();
-  const found = rows.filter((row) =>
-    [row.name, row.status, row.host, ...row.disks].join(" ").toLowerCase().includes(needle),
-  );
+  const onlyUnprotected = params.has("unprotected");
+  const rank = (row: Row) =>
+    trouble(row, attention) ? 0 : isUnprotected(row) ? 1 : row.kind === "vm" ? 2 : 3;
+  const found = rows
+    .filter((row) => !onlyUnprotected || isUnprotected(row))
+    .filter((row) =>
+      matches(
+        [rowName(row), row.status, row.host, ...row.disks, ...row.protection.to].join(" "),
+        search,
+      ),
+    )
+    .sort((a, b) => rank(a) - rank(b) || compare(rowName(a), rowName(b)));
   if (column) found.sort((a, b) => compare(column.key(a), column.key(b)) * (descending ? -1 : 1));
   const pages = Math.ceil(found.length / PAGE);
   const page = Math.max(1, Math.min(pages, Number(params.get("page")) || 1));
   const Arrow = descending ? IconArrowDown : IconArrowUp;
 
-  const head = COLUMNS.map((each) => (
+  const headings = COLUMNS.map((each) => (
     <Table.Th
       key={each.id}
       className={each.className}
@@ -156,24 +113,52 @@ export function SubjectTable({ rows }: { rows: Row[] }) {
       </UnstyledButton>
     </Table.Th>
   ));
-  const field = (
-    <TextInput
-      type="search"
-      aria-label="Search VMs and disks"
-      placeholder="Search"
-      leftSection={<IconSearch size={16} />}
-      value={search}
-      onChange={(event) => change({ search: event.target.value, page: "" })}
-    />
+  const all = found.every(isSelected);
+  const head = (
+    <>
+      <Table.Th w={32} pr={0}>
+        <Checkbox
+          size="xs"
+          aria-label={`Select all ${found.length}`}
+          checked={all}
+          indeterminate={!all && found.some(isSelected)}
+          onChange={() => select(found, !all)}
+        />
+      </Table.Th>
+      {headings}
+    </>
+  );
+  const filters = (
+    <>
+      <Checkbox
+        label="Only unprotected VMs"
+        checked={onlyUnprotected}
+        onChange={(event) => change({ unprotected: event.target.checked ? "1" : "", page: "" })}
+      />
+      <SearchField
+        label="Search VMs and disks"
+        value={search}
+        onChange={(search) => change({ search, page: "" })}
+      />
+    </>
   );
   return (
-    <Card title="VMs and disks" actions={field}>
+    <Card title="VMs and disks" actions={filters}>
       {found.length === 0 ? (
-        <Empty title="Nothing matches this search">Search by name, disk or state.</Empty>
+        <Empty title={search ? "Nothing matches this search" : "No unprotected VMs"}>
+          {search && "Search by name, disk, state or destination."}
+        </Empty>
       ) : (
         <DataTable label="VMs and disks" head={head}>
           {found.slice((page - 1) * PAGE, page * PAGE).map((row) => (
-            <SubjectRow key={`${row.kind} ${row.name}`} row={row} />
+            <SubjectRow
+              key={rowKey(row)}
+              row={row}
+              copies={copies}
+              trouble={trouble(row, attention)}
+              selected={isSelected(row)}
+              onSelect={(selected) => select([row], selected)}
+            />
           ))}
         </DataTable>
       )}
@@ -187,6 +172,7 @@ export function SubjectTable({ rows }: { rows: Row[] }) {
           onChange={(next) => change({ page: `${next}` }, "push")}
         />
       )}
+      <SelectionBar rows={rows.filter(isSelected)} onClear={() => setSelection(new Set())} />
     </Card>
   );
 }

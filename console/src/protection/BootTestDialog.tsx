@@ -1,10 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
+
 import { TextInput } from "@mantine/core";
 import { useQuery } from "@tanstack/react-query";
 import { api, result, type Schemas } from "../api/client";
 import { longApi } from "../api/operations";
 import { vmsQuery } from "../api/queries";
 import { command, option } from "../format/command";
+import { interval } from "../format/policy";
 import { ActionDialog } from "../ui/ActionDialog";
 import { useChoice } from "../ui/choice";
 import { useText } from "../ui/state";
@@ -36,12 +38,12 @@ export function BootTestDialog({ replica, ...given }: Props) {
   const schedules = useQuery(verificationsQuery).data?.schedules;
   const [pattern, patternField] = usePattern(schedules?.find((each) => each.vm === vm)?.pattern);
   const [timeout, timeoutInput] = useText();
-  const [interval, everyField] = useChoice({
+  const [repeat, everyField] = useChoice({
     label: "Repeat",
     name: "every",
     options: [{ value: "", label: "Test once, now" }, ...INTERVALS],
   });
-  const every = snapshot ? "" : interval;
+  const every = snapshot ? "" : repeat;
   const [exclude, excludeOptions, excludeField] = useExcludedDisks(registered);
 
   const pool = replica?.location;
@@ -52,7 +54,10 @@ export function BootTestDialog({ replica, ...given }: Props) {
     const { warnings } = await result(
       api.POST("/vms/{vm}/verification-schedule", { params, body: { ...test, every } }),
     );
-    return { text: `The newest snapshot of ${subject} is now tested every ${every}.`, warnings };
+    return {
+      text: `The newest snapshot of ${subject} is now tested every ${interval(every)}.`,
+      warnings,
+    };
   }
   async function verify() {
     const body = { ...test, snapshot: snapshot || undefined };

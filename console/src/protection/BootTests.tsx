@@ -1,9 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
+
 import { useQuery } from "@tanstack/react-query";
 import { api, result, type Schemas } from "../api/client";
 import { command } from "../format/command";
 import { message } from "../format/message";
+import { place } from "../format/place";
+import { interval } from "../format/policy";
 import { ActionButton } from "../ui/ActionButton";
+import { type ListRow, LongList, problemsFirst } from "../ui/LongList";
 import { perform } from "../ui/notices";
 import { Card, Tag, Time } from "../ui/page";
 import { Empty, Loaded, Note } from "../ui/states";
@@ -26,12 +30,12 @@ function ScheduleRow({ schedule }: { schedule: Schemas["VerificationSchedule"] }
     const query = repository ? { repository } : { pool: pool ?? undefined };
     const params = { path: { vm }, query };
     const { warnings } = await result(api.DELETE("/vms/{vm}/verification-schedule", { params }));
-    return { text: `Ended the boot tests of ${subject}.`, warnings };
+    return { text: `Ended the boot tests of ${place(subject)}.`, warnings };
   }
   return (
     <li>
       <div className="grow">
-        <span className="name">{subject}</span> <Tag>every {every}</Tag>
+        <span className="name">{place(subject)}</span> <Tag>every {interval(every)}</Tag>
         {problem && <Note tone="bad">{message(problem)}</Note>}
       </div>
       <ActionButton
@@ -45,9 +49,11 @@ function ScheduleRow({ schedule }: { schedule: Schemas["VerificationSchedule"] }
   );
 }
 
-/** The latest test of each VM in each pool. */
+/** The latest test of each VM in each pool, failures first. */
 function latest(oldestFirst: Schemas["Verification"][]) {
-  return [...new Map(oldestFirst.map((test) => [`${test.pool}/${test.vm}`, test]))];
+  return [...new Map(oldestFirst.map((test) => [`${test.pool}/${test.vm}`, test]))].sort(
+    ([, a], [, b]) => Number(a.passed) - Number(b.passed),
+  );
 }
 
 /** The boot tests of one VM and its replicas, or of all. */
@@ -72,24 +78,33 @@ export function BootTests({ vm }: { vm?: string }) {
               A boot test proves that a snapshot or a replica starts.
             </Empty>
           ) : (
-            <ul className="rows">
-              {schedules.map((each) => (
-                <ScheduleRow key={subjectOf(each)} schedule={each} />
-              ))}
-              {latest(verifications).map(([name, test]) => (
-                <li key={name}>
-                  <div className="grow">
-                    <span className="name">
-                      {name}@{test.snapshot}
-                    </span>{" "}
-                    <BootTestTag passed={test.passed} />
-                    <div className="muted small">
-                      <Time value={test.time} /> · {message(test.detail)}
-                    </div>
-                  </div>
-                </li>
-              ))}
-            </ul>
+            <LongList
+              noun="boot tests"
+              rows={[
+                ...latest(verifications).map(
+                  ([name, test]): ListRow => [
+                    name,
+                    <li key={name}>
+                      <div className="grow">
+                        <span className="name">
+                          {place(name)}@{test.snapshot}
+                        </span>{" "}
+                        <BootTestTag passed={test.passed} />
+                        <div className="muted small">
+                          <Time value={test.time} /> · {message(test.detail)}
+                        </div>
+                      </div>
+                    </li>,
+                  ],
+                ),
+                ...problemsFirst(schedules).map(
+                  (each): ListRow => [
+                    subjectOf(each),
+                    <ScheduleRow key={`schedule ${subjectOf(each)}`} schedule={each} />,
+                  ],
+                ),
+              ]}
+            />
           )
         }
       </Loaded>

@@ -6,6 +6,8 @@ import { api, result, type Schemas } from "../api/client";
 import { longApi } from "../api/operations";
 import { command, option } from "../format/command";
 import { message } from "../format/message";
+import { placeOption } from "../format/place";
+import { interval } from "../format/policy";
 import { count, hex, size } from "../format/units";
 import { ActionButton } from "../ui/ActionButton";
 import { ActionDialog } from "../ui/ActionDialog";
@@ -34,7 +36,10 @@ export function ScrubDialog({ pool, damaged = false }: { pool: string; damaged?:
     label: "Read from",
     name: "from",
     description: "A replica of this pool, or the source of its replicas.",
-    options: [{ value: "", label: "Every replica" }, ...(useDestinations([pool]) ?? [])],
+    options: [
+      { value: "", label: "Every replica" },
+      ...(useDestinations([pool])?.map(placeOption) ?? []),
+    ],
     other: { label: "Another host", description: "USER@HOST:POOL, through ssh." },
   });
   const [trust, trustInput] = useFlag();
@@ -69,7 +74,7 @@ export function ScrubDialog({ pool, damaged = false }: { pool: string; damaged?:
       text: pools
         .map(
           (each) =>
-            `${each.pool}: ${count(each.verified, "file")} verified, ${each.added} newly covered, ${each.repaired.length} repaired, ${each.damage.length} damaged.`,
+            `${each.pool}: ${count(each.verified, "file")} verified, ${each.added} given checksums, ${each.repaired.length} repaired, ${each.damage.length} damaged.`,
         )
         .join(" "),
       failed: pools.some((each) => each.damage.length > 0),
@@ -180,8 +185,8 @@ function PoolRow({ status }: { status: Schemas["ScrubStatus"] }) {
         <span className="name">{pool}</span>{" "}
         {damage.length > 0 && <Tag tone="bad">{count(damage.length, "damaged file")}</Tag>}
         <div className="muted small">
-          {coveredLayers} of {count(coveredLayers + pendingLayers, "frozen layer")} with checksums ·{" "}
-          {every ? `scrubbed every ${every}` : "no scheduled scrub"}
+          {coveredLayers} of {count(coveredLayers + pendingLayers, "snapshot file")} with checksums
+          · {every ? `scrubbed every ${interval(every)}` : "no scheduled scrub"}
           {verifiedSince && (
             <>
               {" "}

@@ -1,8 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
+
+import { useQuery } from "@tanstack/react-query";
 import type { ReactNode } from "react";
 import type { Schemas } from "../api/client";
-import { Tag, Time } from "../ui/page";
+import { place } from "../format/place";
+import { interval, retention } from "../format/policy";
+import { Time } from "../ui/page";
 import { BootTestTag } from "./BootTests";
+import { Destinations } from "./Destinations";
+import { copiesQuery } from "./queries";
 
 function Part(props: { label: string; setting: string | null; children: ReactNode }) {
   return (
@@ -18,28 +24,31 @@ function Part(props: { label: string; setting: string | null; children: ReactNod
 
 /** The newest snapshot, replica and boot test of a VM, each with the setting that renews it. */
 export function ProtectionSummary({ row }: { row: Schemas["OverviewRow"] }) {
-  const { protection, newestSnapshot, newestReplica, bootTest } = row;
-  const history = protection.destKeep ? `; keeps ${protection.destKeep}` : "";
+  const { protection, newestSnapshot, bootTest } = row;
+  const copies = useQuery(copiesQuery).data?.copies;
+  const history = protection.destKeep ? `; keeps ${retention(protection.destKeep)}` : "";
   return (
     <section className="card" aria-label="Protection">
       <dl className="summary">
-        <Part label="Last snapshot" setting={protection.keep && `keeps ${protection.keep}`}>
+        <Part
+          label="Last snapshot"
+          setting={protection.keep && `keeps ${retention(protection.keep)}`}
+        >
           {newestSnapshot && <Time value={newestSnapshot.created} />}
         </Part>
         <Part
-          label="Last replica"
-          setting={protection.to.length > 0 ? `to ${protection.to.join(", ")}${history}` : null}
+          label="Replicas and backups"
+          setting={
+            protection.to.length > 0
+              ? `scheduled to ${protection.to.map(place).join(", ")}${history}`
+              : null
+          }
         >
-          {newestReplica && (
-            <>
-              <Time value={newestReplica.snapshotCreated ?? newestReplica.updated} />{" "}
-              {newestReplica.behind > 0 && <Tag tone="warn">{newestReplica.behind} behind</Tag>}
-            </>
-          )}
+          <Destinations disks={row.disks} copies={copies} />
         </Part>
         <Part
           label="Last boot test"
-          setting={protection.testBoot && `every ${protection.testBoot}`}
+          setting={protection.testBoot && `every ${interval(protection.testBoot)}`}
         >
           {bootTest && (
             <>

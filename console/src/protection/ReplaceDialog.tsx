@@ -1,27 +1,26 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import { Checkbox } from "@mantine/core";
-import { useQuery } from "@tanstack/react-query";
 import { api, result } from "../api/client";
 import { longApi } from "../api/operations";
 import { command } from "../format/command";
+import { placeOption } from "../format/place";
 import { ActionDialog } from "../ui/ActionDialog";
 import { useChoice } from "../ui/choice";
 import { usePlan } from "../ui/plan";
 import { useFlag } from "../ui/state";
 import { Note } from "../ui/states";
-import { copiesQuery } from "./queries";
+import { useProtectionDestinations } from "./queries";
 import { REPLACE_EFFECT, restoreRemarks, showPlan } from "./RestoreDialog";
 
 /** Restores a damaged VM. `destinations` may be empty once its disks are gone. */
 export function ReplaceDialog({ vm, destinations }: { vm: string; destinations: string[] }) {
-  const copies = useQuery(copiesQuery);
-  const used = (copies.data?.copies ?? []).map(({ to }) => to);
+  const used = useProtectionDestinations([]);
   const [from, fromField] = useChoice({
     label: "Restore from",
     name: "source",
-    options: copies.isPending ? undefined : [...new Set([...destinations, ...used])],
-    other: { label: "Another place", description: "POOL, USER@HOST:POOL or repo::NAME" },
+    options: used && [...new Set([...destinations, ...used])].map(placeOption),
+    other: { label: "Another place", description: "A pool, or USER@HOST:POOL through ssh." },
     focus: true,
   });
   const [live, liveInput] = useFlag();

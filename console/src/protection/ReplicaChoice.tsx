@@ -1,14 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
+
 import { Button } from "@mantine/core";
 import { useQuery } from "@tanstack/react-query";
 import { useState } from "react";
 import { STATIC } from "../api/queries";
+import { placeOption } from "../format/place";
 import { useChoice } from "../ui/choice";
 import { ErrorNote } from "../ui/states";
 import { restorableQuery, useDestinations } from "./queries";
 
 /** What is chosen at first. `source` tells VMs of one name apart. */
-export type Preset = { location?: string; vm?: string; source?: string };
+export type Preset = { location?: string; vm?: string; source?: string; snapshot?: string };
 
 /** The chosen replica of a VM, and the fields that choose its location and then the VM. */
 export function useReplicaChoice(preset: Preset) {
@@ -19,7 +21,9 @@ export function useReplicaChoice(preset: Preset) {
     name: "location",
     options:
       destinations && !local.isPending
-        ? [...new Set([...(local.data ?? []).map((each) => each.location), ...destinations])]
+        ? [...new Set([...(local.data ?? []).map((each) => each.location), ...destinations])].map(
+            placeOption,
+          )
         : undefined,
     initial: preset.location,
     other: { label: "Another host", description: "USER@HOST:POOL, through ssh." },

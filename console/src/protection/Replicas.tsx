@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+
 import { useQuery } from "@tanstack/react-query";
 import { Fragment } from "react";
 import { Link } from "wouter";
@@ -6,6 +7,7 @@ import { diskPath, diskUrl } from "../api/address";
 import type { Schemas } from "../api/client";
 import { count } from "../format/units";
 import { ActionButton } from "../ui/ActionButton";
+import { type ListRow, LongList } from "../ui/LongList";
 import { Card, Tag, Time } from "../ui/page";
 import { Empty, Loaded } from "../ui/states";
 import { BootTestDialog } from "./BootTestDialog";
@@ -104,22 +106,28 @@ export function Replicas() {
               A VM can also be restored from a replica on another host.
             </Empty>
           ) : (
-            <ul className="rows">
-              {replicas.map((each) => (
-                <ReplicaRow key={each.source} replica={each} />
-              ))}
-              {single.map(({ copy, address }) => (
-                <li key={address}>
-                  <div className="grow">
-                    <span className="name">{copy.disk}</span>{" "}
-                    <Tag tone="info">replica in {copy.to}</Tag>
-                    <div className="muted small">
-                      A single disk · <Link href={diskUrl(address)}>{address}</Link>
-                    </div>
-                  </div>
-                </li>
-              ))}
-            </ul>
+            <LongList
+              noun="replicas"
+              rows={[
+                ...replicas.map(
+                  (each): ListRow => [each.source, <ReplicaRow key={each.source} replica={each} />],
+                ),
+                ...single.map(
+                  ({ copy, address }): ListRow => [
+                    address,
+                    <li key={address}>
+                      <div className="grow">
+                        <span className="name">{copy.disk}</span>{" "}
+                        <Tag tone="info">replica in {copy.to}</Tag>
+                        <div className="muted small">
+                          A single disk · <Link href={diskUrl(address)}>{address}</Link>
+                        </div>
+                      </div>
+                    </li>,
+                  ],
+                ),
+              ]}
+            />
           )
         }
       </Loaded>

@@ -50,6 +50,7 @@ export function RestoreDialog(preset: Preset) {
   const [snapshot, snapshotField] = useChoice({
     label: "Snapshot",
     name: "snapshot",
+    initial: preset.snapshot,
     options: [
       { value: "", label: "The one that the VM was last on" },
       ...(replica?.snapshots ?? []).toReversed().map(({ name, taken }) => ({
@@ -93,7 +94,7 @@ export function RestoreDialog(preset: Preset) {
   }
   return (
     <ActionDialog
-      title="Restore a VM from its replica"
+      title="Restore a VM from a replica or backup"
       submitLabel="Restore"
       destructive={replace}
       command={command(

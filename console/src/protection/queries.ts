@@ -50,3 +50,15 @@ export function useDestinations(exceptPools: string[]): string[] | undefined {
   ]);
   return [...all].filter((each) => !exceptPools.includes(each));
 }
+
+export const repositoriesQuery = queryOptions({
+  queryKey: ["repositories"],
+  queryFn: () => result(api.GET("/repositories")),
+});
+
+/** Like `useDestinations`, with the writable repositories. Only for administrators. */
+export function useProtectionDestinations(exceptPools: string[]): string[] | undefined {
+  const places = useDestinations(exceptPools);
+  const repositories = (useQuery(repositoriesQuery).data ?? []).filter(({ asOf }) => !asOf);
+  return places && [...new Set([...places, ...repositories.map(({ name }) => `repo::${name}`)])];
+}

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
+
 import { Stack } from "@mantine/core";
 import type { Schemas } from "../api/client";
-import { message } from "../format/message";
+import { message, plainTerms } from "../format/message";
 import { CommandLine } from "../ui/CommandLine";
 import type { Notice } from "../ui/notices";
 import { Note, Warnings } from "../ui/states";
@@ -27,7 +28,7 @@ export function ProtectionPlan({ report }: { report: Report }) {
         <ol className="steps">
           {steps.map(({ part, text }) => (
             <li key={`${part} ${text}`}>
-              {PARTS[part]}: {text}
+              {PARTS[part]}: {plainTerms(text)}
             </li>
           ))}
         </ol>

@@ -12,22 +12,27 @@ import { Card, Tag } from "../ui/page";
 import { useFlag, useText } from "../ui/state";
 import { Empty, Loaded, Note } from "../ui/states";
 
-const EVENTS: Schemas["HookEvent"][] = [
-  "failure",
-  "resolved",
-  "upkeep-ok",
-  "before-snapshot",
-  "after-snapshot",
-];
+type HookEvent = Schemas["HookEvent"];
 
-function HookDialog() {
-  const [name, nameInput] = useText();
-  const [chosen, eventInput] = useText("failure");
-  const [target, targetInput] = useText();
-  const [match, matchInput] = useText();
-  const [timeout, timeoutInput] = useText();
-  const [wanted, requiredInput] = useFlag();
-  const on = EVENTS.find((each) => each === chosen) ?? "failure";
+const EVENTS: Record<HookEvent, string> = {
+  failure: "When something fails",
+  resolved: "When a problem is resolved",
+  "upkeep-ok": "After each upkeep without problems",
+  "before-snapshot": "Before a scheduled snapshot",
+  "after-snapshot": "After a scheduled snapshot",
+};
+
+const isEvent = (text: string): text is HookEvent => text in EVENTS;
+
+function HookDialog({ hook }: { hook?: Schemas["Hook"] }) {
+  const [name, nameInput] = useText(hook?.name);
+  const [chosen, eventInput] = useText(hook?.on ?? "failure");
+  const [target, targetInput] = useText(hook?.command ?? hook?.url ?? "");
+  const [pattern, matchInput] = useText(hook?.match ?? "");
+  const [timeout, timeoutInput] = useText(hook && `${hook.timeoutSeconds}s`);
+  const [wanted, requiredInput] = useFlag(hook?.required);
+  const on = isEvent(chosen) ? chosen : "failure";
+  const match = on === "upkeep-ok" ? "" : pattern;
   const required = wanted && on === "before-snapshot";
   const isUrl = /^https?:\/\//.test(target);
   async function run() {
@@ -45,7 +50,7 @@ function HookDialog() {
   }
   return (
     <ActionDialog
-      title="Add a hook"
+      title={hook ? `Change the hook ${name}` : "Add a hook"}
       submitLabel="Save"
       command={command(
         "hook set",
@@ -58,15 +63,22 @@ function HookDialog() {
       )}
       run={run}
     >
-      <TextInput
-        label="Name"
-        description="It replaces a hook of the same name."
-        required
-        data-autofocus
-        name="name"
-        {...nameInput}
+      {!hook && (
+        <TextInput
+          label="Name"
+          description="It replaces a hook of the same name."
+          required
+          data-autofocus
+          name="name"
+          {...nameInput}
+        />
+      )}
+      <NativeSelect
+        label="Event"
+        data={Object.entries(EVENTS).map(([value, label]) => ({ value, label }))}
+        name="on"
+        {...eventInput}
       />
-      <NativeSelect label="Event" data={EVENTS} name="on" {...eventInput} />
       <TextInput
         label="Command or URL"
         description="A shell command on the server, or a URL that receives the event as JSON."
@@ -74,12 +86,14 @@ function HookDialog() {
         name="command"
         {...targetInput}
       />
-      <TextInput
-        label="Only for"
-        placeholder="every VM, disk and pool"
-        name="match"
-        {...matchInput}
-      />
+      {on !== "upkeep-ok" && (
+        <TextInput
+          label="Only for"
+          placeholder="every VM, disk and pool"
+          name="match"
+          {...matchInput}
+        />
+      )}
       <TextInput label="Time-out" placeholder="60s" name="timeout" {...timeoutInput} />
       {on === "before-snapshot" && (
         <Checkbox label="Take no snapshot if it fails" name="required" {...requiredInput} />
@@ -101,7 +115,7 @@ function RemoveDialog({ hook: { name, on } }: { hook: Schemas["Hook"] }) {
       command={command("hook remove", name)}
       run={run}
     >
-      <Note tone="warn">It no longer runs on the event {on}.</Note>
+      <Note tone="warn">It no longer runs {EVENTS[on].toLowerCase()}.</Note>
     </ActionDialog>
   );
 }
@@ -117,7 +131,7 @@ function HookRow({ hook }: { hook: Schemas["Hook"] }) {
   return (
     <li>
       <div className="grow">
-        <span className="name">{name}</span> <Tag>{hook.on}</Tag>{" "}
+        <span className="name">{name}</span> <Tag>{EVENTS[hook.on]}</Tag>{" "}
         {hook.required && <Tag tone="info">required</Tag>}
         <div>
           <code>{hook.command ?? hook.url}</code>
@@ -132,6 +146,9 @@ function HookRow({ hook }: { hook: Schemas["Hook"] }) {
         onClick={() => perform(test)}
       >
         Test
+      </ActionButton>
+      <ActionButton needs="admin" dialog={<HookDialog hook={hook} />}>
+        Change
       </ActionButton>
       <ActionButton needs="admin" dialog={<RemoveDialog hook={hook} />}>
         Remove

@@ -1,10 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
+
 import { Checkbox } from "@mantine/core";
 import { useState } from "react";
 import { diskPath } from "../api/address";
 import { result } from "../api/client";
 import { longApi } from "../api/operations";
 import { command } from "../format/command";
+import { place, placeOption } from "../format/place";
 import { count, size } from "../format/units";
 import { useDestinations } from "../protection/queries";
 import { ActionDialog } from "../ui/ActionDialog";
@@ -19,7 +21,9 @@ export function ReplicateDialog(props: { what?: string; to?: string; disks?: str
   const [to, toField] = useChoice({
     label: "Destination",
     name: "to",
-    options: useDestinations((props.disks ?? []).map((disk) => diskPath(disk).pool)),
+    options: useDestinations((props.disks ?? []).map((disk) => diskPath(disk).pool))?.map(
+      placeOption,
+    ),
     initial: props.to,
     other: {
       label: "Another host",
@@ -38,7 +42,7 @@ export function ReplicateDialog(props: { what?: string; to?: string; disks?: str
     );
     const sent = size(copies.reduce((sum, each) => sum + each.sentBytes, 0));
     return {
-      text: `Replicated ${copies.length} of ${count(copies.length + failed.length, "disk")} to ${to}; sent ${sent}.`,
+      text: `Replicated ${copies.length} of ${count(copies.length + failed.length, "disk")} to ${place(to)}; sent ${sent}.`,
       failed: failed.length > 0,
       warnings: [
         ...failed.map((each) => `${each.disk}: ${each.reason}. ${each.cure}`),

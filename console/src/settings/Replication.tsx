@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+
 import { useQuery } from "@tanstack/react-query";
 import type { ReactNode } from "react";
 import { Link } from "wouter";
@@ -7,11 +8,13 @@ import { api, result, type Schemas } from "../api/client";
 import { longApi } from "../api/operations";
 import { command } from "../format/command";
 import { message } from "../format/message";
+import { place } from "../format/place";
 import { count } from "../format/units";
 import { copiesQuery } from "../protection/queries";
 import { ActionButton } from "../ui/ActionButton";
 import { ActionDialog } from "../ui/ActionDialog";
 import { ActionItem, ActionMenu } from "../ui/ActionMenu";
+import { LongList, problemsFirst } from "../ui/LongList";
 import { perform } from "../ui/notices";
 import { Card, Tag, Time } from "../ui/page";
 import { Empty, Loaded, Note, Warnings } from "../ui/states";
@@ -24,7 +27,7 @@ type Target = { what: string; to: string };
 function StopDialog({ what, to }: Target) {
   async function run() {
     const { warnings } = await result(api.DELETE("/copies", { params: { query: { what, to } } }));
-    return { text: `Stopped replicating ${nameOf(what)} to ${to}.`, warnings };
+    return { text: `Stopped replicating ${nameOf(what)} to ${place(to)}.`, warnings };
   }
   return (
     <ActionDialog
@@ -35,8 +38,8 @@ function StopDialog({ what, to }: Target) {
       run={run}
     >
       <Note tone="warn">
-        The replica in {to} stays, and is no longer updated. The last snapshot that was sent is no
-        longer held for it.
+        The replica in {place(to)} stays, and is no longer updated. The last snapshot that was sent
+        is no longer held for it.
       </Note>
     </ActionDialog>
   );
@@ -56,8 +59,8 @@ async function compare({ what, to }: Target) {
     ]);
   return {
     text: ok
-      ? `The replica in ${to} equals ${nameOf(what)}@${comparisons[0]?.snapshot}.`
-      : `The replica in ${to} could not be confirmed.`,
+      ? `The replica in ${place(to)} equals ${nameOf(what)}@${comparisons[0]?.snapshot}.`
+      : `The replica in ${place(to)} could not be confirmed.`,
     failed: !ok,
     warnings: [...differences, ...warnings],
   };
@@ -89,7 +92,7 @@ export function ReplicationRow({ what, to, copies, disks, children }: RowProps) 
             to{" "}
           </>
         )}
-        <span className="name">{to}</span>{" "}
+        <span className="name">{place(to)}</span>{" "}
         {problems.length > 0 ? (
           <Tag tone="bad">failed</Tag>
         ) : copies.length < disks ? (
@@ -123,7 +126,7 @@ export function ReplicationRow({ what, to, copies, disks, children }: RowProps) 
       </div>
       {children}
       <ActionButton dialog={<ReplicateDialog what={what} to={to} />}>Update</ActionButton>
-      <ActionMenu label={`More actions for the replica of ${name} in ${to}`}>
+      <ActionMenu label={`More actions for the replica of ${name} in ${place(to)}`}>
         <ActionItem onClick={() => perform(() => compare({ what, to }))}>Compare</ActionItem>
         <ActionItem destructive dialog={<StopDialog what={what} to={to} />}>
           Stop replicating
@@ -153,17 +156,19 @@ export function Replication() {
                 A snapshot is lost with its disk. Replicate it to other storage.
               </Empty>
             ) : (
-              <ul className="rows">
-                {copies.map((each) => (
+              <LongList
+                noun="replicas"
+                rows={problemsFirst(copies).map((each) => [
+                  `${each.disk} ${place(each.to)}`,
                   <ReplicationRow
                     key={`${each.disk} ${each.to}`}
                     what={`disk:${each.disk}`}
                     to={each.to}
                     copies={[each]}
                     disks={1}
-                  />
-                ))}
-              </ul>
+                  />,
+                ])}
+              />
             )
           }
         </Loaded>

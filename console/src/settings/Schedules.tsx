@@ -6,9 +6,11 @@ import { longApi } from "../api/operations";
 import { schedulesQuery } from "../api/queries";
 import { command } from "../format/command";
 import { message } from "../format/message";
+import { interval, retention } from "../format/policy";
 import { count } from "../format/units";
 import { ActionButton } from "../ui/ActionButton";
 import { ActionDialog } from "../ui/ActionDialog";
+import { LongList, problemsFirst } from "../ui/LongList";
 import { type Notice, perform } from "../ui/notices";
 import { Card, Tag, Time } from "../ui/page";
 import { Empty, Loaded, Note, Warnings } from "../ui/states";
@@ -58,7 +60,7 @@ export function ScheduleRow({ schedule }: { schedule: Schemas["ScheduleStatus"] 
         <div className="muted small">
           {keep === "none"
             ? "Takes no snapshots"
-            : `Every ${every}${at ? ` at ${at}` : ""}, keeps ${keep}`}{" "}
+            : `Every ${interval(every)}${at ? ` at ${at}` : ""}, keeps ${retention(keep)}`}{" "}
           · {count(schedule.snapshots, "snapshot")} on {count(schedule.disks, "disk")}
           {next && (
             <>
@@ -103,11 +105,13 @@ export function Schedules() {
                 A schedule takes snapshots, and deletes the old ones by its retention.
               </Empty>
             ) : (
-              <ul className="rows">
-                {schedules.map((each) => (
-                  <ScheduleRow key={`${each.kind} ${each.name}`} schedule={each} />
-                ))}
-              </ul>
+              <LongList
+                noun="schedules"
+                rows={problemsFirst(schedules).map((each) => [
+                  each.name,
+                  <ScheduleRow key={`${each.kind} ${each.name}`} schedule={each} />,
+                ])}
+              />
             )
           }
         </Loaded>

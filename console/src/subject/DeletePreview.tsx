@@ -3,7 +3,7 @@ import { Stack } from "@mantine/core";
 import { queryOptions } from "@tanstack/react-query";
 import { api, result, type Schemas } from "../api/client";
 import { message } from "../format/message";
-import { count, exactSize, size } from "../format/units";
+import { count, size } from "../format/units";
 import { Bytes, Facts } from "../ui/page";
 
 type Preview = Schemas["DeletionPreview"];
@@ -38,6 +38,7 @@ export function DeletePreview({ previews, memoryBytes = 0, detailed }: Props) {
   const sum = (field: (preview: Preview) => number) =>
     previews.reduce((total, each) => total + field(each), 0);
   const freed = sum((each) => each.freedBytes) + memoryBytes;
+  const moved = sum((each) => each.movedBytes);
   const inFile = sum((each) => each.freedInFileBytes);
   const steps = previews.flatMap((each) => each.steps.map(describe));
   const lines = [
@@ -56,13 +57,12 @@ export function DeletePreview({ previews, memoryBytes = 0, detailed }: Props) {
           <span className="figure" data-testid="freed">
             <Bytes value={freed} />
           </span>
-          <span className="small">{exactSize(freed)}</span>
         </div>
       </div>
       <Facts
         rows={[
           ["Of that, saved memory", memoryBytes > 0 && <Bytes key="memory" value={memoryBytes} />],
-          ["Data that merges copy", <Bytes key="moved" value={sum((each) => each.movedBytes)} />],
+          ["Data to rewrite", moved > 0 && <Bytes key="moved" value={moved} />],
           ["Freed inside the image", inFile > 0 && <Bytes key="inside" value={inFile} />],
         ]}
       />

@@ -2,7 +2,7 @@
 import { Menu } from "@mantine/core";
 import { useQuery } from "@tanstack/react-query";
 import { diskQuery } from "../api/queries";
-import { message } from "../format/message";
+import { problemText } from "../format/message";
 import { count, size } from "../format/units";
 import { MoveDialog } from "../relocate/relocateDialogs";
 import { ReplicateDialog } from "../settings/ReplicateDialog";
@@ -55,7 +55,7 @@ export function DiskPage({ disk, tab }: { disk: string; tab: string | undefined 
       >
         {found && <DiskActions disk={disk} />}
       </PageTitle>
-      {found?.problem && <Note tone="bad">{message(found.problem)}</Note>}
+      {found?.problem && <Note tone="bad">{problemText(found.problem)}</Note>}
       {query.error && !query.data ? (
         <Loaded query={query}>{() => null}</Loaded>
       ) : (

@@ -7,6 +7,7 @@ import { ApiError, api, result, resultWith, type Schemas } from "../api/client";
 import { longApi } from "../api/operations";
 import { STATIC } from "../api/queries";
 import { command, option } from "../format/command";
+import { place } from "../format/place";
 import { size, span } from "../format/units";
 import { useRoleBlock } from "../shell/session";
 import { ActionDialog } from "../ui/ActionDialog";
@@ -152,7 +153,7 @@ export function RevertDialog({ subject, name }: { subject: Subject; name: string
         </Note>
       ))}
       {query.data?.fetchFrom && (
-        <Note tone="info">This state is first fetched from {query.data.fetchFrom}.</Note>
+        <Note tone="info">This state is first fetched from {place(query.data.fetchFrom)}.</Note>
       )}
       <Loaded query={query}>{({ disks }) => <Consequence previews={disks} keep={keep} />}</Loaded>
       {query.data && query.data.omitted.length > 0 && (

@@ -1,48 +1,111 @@
 // SPDX-License-Identifier: Apache-2.0
-import { Button, Group } from "@mantine/core";
+import { NativeSelect, Stack } from "@mantine/core";
 import { useQuery } from "@tanstack/react-query";
-import { useState } from "react";
+import { diskPath } from "../api/address";
 import { api, result, type Schemas } from "../api/client";
+import { schedulesQuery } from "../api/queries";
+import { gaps } from "../chart/gaps";
+import { StatesChart } from "../chart/StatesChart";
 import { message } from "../format/message";
-import { ActionButton } from "../ui/ActionButton";
-import { Card, Tag, Time } from "../ui/page";
+import { place } from "../format/place";
+import { DAY, HOUR } from "../format/policy";
+import { count, span, timestamp } from "../format/units";
+import { vmStatusQuery } from "../protection/queries";
+import { LongList } from "../ui/LongList";
+import { Card } from "../ui/page";
+import { useUrlState } from "../ui/state";
 import { Empty, Loaded, Note } from "../ui/states";
-import { RevertDialog } from "./RevertDialog";
-import type { Subject } from "./subject";
+import { StateRow } from "./StateRow";
 
-const PAGE = 100;
+type Props = { vm: Schemas["Vm"]; disk: string };
 
-function StateRow({ subject, state }: { subject: Subject; state: Schemas["TimelineState"] }) {
+const RANGES = [
+  { value: "", label: "All time" },
+  { value: "1", label: "Last 24 hours" },
+  { value: "7", label: "Last 7 days" },
+  { value: "30", label: "Last 30 days" },
+  { value: "365", label: "Last year" },
+];
+
+/** The most specific schedule applies. */
+function useSchedule({ vm, disk }: Props) {
+  const schedules = useQuery(schedulesQuery).data?.schedules;
+  const schedule = [`disk:${disk}`, `vm:${vm.name}`, `pool:${diskPath(disk).pool}`]
+    .map((what) => schedules?.find(({ kind, name }) => `${kind}:${name}` === what))
+    .find(Boolean);
+  return schedule?.keep === "none" ? undefined : schedule;
+}
+
+function Picture({ timeline, ...subject }: Props & { timeline: Schemas["VmTimeline"] }) {
+  const [params, change] = useUrlState();
+  const schedule = useSchedule(subject);
+  const destKeep = useQuery(vmStatusQuery(subject.vm.name)).data?.row?.protection.destKeep;
+  const times = timeline.states.map(({ taken }) => Date.parse(taken));
+  const to = Math.max(Date.now(), times.at(-1) ?? 0);
+  const days = Number(RANGES.find(({ value }) => value === params.get("days"))?.value);
+  const from = days ? to - days * DAY : Math.min(times[0] ?? to, to - 2 * HOUR);
+  const states = timeline.states.filter(({ taken }) => Date.parse(taken) >= from);
+  const missed = schedule
+    ? gaps(times, to, [schedule.keep, destKeep].join(), schedule.every).filter(
+        (gap) => gap.to > from,
+      )
+    : [];
+  const [longest] = missed.toSorted((a, b) => b.to - b.from - (a.to - a.from));
+  const selected = states.find(({ selector }) => selector === params.get("state"));
+  const lanes = [
+    { label: "on the VM", states: states.filter(({ local }) => local) },
+    ...timeline.destinations
+      .filter(({ problem }) => !problem)
+      .map(({ to }) => ({
+        label: `in ${place(to)}`,
+        states: states.filter(({ destinations }) => destinations.includes(to)),
+      })),
+  ];
+  const range = (
+    <NativeSelect
+      aria-label="Period"
+      data={RANGES}
+      value={days || ""}
+      onChange={(event) => change({ days: event.target.value })}
+    />
+  );
   return (
-    <li>
-      <div className="grow">
-        <Group gap={6}>
-          <span className="name">{state.name}</span>
-          {state.local && <Tag tone="good">on the VM</Tag>}
-          {state.destinations.map((to) => (
-            <Tag key={to}>{to}</Tag>
-          ))}
-        </Group>
-        <div className="muted small">
-          <Time value={state.taken} />
-        </div>
-      </div>
-      <ActionButton
-        aria-label={`Revert to ${state.name}`}
-        blocked={
-          Boolean(subject.vm?.mirrored) && "This VM keeps its own disks. Restore a copy instead."
-        }
-        dialog={<RevertDialog subject={subject} name={state.selector} />}
-      >
-        Revert
-      </ActionButton>
-    </li>
+    <Card title="Recoverable states" actions={range}>
+      <Stack className="padded" gap="xs">
+        {states.length === 0 ? (
+          <Empty title="No state in this period" />
+        ) : (
+          <StatesChart
+            lanes={lanes}
+            gaps={missed}
+            from={from}
+            to={to}
+            selected={selected}
+            onSelect={({ selector }) => change({ state: selector })}
+          />
+        )}
+        {longest && (
+          <Note tone="warn">
+            {count(missed.length, "gap")} in the schedule. The longest lasts{" "}
+            {span(longest.to - longest.from)}, from {timestamp(longest.from)}.
+          </Note>
+        )}
+        {selected ? (
+          <ul className="rows card">
+            <StateRow {...subject} state={selected} />
+          </ul>
+        ) : (
+          <div className="muted">
+            Click a state to revert to it, restore it or browse its files.
+          </div>
+        )}
+      </Stack>
+    </Card>
   );
 }
 
-/** The states of a VM in its pools, replicas and backups, newest first. */
-export function TimelineTab({ vm, disk }: { vm: Schemas["Vm"]; disk: string }) {
-  const [shown, setShown] = useState(PAGE);
+/** The states of a VM in its pools, replicas and backups. */
+export function TimelineTab({ vm, disk }: Props) {
   const query = useQuery({
     queryKey: ["timeline", vm.name],
     // Each request contacts all destinations.
@@ -50,39 +113,36 @@ export function TimelineTab({ vm, disk }: { vm: Schemas["Vm"]; disk: string }) {
     queryFn: () => result(api.GET("/vms/{vm}/timeline", { params: { path: { vm: vm.name } } })),
   });
   return (
-    <Card title="Timeline">
-      <Loaded query={query}>
-        {({ states, destinations }) => (
-          <>
-            {destinations.map(
-              ({ to, problem, cure }) =>
-                problem && (
-                  <Note key={to} tone="warn" title={`The states in ${to} are not listed`}>
-                    <div>{message(problem)}</div>
-                    {cure}
-                  </Note>
-                ),
-            )}
-            {states.length === 0 ? (
+    <Loaded query={query}>
+      {(timeline) => (
+        <>
+          {timeline.destinations.map(
+            ({ to, problem, cure }) =>
+              problem && (
+                <Note key={to} tone="warn" title={`The states in ${place(to)} are not listed`}>
+                  <div>{message(problem)}</div>
+                  {cure}
+                </Note>
+              ),
+          )}
+          {timeline.states.length > 0 && <Picture vm={vm} disk={disk} timeline={timeline} />}
+          <Card title="Timeline">
+            {timeline.states.length === 0 ? (
               <Empty title="No snapshots">Take a snapshot, or protect the VM.</Empty>
             ) : (
-              <ul className="rows">
-                {states
-                  .slice(-shown)
-                  .reverse()
-                  .map((state) => (
-                    <StateRow key={state.selector} subject={{ vm, disk }} state={state} />
-                  ))}
-              </ul>
+              <LongList
+                noun="states"
+                rows={timeline.states
+                  .toReversed()
+                  .map((state) => [
+                    `${state.name} ${timestamp(state.taken)}`,
+                    <StateRow key={state.selector} vm={vm} disk={disk} state={state} />,
+                  ])}
+              />
             )}
-            {states.length > shown && (
-              <Button variant="default" size="xs" onClick={() => setShown(shown + PAGE)}>
-                Show older states
-              </Button>
-            )}
-          </>
-        )}
-      </Loaded>
-    </Card>
+          </Card>
+        </>
+      )}
+    </Loaded>
   );
 }

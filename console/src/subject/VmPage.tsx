@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 import { useQuery } from "@tanstack/react-query";
 import { vmQuery } from "../api/queries";
-import { message } from "../format/message";
+import { problemText } from "../format/message";
 import { count } from "../format/units";
 import { Attention } from "../overview/Attention";
 import { ProtectionSummary } from "../protection/ProtectionSummary";
@@ -36,7 +36,9 @@ export function VmPage({ name, tab }: { name: string; tab: string | undefined })
           vm &&
           [
             vm.host && `on ${vm.host}`,
-            vm.address,
+            vm.address.startsWith("qmp:")
+              ? "without libvirt"
+              : `libvirt domain ${vm.address.replace(/^libvirt:([^#]*#)?/, "")}`,
             vm.program,
             count(disks.length, vm.mirrored ? "mirrored disk" : "disk"),
           ]
@@ -60,7 +62,7 @@ export function VmPage({ name, tab }: { name: string; tab: string | undefined })
         {(vm) => (
           <>
             {vm.problem && (
-              <Note tone="bad" title={message(vm.problem)}>
+              <Note tone="bad" title={problemText(vm.problem)}>
                 {vm.cure}
               </Note>
             )}

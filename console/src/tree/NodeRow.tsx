@@ -53,7 +53,7 @@ function Heading({ node, subject, onSelect }: Props) {
         {node.recoverable ? (
           <s className="muted">{node.recoverable.name}</s>
         ) : (
-          <span className="muted">Unnamed layer</span>
+          <span className="muted">Former snapshot</span>
         )}
         <Tag>deleted</Tag>
       </>
@@ -104,11 +104,11 @@ function detail({ node, author }: Props): string {
     return `Can be recovered for ${span(Date.parse(node.recoverable.until) - Date.now())}`;
   if (node.role === "active")
     return node.youAreHere
-      ? `Takes the writes since ${timestamp(node.created)}`
-      : "A disk that shares these layers";
+      ? `Changes since ${timestamp(node.created)}`
+      : "A disk that shares this data";
   if (node.role !== "snapshot")
     return node.children > 1
-      ? "Kept while several layers read it"
+      ? "Its data stays while several snapshots or clones need it"
       : "Waiting to be merged or removed";
   const taken = [timestamp(node.created), origin(node, author)].filter(Boolean).join(" ");
   return node.remark?.description ? `${taken} · ${node.remark.description}` : taken;

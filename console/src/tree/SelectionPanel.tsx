@@ -33,10 +33,10 @@ function Summary({ nodes }: { nodes: Node[] }) {
         <Facts
           rows={[
             ["Disk size", <Bytes key="size" value={here?.account?.virtualBytes} />],
-            ["Data that it reads", <Bytes key="read" value={here?.account?.referencedBytes} />],
-            ["In its active layer", <Bytes key="active" value={here?.space.dataBytes} />],
+            ["Data on the disk", <Bytes key="read" value={here?.account?.referencedBytes} />],
+            ["In no snapshot yet", <Bytes key="active" value={here?.space.dataBytes} />],
             [
-              "On host, with snapshots",
+              "Space used, with snapshots",
               <Bytes
                 key="host"
                 value={own.reduce((sum, node) => sum + node.space.allocatedBytes, 0)}
@@ -156,7 +156,7 @@ function SnapshotFacts({
           Boolean(whole?.memoryBytes) && <Bytes key="memory" value={whole?.memoryBytes} />,
         ],
         [
-          "Data and index",
+          "Data + metadata",
           <span key="space">
             <Bytes value={node.space.dataBytes} /> + <Bytes value={node.space.indexBytes} />
           </span>,

@@ -160,7 +160,7 @@ function Tree({ nodes, subject }: { nodes: Node[]; subject: Subject }) {
         actions={actions}
       >
         <div className="tree-head muted small" aria-hidden>
-          <span className="wide-only">On host</span>
+          <span className="wide-only">Space used</span>
           <span>Delete frees</span>
         </div>
         <ol ref={list} className={long ? "tree long" : "tree"} aria-label="Snapshot tree">

@@ -1,0 +1,153 @@
+// SPDX-License-Identifier: Apache-2.0
+import { readFileSync, rmSync, writeFileSync } from "node:fs";
+import { hostname } from "node:os";
+import { join } from "node:path";
+import { expect, type Page } from "@playwright/test";
+import { findings } from "./findings";
+import { Host } from "./host";
+import { button, dialog, notices, plan, submit, test } from "./site";
+
+test.describe.configure({ mode: "serial" });
+
+let host: Host;
+
+test.beforeAll(async () => {
+  host = new Host();
+  await host.start();
+  const vm = await host.defineWithFiles("web");
+  await host.call("POST", "/protections", { vm, pool: "main", keep: "30d", to: ["spare"] });
+  for (const name of ["broken", "mail"]) await host.libvirt.define(name);
+  rmSync(join(host.libvirt.folder, "images/broken.qcow2"));
+});
+
+test.beforeEach(({ context }) => host.logIn(context));
+test.afterAll(() => host.remove());
+
+const region = (page: Page, name: string) => page.getByRole("region", { name, exact: true });
+const row = (page: Page, name: string) => page.getByRole("row", { name: `Select ${name}` });
+
+test("lists every domain, and protects, snapshots and tests a selection", async ({ page }) => {
+  await page.goto(host.origin);
+  await expect(page.getByText(`Host ${hostname()}`)).toBeVisible();
+  await expect(row(page, "mail")).toContainText("not protected");
+  // Each by its name, because the list also has the domains of this machine's own libvirt.
+  await row(page, "web").getByRole("checkbox").check();
+  await page.getByLabel("Only unprotected VMs").check();
+  await expect(row(page, "web")).toHaveCount(0);
+  for (const name of ["broken", "mail"])
+    await page
+      .getByRole("row")
+      .filter({ has: page.getByTitle(`${host.libvirt.uri}#${name}`) })
+      .getByRole("checkbox")
+      .check();
+  await page.getByLabel("Only unprotected VMs").uncheck();
+  await button(page, "Protect").click();
+  await dialog(page).getByLabel("repository offsite").check();
+  await plan(page, "broken cannot be protected");
+  expect(await findings(page)).toEqual([]);
+  await submit(page);
+  await expect(region(page, "Protection: results")).toContainText(
+    /2 done, 1 failed.*broken failed/,
+  );
+  await expect(row(page, "web")).toContainText(/keeps 30 daily.*repository offsite/);
+  const { rows } = await host.call("GET", "/overview?match=web");
+  expect(rows[0].protection.to).toEqual(["repo::offsite", "spare"]);
+  await expect(row(page, "web")).toContainText("spare");
+  await expect(row(page, "mail")).toContainText("keeps 7 daily");
+
+  await button(page, "Test boot").click();
+  await expect(dialog(page)).toContainText("Skips broken");
+  await page.getByLabel("Pattern").fill("login:");
+  await submit(page);
+  await expect(region(page, "Boot tests: results")).toContainText("1 done, 1 skipped");
+
+  await host.call("POST", "/vms/mail/snapshots", { name: "patch" });
+  await row(page, "mail").getByRole("checkbox").check();
+  await button(page, "Take snapshots").click();
+  await page.getByRole("textbox", { name: "Name" }).fill("patch");
+  await submit(page);
+  await expect(region(page, "Snapshots: results")).toContainText(/mail failed.*web done/);
+  await expect(page.getByRole("main")).not.toContainText("repo::");
+  expect(await findings(page)).toEqual([]);
+});
+
+test("a state in the picture leads to its restore, and to its files in a backup", async ({
+  page,
+}) => {
+  const backUp = () =>
+    host.call("POST", "/repositories/offsite/backups", {
+      what: "vm:web",
+      keep: "all",
+      noSnapshot: true,
+    });
+  await backUp();
+  await host.call("POST", "/vms/web/snapshots", { name: "later" });
+  await backUp();
+  await host.call("DELETE", "/vms/web/snapshots/patch");
+
+  await page.clock.setSystemTime(Date.now() + 80 * 3_600_000);
+  await page.goto(`${host.origin}/vms/web/timeline`);
+  const picture = region(page, "Recoverable states");
+  await expect(picture).toContainText("1 gap in the schedule. The longest lasts 3 days");
+  await picture.locator("circle", { hasText: "later" }).first().click();
+  await button(picture, "Restore later").click();
+  await plan(page, "web-restored continues from later");
+  await page.keyboard.press("Escape");
+
+  await button(page, "Files of patch").click();
+  await expect(region(page, "Files in a backup of web")).toBeVisible();
+  const download = page.waitForEvent("download");
+  await page.getByRole("link", { name: "Download note.txt" }).click();
+  expect(readFileSync(await (await download).path(), "utf8")).toBe("web");
+
+  await button(page, "All backups").click();
+  await expect(page.getByRole("heading", { level: 3 })).toHaveText(["mail", "web"]);
+  await page.getByLabel("Search backups").fill("web later");
+  await expect(button(page, "Files")).toHaveCount(1);
+  expect(await findings(page)).toEqual([]);
+});
+
+test("draws the space of a pool, and forecasts when it is full", async ({ page }) => {
+  const { id, store } = await host.call("GET", "/pools/main");
+  const twoDaysAgo = Math.floor(Date.now() / 1000) - 2 * 86_400;
+  writeFileSync(
+    join(host.site.home, "space-history"),
+    `${twoDaysAgo} ${id} 0 ${Math.round(1.8 * store.freeBytes)}\n`,
+  );
+  await page.goto(host.origin);
+  await expect(page.getByText("in 2 days", { exact: true })).toBeVisible();
+  const chart = page.getByRole("img", { name: "Space of main" });
+  await chart.hover();
+  await expect(chart).toContainText("Forecast");
+});
+
+test("filters the audit log", async ({ page }) => {
+  await page.goto(`${host.origin}/activity`);
+  const rows = page.locator("tbody tr");
+  await page.getByLabel("Operation").selectOption("Snapshot VM");
+  await page.getByRole("searchbox").fill("MAIL");
+  await expect(rows).toHaveText([/mail.*failed/, /mail.*succeeded/]);
+  await page.getByLabel("Only failed or denied").check();
+  await expect(rows).toHaveText([/mail.*failed/]);
+});
+
+test("sets and tests a hook for each event of the API", async ({ page }) => {
+  const events: string[] = (await host.call("GET", "/openapi")).components.schemas.HookEvent.enum;
+  const marker = join(host.site.folder, "hook-ran");
+  await host.call("PUT", "/hooks/note", {
+    on: "failure",
+    match: "web",
+    command: `echo >>${marker}`,
+  });
+  writeFileSync(marker, "");
+  await page.goto(`${host.origin}/settings/hooks`);
+  for (const [index, on] of events.entries()) {
+    await button(page, "Change").click();
+    await page.getByLabel("Event").selectOption(on);
+    await submit(page);
+    expect(await host.call("GET", "/hooks")).toMatchObject([{ on }]);
+    await button(page, "Test").click();
+    await expect.poll(() => readFileSync(marker).length).toBe(index + 1);
+  }
+  await expect(notices(page)).toContainText("The hook note succeeded");
+});

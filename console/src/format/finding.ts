@@ -1,0 +1,35 @@
+// SPDX-License-Identifier: Apache-2.0
+import type { Schemas } from "../api/client";
+import { message } from "./message";
+import { sentence } from "./units";
+
+/** Only the codes that do not read well as words. */
+const TITLES: Partial<Record<Schemas["FindingCode"], string>> = {
+  "chain-changed": "Changed by another program",
+  "chain-near-limit": "Too many layers",
+  "definition-wrong": "Wrong VM definition",
+  "destination-loss": "Data lost at a destination",
+  "disk-displaced": "Disk replaced",
+  "disk-uncovered": "Disk not protected",
+  "domain-missing": "Missing in libvirt",
+  "foreign-overlay": "Overlay from another program",
+  "foreign-snapshot": "Snapshot from another program",
+  "history-thinned": "Snapshots deleted early",
+  "hypervisor-unreachable": "libvirt does not respond",
+  "nobody-notified": "No alerts set up",
+  "prune-advised": "Unused backup data",
+  "start-unguarded": "VM starts are not checked",
+  "upkeep-stopped": "Schedules are not running",
+};
+
+export const findingTitle = (code: Schemas["FindingCode"]) => TITLES[code] ?? sentence(code);
+
+/** What a fix does. It keeps its command only if the console cannot run it. */
+export function fixText({ description, command, operationId }: Schemas["Fix"]): string {
+  if (!operationId || !description.endsWith(`: ${command}`)) return message(description, sentence);
+  const purpose = description
+    .slice(0, -`: ${command}`.length)
+    .replace(/\. List [^.]*$/, "")
+    .replace(/(,? then|, and) run$/, "$1 try again");
+  return message(`${purpose}.`, sentence);
+}

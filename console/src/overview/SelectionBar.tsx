@@ -1,0 +1,34 @@
+// SPDX-License-Identifier: Apache-2.0
+import { Button } from "@mantine/core";
+import { ActionButton } from "../ui/ActionButton";
+import { isPending, useBatch } from "./batch";
+import { ProtectManyDialog, SnapshotManyDialog, TestManyDialog } from "./batchDialogs";
+import type { Row } from "./rows";
+
+export function SelectionBar({ rows, onClear }: { rows: Row[]; onClear: () => void }) {
+  const blocked =
+    useBatch()?.outcomes.some(isPending) && "Wait until the previous selection has finished.";
+  if (rows.length === 0) return null;
+  return (
+    <section className="selection-bar" aria-label="Selection">
+      <span className="name">{rows.length} selected</span>
+      <ActionButton
+        needs="admin"
+        variant="filled"
+        blocked={blocked}
+        dialog={<ProtectManyDialog rows={rows} />}
+      >
+        Protect
+      </ActionButton>
+      <ActionButton blocked={blocked} dialog={<SnapshotManyDialog rows={rows} />}>
+        Take snapshots
+      </ActionButton>
+      <ActionButton blocked={blocked} dialog={<TestManyDialog rows={rows} />}>
+        Test boot
+      </ActionButton>
+      <Button variant="default" size="xs" onClick={onClear}>
+        Clear selection
+      </Button>
+    </section>
+  );
+}

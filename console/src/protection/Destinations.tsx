@@ -1,0 +1,32 @@
+// SPDX-License-Identifier: Apache-2.0
+import type { Schemas } from "../api/client";
+import { place } from "../format/place";
+import { Tag, Time } from "../ui/page";
+
+type Props = { disks: string[]; copies: Schemas["Replica"][] | undefined };
+
+/** A line for each destination of some disks, with the state of the one that is furthest behind. */
+export function Destinations({ disks, copies }: Props) {
+  const own = copies?.filter(({ disk }) => disks.includes(disk));
+  if (!own?.length) return <span className="muted">{own ? "none" : "–"}</span>;
+  return [...new Set(own.map(({ to }) => to))].map((to) => {
+    const parts = own.filter((each) => each.to === to);
+    const behind = Math.max(...parts.map((each) => each.behind));
+    const [taken] = parts.map((each) => each.baseCreated ?? each.last ?? "").sort();
+    return (
+      <div key={to} className="grow">
+        {place(to)}{" "}
+        <span className="muted small">{taken ? <Time value={taken} /> : "nothing sent"}</span>{" "}
+        {parts.some(({ problem }) => problem) ? (
+          <Tag tone="bad">failed</Tag>
+        ) : parts.length < disks.length ? (
+          <Tag tone="warn">
+            {parts.length} of {disks.length} disks
+          </Tag>
+        ) : (
+          behind > 0 && <Tag tone="warn">{behind} behind</Tag>
+        )}
+      </div>
+    );
+  });
+}

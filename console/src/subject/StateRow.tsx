@@ -1,0 +1,88 @@
+// SPDX-License-Identifier: Apache-2.0
+import { Group } from "@mantine/core";
+import { useQuery } from "@tanstack/react-query";
+import { useLocation } from "wouter";
+import { diskUrl, vmUrl } from "../api/address";
+import type { Schemas } from "../api/client";
+import { repositoryUrl } from "../backup/repositoryDialogs";
+import { place, repositoryOf } from "../format/place";
+import { timestamp } from "../format/units";
+import { restorableQuery } from "../protection/queries";
+import { RestoreDialog } from "../protection/RestoreDialog";
+import { ActionButton } from "../ui/ActionButton";
+import { Tag, Time } from "../ui/page";
+import { RevertDialog } from "./RevertDialog";
+
+type Props = { vm: Schemas["Vm"]; disk: string; state: Schemas["TimelineState"] };
+
+/** The nearest page that shows the files of a state. */
+function filesUrl({ vm, state }: Props, replicas: Schemas["RestorableVm"][]): string | undefined {
+  const query = new URLSearchParams({ snapshot: state.name });
+  if (state.local) return `${vmUrl(vm.name)}/files?${query}`;
+  const replica = replicas.find(({ location }) => state.destinations.includes(location));
+  // If two states have one name, the replica's snapshot of that name may be the other.
+  if (replica && state.selector === state.name)
+    return `${diskUrl(`${replica.location}/${replica.disks[0]}`)}/files?${query}`;
+  const repository = state.destinations.map(repositoryOf).find(Boolean);
+  const backup = `${vm.name}@${state.name}`;
+  return repository && `${repositoryUrl(repository)}?${new URLSearchParams({ backup })}`;
+}
+
+/** A recoverable state, where it is stored, and the ways to recover it. */
+export function StateRow(props: Props) {
+  const { vm, disk, state } = props;
+  const [, navigate] = useLocation();
+  // Each row would poll on its own.
+  const stored = useQuery({ ...restorableQuery(), refetchInterval: false, refetchOnMount: true });
+  const replicas = (stored.data ?? []).filter((each) =>
+    each.id && vm.id ? each.id === vm.id : each.vm === vm.name,
+  );
+  const files = filesUrl(props, replicas);
+  const [location] = state.destinations;
+  const source = replicas.find((each) => each.location === location)?.source;
+  return (
+    <li>
+      <div className="grow">
+        <Group gap={6}>
+          <span className="name">{state.name}</span>
+          {state.local && <Tag tone="good">on the VM</Tag>}
+          {state.destinations.map((to) => (
+            <Tag key={to}>{place(to)}</Tag>
+          ))}
+        </Group>
+        <div className="muted small">
+          {timestamp(state.taken)} · <Time value={state.taken} />
+        </div>
+      </div>
+      <Group gap="xs">
+        <ActionButton
+          aria-label={`Revert to ${state.name}`}
+          blocked={Boolean(vm.mirrored) && "This VM keeps its own disks. Restore a copy instead."}
+          dialog={<RevertDialog subject={{ vm, disk }} name={state.selector} />}
+        >
+          Revert
+        </ActionButton>
+        <ActionButton
+          needs="admin"
+          aria-label={`Restore ${state.name}`}
+          blocked={
+            !location &&
+            "No replica or backup has it. To get a second VM, clone it under Snapshots."
+          }
+          dialog={
+            <RestoreDialog location={location} vm={vm.name} source={source} snapshot={state.name} />
+          }
+        >
+          Restore
+        </ActionButton>
+        <ActionButton
+          aria-label={`Files of ${state.name}`}
+          blocked={!files && "This replica cannot be browsed from here. Restore it first."}
+          onClick={() => files && navigate(files)}
+        >
+          Files
+        </ActionButton>
+      </Group>
+    </li>
+  );
+}
