@@ -25,8 +25,10 @@ const TITLES: Partial<Record<Schemas["FindingCode"], string>> = {
 export const findingTitle = (code: Schemas["FindingCode"]) => TITLES[code] ?? sentence(code);
 
 /** What a fix does. It keeps its command only if the console cannot run it. */
-export function fixText({ description, command, operationId }: Schemas["Fix"]): string {
-  if (!operationId || !description.endsWith(`: ${command}`)) return message(description, sentence);
+export function fixText({ description, command, operationId, arguments: args }: Schemas["Fix"]): string {
+  if (operationId === "setHook" && args.on === "failure") return "Add a hook that reports failures, or let Prometheus scrape the metrics.";
+const needsCommand = !operationId || description.startsWith("Run this");
+if (needsCommand || !description.endsWith(`: ${command}`)) return message(description, sentence);
   const purpose = description
     .slice(0, -`: ${command}`.length)
     .replace(/\. List [^.]*$/, "")

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-import { sentence } from "./units";
+import { sentence, timestamp } from "./units";
 
 /** The label of the form field for a field of a request, if the form has one. */
 export type Labels = (field: string) => string | undefined;
@@ -22,7 +22,7 @@ export function printable(text: string): string {
 /** A message of the API as a sentence. */
 export function message(text: string, labels?: Labels): string {
   return plainTerms(
-    text.replace(/^[a-z](?=[a-z]*:? )/, (first) => first.toUpperCase()),
+    text.replace(/^(?!libvirt)[a-z](?=[a-z]*:? )/, (first) => first.toUpperCase()),
     labels,
   );
 }
@@ -48,7 +48,7 @@ export function plainTerms(text: string, labels: Labels = () => undefined): stri
 export const LAYER_PATH =
   /(?:(?:its |the )?(?:layer|file) )?'?\/\S*\/layers\/([\da-f]{8})[\w-]*\.qcow2'?/;
 
-/** Like `message`, with short names for layers. Not for a fix, which may need their paths. */
+/** Like `message`, with local times and short names for layers. Not for a fix, which may need their paths. */
 export function problemText(text: string): string {
-  return message(text.replace(new RegExp(LAYER_PATH, "g"), "the layer file $1"));
+  return message(text.replace(new RegExp(LAYER_PATH, "g"), "the layer file $1").replace(/\d{4}-\d\d-\d\dT[\d:.]{8,18}Z/g, (time) => Number.isNaN(Date.parse(time)) ? time : timestamp(time)));
 }

@@ -18,7 +18,7 @@ import { SubjectRow } from "./SubjectRow";
 
 type Column = { id: string; label: string; className?: string; key: (row: Row) => string | number };
 
-const PAGE = 50;
+const PAGE = 25;
 const NEVER = Number.MAX_SAFE_INTEGER;
 const COLLATOR = new Intl.Collator("en", { numeric: true });
 const COLUMNS: Column[] = [

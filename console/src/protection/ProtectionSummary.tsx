@@ -40,7 +40,7 @@ export function ProtectionSummary({ row }: { row: Schemas["OverviewRow"] }) {
           label="Replicas and backups"
           setting={
             protection.to.length > 0
-              ? `scheduled to ${protection.to.map(place).join(", ")}${history}`
+              ? `sent automatically to ${protection.to.map(place).join(", ")}${history}`
               : null
           }
         >
