@@ -151,3 +151,15 @@ test("sets and tests a hook for each event of the API", async ({ page }) => {
   }
   await expect(notices(page)).toContainText("The hook note succeeded");
 });
+
+test("a VM that has lost its disk comes first, and offers its states", async ({ page }) => {
+  rmSync(await host.site.varve("disk", "path", "main/mail"));
+  await page.goto(host.origin);
+  await expect(page.locator("tbody tr").first()).toContainText("mail Disk damaged");
+  await row(page, "mail").getByRole("link").click();
+  await button(page, "Choose a state to restore").click();
+  expect(await page.getByRole("main").innerText()).not.toContain("/layers/");
+  await expect(page.getByLabel("Location")).toHaveValue("repo::offsite");
+  await page.getByLabel("Replace the registered VM").check();
+  await plan(page, "mail continues from");
+});

@@ -128,7 +128,7 @@ test("screenshots: 100 VMs, of which two are lost", async ({ page, context }) =>
     const paths = [
       ...SCREENS.map(([, path]) => path).filter((path) => !/^.(vms|disks)/.test(path)),
       "/vms/web-1",
-      "/vms/web-1/timeline",
+
       "/vms/db-2",
       "/vms/web-4/timeline",
     ];

@@ -5,7 +5,7 @@ import { useDebouncedValue } from "@mantine/hooks";
 import { keepPreviousData, useQuery } from "@tanstack/react-query";
 import { api, result, type Schemas } from "../api/client";
 import { STATIC } from "../api/queries";
-import { message, plainTerms } from "../format/message";
+import { message } from "../format/message";
 import { operationName } from "../format/operation";
 import { timestamp } from "../format/units";
 import { SearchField } from "../ui/LongList";
@@ -150,7 +150,7 @@ export function AuditLog() {
                   </Table.Td>
                   <Table.Td>
                     {operationName(record.operation)}{" "}
-                    <span className="name">{plainTerms(record.subject)}</span>
+                    <span className="name">{record.subject.replace("repo::", "repository ")}</span>
                     <div className="muted small narrow-only">
                       {timestamp(record.time)}, {record.actor}
                     </div>

@@ -24,7 +24,8 @@ export function timeAxis(from: number, to: number) {
     type: "number" as const,
     domain: [from, to],
     ticks,
-    minTickGap: 16, interval: "equidistantPreserveStart" as const,
+    minTickGap: 16,
+    interval: "equidistantPreserveStart" as const,
     tickFormatter: (time: number) => format.format(time),
   };
 }

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 import type { Schemas } from "../api/client";
-import { message } from "./message";
+import { LAYER_PATH, message } from "./message";
 import { sentence } from "./units";
 
 /** Only the codes that do not read well as words. */
@@ -25,13 +25,25 @@ const TITLES: Partial<Record<Schemas["FindingCode"], string>> = {
 export const findingTitle = (code: Schemas["FindingCode"]) => TITLES[code] ?? sentence(code);
 
 /** What a fix does. It keeps its command only if the console cannot run it. */
-export function fixText({ description, command, operationId, arguments: args }: Schemas["Fix"]): string {
-  if (operationId === "setHook" && args.on === "failure") return "Add a hook that reports failures, or let Prometheus scrape the metrics.";
-const needsCommand = !operationId || description.startsWith("Run this");
-if (needsCommand || !description.endsWith(`: ${command}`)) return message(description, sentence);
+export function fixText({
+  description,
+  command,
+  operationId,
+  arguments: args,
+}: Schemas["Fix"]): string {
+  if (operationId === "setHook" && args.on === "failure")
+    return "Add a hook that reports failures, or let Prometheus scrape the metrics.";
+  const needsCommand = !operationId || description.startsWith("Run this");
+  if (needsCommand || !description.endsWith(`: ${command}`)) return message(description, sentence);
   const purpose = description
     .slice(0, -`: ${command}`.length)
     .replace(/\. List [^.]*$/, "")
     .replace(/(,? then|, and) run$/, "$1 try again");
   return message(`${purpose}.`, sentence);
+}
+
+/** True if a warning is about a layer that a finding has reported. */
+export function repeats(warning: string, findings: Schemas["AttentionItem"][]): boolean {
+  const layer = LAYER_PATH.exec(warning)?.[1];
+  return layer !== undefined && findings.some((each) => each.message.includes(layer));
 }

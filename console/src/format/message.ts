@@ -50,5 +50,11 @@ export const LAYER_PATH =
 
 /** Like `message`, with local times and short names for layers. Not for a fix, which may need their paths. */
 export function problemText(text: string): string {
-  return message(text.replace(new RegExp(LAYER_PATH, "g"), "the layer file $1").replace(/\d{4}-\d\d-\d\dT[\d:.]{8,18}Z/g, (time) => Number.isNaN(Date.parse(time)) ? time : timestamp(time)));
+  return message(
+    text
+      .replace(new RegExp(LAYER_PATH, "g"), "the layer file $1")
+      .replace(/\d{4}-\d\d-\d\dT[\d:.]{8,18}Z/g, (time) =>
+        Number.isNaN(Date.parse(time)) ? time : timestamp(time),
+      ),
+  );
 }

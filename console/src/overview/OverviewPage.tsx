@@ -3,9 +3,10 @@
 import { Menu } from "@mantine/core";
 import { IconPlus } from "@tabler/icons-react";
 import { useQuery } from "@tanstack/react-query";
-import { api, result, type Schemas } from "../api/client";
+import { api, result } from "../api/client";
 import { overviewQuery } from "../api/queries";
-import { LAYER_PATH, message } from "../format/message";
+import { repeats } from "../format/finding";
+import { message } from "../format/message";
 import { count } from "../format/units";
 import { ProtectDialog } from "../protection/ProtectDialog";
 import { ProtectHostDialog } from "../protection/ProtectHostDialog";
@@ -38,12 +39,6 @@ function summary(rows: Row[]): string {
   ]
     .filter(Boolean)
     .join(" · ");
-}
-
-/** True if a warning is about a layer that a finding has reported. */
-function repeats(warning: string, findings: Schemas["AttentionItem"][]): boolean {
-const layer = LAYER_PATH.exec(warning)?.[1];
-return layer !== undefined && findings.some((each) => each.message.includes(layer));
 }
 
 function Actions({ hasPool, hasRows }: { hasPool: boolean; hasRows: boolean }) {
@@ -117,7 +112,9 @@ export function OverviewPage() {
       <Loaded query={query}>
         {(overview) => (
           <>
-            <Warnings of={overview.warnings?.filter((each) => !repeats(each, overview.attention))} />
+            <Warnings
+              of={overview.warnings?.filter((each) => !repeats(each, overview.attention))}
+            />
             {all.length === 0 && <FirstSteps hasPool={overview.pools.length > 0} />}
             {overview.attention.length > 0 && <Attention items={overview.attention} />}
             <BatchResults />

@@ -115,9 +115,7 @@ function TokenList() {
     <Loaded query={useQuery({ queryKey: ["tokens"], queryFn: () => result(api.GET("/tokens")) })}>
       {(tokens) =>
         tokens.length === 0 ? (
-          <Empty title="No tokens">
-            A token lets a person or a program use varve serve --https.
-          </Empty>
+          <Empty title="No tokens">A token lets a person or a program log in over HTTPS.</Empty>
         ) : (
           <ul className="rows">
             {tokens.map(({ name, role, pools, created, expires }) => (

@@ -1,12 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
+
 import { useQuery } from "@tanstack/react-query";
 import { vmQuery } from "../api/queries";
+import { repeats } from "../format/finding";
 import { problemText } from "../format/message";
 import { count } from "../format/units";
 import { Attention } from "../overview/Attention";
 import { ProtectionSummary } from "../protection/ProtectionSummary";
 import { vmStatusQuery } from "../protection/queries";
 import { ReplaceDialog } from "../protection/ReplaceDialog";
+import { RestoreDialog } from "../protection/RestoreDialog";
 import { ActionButton } from "../ui/ActionButton";
 import { Card, PageTitle } from "../ui/page";
 import { useUrlState } from "../ui/state";
@@ -23,10 +26,13 @@ export function VmPage({ name, tab }: { name: string; tab: string | undefined })
   const vm = query.data;
   const disks = vm ? disksOf(vm) : [];
   const disk = disks.find((each) => each === params.get("disk")) ?? disks[0];
+  const findings = status.data?.attention ?? [];
+  const recorded = status.data?.row?.disks ?? disks;
+  const excluded = vm?.excluded.filter(({ source }) => !repeats(source, findings)) ?? [];
   const troubled =
     vm &&
     ["off", "unreachable"].includes(vm.status) &&
-    (vm.problem || disks.length === 0 || Boolean(status.data?.attention.length));
+    (vm.problem || disks.length === 0 || findings.some(({ urgent }) => urgent));
   return (
     <>
       <PageTitle
@@ -40,7 +46,7 @@ export function VmPage({ name, tab }: { name: string; tab: string | undefined })
               ? "without libvirt"
               : `libvirt domain ${vm.address.replace(/^libvirt:([^#]*#)?/, "")}`,
             vm.program,
-            count(disks.length, vm.mirrored ? "mirrored disk" : "disk"),
+            count(recorded.length, vm.mirrored ? "mirrored disk" : "disk"),
           ]
             .filter(Boolean)
             .join(" · ")
@@ -48,6 +54,7 @@ export function VmPage({ name, tab }: { name: string; tab: string | undefined })
       >
         {troubled && (
           <ActionButton
+            size="sm"
             needs="admin"
             dialog={
               <ReplaceDialog vm={name} destinations={status.data?.row?.protection.to ?? []} />
@@ -66,9 +73,9 @@ export function VmPage({ name, tab }: { name: string; tab: string | undefined })
                 {vm.cure}
               </Note>
             )}
-            {vm.excluded.length > 0 && (
+            {excluded.length > 0 && (
               <Note tone="warn" title="Snapshots and reverts leave out these disks">
-                {vm.excluded.map((each) => each.source).join(", ")}
+                {excluded.map((each) => each.source).join(", ")}
               </Note>
             )}
             <Loaded query={status}>
@@ -81,6 +88,20 @@ export function VmPage({ name, tab }: { name: string; tab: string | undefined })
             </Loaded>
             {disk ? (
               <SubjectTabs subject={{ disk, vm }} tab={tab} />
+            ) : recorded.length > 0 ? (
+              <Card>
+                <Empty title="This VM cannot open its disks">
+                  <p>A replica or backup can replace them, also with an older state.</p>
+                  <ActionButton
+                    needs="admin"
+                    dialog={
+                      <RestoreDialog vm={name} location={status.data?.row?.newestReplica?.to} />
+                    }
+                  >
+                    Choose a state to restore
+                  </ActionButton>
+                </Empty>
+              </Card>
             ) : (
               <Card>
                 <Empty title="This VM has no disk in a pool">
