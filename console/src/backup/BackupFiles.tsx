@@ -14,11 +14,13 @@ type Props = {
 export function BackupFiles({ repository, backup, history }: Props) {
   const [params, change] = useUrlState();
   const disk = backup.disks.find((each) => each === params.get("disk")) ?? backup.disks[0];
+  // The first disk stands for the VM, whose root file system may be on any of its disks.
+  const source = disk === backup.disks[0] ? backup.name : disk;
   const root = { path: "", volume: "", page: "", snapshot: "" };
   return (
     <FileBrowser
       title={`Files in a backup of ${backup.name}`}
-      disk={`repo::${repository}/${disk}`}
+      disk={`repo::${repository}/${source}`}
       snapshot={backup.id.slice(0, 8)}
     >
       <Button variant="default" onClick={() => change({ ...root, backup: "", disk: "" }, "push")}>
