@@ -8,10 +8,10 @@ const FIX =
   'Renew the screenshots with dev/test-console "" screenshots, and link them in the README';
 
 test("the README has a screenshot of each page, with the whole navigation", async ({
-  admin: page,
-  demo,
+  page,
+  site,
 }) => {
-  await page.goto(demo.origin);
+  await page.goto(await site.start("console", "--home", site.home));
   const { pages } = await navigation(page);
   const index: Record<string, Navigation> = JSON.parse(readFileSync(IMAGE_INDEX, "utf8"));
   const images = readFileSync("../README.md", "utf8").match(/console-[\w-]+\.png/g) ?? [];
