@@ -15,6 +15,8 @@ import org.jspecify.annotations.Nullable;
 /// @param origin the name of the cluster host that forwarded the request; null if none did
 public record Caller(
     String name, Role role, Set<String> pools, Channel channel, @Nullable String origin) {
+  private static final String REPORTED = " (reported login: ";
+
   public Caller {
     pools = Set.copyOf(pools);
   }
@@ -26,6 +28,19 @@ public record Caller(
   /// A caller who is limited only by the permissions of this process.
   public static Caller trusted(String name, Channel channel) {
     return new Caller(name, Role.ADMIN, Set.of(), channel);
+  }
+
+  /// Adds the login that a client such as Cockpit claims to act for. It grants nothing. As part of
+  /// the name, it also reaches holds and the other hosts of a cluster.
+  public Caller reporting(String login) {
+    return new Caller(name + REPORTED + login + ")", role, pools, channel, origin);
+  }
+
+  /// True if `wanted` is a caller's whole name, or the user or the reported login in it.
+  public static boolean nameMatches(String name, String wanted) {
+    return name.equals(wanted)
+        || name.startsWith(wanted + REPORTED)
+        || name.endsWith(REPORTED + wanted + ")");
   }
 
   public boolean hasToken() {

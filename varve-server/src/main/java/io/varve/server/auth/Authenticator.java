@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.server.auth;
 
-import io.varve.api.Channel;
-import io.varve.ops.auth.Caller;
 import io.varve.server.http.HttpExchange;
 
 /// Identifies the caller of a request. Thread-safe.
@@ -13,7 +11,6 @@ public interface Authenticator {
 
   /// For the Unix socket, which admits only the server's user and root.
   static Authenticator unixSocket() {
-    Caller caller = Caller.trusted(System.getProperty("user.name", ""), Channel.SOCKET);
-    return _ -> new Login(caller, () -> {}, () -> {});
+    return new SocketAuthenticator(System.getProperty("user.name", ""));
   }
 }
