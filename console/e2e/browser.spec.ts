@@ -78,6 +78,8 @@ test("Enter submits a dialog without a field, and one whose list has the focus",
   await button(page, "Replicate").click();
   await expect(page.getByLabel("Destination")).toHaveValue("backup");
   await expect(page.getByLabel("Destination")).toBeFocused();
+  // A dialog ignores an Enter at the moment when it becomes ready.
+  await page.clock.setFixedTime(Date.now() + 1000);
   await page.keyboard.press("Enter");
   await expect(dialog(page)).toBeHidden();
 
@@ -108,4 +110,14 @@ test("a long action shows its progress after a reload, and can be cancelled", as
   await page.getByRole("link", { name: "Activity" }).click();
   await expect(page.getByRole("cell", { name: "cancelled", exact: true })).toBeVisible();
   expect(await demo.site.varve("audit")).toMatch(/ {2}cancelled$/m);
+});
+
+test("a double Enter does not confirm a preview", async ({ admin: page, demo }) => {
+  await page.clock.setFixedTime(Date.now());
+  await page.goto(`${demo.origin}/vms/shop?select=midday`);
+  await button(page, "Delete").press("Enter");
+  await expect(button(dialog(page), "Delete")).toBeEnabled();
+  await page.getByLabel(/Allow undo/).press("Enter");
+  expect(await demo.site.varve("vm", "show", "shop")).toContain("midday");
+  await expect(button(dialog(page), "Delete")).toBeEnabled();
 });

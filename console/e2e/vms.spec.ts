@@ -93,7 +93,7 @@ test("protects a running domain with one dialog", async ({ page }) => {
   await page.keyboard.press("Enter");
   await expect(dialog(page)).toContainText("Replica: replicate to backup");
   await expect(dialog(page)).toContainText("Retention: backup keeps 30 daily");
-  await page.keyboard.press("Enter");
+  await button(dialog(page), "Protect").press("Enter");
   await expect(notices(page)).toContainText("web is protected.", { timeout: 180_000 });
   await expect(region(page, "Protection")).toContainText(
     /keeps 7 daily.*to backup.*booted.*every week/,

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 import { Button, Group, Loader, Stack } from "@mantine/core";
 import { useMutation } from "@tanstack/react-query";
-import { type KeyboardEvent, type ReactNode, useRef, useState } from "react";
+import { type KeyboardEvent, type ReactNode, useLayoutEffect, useRef, useState } from "react";
 import { useLocation } from "wouter";
 import { OperationRow } from "../activity/OperationRow";
 import { isActive, ownOperations } from "../api/operations";
@@ -13,6 +13,9 @@ import { type Notice, notify, notifyError } from "./notices";
 import type { Plan } from "./plan";
 import { ErrorNote, FormLabels } from "./states";
 
+/** An Enter this soon after a preview has appeared was pressed before anybody could read it. */
+const DOUBLE_ENTER_MILLIS = 700;
+
 type Props = {
   title: string;
   /** The label of the button that runs it. */
@@ -21,7 +24,7 @@ type Props = {
   destructive?: boolean;
   /** False while the consequence of the action is not on the screen. */
   ready?: boolean;
-  /** With a plan, the first submit shows it and the second runs the action. */
+  /** With a plan, a submit shows it. Then only the button runs the action. */
   plan?: Plan;
   /** `page` is opened afterwards, unless the user has left the dialog. */
   run: () => Promise<Notice & { page?: string }>;
@@ -36,17 +39,6 @@ function labelIn(form: HTMLFormElement | null, field: string): string | undefine
     ? form?.querySelector(`[id="${group}"]`)
     : form?.querySelector(`label[for="${input?.id}"]`);
   return label?.textContent?.replace(/ \*$/, "");
-}
-
-/** Browsers do not submit from a list. A key that is held down must not confirm the next step. */
-function submitOnEnter(event: KeyboardEvent<HTMLFormElement>) {
-  if (event.key !== "Enter") return;
-  if (event.repeat) {
-    event.preventDefault();
-  } else if (event.target instanceof HTMLSelectElement) {
-    event.preventDefault();
-    event.currentTarget.requestSubmit();
-  }
 }
 
 /** The operations that this tab has started since the dialog opened. */
@@ -87,6 +79,37 @@ export function ActionDialog(props: Props) {
   const planning = plan && !plan.shown;
   const busy = action.isPending || Boolean(plan?.loading);
 
+  // The plan takes the focus from the button and the fields, so a second Enter does nothing.
+  const planPane = useRef<HTMLElement>(null);
+  const planShown = Boolean(plan?.shown);
+  useLayoutEffect(() => {
+    if (planShown) planPane.current?.focus();
+  }, [planShown]);
+
+  // The same for a preview that loads by itself, after an Enter has opened the dialog.
+  const edited = useRef(false);
+  const previewSince = useRef(0);
+  useLayoutEffect(() => {
+    if (props.ready) previewSince.current = Date.now();
+  }, [props.ready]);
+
+  function onKeyDown(event: KeyboardEvent<HTMLFormElement>) {
+    if (event.key !== "Enter") return;
+    const inList = event.target instanceof HTMLSelectElement;
+    const early =
+      !plan && !edited.current && Date.now() - previewSince.current < DOUBLE_ENTER_MILLIS;
+    if (event.repeat || early) {
+      event.preventDefault();
+    } else if (planShown && (inList || event.target instanceof HTMLInputElement)) {
+      event.preventDefault();
+      planPane.current?.focus();
+    } else if (inList) {
+      // Browsers do not submit from a list.
+      event.preventDefault();
+      event.currentTarget.requestSubmit();
+    }
+  }
+
   function submit() {
     if (!ready || busy) return;
     if (planning) {
@@ -104,36 +127,51 @@ export function ActionDialog(props: Props) {
           form.current = element ?? form.current;
         }}
         autoComplete="off"
-        onKeyDown={submitOnEnter}
+        className="action-form"
+        onChange={() => {
+          edited.current = true;
+        }}
+        onKeyDown={onKeyDown}
         onSubmit={(event) => {
           event.preventDefault();
           submit();
         }}
       >
         <FormLabels value={labels}>
-          <Stack>
-            {children}
-            {plan?.element}
-            <CommandLine text={command} />
+          <div className="action-fields">
+            <Stack>
+              {children}
+              <CommandLine text={command} />
+            </Stack>
+          </div>
+          {plan?.element && (
+            // biome-ignore lint/a11y/noNoninteractiveTabindex: a scrollable region must take the focus
+            <section ref={planPane} className="action-plan" aria-label="Plan" tabIndex={0}>
+              {plan.element}
+            </section>
+          )}
+          <div className="action-status">
             <OwnProgress />
             {action.error && <ErrorNote error={action.error} />}
-            <Group justify="flex-end" gap="xs">
-              <Button variant="default" onClick={closeDialog}>
-                {action.isPending ? "Continue in the background" : "Cancel"}
-              </Button>
-              {/* It has the focus if no field asks for it, and keeps it while it is disabled. */}
-              <Button
-                type="submit"
-                color={destructive && !planning ? "red" : "teal"}
-                data-autofocus
-                data-disabled={!ready || busy || undefined}
-                aria-disabled={!ready || busy}
-                leftSection={busy && <Loader size={14} color="gray" />}
-              >
-                {planning ? "Show the plan" : submitLabel}
-              </Button>
-            </Group>
-          </Stack>
+          </div>
+          <Group className="action-buttons" justify="flex-end" gap="xs">
+            <Button variant="default" onClick={closeDialog}>
+              {action.isPending ? "Continue in the background" : "Cancel"}
+            </Button>
+            {/* It has the focus if no field asks for it, and keeps it while it is disabled. */}
+            <Button
+              type="submit"
+              color={destructive && !planning ? "red" : "teal"}
+              data-autofocus
+              data-disabled={!ready || busy || undefined}
+              aria-disabled={!ready || busy}
+              // The second half of a double click on "Show the plan".
+              onClick={(event) => plan && event.detail > 1 && event.preventDefault()}
+              leftSection={busy && <Loader size={14} color="gray" />}
+            >
+              {planning ? "Show the plan" : submitLabel}
+            </Button>
+          </Group>
         </FormLabels>
       </form>
     </Dialog>

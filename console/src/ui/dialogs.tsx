@@ -51,18 +51,20 @@ export function Dialog({ title, children }: { title: string; children: ReactNode
       returnFocus={false}
       lockScroll={false}
       centered
+      yOffset={12}
+      xOffset={8}
       size="lg"
       padding="lg"
     >
       <Modal.Overlay />
-      <Modal.Content>
+      <Modal.Content classNames={{ content: "dialog" }}>
         <Modal.Header role="none">
           <Modal.Title fw={620} fz="lg">
             {title}
           </Modal.Title>
           <Modal.CloseButton aria-label="Close" />
         </Modal.Header>
-        <Modal.Body>{children}</Modal.Body>
+        <Modal.Body className="dialog-body">{children}</Modal.Body>
       </Modal.Content>
     </Modal.Root>
   );

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 import { useMutation } from "@tanstack/react-query";
-import type { ReactNode } from "react";
+import { type ReactNode, useEffect } from "react";
 import { ErrorNote } from "./states";
 
 export type Plan = {
@@ -20,6 +20,11 @@ export function usePlan<T>(
   const key = JSON.stringify(request);
   const plan = useMutation<T, Error, string>({ mutationFn: dryRun });
   const current = plan.variables === key;
+  // Otherwise it would return, and take the focus, if typing passes through the earlier values.
+  const { reset } = plan;
+  useEffect(() => {
+    if (!current) reset();
+  }, [current, reset]);
   return {
     shown: current && plan.isSuccess,
     loading: current && plan.isPending,
