@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
-import { Checkbox, Group, TextInput } from "@mantine/core";
+
+import { Checkbox, TextInput } from "@mantine/core";
 import { useQuery } from "@tanstack/react-query";
-import { useState } from "react";
 import { diskPath, vmUrl } from "../api/address";
 import { api, result, type Schemas } from "../api/client";
 import { longApi } from "../api/operations";
+import { schedulesQuery } from "../api/queries";
 import { command, option } from "../format/command";
 import { usePoolChoice } from "../settings/PoolChoice";
 import { RetentionTimeline } from "../settings/RetentionTimeline";
@@ -14,39 +15,25 @@ import { useChoice } from "../ui/choice";
 import { usePlan } from "../ui/plan";
 import { useFlag, useText } from "../ui/state";
 import { INTERVALS, useDomainChoice, useExcludedDisks, usePattern } from "./choices";
-import { useDestinations, verificationsQuery } from "./queries";
+import { verificationsQuery } from "./queries";
 import { ProtectionPlan, protectionNotice } from "./report";
+import {
+  BITMAPS,
+  negatable,
+  PLAIN_MIRROR,
+  QUIESCE,
+  TIME,
+  useDestinationChoices,
+  useOptionalFlag,
+} from "./settings";
 
 const NEVER = "never";
 
-/** The chosen destinations, and their fields. */
-function useDestinationChoices(current: string[], ownPools: string[]) {
-  const known = [...new Set([...current, ...(useDestinations(ownPools) ?? [])])];
-  const [checked, setChecked] = useState(current);
-  const [typed, input] = useText();
-  const chosen = known.filter((each) => checked.includes(each));
-  const fields = (
-    <>
-      {known.length > 0 && (
-        <Checkbox.Group label="Replicate to" value={chosen} onChange={setChecked}>
-          <Group mt={6}>
-            {known.map((each) => (
-              <Checkbox key={each} name="to" value={each} label={each} />
-            ))}
-          </Group>
-        </Checkbox.Group>
-      )}
-      <TextInput
-        label="New destination"
-        name="to"
-        placeholder="None; or USER@HOST:POOL through ssh"
-        {...input}
-      />
-    </>
-  );
-  const to = [...new Set(typed ? [...chosen, typed] : chosen)];
-  return [to, fields] as const;
-}
+/** Drops the advice to use an option that the form has already offered. */
+const withoutAdvice = <T extends { notes: string[] }>(report: T): T => ({
+  ...report,
+  notes: report.notes.filter((note) => !note.endsWith("add --take-in auto")),
+});
 
 type Props = { vm?: Schemas["Vm"]; current?: Schemas["Protection"] | undefined };
 
@@ -57,6 +44,13 @@ export function ProtectDialog({ vm, current }: Props) {
   const pools = vm ? disksOf(vm).map((disk) => diskPath(disk).pool) : [];
   const adopts = pools.length === 0;
   const [keep, keepInput] = useText(current?.keep ?? "7d");
+  const schedule = useQuery(schedulesQuery).data?.schedules.find(
+    ({ kind, name }) => kind === "vm" && name === vm?.name,
+  );
+  const oldAt = schedule?.at ?? "";
+  const [at, atInput] = useText(oldAt);
+  const oldQuiesce = schedule?.quiesce ?? false;
+  const [quiesce, quiesceInput] = useFlag(oldQuiesce);
   const oldTo = current?.to ?? [];
   const [to, toFields] = useDestinationChoices(oldTo, adopts ? [pool] : pools);
   const oldDestKeep = current?.destKeep ?? "";
@@ -77,14 +71,16 @@ export function ProtectDialog({ vm, current }: Props) {
     label: "Snapshots from virt-manager or Cockpit",
     name: "takeIn",
     options: [
-      { value: "same", label: adopts ? "Report them" : "As before" },
-      { value: "auto", label: "Take them in automatically" },
-      ...(adopts ? [] : [{ value: "manual", label: "Report them" }]),
+      { value: "same", label: adopts ? "Only warn about them" : "Unchanged" },
+      { value: "auto", label: "Convert them to Varve snapshots automatically" },
+      ...(adopts ? [] : [{ value: "manual", label: "Only warn about them" }]),
     ],
     initial: "same",
   });
   const [leaveDisks, leaveDisksInput] = useFlag();
   const [bitmaps, bitmapsInput] = useFlag();
+  const [changedBitmaps, changedBitmapsField] = useOptionalFlag(BITMAPS);
+  const mirrored = leaveDisks || Boolean(vm?.mirrored);
   const [plainMirror, plainMirrorInput] = useFlag();
   const tests = testBoot !== NEVER;
 
@@ -92,6 +88,8 @@ export function ProtectDialog({ vm, current }: Props) {
   const body = {
     vm: vm?.name ?? domain,
     keep,
+    at: at === oldAt ? undefined : at || "00:00",
+    quiesce: quiesce === oldQuiesce ? undefined : quiesce,
     to: to.join() === oldTo.join() ? [] : to.length > 0 ? to : ["none"],
     destKeep: to.length === 0 || destKeep === oldDestKeep ? undefined : destKeep || "unset",
     testBoot: testBoot === oldTestBoot ? undefined : testBoot,
@@ -100,18 +98,18 @@ export function ProtectDialog({ vm, current }: Props) {
     pool: adopts ? pool : undefined,
     exclude,
     leaveDisks,
-    bitmaps: (leaveDisks && bitmaps) || undefined,
-    plainMirror: leaveDisks && plainMirror,
+    bitmaps: (leaveDisks && bitmaps) || changedBitmaps,
+    plainMirror: mirrored && plainMirror,
   };
   const plan = usePlan(
     body,
     () => result(api.POST("/protections", { body: { ...body, dryRun: true } })),
-    (report) => <ProtectionPlan report={report} />,
+    (report) => <ProtectionPlan report={withoutAdvice(report)} />,
   );
   async function run() {
     const report = await result(longApi.POST("/protections", { body }));
     return {
-      ...protectionNotice(report, `${report.vm} is protected.`),
+      ...protectionNotice(withoutAdvice(report), `${report.vm} is protected.`),
       page: `${vmUrl(report.vm)}/protection`,
     };
   }
@@ -123,6 +121,8 @@ export function ProtectDialog({ vm, current }: Props) {
         "vm protect",
         body.vm || "DOMAIN",
         option("--keep", keep),
+        option("--at", body.at),
+        negatable("quiesce", body.quiesce),
         body.to.flatMap((each) => option("--to", each)),
         option("--dest-keep", body.destKeep),
         option("--test-boot", body.testBoot),
@@ -131,7 +131,7 @@ export function ProtectDialog({ vm, current }: Props) {
         option("--pool", body.pool),
         excludeOptions,
         leaveDisks && "--leave-disks",
-        body.bitmaps && "--bitmaps",
+        negatable("bitmaps", body.bitmaps),
         body.plainMirror && "--plain-mirror",
       )}
       ready={body.vm !== ""}
@@ -144,33 +144,24 @@ export function ProtectDialog({ vm, current }: Props) {
         <Checkbox
           label="Keep its disks where they are"
           name="leaveDisks"
-          description="Varve only reads them into mirrors. The VM can be cloned and restored, but not reverted."
+          description="Varve copies them into the pool instead of moving them. The VM can be cloned and restored, but not reverted."
           {...leaveDisksInput}
         />
       )}
-      {leaveDisks && (
-        <>
-          <Checkbox
-            label="Read only the changes of qcow2 disks"
-            name="bitmaps"
-            description="The bitmap for this can break the revert of an internal snapshot."
-            {...bitmapsInput}
-          />
-          <Checkbox
-            label="Accept unencrypted mirrors of encrypted disks"
-            name="plainMirror"
-            {...plainMirrorInput}
-          />
-        </>
-      )}
-      <TextInput
-        label="Retention"
-        name="keep"
-        description="24h,7d,4w keeps 24 hourly, 7 daily and 4 weekly snapshots."
-        required
-        data-autofocus
-        {...keepInput}
-      />
+      {leaveDisks && <Checkbox {...BITMAPS} {...bitmapsInput} />}
+      {vm?.mirrored && changedBitmapsField}
+      {mirrored && <Checkbox {...PLAIN_MIRROR} {...plainMirrorInput} />}
+      <div className="pair">
+        <TextInput
+          label="Retention"
+          name="keep"
+          description="24h,7d,4w keeps 24 hourly, 7 daily and 4 weekly snapshots."
+          required
+          data-autofocus
+          {...keepInput}
+        />
+        <TextInput {...TIME} placeholder="00:00" {...atInput} />
+      </div>
       <RetentionTimeline keep={keep} every="" />
       {toFields}
       {to.length > 0 && (
@@ -182,10 +173,11 @@ export function ProtectDialog({ vm, current }: Props) {
           {...destKeepInput}
         />
       )}
-      {!leaveDisks && !vm?.mirrored && takeInField}
+      <Checkbox {...QUIESCE} {...quiesceInput} />
+      {!mirrored && takeInField}
       {testBootField}
       {tests && patternField}
-      {(adopts || tests) && excludeField}
+      {(adopts || mirrored || tests) && excludeField}
     </ActionDialog>
   );
 }

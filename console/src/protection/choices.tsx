@@ -37,7 +37,7 @@ export function useDomainChoice(name: string, enabled = true) {
   return useChoice({
     label: "Domain",
     name,
-    description: "Its disks move into the pool, also while it runs.",
+    description: "It can keep running.",
     options: useDomains(enabled),
     other: { label: "Another domain", description: "NAME, or URI#NAME for another libvirt." },
     focus: true,
