@@ -11,5 +11,7 @@ export default defineConfig({
     chunkSizeWarningLimit: 1300,
     license: { fileName: "licenses.md" },
   },
+  // Cockpit serves the same assets under a prefix that changes.
+  experimental: { renderBuiltUrl: (_, { hostType }) => ({ relative: hostType !== "html" }) },
   test: { include: ["src/**/*.test.ts"] },
 });

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
+
 import createClient from "openapi-fetch";
 import type { components, paths } from "./schema";
+import { transport } from "./transport";
 
 export type Schemas = components["schemas"];
 
@@ -9,7 +11,11 @@ export const BASE_PATH = "/api/v1";
 /** The server accepts a cookie for a change only with this header, which other sites cannot set. */
 export const CSRF_HEADER = { "X-Varve-Console": "1" };
 
-export const api = createClient<paths>({ baseUrl: BASE_PATH, headers: CSRF_HEADER });
+export const api = createClient<paths>({
+  baseUrl: BASE_PATH,
+  headers: CSRF_HEADER,
+  fetch: transport.fetch,
+});
 
 /** A request that the server refused, or that did not reach it (status 0). */
 export class ApiError extends Error {

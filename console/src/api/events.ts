@@ -1,54 +1,63 @@
 // SPDX-License-Identifier: Apache-2.0
+
 import { useEffect, useState } from "react";
 import { BASE_PATH } from "./client";
 import { queryClient, reloadQueries } from "./queries";
+import { transport } from "./transport";
 
 const RECONNECT_MILLIS = 2000;
 const BATCH_MILLIS = 150;
-/** The name of the lock and of the channel. */
-const SHARED = "varve-events";
 
 type Signal = "changed" | "connected" | "disconnected";
 
-/** Reads the server's event stream, and reconnects to it, until `stop` is aborted. */
-function readStream(emit: (signal: Signal) => void, stop: AbortSignal): Promise<void> {
-  let source: EventSource;
-  let retry: number | undefined;
-  function connect() {
-    source = new EventSource(`${BASE_PATH}/events`);
-    source.onmessage = () => emit("changed");
-    source.onopen = () => emit("connected");
-    source.onerror = () => {
-      source.close();
-      emit("disconnected");
-      retry = window.setTimeout(connect, RECONNECT_MILLIS);
-    };
+/** Reads the server's event stream to its end. The content of an event does not matter. */
+async function readOnce(emit: (signal: Signal) => void, signal: AbortSignal) {
+  const headers = { Accept: "text/event-stream" };
+  const response = await transport.fetch(
+    new Request(`${BASE_PATH}/events`, { headers, signal, cache: "no-store" }),
+  );
+  if (!response.ok || !response.body) throw new Error(await response.text());
+  emit("connected");
+  const reader = response.body.pipeThrough(new TextDecoderStream(), { signal }).getReader();
+  let partial = "";
+  for (let part = await reader.read(); !part.done; part = await reader.read()) {
+    const lines = (partial + part.value).split("\n");
+    partial = lines.pop() ?? "";
+    if (lines.some((line) => line.startsWith("data:"))) emit("changed");
   }
-  return new Promise((resolve) => {
-    if (stop.aborted) return resolve();
-    connect();
-    stop.addEventListener("abort", () => {
-      source.close();
-      clearTimeout(retry);
-      resolve();
-    });
-  });
+}
+
+/** Reads the stream, and reconnects to it, until `stop` is aborted. */
+async function readStream(emit: (signal: Signal) => void, stop: AbortSignal) {
+  while (!stop.aborted) {
+    await readOnce(emit, stop).catch((error) => console.debug("The event stream failed:", error));
+    if (stop.aborted) return;
+    emit("disconnected");
+    await new Promise((resolve) => setTimeout(resolve, RECONNECT_MILLIS));
+  }
 }
 
 /**
- * A browser opens at most six connections to a server, for all its tabs together. So only the tab
- * that holds a lock reads the stream, and it forwards the signals to the others.
+ * A browser opens at most six connections to a server, for all its tabs together, and Cockpit's
+ * bridge has about as few threads. So only the tab that holds a lock reads the stream, and it
+ * forwards the signals to the others.
  */
 function subscribe(receive: (signal: Signal) => void): () => void {
-  const channel = new BroadcastChannel(SHARED);
-  channel.onmessage = (event: MessageEvent<Signal>) => receive(event.data);
   const stop = new AbortController();
+  // Cockpit can be configured to use plain HTTP, where browsers offer no locks.
+  if (!navigator.locks) {
+    void readStream(receive, stop.signal);
+    return () => stop.abort();
+  }
+  const name = `varve-events ${transport.host()}`;
+  const channel = new BroadcastChannel(name);
+  channel.onmessage = (event: MessageEvent<Signal>) => receive(event.data);
   function emit(signal: Signal) {
     channel.postMessage(signal);
     receive(signal);
   }
   navigator.locks
-    .request(SHARED, { signal: stop.signal }, () => readStream(emit, stop.signal))
+    .request(name, { signal: stop.signal }, () => readStream(emit, stop.signal))
     .catch((error: Error) => stop.signal.aborted || reportError(error));
   return () => {
     stop.abort();

@@ -1,9 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
+
 import { queryOptions } from "@tanstack/react-query";
 import createClient from "openapi-fetch";
 import { createStore } from "../ui/store";
 import { ApiError, api, BASE_PATH, CSRF_HEADER, result, type Schemas } from "./client";
 import type { paths } from "./schema";
+import { transport } from "./transport";
 
 export type Operation = Schemas["OperationStatus"];
 
@@ -36,7 +38,7 @@ async function awaitEnd(started: Operation): Promise<Operation> {
 
 /** Turns an asynchronous request into the response that a synchronous one would have had. */
 async function fetchToEnd(request: Request): Promise<Response> {
-  const accepted = await fetch(request);
+  const accepted = await transport.fetch(request);
   if (!accepted.headers.has("Preference-Applied")) return accepted;
   const { state, problem, result: body, warnings } = await awaitEnd(await accepted.json());
   if (state === "cancelled") throw new ApiError("The action was cancelled.", 409);

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-import { QueryCache, QueryClient, queryOptions } from "@tanstack/react-query";
+import { focusManager, QueryCache, QueryClient, queryOptions } from "@tanstack/react-query";
 import { diskPath } from "./address";
 import { ApiError, api, result, resultWith } from "./client";
 import { overviewMaxAge } from "./freshness";
@@ -51,7 +51,7 @@ export function refresh(): Promise<void> {
 export function reloadQueries(): Promise<void> {
   return queryClient.invalidateQueries({
     predicate: (query) => !query.meta?.static,
-    refetchType: document.hidden ? "none" : "active",
+    refetchType: focusManager.isFocused() ? "active" : "none",
   });
 }
 

@@ -16,6 +16,7 @@ import type { ReactNode } from "react";
 import { diskPath, diskUrl, snapshotPath } from "../api/address";
 import { api, BASE_PATH, result, type Schemas } from "../api/client";
 import { STATIC } from "../api/queries";
+import { transport } from "../api/transport";
 import { command, option } from "../format/command";
 import { printable } from "../format/message";
 import { timestamp } from "../format/units";
@@ -107,7 +108,7 @@ function Entry({
         {(entry.folder || entry.kind === "file") && (
           <ActionIcon
             component="a"
-            href={href}
+            href={transport.downloadUrl(href)}
             download
             variant="subtle"
             aria-label={`Download ${name}${entry.folder ? " as a tar archive" : ""}`}

@@ -23,7 +23,7 @@ async function outcome<T>(pending: Promise<Response>) {
 export const contractQuery = queryOptions({
   queryKey: ["contract"],
   ...STATIC,
-  queryFn: () => result(outcome<Contract>(fetch(`${BASE_PATH}/openapi`))),
+  queryFn: () => result(outcome<Contract>(transport.fetch(new Request(`${BASE_PATH}/openapi`)))),
 });
 
 type Props = {

@@ -6,6 +6,8 @@ import { ActivityPage } from "../activity/ActivityPage";
 import { sessionQuery } from "../api/queries";
 import { BackupsPage } from "../backup/BackupsPage";
 import { ClusterPage } from "../cluster/ClusterPage";
+import { bridgeProblem } from "../cockpit/bridge";
+import { Unreachable } from "../cockpit/Unreachable";
 import { OverviewPage } from "../overview/OverviewPage";
 import { ProtectionPage } from "../protection/ProtectionPage";
 import { SettingsPage } from "../settings/SettingsPage";
@@ -20,6 +22,10 @@ import { Login } from "./Login";
 
 export function App() {
   const session = useQuery(sessionQuery);
+  const problem = bridgeProblem.useValue();
+  // A restart of the server must not close an open dialog.
+  if (problem === "access-denied" || (problem && !session.data))
+    return <Unreachable denied={problem === "access-denied"} />;
   if (session.data === undefined) {
     return (
       <main>

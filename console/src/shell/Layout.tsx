@@ -14,6 +14,9 @@ import { Link, useLocation } from "wouter";
 import { RunningOperations } from "../activity/RunningOperations";
 import type { Schemas } from "../api/client";
 import { useEvents } from "../api/events";
+import { bridgeProblem } from "../cockpit/bridge";
+import { cockpit } from "../cockpit/cockpit";
+import { StartServer } from "../cockpit/Unreachable";
 import { notifyError } from "../ui/notices";
 import { Links, Tag } from "../ui/page";
 import { Note } from "../ui/states";
@@ -60,6 +63,7 @@ export function Layout({
   children: ReactNode;
 }) {
   const connected = useEvents();
+  const stopped = bridgeProblem.useValue() === "not-found";
   const [path] = useLocation();
   const section = SECTIONS.findLast(([href]) => path.startsWith(href))?.[0] ?? "/";
   const { setColorScheme } = useMantineColorScheme({ keepTransitions: true });
@@ -67,19 +71,20 @@ export function Layout({
   return (
     <>
       <header className="top">
-        <a href="#content" className="skip">
-          Skip to the content
-        </a>
+        {/* Cockpit has its own skip link, theme switch and login. */}
+        {!cockpit && (
+          <a href="#content" className="skip">
+            Skip to the content
+          </a>
+        )}
         <div>
           <Brand />
           <Links label="Main" current={section} links={SECTIONS} />
           <Group className="account" gap="xs" wrap="nowrap">
-            <span className="muted wide-only">{session.name}</span>
-            <Tag>{session.role}</Tag>
             <Tooltip label="Manual">
               <ActionIcon
                 component="a"
-                href="/manual/"
+                href={cockpit ? "../varve-manual/index.html" : "/manual/"}
                 target="_blank"
                 variant="default"
                 size="lg"
@@ -88,26 +93,32 @@ export function Layout({
                 <IconHelp size={18} />
               </ActionIcon>
             </Tooltip>
-            <Tooltip label={`Use the ${other} theme`}>
-              <ActionIcon
-                variant="default"
-                size="lg"
-                aria-label={`Use the ${other} theme`}
-                onClick={() => setColorScheme(other)}
-              >
-                {other === "dark" ? <IconMoon size={18} /> : <IconSun size={18} />}
-              </ActionIcon>
-            </Tooltip>
-            <Tooltip label="Log out">
-              <ActionIcon
-                variant="default"
-                size="lg"
-                aria-label="Log out"
-                onClick={() => logOut().catch(notifyError)}
-              >
-                <IconLogout size={18} />
-              </ActionIcon>
-            </Tooltip>
+            {!cockpit && (
+              <>
+                <span className="muted wide-only">{session.name}</span>
+                <Tag>{session.role}</Tag>
+                <Tooltip label={`Use the ${other} theme`}>
+                  <ActionIcon
+                    variant="default"
+                    size="lg"
+                    aria-label={`Use the ${other} theme`}
+                    onClick={() => setColorScheme(other)}
+                  >
+                    {other === "dark" ? <IconMoon size={18} /> : <IconSun size={18} />}
+                  </ActionIcon>
+                </Tooltip>
+                <Tooltip label="Log out">
+                  <ActionIcon
+                    variant="default"
+                    size="lg"
+                    aria-label="Log out"
+                    onClick={() => logOut().catch(notifyError)}
+                  >
+                    <IconLogout size={18} />
+                  </ActionIcon>
+                </Tooltip>
+              </>
+            )}
           </Group>
         </div>
       </header>
@@ -115,6 +126,7 @@ export function Layout({
         {!connected && (
           <Note tone="warn" role="alert" title="Disconnected from the server">
             This page may be out of date. It reconnects by itself.
+            {stopped && <StartServer />}
           </Note>
         )}
         <RunningOperations />

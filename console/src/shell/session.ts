@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
+
 import { useQuery } from "@tanstack/react-query";
 import { ApiError, CSRF_HEADER, type Schemas } from "../api/client";
 import { queryClient, sessionQuery } from "../api/queries";
+import { transport } from "../api/transport";
 
 type Role = Schemas["Role"];
 
@@ -17,7 +19,7 @@ export function useRoleBlock(role: Role): string | undefined {
 
 async function post(path: string, token?: string): Promise<void> {
   const headers = token ? { ...CSRF_HEADER, Authorization: `Bearer ${token}` } : CSRF_HEADER;
-  const response = await fetch(path, { method: "POST", headers });
+  const response = await transport.fetch(new Request(path, { method: "POST", headers }));
   if (!response.ok) {
     const problem: Schemas["Problem"] = await response.json();
     throw new ApiError(problem.detail, problem.status, problem.cure);

@@ -19,7 +19,7 @@ License: Apache-2.0
 AutoReqProv: no
 Requires: bash, coreutils, glibc >= 2.17
 Recommends: e2fsprogs, fuse3, guestfs-tools, libguestfs, libguestfs-xfs, libnbd, libvirt-libs, nbdfuse, ntfs-3g, openssh-clients
-Suggests: etcd, libvirt-daemon-kvm, qemu-img, restic
+Suggests: cockpit, etcd, libvirt-daemon-kvm, qemu-img, restic
 
 %description
 Varve takes, reverts, merges, clones and replicates snapshots of virtual
@@ -54,6 +54,7 @@ set -- purge
 /usr/lib/systemd/system/*
 /usr/lib/varve
 /usr/share/bash-completion/completions/varve
+/usr/share/cockpit/varve*
 /usr/share/doc/varve
 /usr/share/fish/vendor_completions.d/varve.fish
 /usr/share/man/man1/*

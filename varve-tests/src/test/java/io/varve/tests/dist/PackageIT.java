@@ -93,6 +93,9 @@ class PackageIT {
     assertThat(folder.resolve("root/etc/apparmor.d/abstractions/libvirt-qemu.d/varve"))
         .content()
         .contains("/run/varve/nbd.sock rw,");
+    assertThat(folder.resolve("root/usr/share/cockpit/varve/index.html"))
+        .content()
+        .contains("../base1/cockpit.js");
     assertThat(run("root/usr/lib/varve/bin/qemu-img --version", false)).startsWith("qemu-img");
     assertThat(run("gzip -dc root/usr/share/man/man1/varve-snapshot-create.1.gz", false))
         .contains("varve snapshot create shop@before\\-upgrade");
@@ -240,7 +243,7 @@ class PackageIT {
         """
         rpm -i --nodeps --noscripts --badreloc --relocate "/=$DPKG_ROOT" packages/*.rpm
         scriptlet POSTTRANS 1
-        for each in etc usr/bin usr/lib usr/share/{man,varve}; do
+        for each in etc usr/bin usr/lib usr/share/{cockpit,man,varve}; do
           diff -r -x start {root,rpm-root}/$each
         done
         mkdir -p rpm-root/etc/systemd/system/timers.target.wants
