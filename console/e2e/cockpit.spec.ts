@@ -283,10 +283,11 @@ test("restores a VM from its replica", async () => {
 
 test("notices a killed server, and the end of administrative access", async () => {
   await site.stop("SIGKILL");
+  await link("Settings").click();
   await expect(button(varve, "Start the server")).toBeVisible();
   await site.start("console", "--home", site.home);
   await expect(varve.getByText("Disconnected from the server")).toBeHidden();
-  await button(page, "Administrative access").click();
+  await page.locator("button.ct-unlocked:visible").click();
   await button(page, "Limit access").click();
   await expect(title()).toHaveText("Administrative access is required");
 });

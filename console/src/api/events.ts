@@ -6,12 +6,14 @@ import { queryClient, reloadQueries } from "./queries";
 import { transport } from "./transport";
 
 const RECONNECT_MILLIS = 2000;
+/** The server sends a heartbeat every 10 seconds. */
+const SILENCE_MILLIS = 25_000;
 const BATCH_MILLIS = 150;
 
 type Signal = "changed" | "connected" | "disconnected";
 
 /** Reads the server's event stream to its end. The content of an event does not matter. */
-async function readOnce(emit: (signal: Signal) => void, signal: AbortSignal) {
+async function readOnce(emit: (signal: Signal) => void, signal: AbortSignal, alive: () => void) {
   const headers = { Accept: "text/event-stream" };
   const response = await transport.fetch(
     new Request(`${BASE_PATH}/events`, { headers, signal, cache: "no-store" }),
@@ -21,6 +23,7 @@ async function readOnce(emit: (signal: Signal) => void, signal: AbortSignal) {
   const reader = response.body.pipeThrough(new TextDecoderStream(), { signal }).getReader();
   let partial = "";
   for (let part = await reader.read(); !part.done; part = await reader.read()) {
+    alive();
     const lines = (partial + part.value).split("\n");
     partial = lines.pop() ?? "";
     if (lines.some((line) => line.startsWith("data:"))) emit("changed");
@@ -30,7 +33,20 @@ async function readOnce(emit: (signal: Signal) => void, signal: AbortSignal) {
 /** Reads the stream, and reconnects to it, until `stop` is aborted. */
 async function readStream(emit: (signal: Signal) => void, stop: AbortSignal) {
   while (!stop.aborted) {
-    await readOnce(emit, stop).catch((error) => console.debug("The event stream failed:", error));
+    const silence = new AbortController();
+    let timer: number | undefined;
+    const alive = () => {
+      clearTimeout(timer);
+      timer = window.setTimeout(
+        () => silence.abort(new DOMException("no heartbeat", "TimeoutError")),
+        SILENCE_MILLIS,
+      );
+    };
+    alive();
+    await readOnce(emit, AbortSignal.any([stop, silence.signal]), alive).catch((error) =>
+      console.debug("The event stream failed:", error),
+    );
+    clearTimeout(timer);
     if (stop.aborted) return;
     emit("disconnected");
     await new Promise((resolve) => setTimeout(resolve, RECONNECT_MILLIS));

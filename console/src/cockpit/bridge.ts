@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 import type { Transport } from "../api/transport";
 import { createStore } from "../ui/store";
-import type { Cockpit, Failure } from "./cockpit";
+import type { Channel, Cockpit, Failure } from "./cockpit";
 
 export const SOCKET = "/run/varve/varve-api.sock";
 
@@ -18,6 +18,10 @@ export const errorOf = ({ problem, message }: Failure) =>
 export function bridgeTransport(cockpit: Cockpit): Transport {
   // Known after the first request, and so before the page shows any download.
   let login = "";
+
+  // The bridge of Cockpit 287 leaves a request open if the server dies during it. So all requests
+  // end when one finds no server or times out.
+  const open = new Set<Channel>();
 
   const options = (method: string, path: string, headers: Record<string, string> = {}) => ({
     payload: "http-stream2",
@@ -38,7 +42,10 @@ export function bridgeTransport(cockpit: Cockpit): Transport {
       ...options(request.method, pathname + search, Object.fromEntries(request.headers)),
       binary: true,
     });
-    request.signal.addEventListener("abort", () => channel.close("cancelled"));
+    open.add(channel);
+    request.signal.addEventListener("abort", () =>
+      channel.close(request.signal.reason?.name === "TimeoutError" ? "timeout" : "cancelled"),
+    );
     const body = new ReadableStream<Uint8Array>({
       start(controller) {
         channel.addEventListener("message", (_, data) => controller.enqueue(data));
@@ -62,6 +69,9 @@ export function bridgeTransport(cockpit: Cockpit): Transport {
         if (problem === "access-denied" || problem === "not-found")
           bridgeProblem.update(() => problem);
         reject(errorOf(end));
+        open.delete(channel);
+        if (problem === "not-found" || problem === "timeout")
+          for (const each of open) each.close("disconnected");
       });
       for (let at = 0; at < content.length; at += FRAME_BYTES)
         channel.send(content.slice(at, at + FRAME_BYTES));

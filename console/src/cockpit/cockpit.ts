@@ -5,7 +5,7 @@ export type Failure = { problem?: string | null; message?: string };
 
 type ChannelEvents = { control: ResponseHead; message: Uint8Array; close: Failure };
 
-type Channel = {
+export type Channel = {
   addEventListener<K extends keyof ChannelEvents>(
     type: K,
     listener: (event: Event, detail: ChannelEvents[K]) => void,
