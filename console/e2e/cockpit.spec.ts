@@ -241,7 +241,7 @@ test("shows progress, also after a reload, and cancels", async () => {
 test("saves and removes the rule for all VMs", async () => {
   async function openRule() {
     await button(varve, /^More ways/).click();
-    await varve.getByRole("menuitem", { name: / all (VMs|domains)/ }).click();
+    await varve.getByRole("menuitem", { name: "Protect all VMs" }).click();
     await dialog.getByLabel("libvirt connection").fill(libvirt.uri);
   }
   await open("/");

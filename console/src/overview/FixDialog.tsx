@@ -4,6 +4,7 @@ import { queryOptions } from "@tanstack/react-query";
 import { api, BASE_PATH, result, type Schemas } from "../api/client";
 import { longFetch } from "../api/operations";
 import { STATIC } from "../api/queries";
+import { transport } from "../api/transport";
 import { fixText } from "../format/finding";
 import { message } from "../format/message";
 import { ActionDialog } from "../ui/ActionDialog";

@@ -58,7 +58,7 @@ function Actions({ hasPool, hasRows }: { hasPool: boolean; hasRows: boolean }) {
       )}
       <ActionMenu size="sm" label="More ways to add a VM or disk">
         <ActionItem needs="admin" blocked={blocked} dialog={<ProtectHostDialog />}>
-          Back up all domains
+          Protect all VMs
         </ActionItem>
         <ActionItem needs="admin" blocked={blocked} dialog={<AdoptVmDialog />}>
           Adopt a VM without protection

@@ -1,25 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 import { Checkbox, Group, TextInput } from "@mantine/core";
-import { useQuery } from "@tanstack/react-query";
 import { useState } from "react";
-import { api, result } from "../api/client";
+import { place } from "../format/place";
 import { useChoice } from "../ui/choice";
 import { useText } from "../ui/state";
-import { useDestinations } from "./queries";
+import { useProtectionDestinations } from "./queries";
 
 /** The chosen destinations, and their fields. */
 export function useDestinationChoices(current: string[], ownPools: string[]) {
-  const repositories = useQuery({
-    queryKey: ["repositories"],
-    queryFn: () => result(api.GET("/repositories")),
-  });
-  const known = [
-    ...new Set([
-      ...current,
-      ...(useDestinations(ownPools) ?? []),
-      ...(repositories.data ?? []).map(({ name }) => `repo::${name}`),
-    ]),
-  ];
+  const known = [...new Set([...current, ...(useProtectionDestinations(ownPools) ?? [])])];
   const [checked, setChecked] = useState(current);
   const [typed, input] = useText();
   const chosen = known.filter((each) => checked.includes(each));
@@ -29,12 +18,7 @@ export function useDestinationChoices(current: string[], ownPools: string[]) {
         <Checkbox.Group label="Copy the snapshots to" value={chosen} onChange={setChecked}>
           <Group mt={6}>
             {known.map((each) => (
-              <Checkbox
-                key={each}
-                name="to"
-                value={each}
-                label={each.replace(/^repo::/, "repository ")}
-              />
+              <Checkbox key={each} name="to" value={each} label={place(each)} />
             ))}
           </Group>
         </Checkbox.Group>

@@ -27,7 +27,7 @@ record AuditFilter(Caller caller, ReadAudit request) {
   private boolean matches(AuditRecord record) {
     String search = request.search();
     return (request.pool() == null || record.pools().contains(request.pool()))
-        && (request.actor() == null || record.actor().equals(request.actor()))
+        && (request.actor() == null || Caller.nameMatches(record.actor(), request.actor()))
         && (request.operation() == null || record.operation().equals(request.operation()))
         && (!request.failed()
             || record.outcome() == AuditRecord.Outcome.FAILED
