@@ -2,6 +2,8 @@
 package io.varve.ops.seed;
 
 import io.varve.api.ApiException;
+import io.varve.engine.ProblemCode;
+import io.varve.engine.RefusedException;
 import io.varve.engine.view.VmTemplates;
 import io.varve.ops.OperationContext;
 import io.varve.ops.files.GuestfsRun;
@@ -106,14 +108,16 @@ public final class Sysprep implements VmTemplates.Preparation {
       throw unsupported();
     }
     if (cloudInit && answers.getLast().equals("false")) {
-      throw ApiException.usage(
+      throw new RefusedException(
+          ProblemCode.VM_REFUSED,
           "the guest has no cloud-init to read the user data or the network configuration",
           "Install cloud-init in the template, or omit both.");
     }
   }
 
-  private static ApiException unsupported() {
-    return ApiException.usage(
+  private static RefusedException unsupported() {
+    return new RefusedException(
+        ProblemCode.VM_REFUSED,
         "`sysprep` needs one unencrypted Linux system with systemd, and the snapshot has none",
         "Prepare the template with the guest's own tools, and clone it without `sysprep`.");
   }
