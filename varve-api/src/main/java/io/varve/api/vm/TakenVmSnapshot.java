@@ -1,9 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.api.vm;
 
+import com.fasterxml.jackson.annotation.JsonInclude;
 import io.varve.api.Doc;
 import io.varve.api.snapshot.TakenSnapshot;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 @Doc("A snapshot of a VM that was just taken.")
 public record TakenVmSnapshot(
@@ -15,4 +17,20 @@ public record TakenVmSnapshot(
     @Doc("The snapshot of each disk.") List<TakenSnapshot> snapshots,
     @Doc("Devices that have no snapshot because they are in no pool.") List<String> notInPool,
     @Doc("Those devices with their sources.") List<ExcludedDisk> excluded,
-    @Doc("Steps that failed without harm to the snapshot.") List<String> troubles) {}
+    @Doc("Steps that failed without harm to the snapshot.") List<String> troubles,
+    @Doc("True if it is a snapshot of mirrors, whose files no VM may use; otherwise absent.")
+        @JsonInclude(JsonInclude.Include.NON_NULL)
+        @Nullable Boolean mirrored) {
+  public TakenVmSnapshot(
+      String vm,
+      String name,
+      Consistency asked,
+      Consistency reached,
+      long pauseMicros,
+      List<TakenSnapshot> snapshots,
+      List<String> notInPool,
+      List<ExcludedDisk> excluded,
+      List<String> troubles) {
+    this(vm, name, asked, reached, pauseMicros, snapshots, notInPool, excluded, troubles, null);
+  }
+}

@@ -184,7 +184,8 @@ final class VmText {
     lines.add("  " + consistency(taken.asked(), taken.reached()));
     lines.addAll(excluded("not in the snapshot", taken.excluded()));
     taken.troubles().forEach(trouble -> lines.add("  warning: " + trouble));
-    for (TakenSnapshot disk : taken.snapshots()) {
+    for (TakenSnapshot disk :
+        taken.mirrored() == null ? taken.snapshots() : List.<TakenSnapshot>of()) {
       PoolKind kind =
           disk.snapshot().kind() == KindOfSnapshot.STORAGE ? PoolKind.VIRTUAL : PoolKind.EXTERNAL;
       lines.addAll(NewFile.lines(disk.snapshot().disk(), kind, disk.diskFile()));

@@ -25,8 +25,7 @@ import java.util.Map;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
-/// A VM without a guest: it has its disks open as QEMU has, with the same image locks, and does
-/// what it is told. What it shall fail at can be set.
+/// A VM without a guest. It holds QEMU's image locks, and its failures are configurable.
 public final class FakeVm implements AutoCloseable {
   /// How an order to switch ends.
   public enum Answer {

@@ -191,7 +191,8 @@ public final class VmHandlers {
         SnapshotResults.taken(context.varve(), taken.disks()),
         taken.left(),
         VmResults.excluded(taken.excluded()),
-        taken.troubles());
+        taken.troubles(),
+        EngineViews.of(context.varve()).mirrors().settings(taken.vm()).isPresent() ? true : null);
   }
 
   private static VmRevertPreview previewRevert(RevertVm request, OperationContext context)

@@ -79,6 +79,7 @@ class LeaveDisksIT {
             "vm release web --to " + bed.host.folder)) {
       assertThat(bed.fails(command)).contains("keeps its own disks");
     }
+    assertThat(bed.ok("vm snapshot web@third")).doesNotContain(".qcow2");
     bed.ok("vm clone web@second twin");
     MirrorBed.assertEqual(bed.contents("twin"), expected);
     bed.host.passHours(24);

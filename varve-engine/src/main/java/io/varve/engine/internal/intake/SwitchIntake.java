@@ -5,7 +5,7 @@ import io.varve.engine.catalog.CatalogTx;
 import io.varve.engine.catalog.DiskRow;
 import io.varve.engine.internal.drift.FormerFiles;
 import io.varve.engine.internal.drift.LayerHeaders;
-import io.varve.engine.internal.integrity.WrittenSnapshots;
+import io.varve.engine.internal.integrity.OutsideChanges;
 import io.varve.engine.internal.journal.Journal;
 import io.varve.engine.internal.journal.StepListOperation;
 import io.varve.engine.internal.journal.Steps;
@@ -149,8 +149,8 @@ public final class SwitchIntake extends StepListOperation<SwitchIntake.Switched>
         .commit(() -> {
           UUID written = it.written;
           if (written != null) {
-            new WrittenSnapshots(context, steps.poolDir())
-                .mark(context.read(tx -> Layers.require(tx, written)));
+            new OutsideChanges(context, steps.poolDir())
+                .recordWrite(context.read(tx -> Layers.require(tx, written)));
           }
           long size = NewImage.of(next).size();
           return tx -> commit(tx, it, size);

@@ -71,6 +71,14 @@ public final class OutsideChanges {
     }
   }
 
+  /// Records that a guest has written to a frozen layer; see [WrittenSnapshots].
+  public void recordWrite(LayerRow written) throws IOException {
+    boolean damaged =
+        context.read(tx -> ChecksumRow.of(tx, written)).filter(ChecksumRow::isDamaged).isPresent();
+    new WrittenSnapshots(context, poolDir)
+        .mark(written, damaged || !suspects(List.of(written)).isEmpty());
+  }
+
   /// Stamps the layer of a new snapshot with memory. Until it has checksums, any write by another
   /// program then invalidates that memory, because nothing can show that it was harmless.
   public void watch(UUID layer) throws IOException {

@@ -13,10 +13,8 @@ import io.varve.engine.internal.row.RowTable;
 import io.varve.engine.internal.space.RangeSet;
 import io.varve.engine.internal.tree.Family;
 import io.varve.engine.internal.tree.Layers;
-import java.io.IOException;
 import java.util.LinkedHashMap;
 import java.util.List;
-import java.util.Optional;
 import java.util.Set;
 import java.util.UUID;
 import java.util.function.Predicate;
@@ -26,10 +24,7 @@ import java.util.stream.Collectors;
 /// earlier checksums show the change, they count as damaged until they are accepted or deleted.
 public record WrittenSnapshots(Context context, PoolDirectory poolDir) {
   /// Records that any part of them may differ from their replicas and their saved memory.
-  public void mark(LayerRow written) throws IOException {
-    boolean shownByChecksums =
-        checksums(written).filter(ChecksumRow::isDamaged).isPresent()
-            || !new OutsideChanges(context, poolDir).suspects(List.of(written)).isEmpty();
+  void mark(LayerRow written, boolean shownByChecksums) {
     context.write(tx -> {
       for (UUID layer : Family.of(tx.layersOfFamily(written.family())).branch(written.id())) {
         tx.snapshotOfLayer(layer)
@@ -41,14 +36,10 @@ public record WrittenSnapshots(Context context, PoolDirectory poolDir) {
   }
 
   /// Call it before the layer gets its first checksums, which would describe the changed data.
-  public void markIfWithoutChecksums(LayerRow written) throws IOException {
-    if (checksums(written).isEmpty()) {
-      mark(written);
+  public void markIfWithoutChecksums(LayerRow written) {
+    if (context.read(tx -> ChecksumRow.of(tx, written)).isEmpty()) {
+      mark(written, false);
     }
-  }
-
-  private Optional<ChecksumRow> checksums(LayerRow layer) {
-    return context.read(tx -> ChecksumRow.of(tx, layer));
   }
 
   private RowTable<AcceptedChange> rows(CatalogTx tx) {
