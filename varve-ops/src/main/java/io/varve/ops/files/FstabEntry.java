@@ -70,8 +70,11 @@ record FstabEntry(String device, String point, String type, List<String> options
 
   /// True if a copy of a parent directory is complete without it.
   boolean isOptional() {
-    return IN_MEMORY.contains(type)
-        || (options.contains("noauto") && !options.contains("x-systemd.automount"));
+    return IN_MEMORY.contains(type) || isManual();
+  }
+
+  boolean isManual() {
+    return options.contains("noauto") && !options.contains("x-systemd.automount");
   }
 
   /// False for a network share or a file system in memory.

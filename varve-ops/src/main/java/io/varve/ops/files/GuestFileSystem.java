@@ -3,6 +3,7 @@ package io.varve.ops.files;
 
 import io.varve.api.ApiException;
 import io.varve.api.files.FileSource;
+import io.varve.ops.Problems;
 import io.varve.ops.io.Folders;
 import java.io.Closeable;
 import java.io.IOException;
@@ -37,6 +38,8 @@ final class GuestFileSystem {
   /// The mount points inside the path whose file systems a copy of one volume leaves out.
   private final List<String> notFollowed = new ArrayList<>();
 
+  private final List<ConfiguredMounts.Mount> configured = new ArrayList<>();
+
   /// Finds the file, and replays the journals on its way on scratch overlays.
   GuestFileSystem(GuestDisks disks, VolumeOpener volumes, VolumeChoice choice, String path)
       throws IOException {
@@ -50,7 +53,7 @@ final class GuestFileSystem {
     guestPaths = root.isPresent();
     try {
       tree = root.isPresent() ? new GuestTree(volumes, root.get()).mounted() : oneVolume(volumes);
-      canonical = tree.canonical(path, false);
+      canonical = resolve();
       location = tree.locate(canonical);
       file = tree.find(location, path);
     } catch (ApiException e) {
@@ -64,10 +67,49 @@ final class GuestFileSystem {
           e.problem().cure());
     }
     warnOfJournal(location);
+    tree.mountOf(canonical).map(Map.Entry::getValue).ifPresent(this::warnIfManual);
     if (!guestPaths) {
       checkHiddenMounts();
-    } else if (isEmptyDirectory()) {
-      new UnlistedMounts(tree).refuse(canonical);
+    } else if (!tree.mounts().containsKey(canonical) && isEmptyDirectory()) {
+      new UnlistedMounts(tree).refuse(canonical, configured);
+      warnings.add(
+          "%s is empty on volume %s; a snapshot does not record what was mounted there by hand"
+              .formatted(path, location.volume().view().describe()));
+    }
+  }
+
+  private String resolve() throws IOException {
+    String resolved;
+    try {
+      resolved = tree.canonical(path, false);
+    } catch (ApiException e) {
+      findConfiguredMounts(GuestTree.normalize(path));
+      throw e;
+    }
+    findConfiguredMounts(resolved);
+    return resolved;
+  }
+
+  private void findConfiguredMounts(String resolved) {
+    if (!guestPaths) {
+      return;
+    }
+    try {
+      configured.addAll(new ConfiguredMounts(tree, resolved).find());
+    } catch (IOException | ApiException e) {
+      warnings.add(
+          "the guest's mount units and autofs maps are unknown: " + Problems.of(e).detail());
+    }
+    configured.stream()
+        .filter(mount -> mount.contains(resolved))
+        .forEach(mount -> warnings.add(mount.describe() + "; it reads the directory underneath"));
+  }
+
+  private void warnIfManual(FstabEntry entry) {
+    if (entry.isManual()) {
+      warnings.add(
+          "%s is read from %s, which the guest may not have mounted (noauto)"
+              .formatted(entry.point(), entry.device()));
     }
   }
 
@@ -109,13 +151,17 @@ final class GuestFileSystem {
 
   /// Describes what has been read so far.
   FileSource source() {
+    List<String> all = new ArrayList<>(warnings);
+    if (guestPaths) {
+      new UnlistedMounts(tree).warning().ifPresent(all::add);
+    }
     return new FileSource(
         snapshot,
         path,
         location.volume().view(),
         tree.volumes().views(),
         location.opened().journal(),
-        List.copyOf(warnings),
+        List.copyOf(all),
         guestPaths ? tree.root().volume().view() : null);
   }
 
@@ -162,11 +208,17 @@ final class GuestFileSystem {
     List<String> leftOut = new ArrayList<>(top.leftOut());
     List<String> failures = new ArrayList<>(top.failures());
     notFollowed.forEach(point -> warnings.add("not copied: the file system mounted at " + point));
+    for (ConfiguredMounts.Mount mount : configured) {
+      if (!mount.contains(canonical)) {
+        (mount.optional() ? warnings : failures).add("not copied: " + mount.describe());
+      }
+    }
     for (var mount : tree.below(canonical).entrySet()) {
       String point = mount.getKey();
       try {
         Location source = tree.locate(point);
         warnOfJournal(source);
+        warnIfManual(mount.getValue());
         GuestFiles.Copy part = source.copy(point, staging);
         leftOut.addAll(part.leftOut());
         failures.addAll(part.failures());

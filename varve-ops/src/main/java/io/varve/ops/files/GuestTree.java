@@ -64,6 +64,20 @@ record GuestTree(
     }
     Optional<String> disk =
         Optional.ofNullable(all.remove("")).flatMap(entry -> entry.kernelDisk(root.volume()));
+    GuestTree listed = new GuestTree(volumes, root, new TreeMap<>(all), disk);
+    for (var bind : listed.mounts.entrySet()) {
+      if (bind.getValue().options().contains("rbind")) {
+        String device = bind.getValue().device();
+        String source = existing(device).orElse(normalize(device));
+        listed
+            .below(source)
+            .forEach((point, entry) -> {
+              if (!point.equals(bind.getKey())) {
+                all.putIfAbsent(bind.getKey() + point.substring(source.length()), entry);
+              }
+            });
+      }
+    }
     return new GuestTree(volumes, root, all, disk);
   }
 
