@@ -19,6 +19,7 @@ public record ClonedVm(
     @Doc("Steps that failed without harm to the clone.") List<String> warnings,
     @Doc("For plain QEMU, the QMP socket at which it is registered.")
         @Nullable String monitorSocket,
-    @Doc("The host name in its seed; null for an exact copy.") @Nullable String hostName,
+    @Doc("The host name in its seed; null for an exact copy, or if the user data overrides it.")
+        @Nullable String hostName,
     @Doc("Its `${address}` in the network configuration.") @Nullable String ipAddress,
     @Doc("True if it was started. If that failed, `warnings` has the reason.") boolean started) {}

@@ -126,8 +126,12 @@ final class VmClone extends Action {
     if (!made.shared().isEmpty()) {
       lines.add("shared with %s:".formatted(request.vm()));
       lines.add("  " + String.join(", ", made.shared()));
-      if (made.clones().getFirst().hostName() == null) {
-        lines.add("  for a new identity, clone with --cloud-init, --ssh-key or --sysprep");
+      if (!sysprep) {
+        lines.add(
+            userData == null && sshKeys.isEmpty() && networkConfig == null
+                ? "  for a new identity, clone with --cloud-init, --ssh-key or --sysprep"
+                : "  and the whole identity if the guest does not run cloud-init; then add"
+                    + " --sysprep");
       }
     }
     lines.add(

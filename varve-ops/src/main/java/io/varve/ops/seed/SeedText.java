@@ -20,9 +20,7 @@ final class SeedText {
           "(?i)#(!|include|part-handler|cloud-boothook|cloud-config-)|## ?template:"
               + "|content-type:|mime-version:|from nobody ");
   private static final Pattern MAPPING = Pattern.compile("\\{|[\"']?[\\w-]+[\"']? *:(\\s|$)");
-  private static final Pattern FIXED_IDENTITY =
-      Pattern.compile(
-          "(?m)^(hostname|fqdn|ssh_keys|preserve_hostname(?=: *[tT])|ssh_deletekeys(?=: *[fF])):");
+
   private static final Pattern KEY =
       Pattern.compile(
           "(?:^|\\s)((?:ssh|ecdsa|sk)-\\S{1,80})\\s+(AAAA[A-Za-z0-9+/]+={0,2})(?:\\s|$)");
@@ -53,15 +51,7 @@ final class SeedText {
         "the user data",
         text,
         "Give YAML that starts with #cloud-config, or a script that starts with #!.");
-    FIXED_IDENTITY
-        .matcher(text)
-        .results()
-        .map(key -> key.group(1))
-        .distinct()
-        .forEach(key ->
-            warnings.accept(
-                "the user data sets '%s', so the clones do not get their own %s"
-                    .formatted(key, key.startsWith("ssh") ? "SSH host keys" : "host names")));
+
     if (stripped.startsWith(HEADER.strip())) {
       return stripped;
     }

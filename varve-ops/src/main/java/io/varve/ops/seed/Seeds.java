@@ -4,8 +4,11 @@ package io.varve.ops.seed;
 import io.varve.api.ApiException;
 import io.varve.api.vm.CloneVm;
 import io.varve.engine.Names;
+import java.util.EnumSet;
 import java.util.List;
 import java.util.Objects;
+import java.util.Optional;
+import java.util.Set;
 import java.util.UUID;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
@@ -49,6 +52,7 @@ public final class Seeds {
   private final List<String> keys;
   private final @Nullable String network;
   private final List<String> addresses;
+  private final Set<IdentityOverride> overrides = EnumSet.noneOf(IdentityOverride.class);
 
   /// False if the request is for exact copies.
   public static boolean areNeeded(CloneVm request) {
@@ -73,11 +77,41 @@ public final class Seeds {
             ? List.of()
             : AddressRange.of(request.firstAddress(), names.size());
     checkNames();
+    findOverrides(request.sysprep(), warnings);
     checkNetwork(warnings);
-    if (!keys.isEmpty() && userData.contains("\nusers:") && !userData.contains("default")) {
+    if (!keys.isEmpty()
+        && userData.contains("\nusers:")
+        && !withoutComments(userData).contains("default")) {
       warnings.accept(
           "the SSH keys are for the default user, which 'users' in the user data does not list");
     }
+  }
+
+  private void findOverrides(boolean sysprep, Consumer<String> warnings) {
+    for (IdentityOverride each : IdentityOverride.values()) {
+      Optional<String> key = each.keyIn(userData);
+      if (key.isPresent() && !(sysprep && each.keepsOriginal)) {
+        overrides.add(each);
+        warnings.accept(
+            "the user data sets '%s', so the clones do not get their own %s"
+                .formatted(key.get(), each.part.endsWith("s") ? each.part : each.part + "s"));
+      }
+    }
+  }
+
+  /// The parts of the original's identity that the user data preserves.
+  public List<String> preserved() {
+    return overrides.stream().filter(each -> each.keepsOriginal).map(each -> each.part).toList();
+  }
+
+  /// False if the user data decides the host name.
+  public boolean setsHostName() {
+    return !overrides.contains(IdentityOverride.HOST_NAME)
+        && !overrides.contains(IdentityOverride.OLD_HOST_NAME);
+  }
+
+  private static String withoutComments(String yaml) {
+    return yaml.replaceAll("(?m)(^|[ \\t])#.*", "");
   }
 
   private void checkNames() {
@@ -90,7 +124,7 @@ public final class Seeds {
   }
 
   private void checkNetwork(Consumer<String> warnings) {
-    boolean numbered = network != null && network.contains(ADDRESS);
+    boolean numbered = network != null && withoutComments(network).contains(ADDRESS);
     if (numbered == addresses.isEmpty()) {
       throw ApiException.usage(
           "`firstAddress` and ${address} in the network configuration need each other",
@@ -108,7 +142,7 @@ public final class Seeds {
     }
     if (!numbered
         && names.size() > 1
-        && !network.matches("(?s).*(dhcp[46]: *(true|yes)|type: *dhcp).*")) {
+        && !withoutComments(network).matches("(?s).*(dhcp[46]: *(true|yes)|type: *dhcp).*")) {
       warnings.accept(
           NETWORK + " has neither DHCP nor ${address}, so the clones' addresses may collide");
     }

@@ -95,8 +95,10 @@ public final class Sysprep implements VmTemplates.Preparation {
   public void check(List<Path> snapshot) throws IOException {
     List<String> arguments = new ArrayList<>(List.of("--ro", "-i"));
     arguments.addAll(drives(snapshot));
-    arguments.addAll(
-        List.of("is-file /lib/systemd/systemd followsymlinks:true : is-dir /etc/cloud".split(" ")));
+    for (String program : List.of("/lib/systemd/systemd", "/usr/bin/cloud-init")) {
+      arguments.addAll(List.of("is-file", program, "followsymlinks:true", ":"));
+    }
+    arguments.removeLast();
     Tool.Result result = GuestfsRun.of(context, "inspecting the guest", guestfish, arguments);
     if (result.text().contains("no operating system") || result.text().contains("multi-boot")) {
       throw unsupported();

@@ -65,18 +65,19 @@ final class VmCloning {
               served,
               warnings,
               clone.address() == null ? monitorSocket(context.varve(), clone.name()) : null,
-              seeds == null ? null : seeds.hostName(clone.name()),
+              seeds == null || !seeds.setsHostName() ? null : seeds.hostName(clone.name()),
               seeds == null ? null : seeds.address(clone.name()),
               started));
     }
-    return new ClonedVms(clones, shared(request));
+    return new ClonedVms(clones, shared(request, seeds));
   }
 
-  private static List<String> shared(CloneVm request) {
-    List<String> shared = new ArrayList<>();
-    if (!Seeds.areNeeded(request)) {
-      shared.addAll(List.of("host name", "machine ID", "SSH host keys"));
-    }
+  private static List<String> shared(CloneVm request, @Nullable Seeds seeds) {
+    List<String> shared =
+        new ArrayList<>(
+            seeds == null
+                ? List.of("host name", "machine ID", "SSH host keys")
+                : seeds.preserved());
     if (request.networkConfig() == null) {
       shared.add("static IP addresses");
     }

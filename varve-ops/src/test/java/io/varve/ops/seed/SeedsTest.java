@@ -120,4 +120,44 @@ class SeedsTest {
   void countsIpv6Addresses() {
     assertThat(AddressRange.of("2001:db8::ffff/64", 2)).endsWith("2001:db8:0:0:0:0:1:0/64");
   }
+
+  @ParameterizedTest
+  @CsvSource({
+    "preserve_hostname: yes, host names",
+    "ssh_deletekeys: no, SSH host keys",
+    "\"fqdn\" : a.example, host names",
+    "'  a: b\n  hostname: c', host names",
+    "'## template: jinja\n#cloud-config\nssh_keys:\n  a: b', SSH host keys",
+    "'vendor_data:\n  enabled: false', machine IDs",
+    "'# no default user\nusers:\n- name: ann', default user"
+  })
+  void warnsOfOtherSpellingsThatDefeatTheSeed(String userData, String warning) {
+    seeds(userData, KEY, null, null);
+    assertThat(warnings).anyMatch(each -> each.contains(warning));
+  }
+
+  @Test
+  void aTemplatedOrNestedHostNameIsNoReasonToWarn() {
+    seeds(
+        """
+        ## template: jinja
+        #cloud-config
+        fqdn: {{ v1.local_hostname }}.example
+        a:
+          hostname: b
+        """,
+        null,
+        null,
+        null);
+    assertThat(warnings).isEmpty();
+  }
+
+  @Test
+  void aCommentDoesNotGiveTheClonesTheirAddresses() {
+    assertThatThrownBy(
+            () -> seeds(null, null, "addresses: [10.0.0.1/24] # ${address}", "10.0.0.1/24"))
+        .hasMessageContaining("need each other");
+    seeds(null, null, "# dhcp4: true\naddresses: [10.0.0.1/24]", null);
+    assertThat(warnings).singleElement().asString().contains("collide");
+  }
 }

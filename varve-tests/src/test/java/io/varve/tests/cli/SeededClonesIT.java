@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.varve.testkit.LibvirtDaemon;
 import io.varve.testkit.ToolRun;
+import io.varve.tests.vm.TestVm;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -143,5 +144,57 @@ class SeededClonesIT {
     assertThat(withoutTools.run("vm", "clone", "debian", "web", "--sysprep").err())
         .contains("guestfs-tools");
     assertThat(bed.ok("disk list") + bed.ok("snapshot list p/debian")).doesNotContain("web");
+  }
+
+  @Test
+  void theOutputClaimsNoIdentityThatTheClonesMayLack() throws IOException {
+    template("");
+    Files.writeString(userData, "#cloud-config\nhostname: fixed\nssh_deletekeys: false\n");
+    assertThat(bed.ok("vm clone debian@v1 web --cloud-init " + userData))
+        .contains("SSH host keys, static IP addresses", "does not run cloud-init")
+        .doesNotContain("host name web", "for a new identity");
+  }
+
+  /// `apt remove cloud-init` leaves `/etc/cloud`. A script answers for such a guest, because the
+  /// appliance takes too long to boot.
+  @Test
+  void sysprepRefusesUserDataIfCloudInitWasRemoved() throws IOException {
+    template("");
+    for (String tool : List.of("guestfish", "virt-sysprep")) {
+      Path script =
+          Files.writeString(
+              bed.host.folder.resolve(tool),
+              """
+              #!/bin/sh
+              for word; do
+                case $word in /lib/systemd/systemd | /etc/cloud) echo true ;; /usr/*) echo false ;; esac
+              done
+              """);
+      Files.setAttribute(script, "unix:mode", 0700);
+    }
+    Cli varve =
+        new Cli(bed.host.home, Map.of("PATH", bed.host.folder.toString()), InstantSource.system());
+    assertThat(
+            varve
+                .run("vm", "clone", "debian", "web", "--sysprep", "--cloud-init=" + userData)
+                .err())
+        .contains("no cloud-init");
+    assertThat(bed.ok("disk list") + bed.ok("snapshot list p/debian"))
+        .doesNotContain("web", "sysprep");
+  }
+
+  @Test
+  void aCloneOfPlainQemuNamesTheDiskThatItsSeedReplaces() throws IOException {
+    template("");
+    cdrom("cidata", "hda");
+    bed.ok("disk import p/old " + bed.host.folder + "/cidata.iso --format=raw");
+    bed.ok("clone fast p/debian@v1 plain");
+    TestVm vm =
+        new TestVm(
+            "seeded-plain", bed.host.libvirt.file("p/plain"), bed.host.libvirt.file("p/old"));
+    bed.ok("vm add plain " + vm.address());
+    vm.end();
+    assertThat(bed.ok("vm clone plain web --cloud-init " + userData))
+        .contains("dropped disk p/old: the original's cloud-init seed");
   }
 }

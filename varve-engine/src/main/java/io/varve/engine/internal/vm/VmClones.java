@@ -531,7 +531,13 @@ public record VmClones(
   }
 
   private List<VmCloneChange> changes(Original original, VmCopy copy) throws IOException {
-    return withDefinition(original, List.of(), stored -> stored.previewCopy(copy));
+    List<VmCloneChange> replaced =
+        original.seeds.stream()
+            .map(device ->
+                new VmCloneChange(
+                    VmCloneChange.Kind.DROPPED, "disk " + device, "the original's cloud-init seed"))
+            .toList();
+    return withDefinition(original, replaced, stored -> stored.previewCopy(copy));
   }
 
   private interface DefinitionCall<T> {
