@@ -145,7 +145,7 @@ public record BackupList(List<Backup> backups, List<String> damage, int others) 
             .filter(
                 each -> each.manifest().disks().stream().anyMatch(own -> own.name().equals(disk)))
             .toList();
-    if (having.isEmpty() && damage.isEmpty()) {
+    if (having.isEmpty() && damage.isEmpty() && !backups.isEmpty()) {
       throw new NotFoundException(
           ProblemCode.DISK_NOT_FOUND,
           "the repository has no backup of a disk '" + disk + "'",

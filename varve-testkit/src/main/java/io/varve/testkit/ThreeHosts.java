@@ -11,7 +11,8 @@ import java.util.List;
 import java.util.Locale;
 import org.junit.jupiter.api.Assumptions;
 
-/// Three hosts in namespaces that share a real distributed file system; see `dev/hosts/three-hosts`.
+/// Three hosts in namespaces that share a real distributed file system; see
+/// `dev/hosts/three-hosts`.
 ///
 /// It needs root and the file system's Debian packages. Without them a test is skipped, or fails if
 /// `CI=true`.

@@ -91,7 +91,8 @@ final class SnapshotFiles extends Action {
 
   @Option(
       names = "--stdout",
-      description = "write the file to standard output; a directory is written as a tar archive")
+      description =
+          "write the file to standard output; a directory or a link is written as a tar archive")
   boolean stdout;
 
   @Override

@@ -87,7 +87,9 @@ final class VmClone extends Action {
   @Option(
       names = "--network-config",
       paramLabel = "FILE",
-      description = "for cloud-init; $${address} and $${name} differ for each clone")
+      description =
+          "cloud-init's network configuration; $${address} and $${name} in it are replaced for each"
+              + " clone")
   @Nullable Path networkConfig;
 
   @Option(

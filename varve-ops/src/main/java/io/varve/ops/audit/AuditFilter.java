@@ -34,7 +34,17 @@ record AuditFilter(Caller caller, ReadAudit request) {
             || record.outcome() == AuditRecord.Outcome.DENIED)
         && (search == null
             || contains(record.subject(), search)
+            || namesWithoutPool(record, search)
             || contains(record.actor(), search));
+  }
+
+  /// A subject is recorded as it was typed, which may be `web` for `main/web`.
+  private static boolean namesWithoutPool(AuditRecord record, String search) {
+    int slash = search.indexOf('/');
+    return slash > 0
+        && !record.subject().contains("/")
+        && record.pools().contains(search.substring(0, slash))
+        && contains(record.subject(), search.substring(slash + 1));
   }
 
   private static boolean contains(String text, String part) {

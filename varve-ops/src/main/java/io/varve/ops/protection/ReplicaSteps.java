@@ -54,7 +54,7 @@ record ReplicaSteps(OperationContext context, ProtectionPlan plan, List<String> 
       }
       plan.attempt(
           ProtectionPart.REPLICA,
-          "replicate to %s now, and after every snapshot".formatted(to),
+          "replicate to %s now, and in every upkeep".formatted(to),
           () -> {
             String result = send(to);
             sent.add(to);

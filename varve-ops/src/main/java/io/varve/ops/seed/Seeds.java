@@ -83,11 +83,18 @@ public final class Seeds {
         && userData.contains("\nusers:")
         && !withoutComments(userData).contains("default")) {
       warnings.accept(
-          "the SSH keys are for the default user, which 'users' in the user data does not list");
+          "the SSH keys are for the default user, which 'users' in the user data does not list; add"
+              + " '- default' there, or they allow no login");
     }
   }
 
   private void findOverrides(boolean sysprep, Consumer<String> warnings) {
+    if (userData.startsWith("#cloud-config")
+        && (userData.contains(NAME) || userData.contains(ADDRESS))) {
+      warnings.accept(
+          "${name} and ${address} are replaced only in the network configuration, not in the user"
+              + " data");
+    }
     for (IdentityOverride each : IdentityOverride.values()) {
       Optional<String> key = each.keyIn(userData);
       if (key.isPresent() && !(sysprep && each.keepsOriginal)) {
@@ -128,7 +135,9 @@ public final class Seeds {
     if (numbered == addresses.isEmpty()) {
       throw ApiException.usage(
           "`firstAddress` and ${address} in the network configuration need each other",
-          "Give both or neither.");
+          numbered
+              ? "Add `firstAddress`, such as 192.0.2.10/24."
+              : "Give a `networkConfig` that contains ${address}.");
     }
     if (network == null) {
       return;
@@ -136,7 +145,12 @@ public final class Seeds {
     String last = expand(network, names.getLast());
     SeedText.requireSize(NETWORK, last);
     SeedText.requireMapping(NETWORK, last, "Give YAML in cloud-init's network format 1 or 2.");
-    if (last.contains("${")) {
+    if (withoutComments(network).contains(ADDRESS + "/")) {
+      throw ApiException.usage(
+          "${address} already includes the prefix length",
+          "Remove the one after it from the network configuration.");
+    }
+    if (last.contains("${") || withoutComments(last).matches("(?s).*\\$(address|name)\\b.*")) {
       throw ApiException.usage(
           NETWORK + " has an unknown variable", "Use only ${address} and ${name}.");
     }

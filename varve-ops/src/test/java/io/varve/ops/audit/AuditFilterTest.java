@@ -56,4 +56,29 @@ class AuditFilterTest {
     assertThat(found(OpsBed.token(Role.OPERATOR, "main"), "web", null, false))
         .containsExactly(DONE);
   }
+
+  @Test
+  void findsADiskThatWasNamedWithoutItsPool() {
+    AuditRecord typed =
+        new AuditRecord(
+            DONE.id(),
+            DONE.time(),
+            DONE.requestId(),
+            DONE.actor(),
+            DONE.channel(),
+            DONE.operation(),
+            "web",
+            List.of("main"),
+            DONE.outcome(),
+            null,
+            null);
+    assertThat(List.of("main/web", "other/web", "main/db"))
+        .filteredOn(search ->
+            new AuditFilter(
+                        OpsBed.ADMIN,
+                        new ReadAudit(null, null, null, null, null, search, null, false))
+                    .apply(typed)
+                != null)
+        .containsExactly("main/web");
+  }
 }

@@ -90,6 +90,8 @@ class SeedsTest {
     ", ssh-rsa AAAAhunter2,,, not public keys",
     ",, a: ${hunter2},, unknown variable",
     ",, a: ${address},, need each other",
+    ",, a: $address,, unknown variable",
+    ",, a: ${address}/24, 10.0.0.1/24, already includes",
     ",,, 10.0.0.1/24, need each other",
     ",, a: ${address}, 10.0.0.254/24, subnet",
     ",, a: ${address}, 10.0.0.1, prefix length",

@@ -30,8 +30,8 @@ public record Resolver(Context context) {
     return new NotFoundException(
         ProblemCode.POOL_NOT_FOUND,
         "there is no pool '" + name + "'",
-        "List the pools: varve pool list. To add an existing pool directory: varve pool rescan"
-            + " DIR.");
+        "List the pools: varve pool list. Create one: varve pool create NAME DIR. To add an"
+            + " existing pool directory: varve pool rescan DIR.");
   }
 
   /// A short name that matches a disk and its replicas means the original. It does not pass to a
