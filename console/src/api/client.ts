@@ -51,6 +51,13 @@ export async function result<T>(request: Promise<Outcome<T>>): Promise<T> {
   return data;
 }
 
+/** A list has no field for warnings, so the server sends them in a header. */
+export async function listWithWarnings<T>(request: Promise<Outcome<T[]>>) {
+  const items = await result(request);
+  const header = (await request).response.headers.get("Varve-Warnings");
+  return { items, warnings: header?.split(",").map(decodeURIComponent) ?? [] };
+}
+
 type With<T, K extends string> = T extends unknown ? (K extends keyof T ? T : never) : never;
 
 function has<T extends object, K extends string>(value: T, field: K): value is With<T, K> {

@@ -3,9 +3,9 @@ import { Button, Group, Pagination } from "@mantine/core";
 import { IconChevronDown, IconChevronRight } from "@tabler/icons-react";
 import { useQuery } from "@tanstack/react-query";
 import { useState } from "react";
-import { api, result } from "../api/client";
 import { retention } from "../format/policy";
 import { count, timestamp } from "../format/units";
+import { backupsQuery } from "../protection/queries";
 import { ActionButton } from "../ui/ActionButton";
 import { ActionItem, ActionMenu } from "../ui/ActionMenu";
 import { LongList, matches, SearchField } from "../ui/LongList";
@@ -26,6 +26,8 @@ const PAGE = 25;
 type Props = { repository: string; backups: Backup[] };
 
 const address = ({ name, snapshot }: Backup) => `${name}@${snapshot}`;
+/** Hosts that share a repository may each have a VM of one name. */
+const owner = ({ name, sourceId }: Backup) => `${name} ${sourceId}`;
 const searchText = (backup: Backup) =>
   [address(backup), timestamp(backup.taken), ...backup.disks].join(" ");
 
@@ -66,17 +68,21 @@ function BackupRow(props: { repository: string; backup: Backup }) {
 }
 
 /** The backups of one VM or disk. */
-function History({ repository, backups, alone }: Props & { alone: boolean }) {
+function History({ repository, backups, all, alone }: Props & { all: Backup[]; alone: boolean }) {
   const [toggled, setOpen] = useState<boolean>();
   const open = toggled ?? alone;
   const [newest] = backups;
   if (!newest) return null;
+  const hasNamesake = all.some(
+    ({ name, sourceId }) => name === newest.name && sourceId !== newest.sourceId,
+  );
+  const title = hasNamesake ? `${newest.name} (ID ${newest.sourceId?.slice(0, 8)})` : newest.name;
   const Chevron = open ? IconChevronDown : IconChevronRight;
   return (
     <li>
       <div className="grow">
         <h3>
-          {newest.name} <Missing backup={newest} />
+          {title} <Missing backup={newest} />
         </h3>
         <div className="muted small">
           Newest <Time value={newest.taken} /> · keeps {retention(newest.keep ?? "all")}
@@ -86,7 +92,7 @@ function History({ repository, backups, alone }: Props & { alone: boolean }) {
         variant="default"
         size="xs"
         aria-expanded={open}
-        aria-label={`${count(backups.length, "backup")} of ${newest.name}`}
+        aria-label={`${count(backups.length, "backup")} of ${title}`}
         rightSection={<Chevron size={14} />}
         onClick={() => setOpen(!open)}
       >
@@ -95,7 +101,7 @@ function History({ repository, backups, alone }: Props & { alone: boolean }) {
       {open && (
         <div className="card" style={{ flexBasis: "100%" }}>
           <LongList
-            noun={`backups of ${newest.name}`}
+            noun={`backups of ${title}`}
             rows={backups.map((each) => [
               searchText(each),
               <BackupRow key={each.id} repository={repository} backup={each} />,
@@ -118,7 +124,7 @@ function Backups({ repository, backups }: Props) {
       <BackupFiles
         repository={repository}
         backup={browsed}
-        history={backups.filter(({ name }) => name === browsed.name)}
+        history={backups.filter((each) => owner(each) === owner(browsed))}
       />
     );
   }
@@ -129,8 +135,8 @@ function Backups({ repository, backups }: Props) {
           matches(searchText(each), search) || (search.length >= 8 && each.id.startsWith(search)),
       )
     : backups;
-  const names = [...new Set(found.map(({ name }) => name))].reverse();
-  const pages = Math.ceil(names.length / PAGE);
+  const owners = [...new Set(found.map(owner))].reverse();
+  const pages = Math.ceil(owners.length / PAGE);
   const page = Math.max(1, Math.min(pages, Number(params.get("page")) || 1));
   const field = (
     <SearchField
@@ -147,12 +153,13 @@ function Backups({ repository, backups }: Props) {
         <Empty title="Nothing matches this search">Search by VM, disk, snapshot, date or ID.</Empty>
       ) : (
         <ul className="rows">
-          {names.slice((page - 1) * PAGE, page * PAGE).map((name) => (
+          {owners.slice((page - 1) * PAGE, page * PAGE).map((key) => (
             <History
-              key={name}
+              key={key}
               repository={repository}
-              backups={found.filter((each) => each.name === name)}
-              alone={names.length === 1}
+              backups={found.filter((each) => owner(each) === key)}
+              all={backups}
+              alone={owners.length === 1}
             />
           ))}
         </ul>
@@ -172,13 +179,7 @@ function Backups({ repository, backups }: Props) {
 }
 
 export function BackupList({ repository }: { repository: string }) {
-  const query = useQuery({
-    queryKey: ["backups", repository],
-    // The provider bills each listing.
-    refetchInterval: false,
-    queryFn: () =>
-      result(api.GET("/repositories/{repository}/backups", { params: { path: { repository } } })),
-  });
+  const query = useQuery(backupsQuery(repository));
   return (
     <Loaded query={query}>
       {({ backups, problems }) => (

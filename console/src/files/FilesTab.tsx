@@ -14,7 +14,7 @@ import { IconDownload, IconFile, IconFolderFilled, IconLink } from "@tabler/icon
 import { useQuery } from "@tanstack/react-query";
 import type { ReactNode } from "react";
 import { diskPath, diskUrl, snapshotPath } from "../api/address";
-import { api, BASE_PATH, result, type Schemas } from "../api/client";
+import { ApiError, api, BASE_PATH, result, type Schemas } from "../api/client";
 import { STATIC } from "../api/queries";
 import { transport } from "../api/transport";
 import { command, option } from "../format/command";
@@ -57,9 +57,21 @@ function volumeChoices(listing: Schemas["FileList"] | undefined, selected: strin
   return [{ value: "", label: automatic }, ...volumes, ...(listed ? [] : [selected])];
 }
 
-/** A VM's first disk stands for the VM, whose root file system may be on any of its disks. */
-function sourceOf({ disk, vm }: Subject): string {
-  return vm && disksOf(vm)[0] === disk ? `${diskPath(disk).pool}/${vm.name}` : disk;
+/**
+ * A VM's first disk stands for the VM, whose root file system may be on any of its disks. The VM
+ * cannot be named if an unrelated disk has its name, because the server would read that disk.
+ */
+async function sourceOf({ disk, vm }: Subject): Promise<string> {
+  if (!vm || disksOf(vm)[0] !== disk) return disk;
+  const wholeVm = `${diskPath(disk).pool}/${vm.name}`;
+  if (disksOf(vm).includes(wholeVm)) return wholeVm;
+  try {
+    await result(api.GET("/pools/{pool}/disks/{disk}", { params: { path: diskPath(wholeVm) } }));
+    return disk;
+  } catch (error) {
+    if (error instanceof ApiError && error.status === 404) return wholeVm;
+    throw error;
+  }
 }
 
 function downloadUrl(disk: string, snapshot: string, volume: string, path: string): string {
@@ -249,6 +261,10 @@ export function FileBrowser({ title, disk, snapshot, children }: BrowserProps) {
 export function FilesTab({ subject }: { subject: Subject }) {
   const blocked = useRoleBlock("operator");
   const names = useSnapshotNames(subject);
+  const source = useQuery({
+    queryKey: ["files-source", subject.disk, subject.vm?.name],
+    queryFn: () => sourceOf(subject),
+  });
   const [params, change] = useUrlState();
   const snapshot = params.get("snapshot") ?? names.data?.[0] ?? "";
   if (blocked) {
@@ -262,14 +278,18 @@ export function FilesTab({ subject }: { subject: Subject }) {
     <Loaded query={names}>
       {(names) =>
         names.length > 0 ? (
-          <FileBrowser title="Files in a snapshot" disk={sourceOf(subject)} snapshot={snapshot}>
-            <SnapshotChoice
-              label="Snapshot"
-              names={names}
-              value={snapshot}
-              onChange={(name) => change({ snapshot: name, page: "" })}
-            />
-          </FileBrowser>
+          <Loaded query={source}>
+            {(disk) => (
+              <FileBrowser title="Files in a snapshot" disk={disk} snapshot={snapshot}>
+                <SnapshotChoice
+                  label="Snapshot"
+                  names={names}
+                  value={snapshot}
+                  onChange={(name) => change({ snapshot: name, page: "" })}
+                />
+              </FileBrowser>
+            )}
+          </Loaded>
         ) : (
           <Card>
             <Empty title="No snapshot to browse">Take a snapshot, and its files appear here.</Empty>

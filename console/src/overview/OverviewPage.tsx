@@ -3,7 +3,7 @@
 import { Menu } from "@mantine/core";
 import { IconPlus } from "@tabler/icons-react";
 import { useQuery } from "@tanstack/react-query";
-import { api, result } from "../api/client";
+import { api, listWithWarnings } from "../api/client";
 import { overviewQuery } from "../api/queries";
 import { repeats } from "../format/finding";
 import { message } from "../format/message";
@@ -91,13 +91,13 @@ export function OverviewPage() {
   const domains = useQuery({
     queryKey: ["unregistered"],
     enabled: isAdmin,
-    queryFn: () => result(api.GET("/domains")),
+    queryFn: () => listWithWarnings(api.GET("/domains")),
   });
   const rows = [
     ...all.filter(
       (row) => row.kind === "vm" || !(replicas.loading || replicas.disks.has(row.name)),
     ),
-    ...domainRows(domains.data ?? []),
+    ...domainRows(domains.data?.items ?? []),
   ];
   const host = query.data?.host;
   return (
@@ -118,6 +118,9 @@ export function OverviewPage() {
             {all.length === 0 && <FirstSteps hasPool={overview.pools.length > 0} />}
             {overview.attention.length > 0 && <Attention items={overview.attention} />}
             <BatchResults />
+            <Warnings
+              of={domains.data?.warnings.filter((each) => !overview.warnings?.includes(each))}
+            />
             {domains.error && !query.error && (
               <Note tone="warn" title="Unprotected VMs may be missing from this page">
                 {message(domains.error.message)}

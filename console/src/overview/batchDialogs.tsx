@@ -10,6 +10,7 @@ import { command, option } from "../format/command";
 import { place } from "../format/place";
 import { count } from "../format/units";
 import { usePattern } from "../protection/choices";
+import { inheritedSchedules, requireProtection } from "../protection/current";
 import { copiesQuery, useProtectionDestinations, verificationsQuery } from "../protection/queries";
 import { ProtectionPlan, protectionNotice } from "../protection/report";
 import { usePoolChoice } from "../settings/PoolChoice";
@@ -25,6 +26,8 @@ type Props = { rows: Row[] };
 
 const COMMANDS_SHOWN = 2;
 const NO_VM = "It is a disk without a VM.";
+const POOL_SCHEDULE =
+  "It follows the schedule of its pool. To replace that, use Protect on its page.";
 
 function commands(rows: Row[], line: (row: Row) => string): string {
   const more = rows.length - COMMANDS_SHOWN;
@@ -125,7 +128,8 @@ export function SnapshotManyDialog({ rows }: Props) {
 }
 
 export function TestManyDialog({ rows }: Props) {
-  const schedules = useQuery(verificationsQuery).data?.schedules;
+  const { data, error } = useQuery(verificationsQuery);
+  const schedules = data?.schedules;
   const [pattern, patternField] = usePattern("");
   const [timeout, timeoutInput] = useText();
   const patternOf = (row: Row) =>
@@ -167,6 +171,7 @@ export function TestManyDialog({ rows }: Props) {
       run={() => startBatch("Boot tests", rows, task)}
     >
       <Scope rows={rows} task={task} />
+      {error && <ErrorNote error={error} />}
       <Note tone="info">
         The newest snapshot of each VM boots in a temporary clone without a network, one at a time.
         A VM whose scheduled test has a pattern uses that one.
@@ -179,7 +184,18 @@ export function TestManyDialog({ rows }: Props) {
 
 /** It only adds protection: no VM loses a destination, or gets a shorter retention. */
 export function ProtectManyDialog({ rows }: Props) {
-  const vms = rows.filter(({ kind }) => kind !== "disk");
+  const scheduleList = useQuery(schedulesQuery);
+  const copyList = useQuery(copiesQuery);
+  const schedules = scheduleList.data?.schedules;
+  const copies = copyList.data?.copies;
+  const error = scheduleList.error ?? copyList.error;
+  function reasonToSkip(row: Row) {
+    if (row.kind === "disk") return NO_VM;
+    return inheritedSchedules(schedules ?? [], row.name, row.disks).length > 0
+      ? POOL_SCHEDULE
+      : undefined;
+  }
+  const vms = rows.filter((row) => !reasonToSkip(row));
   const isNew = (row: Row) => row.disks.length === 0;
   const [pool, poolField] = usePoolChoice();
   const [leaveDisks, leaveDisksInput] = useFlag();
@@ -191,8 +207,6 @@ export function ProtectManyDialog({ rows }: Props) {
   const [checked, setChecked] = useState<string[]>([]);
   const [typed, typedInput] = useText();
   const added = [...known.filter((each) => checked.includes(each)), ...(typed ? [typed] : [])];
-  const schedules = useQuery(schedulesQuery).data?.schedules;
-  const copies = useQuery(copiesQuery).data?.copies;
 
   function request(row: Row) {
     const scheduled = schedules?.some(
@@ -203,7 +217,7 @@ export function ProtectManyDialog({ rows }: Props) {
       .map(({ to }) => to);
     return {
       vm: row.name,
-      keep: scheduled ? undefined : (row.protection.keep ?? keep),
+      keep: scheduled ? undefined : keep,
       to: added.length > 0 ? [...new Set([...row.protection.to, ...followed, ...added])] : [],
       pool: isNew(row) ? pool : undefined,
       leaveDisks: isNew(row) && leaveDisks,
@@ -244,16 +258,16 @@ export function ProtectManyDialog({ rows }: Props) {
     </Stack>
   ));
   const task: Task = (row) =>
-    row.kind === "disk"
-      ? NO_VM
-      : async () => {
-          const refusal = refusals.current.get(rowKey(row));
-          if (refusal) throw refusal;
-          return protectionNotice(
-            await result(longApi.POST("/protections", { body: request(row) })),
-            "It is protected.",
-          );
-        };
+    reasonToSkip(row) ??
+    (async () => {
+      const refusal = refusals.current.get(rowKey(row));
+      if (refusal) throw refusal;
+      await requireProtection(rowName(row), row.kind === "vm" ? row.protection : undefined);
+      return protectionNotice(
+        await result(longApi.POST("/protections", { body: request(row) })),
+        "It is protected.",
+      );
+    });
   function line(row: Row) {
     const body = request(row);
     return command(
@@ -275,6 +289,7 @@ export function ProtectManyDialog({ rows }: Props) {
       run={() => startBatch("Protection", rows, task)}
     >
       <Scope rows={rows} task={task} />
+      {error && <ErrorNote error={error} />}
       {vms.some(isNew) && (
         <>
           {poolField}

@@ -2,11 +2,13 @@
 
 import { Checkbox, TextInput } from "@mantine/core";
 import { useQuery } from "@tanstack/react-query";
+import { useRef } from "react";
 import { diskPath, vmUrl } from "../api/address";
 import { api, result, type Schemas } from "../api/client";
 import { longApi } from "../api/operations";
 import { schedulesQuery } from "../api/queries";
 import { command, option } from "../format/command";
+import { interval, retention } from "../format/policy";
 import { usePoolChoice } from "../settings/PoolChoice";
 import { RetentionTimeline } from "../settings/RetentionTimeline";
 import { disksOf } from "../subject/subject";
@@ -14,7 +16,9 @@ import { ActionDialog } from "../ui/ActionDialog";
 import { useChoice } from "../ui/choice";
 import { usePlan } from "../ui/plan";
 import { useFlag, useText } from "../ui/state";
+import { Note } from "../ui/states";
 import { INTERVALS, useDomainChoice, useExcludedDisks, usePattern } from "./choices";
+import { fetchProtection, inheritedSchedules, requireProtection } from "./current";
 import { verificationsQuery } from "./queries";
 import { ProtectionPlan, protectionNotice } from "./report";
 import {
@@ -44,13 +48,13 @@ export function ProtectDialog({ vm, current }: Props) {
   const pools = vm ? disksOf(vm).map((disk) => diskPath(disk).pool) : [];
   const adopts = pools.length === 0;
   const [keep, keepInput] = useText(current?.keep ?? "7d");
-  const schedule = useQuery(schedulesQuery).data?.schedules.find(
-    ({ kind, name }) => kind === "vm" && name === vm?.name,
-  );
+  const schedules = useQuery(schedulesQuery).data?.schedules ?? [];
+  const inherited = vm ? inheritedSchedules(schedules, vm.name, disksOf(vm)) : [];
+  const schedule = schedules.find(({ kind, name }) => kind === "vm" && name === vm?.name);
   const oldAt = schedule?.at ?? "";
-  const [at, atInput] = useText(oldAt);
+  const [at, atInput] = useText(inherited[0]?.at ?? oldAt);
   const oldQuiesce = schedule?.quiesce ?? false;
-  const [quiesce, quiesceInput] = useFlag(oldQuiesce);
+  const [quiesce, quiesceInput] = useFlag(oldQuiesce || inherited.some((each) => each.quiesce));
   const oldTo = current?.to ?? [];
   const [to, toFields] = useDestinationChoices(oldTo, adopts ? [pool] : pools);
   const oldDestKeep = current?.destKeep ?? "";
@@ -101,12 +105,17 @@ export function ProtectDialog({ vm, current }: Props) {
     bitmaps: (leaveDisks && bitmaps) || changedBitmaps,
     plainMirror: mirrored && plainMirror,
   };
+  const planned = useRef(current);
   const plan = usePlan(
     body,
-    () => result(api.POST("/protections", { body: { ...body, dryRun: true } })),
+    async () => {
+      if (vm) planned.current = await fetchProtection(vm.name);
+      return result(api.POST("/protections", { body: { ...body, dryRun: true } }));
+    },
     (report) => <ProtectionPlan report={withoutAdvice(report)} />,
   );
   async function run() {
+    if (vm) await requireProtection(vm.name, planned.current);
     const report = await result(longApi.POST("/protections", { body }));
     return {
       ...protectionNotice(withoutAdvice(report), `${report.vm} is protected.`),
@@ -138,6 +147,12 @@ export function ProtectDialog({ vm, current }: Props) {
       plan={plan}
       run={run}
     >
+      {inherited.map((each) => (
+        <Note key={each.name} tone="warn">
+          For this VM, these settings replace the schedule of pool {each.name}, which takes a
+          snapshot every {interval(each.every)} and keeps {retention(each.keep)}.
+        </Note>
+      ))}
       {!vm && domainField}
       {adopts && poolField}
       {adopts && (

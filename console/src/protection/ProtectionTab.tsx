@@ -68,7 +68,10 @@ function VmReplicas({ vm }: Props) {
     if (replica) return <ReplicaButtons replica={replica} />;
     return (
       isRemote(to) && (
-        <ActionButton needs="admin" dialog={<RestoreDialog location={to} vm={vm.name} />}>
+        <ActionButton
+          needs="admin"
+          dialog={<RestoreDialog location={to} vm={vm.name} id={vm.id} />}
+        >
           Restore
         </ActionButton>
       )

@@ -7,14 +7,16 @@ import { api, result, type Schemas } from "../api/client";
 import { longApi } from "../api/operations";
 import { vmsQuery } from "../api/queries";
 import { command, option } from "../format/command";
+import { repositoryOf } from "../format/place";
 import { count, size, timestamp } from "../format/units";
 import { usePoolChoice } from "../settings/PoolChoice";
 import { ActionDialog } from "../ui/ActionDialog";
 import { useChoice } from "../ui/choice";
 import { usePlan } from "../ui/plan";
 import { useFlag, useText } from "../ui/state";
-import { Note, Warnings } from "../ui/states";
+import { ErrorNote, Note, Warnings } from "../ui/states";
 import { useExcludedDisks, useLibvirtChoice } from "./choices";
+import { backupsQuery } from "./queries";
 import { type Preset, useReplicaChoice } from "./ReplicaChoice";
 
 type Restored = Schemas["RestoredVm"] & { warnings?: string[] };
@@ -44,21 +46,41 @@ export function showPlan(vm: Restored) {
   );
 }
 
-export function RestoreDialog(preset: Preset) {
+/** The `source` and `snapshot` of the request. Among namesakes, a repository needs a backup's ID. */
+function useAddress(replica: Schemas["RestorableVm"] | undefined, snapshot: string) {
+  const repository = (replica?.source.includes("#") && repositoryOf(replica.location)) || "";
+  const { data, error, isLoading } = useQuery({
+    ...backupsQuery(repository),
+    enabled: repository !== "",
+  });
+  const [backup, another] = (data?.backups ?? []).filter(
+    (each) => each.sourceId === replica?.id && each.snapshot === snapshot,
+  );
+  return backup && !another
+    ? { source: `repo::${repository}/${backup.name}`, snapshot: backup.id.slice(0, 8), error }
+    : { source: isLoading ? "" : (replica?.source ?? ""), snapshot, error };
+}
+
+export function RestoreDialog({ state, ...preset }: Preset & { state?: Schemas["TimelineState"] }) {
   const [replica, replicaFields] = useReplicaChoice(preset);
-  const source = replica?.source ?? "";
-  const [snapshot, snapshotField] = useChoice({
+  // After a rename, the destination has the state under another name, and its name may be reused.
+  const candidates = (replica?.snapshots ?? []).filter(
+    ({ taken }) => state && Date.parse(taken) === Date.parse(state.taken),
+  );
+  const stored = candidates.length === 1 ? candidates[0] : undefined;
+  const [chosen, snapshotField] = useChoice({
     label: "Snapshot",
     name: "snapshot",
-    initial: preset.snapshot,
+    initial: stored?.name,
     options: [
-      { value: "", label: "The one that the VM was last on" },
+      { value: "", label: state ? "Choose a snapshot" : "The one that the VM was last on" },
       ...(replica?.snapshots ?? []).toReversed().map(({ name, taken }) => ({
         value: name,
         label: `${name} (${timestamp(taken)})`,
       })),
     ],
   });
+  const { source, snapshot, error } = useAddress(replica, chosen);
   const [pool, poolField] = usePoolChoice({ avoid: replica?.location });
   const [libvirt, libvirtField] = useLibvirtChoice();
   const [live, liveInput] = useFlag();
@@ -109,12 +131,17 @@ export function RestoreDialog(preset: Preset) {
         allowDamage && "--allow-damage",
         excludeOptions,
       )}
-      ready={source !== "" && (replace || (pool !== "" && libvirt !== undefined))}
+      ready={
+        source !== "" &&
+        (!state || snapshot !== "") &&
+        (replace || (pool !== "" && libvirt !== undefined))
+      }
       plan={plan}
       run={run}
     >
       {replicaFields}
       {snapshotField}
+      {error && <ErrorNote error={error} />}
       {exists && (
         <Checkbox
           label="Replace the registered VM"

@@ -62,3 +62,12 @@ export function useProtectionDestinations(exceptPools: string[]): string[] | und
   const repositories = (useQuery(repositoriesQuery).data ?? []).filter(({ asOf }) => !asOf);
   return places && [...new Set([...places, ...repositories.map(({ name }) => `repo::${name}`)])];
 }
+
+export const backupsQuery = (repository: string) =>
+  queryOptions({
+    queryKey: ["backups", repository],
+    // The provider bills each listing.
+    refetchInterval: false,
+    queryFn: () =>
+      result(api.GET("/repositories/{repository}/backups", { params: { path: { repository } } })),
+  });

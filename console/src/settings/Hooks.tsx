@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-import { Checkbox, NativeSelect, TextInput } from "@mantine/core";
+import { Checkbox, NativeSelect, Textarea, TextInput } from "@mantine/core";
 import { useQuery } from "@tanstack/react-query";
 import { api, result, type Schemas } from "../api/client";
 import { command, option } from "../format/command";
@@ -35,6 +35,8 @@ function HookDialog({ hook }: { hook?: Schemas["Hook"] }) {
   const match = on === "upkeep-ok" ? "" : pattern;
   const required = wanted && on === "before-snapshot";
   const isUrl = /^https?:\/\//.test(target);
+  // An input would join the lines of a script.
+  const TargetInput = hook?.command?.includes("\n") ? Textarea : TextInput;
   async function run() {
     const body = {
       on,
@@ -79,7 +81,7 @@ function HookDialog({ hook }: { hook?: Schemas["Hook"] }) {
         name="on"
         {...eventInput}
       />
-      <TextInput
+      <TargetInput
         label="Command or URL"
         description="A shell command on the server, or a URL that receives the event as JSON."
         required

@@ -39,7 +39,6 @@ export function StateRow(props: Props) {
   );
   const files = filesUrl(props, replicas);
   const [location] = state.destinations;
-  const source = replicas.find((each) => each.location === location)?.source;
   return (
     <li>
       <div className="grow">
@@ -69,9 +68,7 @@ export function StateRow(props: Props) {
             !location &&
             "No replica or backup has it. To get a second VM, clone it under Snapshots."
           }
-          dialog={
-            <RestoreDialog location={location} vm={vm.name} source={source} snapshot={state.name} />
-          }
+          dialog={<RestoreDialog location={location} vm={vm.name} id={vm.id} state={state} />}
         >
           Restore
         </ActionButton>

@@ -95,7 +95,11 @@ export function VmPage({ name, tab }: { name: string; tab: string | undefined })
                   <ActionButton
                     needs="admin"
                     dialog={
-                      <RestoreDialog vm={name} location={status.data?.row?.newestReplica?.to} />
+                      <RestoreDialog
+                        vm={name}
+                        id={vm.id}
+                        location={status.data?.row?.newestReplica?.to}
+                      />
                     }
                   >
                     Choose a state to restore

@@ -6,8 +6,9 @@ import { useSearchParams } from "wouter";
 export function useText(initial = "") {
   const [edited, setValue] = useState<string>();
   const value = edited ?? initial;
-  const onChange = (event: ChangeEvent<HTMLInputElement | HTMLSelectElement>) =>
-    setValue(event.target.value);
+  const onChange = (
+    event: ChangeEvent<HTMLInputElement | HTMLSelectElement | HTMLTextAreaElement>,
+  ) => setValue(event.target.value);
   return [value.trim(), { value, onChange }] as const;
 }
 

@@ -4,6 +4,7 @@ package io.varve.api.backup;
 import io.varve.api.Doc;
 import java.time.Instant;
 import java.util.List;
+import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 
 @Doc("A backup in a repository.")
@@ -18,7 +19,8 @@ public record StoredBackup(
     @Doc("The retention that it was written with; absent if all backups are kept.")
         @Nullable String keep,
     @Doc("The devices of the VM's disks that it lacks.") List<String> missingDisks,
-    @Doc("The names of its disks, in the order of `files`.") List<String> disks) {
+    @Doc("The names of its disks, in the order of `files`.") List<String> disks,
+    @Doc("The permanent id of the VM or the disk.") @Nullable UUID sourceId) {
 
   public StoredBackup(
       String id,
@@ -30,6 +32,6 @@ public record StoredBackup(
       long sizeBytes,
       @Nullable String keep,
       List<String> missingDisks) {
-    this(id, name, snapshot, taken, time, files, sizeBytes, keep, missingDisks, List.of());
+    this(id, name, snapshot, taken, time, files, sizeBytes, keep, missingDisks, List.of(), null);
   }
 }

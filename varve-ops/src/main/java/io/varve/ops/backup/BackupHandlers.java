@@ -214,6 +214,7 @@ public final class BackupHandlers {
         manifest.disks().stream().mapToLong(disk -> disk.snapshot().size()).sum(),
         Objects.toString(manifest.keep(), null),
         state == null ? List.of() : state.missingDisks(),
-        manifest.disks().stream().map(Manifest.Disk::name).toList());
+        manifest.disks().stream().map(Manifest.Disk::name).toList(),
+        manifest.source());
   }
 }
