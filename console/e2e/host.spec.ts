@@ -43,6 +43,7 @@ test("lists every domain, and protects, snapshots and tests a selection", async 
   await page.getByLabel("Only unprotected VMs").uncheck();
   await button(page, "Protect").click();
   await dialog(page).getByLabel("repository offsite").check();
+  await expect(dialog(page).locator(".command")).toContainText(/(varve vm protect.*){3}/s);
   await plan(page, "broken cannot be protected");
   expect(await findings(page)).toEqual([]);
   await submit(page);
@@ -88,7 +89,7 @@ test("a state in the picture leads to its restore, and to its files in a backup"
   await page.clock.setSystemTime(Date.now() + 80 * 3_600_000);
   await page.goto(`${host.origin}/vms/web/timeline`);
   const picture = region(page, "Recoverable states");
-  await expect(picture).toContainText("1 gap in the schedule. The longest lasts 3 days");
+  await expect(picture).toContainText("1 gap in the schedule. It lasts 3 days");
   await picture.locator("circle", { hasText: "later" }).first().click();
   await button(picture, "Restore later").click();
   await plan(page, "web-restored continues from later");
@@ -162,4 +163,14 @@ test("a VM that has lost its disk comes first, and offers its states", async ({ 
   await expect(page.getByLabel("Location")).toHaveValue("repo::offsite");
   await page.getByLabel("Replace the registered VM").check();
   await plan(page, "mail continues from");
+});
+
+test("restores only the disks of a state", async ({ page }) => {
+  await page.goto(`${host.origin}/vms/web/timeline`);
+  await button(page, "Restore later").click();
+  await page.getByLabel("Only the disks").check();
+  await plan(page, "web-restored continues from later");
+  await submit(page);
+  expect(await host.site.varve("disk", "list")).toContain("web-restored");
+  expect(await host.site.varve("vm", "list")).not.toContain("web-restored");
 });

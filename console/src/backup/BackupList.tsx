@@ -116,8 +116,10 @@ function History({ repository, backups, all, alone }: Props & { all: Backup[]; a
 function Backups({ repository, backups }: Props) {
   const [params, change] = useUrlState();
   const wanted = params.get("backup");
+  const source = params.get("source");
   const [browsed, ambiguous] = backups.filter(
-    (each) => wanted === each.id || wanted === address(each),
+    (each) =>
+      wanted === each.id || (wanted === address(each) && (!source || source === each.sourceId)),
   );
   if (browsed && !ambiguous) {
     return (

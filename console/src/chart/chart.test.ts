@@ -39,6 +39,10 @@ test("a missed snapshot is a gap, and one that retention has deleted is not", ()
   expect(gapsOf([6, 4, 2], "7d", "2d")).toEqual([]);
 });
 
+test("a gap begins no earlier than the retention", () => {
+  expect(gapsOf([12, 4, 3, 2, 1], "7d")).toEqual([[7, 4]]);
+});
+
 test("a schedule that has stopped leaves a gap until now", () => {
   expect(gapsOf([4, 3], "5")).toEqual([[3, 0]]);
   expect(gapsOf([4, 3], "", "")).toEqual([]);

@@ -17,14 +17,13 @@ export function gaps(times: number[], now: number, keep: string, every: string):
   const step = period(every);
   const cadence = step ? step.times * step.millis : 0;
   const tiers = keep.split(",").flatMap((part) => period(part) ?? []);
-  return times
-    .map((from, index) => ({ from, to: times[index + 1] ?? now }))
-    .filter(
-      ({ from, to }) =>
-        (to === now && cadence > 0 && to - from > TOLERANCE * cadence) ||
-        tiers.some(
-          ({ times, millis }) =>
-            to - Math.max(from, now - times * millis) > TOLERANCE * Math.max(millis, cadence),
-        ),
-    );
+  return times.flatMap((from, index) => {
+    const to = times[index + 1] ?? now;
+    if (to === now && cadence > 0 && to - from > TOLERANCE * cadence) return { from, to };
+    const starts = tiers.flatMap(({ times, millis }) => {
+      const start = Math.max(from, now - times * millis);
+      return to - start > TOLERANCE * Math.max(millis, cadence) ? start : [];
+    });
+    return starts.length > 0 ? { from: Math.min(...starts), to } : [];
+  });
 }

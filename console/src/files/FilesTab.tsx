@@ -115,7 +115,7 @@ function Entry({
           <span className="muted">{entry.kind}</span>
         )}
       </Table.Td>
-      <Table.Td>{entry.modified ? timestamp(entry.modified) : null}</Table.Td>
+      <Table.Td className="wide-only">{entry.modified ? timestamp(entry.modified) : null}</Table.Td>
       <Table.Td className="number" w={60} py={4}>
         {(entry.folder || entry.kind === "file") && (
           <ActionIcon
@@ -169,7 +169,7 @@ export function FileBrowser({ title, disk, snapshot, children }: BrowserProps) {
     <>
       <Table.Th>Name</Table.Th>
       <Table.Th className="number">Size</Table.Th>
-      <Table.Th>Modified</Table.Th>
+      <Table.Th className="wide-only">Modified</Table.Th>
       <Table.Th className="number">Download</Table.Th>
     </>
   );
@@ -208,6 +208,10 @@ export function FileBrowser({ title, disk, snapshot, children }: BrowserProps) {
           </Note>
         )}
         <Warnings of={listing?.warnings} />
+        <div className="muted small">
+          A downloaded folder lacks device files, sockets, and file systems that are not in the
+          snapshot.
+        </div>
       </Stack>
       <Loaded query={query}>
         {({ files, total = 0 }) => (

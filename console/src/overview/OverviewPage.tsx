@@ -16,7 +16,7 @@ import { AdoptVmDialog } from "../relocate/relocateDialogs";
 import { useRoleBlock } from "../shell/session";
 import { ActionButton } from "../ui/ActionButton";
 import { ActionItem, ActionMenu } from "../ui/ActionMenu";
-import { PageTitle } from "../ui/page";
+import { PageTitle, Tag } from "../ui/page";
 import { Loaded, Note, Warnings } from "../ui/states";
 import { Attention } from "./Attention";
 import { BatchResults } from "./BatchResults";
@@ -30,11 +30,12 @@ import { AddVmDialog, AdoptDiskDialog, CreateDiskDialog } from "./setupDialogs";
 function summary(rows: Row[]): string {
   const vms = rows.filter(({ kind }) => kind !== "disk");
   const disks = rows.length - vms.length;
-  const unprotected = vms.filter(isUnprotected).length;
+
   return [
     count(vms.length, "VM"),
-    unprotected > 0 && `${unprotected} not protected`,
-    vms.length > 0 && `${vms.filter((row) => row.newestReplica).length} with a replica or backup`,
+
+    vms.length > 0 &&
+      `${vms.filter((row) => row.newestReplica).length} with a complete replica or backup`,
     disks > 0 && `${count(disks, "disk")} without a VM`,
   ]
     .filter(Boolean)
@@ -100,11 +101,17 @@ export function OverviewPage() {
     ...domainRows(domains.data?.items ?? []),
   ];
   const host = query.data?.host;
+  const unprotected = rows.filter((row) => row.kind !== "disk" && isUnprotected(row)).length;
   return (
     <>
       <PageTitle
         title="Overview"
-        tags={host && <span className="name">Host {host}</span>}
+        tags={
+          <>
+            {host && <span className="name">Host {host}</span>}
+            {unprotected > 0 && <Tag tone="warn">{count(unprotected, "VM")} not protected</Tag>}
+          </>
+        }
         detail={rows.length > 0 && !replicas.loading && !domains.isLoading && summary(rows)}
       >
         {query.data && <Actions hasPool={query.data.pools.length > 0} hasRows={all.length > 0} />}

@@ -67,7 +67,7 @@ export function PoolCard({ pool, time }: { pool: Schemas["PoolSummary"]; time: s
             <Facts
               rows={[
                 ["Current data", <Bytes key="data" value={pool.usedBytes - held} />, "data"],
-                ["Held by snapshots", <Bytes key="held" value={pool.snapshotBytes} />, "held"],
+                ["Used by snapshots", <Bytes key="held" value={pool.snapshotBytes} />, "held"],
                 ["Other files", <Bytes key="other" value={other} />, "other"],
                 ["Free", <Bytes key="free" value={pool.freeBytes} />, "free"],
                 ["Full at the recent rate", measurable && fullIn(trend)],

@@ -45,7 +45,7 @@ const COLUMNS: Column[] = [
   { id: "count", label: "Snapshots", className: "number wide-only", key: (row) => row.snapshots },
   {
     id: "space",
-    label: "Held by snapshots",
+    label: "Used by snapshots",
     className: "number wide-only",
     key: (row) => row.snapshotBytes ?? 0,
   },

@@ -24,17 +24,12 @@ import { type Row, rowKey, rowName } from "./rows";
 
 type Props = { rows: Row[] };
 
-const COMMANDS_SHOWN = 2;
 const NO_VM = "It is a disk without a VM.";
 const POOL_SCHEDULE =
   "It follows the schedule of its pool. To replace that, use Protect on its page.";
 
 function commands(rows: Row[], line: (row: Row) => string): string {
-  const more = rows.length - COMMANDS_SHOWN;
-  return [
-    ...rows.slice(0, COMMANDS_SHOWN).map(line),
-    ...(more > 0 ? [`# and ${more} more`] : []),
-  ].join("\n");
+  return rows.map(line).join("\n");
 }
 
 const included = (rows: Row[], task: Task) => rows.filter((row) => typeof task(row) !== "string");
@@ -105,7 +100,7 @@ export function SnapshotManyDialog({ rows }: Props) {
       <TextInput
         label="Name"
         name="name"
-        description="They are taken one after the other, not at one instant."
+        description="They are taken one after the other, so they are not atomic across VMs."
         required
         data-autofocus
         {...nameInput}

@@ -159,7 +159,7 @@ export function ProtectDialog({ vm, current }: Props) {
         <Checkbox
           label="Keep its disks where they are"
           name="leaveDisks"
-          description="Varve copies them into the pool instead of moving them. The VM can be cloned and restored, but not reverted."
+          description="Each snapshot reads the disks and stores their changes in the pool. The VM can be cloned and restored, but not reverted."
           {...leaveDisksInput}
         />
       )}

@@ -22,7 +22,7 @@ import { type Preset, useReplicaChoice } from "./ReplicaChoice";
 type Restored = Schemas["RestoredVm"] & { warnings?: string[] };
 
 export const REPLACE_EFFECT =
-  "The VM must be off. It keeps its identity and protection, and what is readable stays as a snapshot.";
+  "The VM must be off. It keeps its identity and protection, and its present disks are kept as a snapshot if they can be read.";
 
 export function restoreRemarks({ disks, changes, warnings = [] }: Restored): string[] {
   return [
@@ -73,7 +73,7 @@ export function RestoreDialog({ state, ...preset }: Preset & { state?: Schemas["
     name: "snapshot",
     initial: stored?.name,
     options: [
-      { value: "", label: state ? "Choose a snapshot" : "The one that the VM was last on" },
+      { value: "", label: state ? "Choose a snapshot" : "The VM's latest state" },
       ...(replica?.snapshots ?? []).toReversed().map(({ name, taken }) => ({
         value: name,
         label: `${name} (${timestamp(taken)})`,
@@ -85,6 +85,7 @@ export function RestoreDialog({ state, ...preset }: Preset & { state?: Schemas["
   const [libvirt, libvirtField] = useLibvirtChoice();
   const [live, liveInput] = useFlag();
   const [failback, failbackInput] = useFlag();
+  const [disksOnly, disksOnlyInput] = useFlag();
   const exists = useQuery(vmsQuery).data?.some((vm) => vm.name === replica?.vm);
   const [wantsReplace, replaceInput] = useFlag();
   const replace = wantsReplace && exists === true;
@@ -97,7 +98,13 @@ export function RestoreDialog({ state, ...preset }: Preset & { state?: Schemas["
     snapshot: snapshot || undefined,
     ...(replace
       ? { replace }
-      : { as: name || undefined, pool, libvirt: libvirt || undefined, failback }),
+      : {
+          as: name || undefined,
+          pool,
+          libvirt: (!disksOnly && libvirt) || undefined,
+          failback,
+          disksOnly,
+        }),
     live,
     trustDefinition,
     allowDamage,
@@ -111,7 +118,7 @@ export function RestoreDialog({ state, ...preset }: Preset & { state?: Schemas["
     return {
       text: `Restored ${vm.name} from ${vm.snapshot}.`,
       warnings: restoreRemarks(vm),
-      page: vmUrl(vm.name),
+      page: disksOnly && !replace ? "/" : vmUrl(vm.name),
     };
   }
   return (
@@ -124,9 +131,10 @@ export function RestoreDialog({ state, ...preset }: Preset & { state?: Schemas["
         `${source || "SOURCE"}${snapshot && `@${snapshot}`}`,
         ...(replace
           ? ["--replace"]
-          : [["--pool", pool], option("--as", name), option("--libvirt", libvirt)]),
+          : [["--pool", pool], option("--as", name), option("--libvirt", !disksOnly && libvirt)]),
         live && "--live",
         !replace && failback && "--failback",
+        !replace && disksOnly && "--disks-only",
         trustDefinition && "--trust-definition",
         allowDamage && "--allow-damage",
         excludeOptions,
@@ -134,7 +142,7 @@ export function RestoreDialog({ state, ...preset }: Preset & { state?: Schemas["
       ready={
         source !== "" &&
         (!state || snapshot !== "") &&
-        (replace || (pool !== "" && libvirt !== undefined))
+        (replace || (pool !== "" && (disksOnly || libvirt !== undefined)))
       }
       plan={plan}
       run={run}
@@ -154,7 +162,13 @@ export function RestoreDialog({ state, ...preset }: Preset & { state?: Schemas["
         <>
           <TextInput label="New name" name="as" placeholder="its own" {...nameInput} />
           {poolField}
-          {libvirtField}
+          {!disksOnly && libvirtField}
+          <Checkbox
+            label="Only the disks"
+            description="Defines no VM."
+            name="disksOnly"
+            {...disksOnlyInput}
+          />
         </>
       )}
       {excludeField}

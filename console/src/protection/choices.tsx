@@ -37,7 +37,7 @@ export function useDomainChoice(name: string, enabled = true) {
   return useChoice({
     label: "Domain",
     name,
-    description: "It can keep running.",
+    description: "The VM can keep running.",
     options: useDomains(enabled),
     other: { label: "Another domain", description: "NAME, or URI#NAME for another libvirt." },
     focus: true,

@@ -15,7 +15,7 @@ export function useDestinationChoices(current: string[], ownPools: string[]) {
   const fields = (
     <>
       {known.length > 0 && (
-        <Checkbox.Group label="Copy the snapshots to" value={chosen} onChange={setChecked}>
+        <Checkbox.Group label="Replicate or back up to" value={chosen} onChange={setChecked}>
           <Group mt={6}>
             {known.map((each) => (
               <Checkbox key={each} name="to" value={each} label={place(each)} />

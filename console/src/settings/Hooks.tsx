@@ -91,6 +91,7 @@ function HookDialog({ hook }: { hook?: Schemas["Hook"] }) {
       {on !== "upkeep-ok" && (
         <TextInput
           label="Only for"
+          description="The name of a VM, disk or pool, or a pattern such as web-*."
           placeholder="every VM, disk and pool"
           name="match"
           {...matchInput}

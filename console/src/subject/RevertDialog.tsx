@@ -77,7 +77,7 @@ function Consequence({ previews, keep }: { previews: Preview[]; keep: boolean })
     );
   const seconds = Math.min(...changed.map((each) => each.recoverableSeconds));
   const title = keep
-    ? "These changes leave the current state, and are kept as a snapshot"
+    ? "The revert undoes these changes, which are kept as a snapshot"
     : seconds > 0
       ? `These changes are discarded, and can be recovered for ${span(seconds * 1000)}`
       : "These changes are lost permanently";

@@ -25,7 +25,10 @@ function filesUrl({ vm, state }: Props, replicas: Schemas["RestorableVm"][]): st
     return `${diskUrl(`${replica.location}/${replica.disks[0]}`)}/files?${query}`;
   const repository = state.destinations.map(repositoryOf).find(Boolean);
   const backup = `${vm.name}@${state.name}`;
-  return repository && `${repositoryUrl(repository)}?${new URLSearchParams({ backup })}`;
+  return (
+    repository &&
+    `${repositoryUrl(repository)}?${new URLSearchParams({ backup, source: vm.id ?? "" })}`
+  );
 }
 
 /** A recoverable state, where it is stored, and the ways to recover it. */

@@ -86,8 +86,9 @@ function Picture({ timeline, ...subject }: Props & { timeline: Schemas["VmTimeli
         )}
         {longest && (
           <Note tone="warn">
-            {count(missed.length, "gap")} in the schedule. The longest lasts{" "}
-            {span(longest.to - longest.from)}, from {timestamp(longest.from)}.
+            {count(missed.length, "gap")} in the schedule.{" "}
+            {missed.length > 1 ? "The longest" : "It"} lasts {span(longest.to - longest.from)}, from{" "}
+            {timestamp(longest.from)}.
           </Note>
         )}
         {selected ? (

@@ -41,7 +41,11 @@ export function useCloneIdentity() {
   ];
   const inputs = (
     <>
-      <Checkbox label="New identity with cloud-init" {...cloudInitInput} />
+      <Checkbox
+        label="New identity with cloud-init"
+        description="If the guest does not run cloud-init, the clones keep the original's identity."
+        {...cloudInitInput}
+      />
       <Checkbox
         label="New identity with virt-sysprep"
         description="For Linux guests whose cloud-init is missing or disabled."
