@@ -110,7 +110,7 @@ final class GuideHost implements GuideIT.Host, Closeable {
             .replace(root.toString(), "")
             .replace(libvirt.images().getParent().toString(), "/var/log/libvirt/qemu")
             // These depend on the machine that runs the test.
-            .replaceAll("(?m)^.* has no systemd timer.*\n", "")
+            .replaceAll("(?m)^.* no systemd timer.*\n", "")
             .replaceAll("(?m)^note: .* is nearly full.*\n  cure: .*\n", "")
             .replaceAll("(?m)^.* is nearly full.*\n", ""));
   }
