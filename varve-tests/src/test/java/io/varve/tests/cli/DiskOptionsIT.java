@@ -265,7 +265,9 @@ class DiskOptionsIT {
     start(option);
     writeAroundTwoSnapshots();
 
-    assertThat(bed.ok("vm delete copy@s1 --yes").err()).contains("keeps deleted layers");
+    bed.ok("vm delete copy@s1 --yes");
+    // A small delete does not refresh the VM.
+    assertThat(run("pool collect own").err()).contains("keeps deleted layers");
     assertThat(bed.ok("clone flatten copy").err()).contains("keeps deleted layers");
     for (String command :
         List.of("vm move copy --pool p", "vm release copy --to " + bed.host.folder)) {
@@ -314,7 +316,9 @@ class DiskOptionsIT {
     } else {
       bed.ok("vm snapshot copy@s1");
       bed.ok("vm snapshot copy@s2");
-      assertThat(bed.ok("vm delete copy@s1 --yes").err()).contains("keeps deleted layers");
+      bed.ok("vm delete copy@s1 --yes");
+      // A small delete does not refresh the VM.
+      assertThat(run("pool collect own").err()).contains("keeps deleted layers");
     }
     assertThat(run("vm move copy --pool p --with-clones").code()).isNotZero();
     assertThat(bed.ok("clone flatten copy").out()).contains("waiting");
