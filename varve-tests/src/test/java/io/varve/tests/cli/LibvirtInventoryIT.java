@@ -9,8 +9,13 @@ import io.varve.tests.Checkout;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.Collections;
 import java.util.List;
 import java.util.UUID;
+import java.util.concurrent.Callable;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import java.util.concurrent.Future;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
@@ -446,5 +451,20 @@ class LibvirtInventoryIT {
     assertThat(bed.file("web")).isEqualTo(before);
     assertThat(cli.run("doctor").out()).contains("cannot check the definition of VM 'web'");
     cli.ok("snapshot", "create", "free@one");
+  }
+
+  @Test
+  void concurrentListingsGiveAVmOneId() throws Exception {
+    for (String vm : List.of("a", "b", "c", "d")) {
+      define(vm, "");
+      bed.store(bed.stored(vm).replace("</devices>", bed.diskXml(vm, "vda") + "</devices>"));
+      Callable<Cli.Result> show = () -> cli.ok("vm", "show", vm);
+      try (ExecutorService threads = Executors.newCachedThreadPool()) {
+        for (Future<Cli.Result> each : threads.invokeAll(Collections.nCopies(6, show))) {
+          each.get();
+        }
+      }
+    }
+    assertThat(cli.ok("vm", "list", "-H").out().lines()).hasSize(4);
   }
 }

@@ -6,11 +6,17 @@ import io.varve.engine.file.AtomicFile;
 import io.varve.engine.file.RecordFolder;
 import io.varve.engine.internal.journal.Args;
 import io.varve.engine.internal.pool.Context;
+import io.varve.engine.internal.pool.Waits;
+import io.varve.image.ImageInUseException;
+import io.varve.image.storage.FileAccess;
+import io.varve.image.storage.FileStorage;
+import io.varve.image.storage.LockMode;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
@@ -87,6 +93,26 @@ final class VmConnections {
   void write(VmConnection vm) throws IOException {
     folder.write(vm.name(), vm.encode());
     changed();
+  }
+
+  /// Gives a connection its first id, unless it has changed since it was read. A listing that runs
+  /// during an adoption would otherwise publish the VM under a second id.
+  ///
+  /// @return false if nothing was written
+  boolean writeFirstId(VmConnection read, VmConnection identified) throws IOException {
+    while (true) {
+      try (FileStorage _ =
+          FileStorage.open(folder.file(read.name()), FileAccess.READ_WRITE, LockMode.WRITER)) {
+        if (!find(read.name()).equals(Optional.of(read))) {
+          changed();
+          return false;
+        }
+        write(identified);
+        return true;
+      } catch (ImageInUseException _) {
+        Waits.pause(context.config(), Duration.ofMillis(10));
+      }
+    }
   }
 
   /// Crash-safe: at every step the VM has exactly one name, and its paths are stored under that

@@ -65,7 +65,12 @@ public final class VmPublisher {
       changed = changed.withSchedule(record.schedule());
     }
     changed = vm.id() == null ? identify(changed, disks) : changed;
-    if (!changed.equals(vm)) {
+    if (vm.id() == null && changed.id() != null) {
+      if (!connections.writeFirstId(vm, changed)) {
+        catalog.recordDisks(vm.name(), addresses);
+        return;
+      }
+    } else if (!changed.equals(vm)) {
       connections.write(changed);
     }
     tryPublish(changed);
