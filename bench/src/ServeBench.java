@@ -29,7 +29,7 @@ import java.util.SplittableRandom;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.LockSupport;
 
-/// Asks a server for verbs on disks that clients have open, for `bench/serve`: FOLDER PROGRAM
+/// Times a server's operations on disks that clients have open, for `bench/serve`: FOLDER PROGRAM
 /// ROUNDS LAYERS.
 final class ServeBench {
   private static final long SIZE = 1L << 30;

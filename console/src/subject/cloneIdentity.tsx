@@ -43,7 +43,7 @@ export function useCloneIdentity() {
     <>
       <Checkbox
         label="New identity with cloud-init"
-        description="If the guest does not run cloud-init, the clones keep the original's identity."
+        description="If the guest does not run cloud-init, or has a seed inside its image, the clones keep the original's identity."
         {...cloudInitInput}
       />
       <Checkbox

@@ -132,8 +132,8 @@ final class VmClone extends Action {
         lines.add(
             userData == null && sshKeys.isEmpty() && networkConfig == null
                 ? "  for a new identity, clone with --cloud-init, --ssh-key or --sysprep"
-                : "  and the whole identity if the guest does not run cloud-init; then add"
-                    + " --sysprep");
+                : "  and the whole identity if the guest does not run cloud-init, or has a seed in"
+                    + " /var/lib/cloud/seed; then add --sysprep");
       }
     }
     lines.add(

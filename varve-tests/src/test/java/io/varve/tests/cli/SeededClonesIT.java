@@ -151,7 +151,8 @@ class SeededClonesIT {
     template("");
     Files.writeString(userData, "#cloud-config\nhostname: fixed\nssh_deletekeys: false\n");
     assertThat(bed.ok("vm clone debian@v1 web --cloud-init " + userData))
-        .contains("SSH host keys, static IP addresses", "does not run cloud-init")
+        .contains(
+            "SSH host keys, static IP addresses", "does not run cloud-init", "/var/lib/cloud/seed")
         .doesNotContain("host name web", "for a new identity");
   }
 
