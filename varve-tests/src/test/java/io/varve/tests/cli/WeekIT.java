@@ -70,9 +70,11 @@ class WeekIT {
               "main/web@auto-2026-12-27-1805",
               "main/web@auto-2026-12-27-2105");
       assertThat(snapshots("main/idle")).as("nothing was written to it").hasSizeLessThan(3);
-      // Seven days, and what a person took. The last copy came after the last deletes.
+      // Seven days, the manual snapshot, and that of the first transfer, which counts separately.
       varve.ok("upkeep", "usb");
-      assertThat(snapshots("usb/web")).hasSize(8).contains("usb/web@upgrade");
+      assertThat(snapshots("usb/web"))
+          .hasSize(9)
+          .contains("usb/web@upgrade", "usb/web@copy-2026-12-21-000500");
       assertThat(varve.ok("disk", "read", "usb/web", "0", "64M").bytes())
           .isEqualTo(varve.ok("disk", "read", "main/web", "0", "64M").bytes());
       assertThat(varve.ok("doctor").out()).contains("no problems found");
