@@ -12,6 +12,20 @@ campaign() {
   [ -n "${MAY_SKIP:-}" ] || [ "$(grep -Ec '^\[ +0 (containers|tests) aborted' "$output")" = 2 ]
 }
 
+# tagged EXPRESSION: the Java tests with these JUnit tags, in all their variations.
+tagged() {
+  dev/install-test-tools --all
+  dev/build-console
+  dev/build-manual
+  mvn -B --fail-at-end verify -Dvarve.extended "-Dgroups=$1"
+}
+
+browser() {
+  dev/install-test-tools --all
+  dev/build-manual
+  dev/test-console
+}
+
 s3_server() {
   case $1 in
     radosgw*) command -v radosgw || apt-get install -y -q --no-install-recommends radosgw ;;
@@ -64,7 +78,10 @@ stock_host() {
   fi
 }
 
-entry suite 'all checks and tests, with the extended suite' ./varve test --all -Dvarve.extended -Dvarve.longest=14400
+entry suite-basic 'the checks and the basic tier, with all variations' ./varve test -Dvarve.extended
+entry suite-libvirt 'the tests with libvirt' tagged libvirt
+entry suite-other 'the other Java tests of the full tier' tagged '(guest | cluster | package | slow) & !libvirt'
+entry suite-browser 'the console and the Cockpit page' browser
 entry libvirt-11 'the libvirt tests against libvirt 11' newer_libvirt
 entry debian-12 'the package on a default Debian 12 host with AppArmor' stock_host bookworm
 entry debian-13 'the same on Debian 13' stock_host trixie
