@@ -22,10 +22,12 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /// Chains that the real tools made come into a pool, and the real tools read them there.
+@Tag("slow")
 final class AdoptIT {
   private static final int MIB = TestBed.MIB;
   private final QemuTools qemu = QemuTools.require();

@@ -17,12 +17,14 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicInteger;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /// A scrub reads without locks, so a delete can remove the files that it is about to open.
+@Tag("slow")
 final class ScrubBesideDeleteTest {
   private static final List<String> SNAPSHOTS = List.of("s0", "s1", "s2");
 

@@ -24,11 +24,13 @@ import java.util.List;
 import java.util.Map;
 import java.util.random.RandomGenerator;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /// Random operations with killed and cancelled jobs. Good data never raises an alarm, and a flipped
 /// bit is reported for everything that still reads it.
+@Tag("slow")
 final class ScrubModelTest {
   private static final ScrubSpec ALL = ScrubSpec.of("p");
   private static final int SIZE = 12 * BLOCK;

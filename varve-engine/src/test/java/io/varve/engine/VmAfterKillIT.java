@@ -42,12 +42,14 @@ import java.util.function.Consumer;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.DynamicTest;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.TestFactory;
 import org.junit.jupiter.api.io.TempDir;
 
 /// A program dies in the midst of a verb, before each of its steps. Then the VMs of the disks start
 /// by the paths that they had before the verb, and work: at once, or while others use the pool.
 /// What they write is never lost, and no snapshot changes by it.
+@Tag("slow")
 final class VmAfterKillIT {
   private static final Duration DAY = Duration.ofDays(1);
   private static final int MOST_STEPS = 64;

@@ -51,10 +51,12 @@ import java.util.List;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /// Backups in a directory, with restic as the referee.
+@Tag("slow")
 class DirectoryBackupTest {
   private static final int MIB = 1 << 20;
   private static final int CHUNK = 256 << 10;

@@ -48,12 +48,14 @@ import java.util.SequencedMap;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /// A VM with two disks and UEFI variables, whose libvirt starts 8 layers: it keeps 3 snapshots.
+@Tag("slow")
 class LongHistoryTest {
   private static final int LIMIT = 8;
   private static final String REPOSITORY = "repo::safe";

@@ -13,6 +13,7 @@ import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -29,6 +30,7 @@ import org.junit.jupiter.params.provider.EnumSource;
 ///   first fix makes the status clean again.
 ///
 /// `-Dvarve.iterations=N` runs random seeds for N minutes, and reports all that fail.
+@Tag("slow")
 final class VmLifeModelTest {
   private static final int SHORT_LIFE = 50;
   private static final int LONG_LIFE = 120;

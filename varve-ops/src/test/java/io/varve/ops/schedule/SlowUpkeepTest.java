@@ -38,12 +38,14 @@ import java.util.function.BooleanSupplier;
 import java.util.stream.Collectors;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
 /// One step of an upkeep hangs in its progress report, while further snapshots become due.
+@Tag("slow")
 class SlowUpkeepTest {
   private static final String REPOSITORY = "repo::safe";
 

@@ -29,11 +29,13 @@ import java.util.TreeSet;
 import java.util.concurrent.CancellationException;
 import java.util.stream.Stream;
 import org.assertj.core.api.SoftAssertions;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 
 /// `varve --server`.
+@Tag("slow")
 class RemoteCliTest extends ApiTest {
   /// `%s` is a folder on the server. The exit codes include failures.
   private static final String TOUR =

@@ -16,9 +16,11 @@ import java.util.Map;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.regex.Pattern;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /// What a token learns indirectly, through objects that it may see.
+@Tag("slow")
 class VisibilityTest extends ApiTest {
   private static final Pattern HIDDEN = Pattern.compile(".{0,100}(quartz|zebra).{0,60}");
 

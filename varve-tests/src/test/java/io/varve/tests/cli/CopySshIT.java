@@ -10,12 +10,14 @@ import java.nio.file.Path;
 import java.util.Map;
 import java.util.Random;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
 /// Copies to another home through a real ssh, whose key may receive and do nothing else.
 @Timeout(300)
+@Tag("slow")
 class CopySshIT {
   private static final int MIB = 1 << 20;
 

@@ -11,12 +11,14 @@ import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import picocli.CommandLine.Model.CommandSpec;
 
 /// Each help has an example, and all examples of one help work as they stand, typed in order. Their
 /// folders lie in the test's own.
+@Tag("slow")
 class ExamplesIT {
   private static final String NO_DISKS = "disk delete shop --with-snapshots; disk unregister db";
 

@@ -14,9 +14,11 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
 import java.util.random.RandomGenerator;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.io.TempDir;
 
 /// The program is killed, without a warning, while it applies a stream or adopts a chain.
+@Tag("slow")
 class KillCliIT {
   private static final int KILLS = 6;
   private static final long MOST_MILLIS = 1500;

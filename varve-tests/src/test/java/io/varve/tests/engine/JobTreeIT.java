@@ -43,6 +43,7 @@ import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.random.RandomGenerator;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.io.TempDir;
 
 /// Random trees of disks, snapshots and clones, of which random sets of snapshots are deleted while
@@ -51,6 +52,7 @@ import org.junit.jupiter.api.io.TempDir;
 /// moment; an uncut delete frees and moves what its preview said; in the end no file is left over,
 /// and neither the doctor nor QEMU finds a fault. Some clones are filled behind, some jobs
 /// cancelled.
+@Tag("slow")
 class JobTreeIT {
   private static final int STEPS = 30;
   private static final int LONG = 36;

@@ -33,10 +33,12 @@ import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 import java.util.random.RandomGenerator;
+import org.junit.jupiter.api.Tag;
 
 /// Guests write, give up and flush side by side on an overlay, while the flush of one is under way
 /// and snapshots come and go; then the power goes. Each reads what it wrote, nothing flushed is
 /// missing, and what nobody wrote is what the base shows.
+@Tag("slow")
 class FlushBesideCrashTest {
   private static final int PART = 160 << 10;
   private static final int STEPS = 40;

@@ -26,6 +26,7 @@ import java.util.List;
 import java.util.SplittableRandom;
 import java.util.random.RandomGenerator;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -33,6 +34,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 
 /// Every image of another maker's format reads here as with qemu-img, and a damaged one is refused
 /// or read, and nothing worse.
+@Tag("slow")
 class ForeignFormatsIT {
   private static final int SIZE = (9 << 20) + 1024;
   private static final int MUTATIONS = 80;

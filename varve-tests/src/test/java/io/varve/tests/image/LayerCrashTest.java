@@ -24,6 +24,7 @@ import io.varve.testkit.GuestOp.Zero;
 import io.varve.testkit.GuestOps;
 import io.varve.testkit.QemuTools;
 import io.varve.testkit.ReferenceDisk;
+import io.varve.testkit.Rotated;
 import io.varve.testkit.SeededTest;
 import io.varve.testkit.SparseBytes;
 import io.varve.testkit.SparseStorage;
@@ -47,6 +48,7 @@ import org.junit.jupiter.params.provider.MethodSource;
 /// Every mutating operation of a layer, cut at each flush and each call, with what was not flushed
 /// lost, kept, reordered and torn.
 @Tag("slow")
+@Rotated(0)
 class LayerCrashTest {
   private static final int TORN = 12;
 

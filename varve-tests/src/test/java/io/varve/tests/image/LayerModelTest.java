@@ -23,10 +23,12 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.random.RandomGenerator;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.io.TempDir;
 
 /// Random steps on a layer, compared with the oracle after each; at the end Varve's own check and
 /// QEMU agree.
+@Tag("slow")
 class LayerModelTest {
   private static final int STEPS = 120;
 

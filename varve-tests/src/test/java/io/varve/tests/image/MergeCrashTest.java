@@ -29,11 +29,13 @@ import java.io.UncheckedIOException;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.SplittableRandom;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
 /// A merge of three layers over a base, cut at each flush and each call: the disk reads the same
 /// through all layers, and merging again finishes the work.
+@Tag("slow")
 class MergeCrashTest {
   private static final int TORN = 6;
   private static final int BITS = 14;

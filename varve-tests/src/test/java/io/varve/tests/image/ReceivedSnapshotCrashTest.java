@@ -26,12 +26,14 @@ import java.util.List;
 import java.util.SplittableRandom;
 import java.util.UUID;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 
 /// A state that comes from elsewhere is written into an image that has a disk and snapshots, and
 /// cut at each flush: they stay what they are until there is one snapshot more.
+@Tag("slow")
 class ReceivedSnapshotCrashTest {
   private static final int TORN = 12;
 

@@ -49,6 +49,7 @@ import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.random.RandomGenerator;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -56,6 +57,7 @@ import org.junit.jupiter.params.provider.MethodSource;
 
 /// A layer with a redo log is killed before each change of its file, and again during the replay.
 /// Every write that has returned, and everything that a read has seen, must be there afterwards.
+@Tag("slow")
 class RedoCrashTest {
   private static final int ROOMY = 1024;
   private static final int TINY = 16;
