@@ -23,7 +23,7 @@ import picocli.CommandLine.Parameters;
       "",
       "With --vm, Varve changes the VM's libvirt definition instead: from its next",
       "start, the VM gets the disk from the server. If the VM has the disk as a file,",
-      "the device stays the same to the guest. The command fails if QEMU's user may not",
+      "the device stays the same to the guest. The command warns if QEMU's user may not",
       "open the server's socket. With --vhost it also gives the VM shared memory, and",
       "lists what the disk loses. 'varve detach DISK --vm VM' undoes the changes.",
       "",

@@ -27,8 +27,8 @@ import picocli.CommandLine.Parameters;
       "snapshots can be recovered for a time ('varve disk undelete'). They use their space",
       "until then.",
       "",
-      "Varve detects an overlay outside the pool only while a program has it open. Protect",
-      "its backing snapshot with 'varve snapshot hold'.",
+      "Varve detects an overlay outside the pool only if a libvirt domain names it or a",
+      "program has it open. Protect its backing snapshot with 'varve snapshot hold'.",
     },
     footerHeading = "%nExamples:%n",
     footer = {

@@ -74,10 +74,8 @@ final class DiskTransfer {
     @Option(
         names = {"-f", "--format"},
         paramLabel = "FORMAT",
-        description = {
-          "qcow2, raw, vmdk, vpc (or vhd), vhdx, vdi, qcow,",
-          "  qed, parallels, bochs or cloop"
-        })
+        description =
+            "qcow2, raw, vmdk, vpc (or vhd), vhdx, vdi, qcow, qed, parallels, bochs or cloop")
     @Nullable String format;
 
     @Override

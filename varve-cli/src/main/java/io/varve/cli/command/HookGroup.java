@@ -46,7 +46,8 @@ final class HookGroup {
             + " after each upkeep without one.",
         "",
         "A webhook gets the event as a JSON POST. A command gets the same JSON on standard input,"
-            + " and the variables VARVE_HOOK_EVENT, _VM, _DISKS, _SNAPSHOT, _RESULT and _TEXT.",
+            + " and the variables VARVE_HOOK_EVENT, _HOST, _VM, _DISKS, _SNAPSHOT, _RESULT and"
+            + " _TEXT.",
       },
       footerHeading = "%nExamples:%n",
       footer = {

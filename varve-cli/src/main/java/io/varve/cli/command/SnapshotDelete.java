@@ -34,8 +34,8 @@ import picocli.CommandLine.Parameters;
       "--older-than and --keep select several snapshots, and skip those that are held or",
       "have clones.",
       "",
-      "Varve does not know about overlays outside the pool, and deleting their backing",
-      "snapshot breaks them. Protect it with 'varve snapshot hold'.",
+      "Varve keeps the data that a libvirt domain needs. If any other overlay outside",
+      "the pool is backed by a snapshot, protect that with 'varve snapshot hold'.",
     },
     footerHeading = "%nExamples:%n",
     footer = {

@@ -103,7 +103,9 @@ final class VmProtect extends Action {
   @Option(
       names = "--exclude",
       paramLabel = "DEVICE",
-      description = "leave out this disk, such as vdb; may be repeated")
+      description =
+          "leave out this disk, such as vdb; may be repeated. With --leave-disks, 'none'"
+              + " includes all disks again")
   List<String> exclude = new ArrayList<>();
 
   @Option(
