@@ -144,6 +144,8 @@ public record BackupList(List<Backup> backups, List<String> damage, int others) 
         backups.stream()
             .filter(
                 each -> each.manifest().disks().stream().anyMatch(own -> own.name().equals(disk)))
+            // A renamed VM has backups under several names.
+            .sorted(Backup.ORDER)
             .toList();
     if (having.isEmpty() && damage.isEmpty() && !backups.isEmpty()) {
       throw new NotFoundException(
