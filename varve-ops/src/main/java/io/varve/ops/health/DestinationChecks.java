@@ -77,13 +77,16 @@ record DestinationChecks(
         all.put(finding, copy);
       }
     }
-    Map<List<String>, List<Finding>> byCause = new LinkedHashMap<>();
+    Map<List<Object>, List<Finding>> byCause = new LinkedHashMap<>();
     for (Finding each : found.fold()) {
       CopyView copy = all.get(each);
       if (copy != null) {
         String cause =
             copy.following() && copy.problem() != null ? copy.problem() : each.code + source(copy);
-        byCause.computeIfAbsent(List.of(copy.to(), cause), _ -> new ArrayList<>()).add(each);
+        // Advice must not replace a failure.
+        byCause
+            .computeIfAbsent(List.of(copy.to(), cause, each.urgent), _ -> new ArrayList<>())
+            .add(each);
       }
     }
     byCause.values().forEach(same -> merge(same, Objects.requireNonNull(all.get(same.getFirst()))));
