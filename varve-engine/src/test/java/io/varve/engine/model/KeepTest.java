@@ -10,6 +10,8 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Function;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 class KeepTest {
   private static final Instant NOW = Instant.parse("2026-12-21T20:00:00Z");
@@ -62,5 +64,44 @@ class KeepTest {
       all.add(NOW.plus(Duration.ofDays(30)).plus(Duration.ofHours(i)));
     }
     assertThat(past(all, "24h", NOW)).isEmpty();
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    "28d, 4w, true",
+    "27d, 4w, false",
+    "50h, 2d, true",
+    "49h, 2d, false",
+    "62d, 2m, true",
+    "61d, 2m, false",
+    "24m, 2y, true",
+    "23m, 2y, false",
+    "9y, 2, false"
+  })
+  void aRuleCoversAnotherOnlyIfItIsCertainToKeepAsMuch(String rule, String other, boolean covers) {
+    assertThat(Keep.parse(rule).covers(Keep.parse(other))).isEqualTo(covers);
+  }
+
+  @Test
+  void aReducedRuleLosesItsLargestAndMostRecentCountsFirst() {
+    Keep rule = Keep.parse("1,9h,4d,2w,2m,1y");
+    assertThat(rule.count()).isEqualTo(19);
+    assertThat(rule.reducedTo(19)).isEqualTo(rule);
+    assertThat(rule.reducedTo(13)).hasToString("1,3h,4d,2w,2m,1y");
+  }
+
+  /// The snapshots at 18:00 are scheduled.
+  @ParameterizedTest
+  @CsvSource({"2d, 50 49 28 26 2 0, 50 49", "1d, 4 3 2, 4", "1, 3 2, 3", "1, 2 1 0, 1"})
+  void anAdditionalSnapshotDisplacesNoScheduledOne(String rule, String ages, String expired) {
+    List<String> past =
+        Keep.parse(rule)
+            .past(
+                List.of(ages.split(" ", -1)),
+                age -> Integer.parseInt(age) % 24 == 2,
+                age -> NOW.minus(Duration.ofHours(Integer.parseInt(age))),
+                NOW,
+                ZoneOffset.UTC);
+    assertThat(String.join(" ", past)).isEqualTo(expired);
   }
 }

@@ -2,6 +2,7 @@
 package io.varve.ops.life;
 
 import io.varve.engine.vm.InsideSnapshots;
+import io.varve.engine.vm.ManagedSave;
 import io.varve.engine.vm.NewLayer;
 import io.varve.engine.vm.RunningVm;
 import io.varve.engine.vm.SavedMemory;
@@ -45,6 +46,7 @@ final class SimulatedDomain implements RunningVm {
   final String uuid;
   final String address;
   final Path variables;
+  @Nullable ManagedSave managedSave;
 
   /// The file of each device.
   final SortedMap<String, Path> files = new ConcurrentSkipListMap<>();
@@ -125,6 +127,11 @@ final class SimulatedDomain implements RunningVm {
   public boolean isEditedSince(String earlier) {
     String file = "<file>[^<]*</file>";
     return !earlier.replaceAll(file, "").equals(definition().replaceAll(file, ""));
+  }
+
+  @Override
+  public @Nullable ManagedSave managedSave() {
+    return managedSave;
   }
 
   @Override

@@ -3,6 +3,7 @@ package io.varve.ops.life;
 
 import io.varve.engine.model.VmCloneChange;
 import io.varve.engine.vm.BootTest;
+import io.varve.engine.vm.FirmwareStore;
 import io.varve.engine.vm.NewVm;
 import io.varve.engine.vm.RunningVm;
 import io.varve.engine.vm.VmException;
@@ -31,6 +32,13 @@ public final class SimulatedLibvirt implements VmLink {
   static final class Daemon implements AutoCloseable {
     private final List<SimulatedDomain> domains = new CopyOnWriteArrayList<>();
     final AtomicInteger connections = new AtomicInteger();
+
+    /// The state that every definition needs.
+    List<FirmwareStore.Kind> firmware = List.of();
+
+    /// The devices whose images need no restore.
+    List<String> available = List.of();
+
     private final Path folder;
     private final Supplier<UUID> ids;
 
@@ -140,7 +148,9 @@ public final class SimulatedLibvirt implements VmLink {
           SimulatedDomain.values(definition, "name").getFirst(),
           false,
           SimulatedDomain.values(definition, "device"),
-          List.of());
+          daemon.available,
+          daemon.firmware,
+          !daemon.firmware.isEmpty());
     }
 
     @Override

@@ -11,9 +11,11 @@ import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.catalog.MemoryCatalog;
 import io.varve.engine.internal.metadata.MetadataLogs;
 import io.varve.engine.internal.pool.Context;
+import io.varve.engine.internal.pool.DomainNeeds;
 import io.varve.engine.internal.pool.JobWaitException;
 import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.model.DiskSpec;
+import io.varve.engine.model.NodeRole;
 import io.varve.engine.model.PoolSpec;
 import io.varve.engine.model.SnapshotKindChoice;
 import io.varve.image.storage.FileAccess;
@@ -142,5 +144,14 @@ class DeletePreconditionTest {
       assertThat(check(false).isUsed(file, active.id())).isTrue();
     }
     assertThat(check(false).isUsed(file, active.id())).isFalse();
+  }
+
+  @Test
+  void aDomainThatNeedsARetiredLayerPreventsPunching() throws IOException {
+    context =
+        context.withDomains((_, _) -> Map.of(frozen.id(), new DomainNeeds.Need("needed", "")));
+    punch(frozen);
+    frozen = frozen.withRole(NodeRole.RETIRED, frozen.frozenMillis());
+    assertNotPunched(frozen);
   }
 }
