@@ -12,18 +12,17 @@ campaign() {
   [ -n "${MAY_SKIP:-}" ] || [ "$(grep -Ec '^\[ +0 (containers|tests) aborted' "$output")" = 2 ]
 }
 
-# tagged EXPRESSION: the Java tests with these JUnit tags, in all their variations.
-tagged() {
+# with_pages COMMAND...: builds the console and the manual first, which the package includes.
+with_pages() {
   dev/install-test-tools --all
   dev/build-console
   dev/build-manual
-  mvn -B --fail-at-end verify -Dvarve.extended "-Dgroups=$1"
+  "$@"
 }
 
-browser() {
-  dev/install-test-tools --all
-  dev/build-manual
-  dev/test-console
+# tagged EXPRESSION: the Java tests with these JUnit tags, in all their variations.
+tagged() {
+  with_pages mvn -B --fail-at-end verify -Dvarve.extended "-Dgroups=$1"
 }
 
 s3_server() {
@@ -81,14 +80,14 @@ stock_host() {
 entry suite-basic 'the checks and the basic tier, with all variations' ./varve test -Dvarve.extended
 entry suite-libvirt 'the tests with libvirt' tagged libvirt
 entry suite-other 'the other Java tests of the full tier' tagged '(guest | cluster | package | slow) & !libvirt'
-entry suite-browser 'the console and the Cockpit page' browser
+entry suite-browser 'the console and the Cockpit page' with_pages dev/test-console
 entry libvirt-11 'the libvirt tests against libvirt 11' newer_libvirt
 entry debian-12 'the package on a default Debian 12 host with AppArmor' stock_host bookworm
 entry debian-13 'the same on Debian 13' stock_host trixie
 entry full-guest 'the README with a full Debian guest, through UEFI and with a TPM' full_guest dev/full-guest/follow-readme
 entry full-guest-11 'the same with libvirt 11' full_guest dev/with-libvirt-backports dev/full-guest/follow-readme
 entry full-guest-clones 'clones of the full guest with cloud-init and with virt-sysprep' full_guest dev/full-guest/clone-template
-entry package 'the guide, with the installed package under systemd' campaign tests 1 PackageIT
+entry package 'the guide, with the installed package under systemd' with_pages campaign tests 1 PackageIT
 entry libraries 'a project outside the checkout that uses the libraries' dev/test-libraries
 
 entry image-parity "random and damaged images, compared with QEMU's tools" image_parity
