@@ -92,7 +92,8 @@ entry libraries 'a project outside the checkout that uses the libraries' dev/tes
 
 entry image-parity "random and damaged images, compared with QEMU's tools" image_parity
 entry recovery 'every variant of recovery from a crash or from outdated metadata' campaign engine 1 BooksOfAMomentIT VmAfterKillIT
-entry live-snapshots '200 snapshots under writing guests, with kills of Varve, QEMU and libvirtd' campaign tests 1 LiveVmIT LibvirtPoolIT LiveKillIT
+entry live-snapshots '200 snapshots under writing guests' campaign tests 1 LiveVmIT LibvirtPoolIT
+entry live-kills 'kills of Varve, QEMU and libvirtd under writing guests' campaign tests 1 LiveKillIT
 entry uptime 'a guest through 1,000 hourly runs of upkeep' campaign tests 1000 UptimeIT
 entry overview 'the overview of 100 running VMs' campaign tests 100 VmOverviewTest
 
