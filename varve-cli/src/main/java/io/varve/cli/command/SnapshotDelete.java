@@ -34,8 +34,8 @@ import picocli.CommandLine.Parameters;
       "--older-than and --keep select several snapshots, and skip those that are held or",
       "have clones.",
       "",
-      "Varve keeps the data that a libvirt domain needs. If any other overlay outside",
-      "the pool is backed by a snapshot, protect that with 'varve snapshot hold'.",
+      "A delete breaks an outside overlay on the snapshot, unless Varve finds it in a",
+      "libvirt domain. Protect such a snapshot with 'varve snapshot hold'.",
     },
     footerHeading = "%nExamples:%n",
     footer = {
