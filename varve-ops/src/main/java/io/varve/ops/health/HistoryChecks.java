@@ -120,18 +120,26 @@ record HistoryChecks(OperationContext context, Inventory inventory, Findings fou
               protect(vm, RepositoryTarget.KEEP_ALL).to("Keep everything at its destinations"))
           .or(
               protect(vm, suggested.toString())
-                  .discarding("the other snapshots in " + destinations(vm), "Replace the retention at its destinations"))
+                  .discarding(
+                      "the other snapshots in " + destinations(vm),
+                      "Replace the retention at its destinations"))
           .advice()
           .asConsequence();
     }
   }
 
   /// `--dest-keep` applies to all of these, including those that have a longer rule of their own.
-private String destinations(String vm) {
- return inventory.disksOf(vm).stream().flatMap(disk -> inventory.replicasOf(disk).stream()).filter(CopyView::following).map(CopyView::to).distinct().sorted().collect(Collectors.joining(" and "));
-}
+  private String destinations(String vm) {
+    return inventory.disksOf(vm).stream()
+        .flatMap(disk -> inventory.replicasOf(disk).stream())
+        .filter(CopyView::following)
+        .map(CopyView::to)
+        .distinct()
+        .sorted()
+        .collect(Collectors.joining(" and "));
+  }
 
-private boolean isWorkingReplica(CopyView copy) {
+  private boolean isWorkingReplica(CopyView copy) {
     return copy.following()
         && copy.problem() == null
         && !copy.to().startsWith(RepositoryAccess.PREFIX)

@@ -20,9 +20,11 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.UUID;
@@ -37,6 +39,9 @@ final class Guest {
 
   /// The name of each device's disk.
   final SortedMap<String, String> disks = new TreeMap<>();
+
+  /// The devices that still have the disk with which it was created or last restored.
+  final Set<String> originalDevices = new HashSet<>();
 
   /// The snapshots that all of its disks have.
   final Map<String, GuestState> snapshots = new LinkedHashMap<>();
@@ -60,6 +65,7 @@ final class Guest {
       throws IOException {
     Guest guest = new Guest(host, name, pool, host.libvirt.define(domain, null));
     disks.forEach(guest::addDisk);
+    guest.originalDevices.addAll(guest.disks.keySet());
     guest.setVariables(0);
     host.varve.vms().add(name, guest.domain.address);
     return guest;
@@ -80,6 +86,8 @@ final class Guest {
     before.stream().filter(disk -> !disks.containsValue(disk)).forEach(this::detach);
     detached.removeIf(disk -> disk.pool().equals(pool) && disks.containsValue(disk.disk()));
     snapshots.clear();
+    originalDevices.clear();
+    originalDevices.addAll(disks.keySet());
     state = domain.read();
   }
 
@@ -122,6 +130,7 @@ final class Guest {
 
   void removeDisk(String device) {
     domain.files.remove(device);
+    originalDevices.remove(device);
     state = state.without(device);
     detach(disks.remove(device));
   }

@@ -137,6 +137,14 @@ final class Site implements AutoCloseable {
     }
   }
 
+  /// True if an incomplete transfer has told the backup host a new name of the VM.
+  boolean isRenamed(ProtectedVm vm) {
+    try (ReplicaReader reader = replicas()) {
+      return reader.list().disks().stream()
+          .anyMatch(disk -> vm.id.equals(disk.vmId()) && !vm.name.equals(disk.vm()));
+    }
+  }
+
   ReplicaReader replicas() {
     return Replicas.of(nas.varve).open("vault");
   }

@@ -348,6 +348,10 @@ final class VmLife {
 
   /// A name yields the right VM, or is refused with the candidates.
   private GuestState trial(ProtectedVm vm) throws IOException {
+    // Only snapshots record a former name. If those are damaged, it means the VM that has it now.
+    if (vm.damage != Damage.NONE && site.isRenamed(vm)) {
+      return site.trial(vm.name, vm.id);
+    }
     try {
       return site.trial(vm.name, null);
     } catch (VarveException e) {
@@ -436,7 +440,8 @@ final class VmLife {
       try {
         site.failBack(former, vm.selector());
       } catch (ApiException e) {
-        if (sound) {
+        boolean unrelated = vm.source != null && vm.source.originalDevices.isEmpty();
+        if (sound && !(unrelated && e.getMessage().contains("snapshot in common"))) {
           throw e;
         }
         log.add("  refused: " + e.getMessage());

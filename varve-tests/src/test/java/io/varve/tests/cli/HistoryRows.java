@@ -31,13 +31,22 @@ final class HistoryRows {
                   RUN.discarding(
                       bed -> assertThat(bed.ok("schedule list")).contains("vault/web", "30d,12m")))
               .with(Trait.ADVICE),
-row(FindingCode.REPLICA_RETENTION, "no rule, beside a repository that has one", bed -> {
- bed.repository();
- bed.protect("vault", "web");
- bed.ok("vm protect web --dest-keep unset --to vault --to repo::store");
- bed.ok("backup create vm:web store --keep 10y");
- assertThat(bed.ok("status")).containsIgnoringWhitespaces("discards the other snapshots in repo::store and vault");
-}, RUN, RUN.discarding(bed -> assertThat(bed.ok("backup create vm:web store")).contains("30d,12m"))).with(Trait.ADVICE),
+          row(
+                  FindingCode.REPLICA_RETENTION,
+                  "no rule, beside a repository that has one",
+                  bed -> {
+                    bed.repository();
+                    bed.protect("vault", "web");
+                    bed.ok("vm protect web --dest-keep unset --to vault --to repo::store");
+                    bed.ok("backup create vm:web store --keep 10y");
+                    assertThat(bed.ok("status"))
+                        .containsIgnoringWhitespaces(
+                            "discards the other snapshots in repo::store and vault");
+                  },
+                  RUN,
+                  RUN.discarding(
+                      bed -> assertThat(bed.ok("backup create vm:web store")).contains("30d,12m")))
+              .with(Trait.ADVICE),
           row(
               FindingCode.REPLICA_RETENTION,
               "a shorter retention",
