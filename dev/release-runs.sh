@@ -55,7 +55,7 @@ upgrade_from() {
 newer_libvirt() {
   dev/install-test-tools --all
   dev/with-libvirt-backports /usr/sbin/libvirtd --version | grep ' 11\.'
-  dev/with-libvirt-backports
+  CLASSES=$1 dev/with-libvirt-backports
 }
 
 full_guest() {
@@ -81,7 +81,8 @@ entry suite-basic 'the checks and the basic tier, with all variations' ./varve t
 entry suite-libvirt 'the tests with libvirt' tagged libvirt
 entry suite-other 'the other Java tests of the full tier' tagged '(guest | cluster | package | slow) & !libvirt'
 entry suite-browser 'the console and the Cockpit page' with_pages dev/test-console
-entry libvirt-11 'the libvirt tests against libvirt 11' newer_libvirt
+entry libvirt-11-a 'the libvirt tests from A to K against libvirt 11' newer_libvirt '^[A-K]'
+entry libvirt-11-b 'the remaining ones' newer_libvirt '^[^A-K]'
 entry debian-12 'the package on a default Debian 12 host with AppArmor' stock_host bookworm
 entry debian-13 'the same on Debian 13' stock_host trixie
 entry full-guest 'the README with a full Debian guest, through UEFI and with a TPM' full_guest dev/full-guest/follow-readme

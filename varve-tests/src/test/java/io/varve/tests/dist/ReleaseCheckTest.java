@@ -107,6 +107,14 @@ class ReleaseCheckTest {
   }
 
   @Test
+  void theNameOfASplitRunSelectsItsParts() throws IOException {
+    create("entry a-1 one true\nentry a-2 two true\nentry b three true\nentry b-1 four true\n");
+
+    assertThat(check("a", "b").ok().out())
+        .contains("one | passed", "two | passed", "three | passed", "four | not run");
+  }
+
+  @Test
   void anEmptyNameStartsNothing() throws IOException {
     create("entry first 'succeeds' true\n");
 
