@@ -41,6 +41,33 @@ async function save(page: Page, name: string, fullPage: boolean): Promise<string
   return path;
 }
 
+for (const colorScheme of ["light", "dark"] as const) {
+  for (const width of [1280, 360]) {
+    test(`screenshots: ${colorScheme}, ${width} px`, async ({ admin: page, demo }) => {
+      await page.emulateMedia({ colorScheme });
+      await page.setViewportSize({ width, height: 800 });
+      const variant = `${colorScheme}-${width}`;
+      for (const screen of SCREENS) {
+        await open(page, demo.origin, screen);
+        await save(page, `${screen[0]}-${variant}`, true);
+      }
+      await page.goto(`${demo.origin}/vms/shop?select=midday`);
+      for (const action of ["Protect", "Revert", "Delete"]) {
+        await button(page, action).click();
+        await save(page, `${action.toLowerCase()}-${variant}`, false);
+        await page.keyboard.press("Escape");
+      }
+      await button(page, "More actions for shop").click();
+      await save(page, `menu-${variant}`, false);
+      await page.goto(`${demo.origin}/protection`);
+      await button(page, "Restore backup/shop").click();
+      await expect(page.getByLabel("New name")).toHaveValue("shop-restored");
+      await save(page, `restore-${variant}`, false);
+    });
+  }
+}
+
+// Runs after the tests above, because its backup holds the snapshot whose delete they preview.
 test("images of the docs", async ({ admin: page, demo }) => {
   const index: Record<string, Navigation> = {};
   async function publish(name: string) {
@@ -82,32 +109,6 @@ test("images of the docs", async ({ admin: page, demo }) => {
   writeFileSync(IMAGE_INDEX, JSON.stringify(index));
   execFileSync("node_modules/.bin/biome", ["format", "--write", IMAGE_INDEX]);
 });
-
-for (const colorScheme of ["light", "dark"] as const) {
-  for (const width of [1280, 360]) {
-    test(`screenshots: ${colorScheme}, ${width} px`, async ({ admin: page, demo }) => {
-      await page.emulateMedia({ colorScheme });
-      await page.setViewportSize({ width, height: 800 });
-      const variant = `${colorScheme}-${width}`;
-      for (const screen of SCREENS) {
-        await open(page, demo.origin, screen);
-        await save(page, `${screen[0]}-${variant}`, true);
-      }
-      await page.goto(`${demo.origin}/vms/shop?select=midday`);
-      for (const action of ["Protect", "Revert", "Delete"]) {
-        await button(page, action).click();
-        await save(page, `${action.toLowerCase()}-${variant}`, false);
-        await page.keyboard.press("Escape");
-      }
-      await button(page, "More actions for shop").click();
-      await save(page, `menu-${variant}`, false);
-      await page.goto(`${demo.origin}/protection`);
-      await button(page, "Restore backup/shop").click();
-      await expect(page.getByLabel("New name")).toHaveValue("shop-restored");
-      await save(page, `restore-${variant}`, false);
-    });
-  }
-}
 
 test("screenshots: 100 VMs, of which two are lost", async ({ page, context }) => {
   test.setTimeout(1_800_000);
