@@ -36,6 +36,7 @@ final class ProtectionTour {
     recorder.run("repo remove offsite --yes");
     recorder.run("repo remove offsite --yes");
     power();
+    otherTools();
     return recorder.facts();
   }
 
@@ -53,6 +54,7 @@ final class ProtectionTour {
     recorder.run("replica list");
     recorder.run("replica vms vault");
     recorder.table("replica vms vault");
+    recorder.run("replica accept-loss vault");
   }
 
   private void backups() {
@@ -75,5 +77,13 @@ final class ProtectionTour {
     host.serve();
     recorder.run("vm serve post");
     recorder.run("vm serve post --off");
+  }
+
+  private void otherTools() throws IOException {
+    libvirt.virsh("snapshot-create-as", "mail2", "foreign").ok();
+    recorder.run("vm take-in mail2 --dry-run");
+    recorder.run("vm take-in mail2");
+    libvirt.virsh("undefine", "mail2").ok();
+    recorder.run("vm define mail2");
   }
 }

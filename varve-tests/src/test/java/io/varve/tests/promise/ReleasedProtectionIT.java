@@ -7,6 +7,8 @@ import io.varve.testkit.LibvirtDaemon;
 import io.varve.testkit.QemuTools;
 import io.varve.tests.cli.Cli;
 import java.io.IOException;
+import java.net.URLEncoder;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -53,9 +55,11 @@ class ReleasedProtectionIT {
     try (Host host = Host.named("h1", folder("http"))) {
       BiosDomain.createPools(host, "main", "vault");
       BiosDomain.create(libvirt, "web");
+      BiosDomain.create(libvirt, "blog");
       host.serve();
       new HttpReplay(host)
           .with("libvirt", libvirt.uri())
+          .with("encodedLibvirt", URLEncoder.encode(libvirt.uri(), StandardCharsets.UTF_8))
           .with("daemon", libvirt.images().getParent().toString())
           .verify("http-protection.txt");
     }
