@@ -337,7 +337,9 @@ final class Transaction {
 
   private RetryTransactionException restartWithLock(Access access) {
     return new RetryTransactionException(() -> {
-      lockFirst.remove(access);
+      // A renamed or moved pool gets a new PoolLog, which the old one would lock out forever.
+      UUID pool = access.log.poolDir().row().id();
+      lockFirst.removeIf(each -> each.log.poolDir().row().id().equals(pool));
       lockFirst.addFirst(access);
     });
   }
