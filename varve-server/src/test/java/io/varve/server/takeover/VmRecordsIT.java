@@ -371,6 +371,26 @@ class VmRecordsIT {
   }
 
   @Test
+  @Order(8)
+  @Extended
+  void aSavedVmOwnsItsDiskAlthoughItsServerNeverSawItRun() throws IOException {
+    bed.add(2, "unseen");
+    bed.await("unseen", "is recorded", _ -> true);
+    DiskAddress disk = DiskAddress.parse("p/unseen");
+    bed.stop(2);
+    bed.libvirt(2).virsh("start", "unseen").ok();
+    bed.libvirt(2).virsh("managedsave", "unseen").ok();
+
+    bed.host(2).start();
+
+    bed.await("unseen", "is seen saved", vm -> vm.run().saved());
+    assertThat(Owners.of(bed.host(3).varve()).of(disk).isExclusive()).isTrue();
+    bed.libvirt(2).virsh("undefine", "unseen", "--managed-save").ok();
+    bed.host(2).call(VmOperations.REMOVE, new VmRequest("unseen"));
+    ClusterBed.await("the record is deleted", () -> bed.record("unseen").isEmpty());
+  }
+
+  @Test
   @Order(9)
   @Extended
   void aDiskThatWasSwappedWhileTheServerWasDownIsAChangeToKeep(@TempDir Path folder)

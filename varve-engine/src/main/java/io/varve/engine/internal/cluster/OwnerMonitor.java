@@ -10,6 +10,7 @@ import io.varve.engine.internal.guard.Definitions;
 import io.varve.engine.internal.machine.RecordedDisk;
 import io.varve.engine.internal.machine.RegisteredVm;
 import io.varve.engine.internal.machine.VmConnector;
+import io.varve.engine.internal.machine.VmSession;
 import io.varve.engine.internal.metadata.ClusterRow;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.EngineCall;
@@ -22,6 +23,7 @@ import io.varve.engine.internal.vm.VmsImpl;
 import io.varve.engine.model.VmStatus;
 import io.varve.engine.shared.DiskOwner;
 import io.varve.engine.shared.DiskOwner.State;
+import io.varve.engine.vm.VmException;
 import io.varve.image.storage.ImageUse;
 import java.io.IOException;
 import java.util.HashMap;
@@ -38,8 +40,8 @@ import java.util.stream.Stream;
 /// Keeps the owner rows of shared pools in step with this host's VMs, and those VMs in step with
 /// what other hosts have changed. See [Owners#monitor].
 ///
-/// A VM is asked only if its disk's image lock contradicts the row, because a monitor command
-/// delays the guest's writes.
+/// A running VM is asked only if its disk's image lock contradicts the row, because a monitor
+/// command delays the guest's writes.
 final class OwnerMonitor implements Consumer<Consumer<String>> {
 
   /// A disk and its layers, from the active one down.
@@ -72,6 +74,7 @@ final class OwnerMonitor implements Consumer<Consumer<String>> {
       for (ResolvedDisk disk : sharedDisks(vm)) {
         used.add(disk.disk().id());
         attempt(disk, failures, () -> updateRow(disk, vm.name()));
+        attempt(disk, failures, () -> claimIfSaved(disk, vm));
       }
     }
     Set<UUID> watched = new HashSet<>(used);
@@ -164,6 +167,26 @@ final class OwnerMonitor implements Consumer<Consumer<String>> {
     } else if (open && off && !rows.isStarting(disk) && !isWritten(disk)) {
       // In this order, because a start may have ended since the VM was asked.
       rows.stop(owner);
+    }
+  }
+
+  /// A VM that was started and saved since the last round has left no image lock.
+  private void claimIfSaved(ResolvedDisk disk, RegisteredVm vm) throws IOException {
+    if (vm.hasDefinition() && isStoppedHere(disk) && isSaved(vm)) {
+      rows.claim(List.of(disk), vm.name());
+    }
+  }
+
+  private boolean isStoppedHere(ResolvedDisk disk) {
+    return rows.of(disk).filter(row -> !row.isExclusive() && rows.isSelf(row.host())).isPresent();
+  }
+
+  private boolean isSaved(RegisteredVm vm) throws IOException {
+    try (VmSession guest = connector.hypervisor(vm)) {
+      return guest.vm().managedSave() != null;
+    } catch (VmException _) {
+      // The VM is listed as unreachable, and the next round asks again.
+      return false;
     }
   }
 
