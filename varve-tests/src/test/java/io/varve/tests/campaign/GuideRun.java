@@ -104,7 +104,13 @@ final class GuideRun {
     int host = number(name);
     switch (action) {
       case "prepare" -> guest.define(host);
-      case "writes" -> guest.awaitWriting(host);
+      case "writes" -> {
+        guest.awaitWriting(host);
+        if (hosts.store == ThreeHosts.Store.NFS) {
+          // The emulated kernels are too slow for a migration to converge within QEMU's 300 ms.
+          hosts.shell(host, "virsh migrate-setmaxdowntime " + Guest.VM + " 30000").ok();
+        }
+      }
       case "disconnect" -> {
         hosts.bed.disconnect(host);
         hosts.await("the lease to expire", () -> hosts.isDown(host, Hosts.except(host).getFirst()));

@@ -75,6 +75,21 @@ class NfsClusterIT {
     return hosts.read(1, DISKS + "/" + disk).path("file").asString();
   }
 
+  /// The merge waits if an overloaded host does not report its readers in time.
+  private void deleteAndMerge(String snapshot) throws IOException {
+    String layer = hosts.read(1, snapshot).findPath("file").asString();
+    hosts.patiently(() -> hosts.api(1, "DELETE", snapshot, "")).ok();
+    hosts.await(
+        "the merge",
+        () -> {
+          boolean merged = hosts.shell(1, "test ! -e " + layer).exit() == 0;
+          if (!merged) {
+            hosts.post(1, "/job-runs", "{}");
+          }
+          return merged;
+        });
+  }
+
   private List<JsonNode> members() throws IOException {
     return hosts.read(1, "/cluster").path("members").valueStream().toList();
   }
@@ -152,7 +167,7 @@ class NfsClusterIT {
     }
     hosts.post(1, DISKS + "/template/snapshots/s2/clones", "{'name':'clone'}");
     try (FileClient clone = new FileClient(hosts, 2, "none", file("clone"))) {
-      hosts.patiently(() -> hosts.api(1, "DELETE", DISKS + "/template/snapshots/s1", "")).ok();
+      deleteAndMerge(DISKS + "/template/snapshots/s1");
       assertThat(hosts.shell(1, "ls /mnt/pool/main/retained").ok().out()).contains(".qcow2");
 
       hosts.bed.restartStore();
@@ -189,7 +204,7 @@ class NfsClusterIT {
         });
 
     try (FileClient reader = new FileClient(hosts, 2, "writeback", file("reader"))) {
-      hosts.patiently(() -> hosts.api(1, "DELETE", DISKS + "/base/snapshots/s1", "")).ok();
+      deleteAndMerge(DISKS + "/base/snapshots/s1");
 
       // Without a reader, the merge would keep the upper layer.
       assertThat(hosts.shell(1, "ls /mnt/pool/main/retained").ok().out())
