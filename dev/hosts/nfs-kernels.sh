@@ -91,14 +91,18 @@ boot_kernel() {
     ip link set port0 master switch' "$host"
   write_init "$host"
   : >"$dir/kernel.log"
+  # Without gro, an interface cannot receive the large frames that the others send.
   enter "$host" setsid --fork sh -c 'echo $$ >"$0"; exec "$@"' "$dir/kernel.pid" \
     env TMPDIR=/dev/shm "${scheduling[@]}" \
     "$tools/usr/bin/linux.uml" mem=2G rootfstype=hostfs rw init="$dir/init" \
     uml_dir=/run con=null con0=null,fd:1 ssl=null security=none \
-    vec0:transport=tap,ifname=port0 vec1:transport=tap,ifname=control "$@" </dev/null >>"$dir/kernel.log" 2>&1
+    vec0:transport=tap,ifname=port0,gro=1 vec1:transport=tap,ifname=control,gro=1 "$@" \
+    </dev/null >>"$dir/kernel.log" 2>&1
   retry grep -qE '^ready|Kernel panic' "$dir/kernel.log"
   grep -q '^ready' "$dir/kernel.log" || { tail -40 "$dir/kernel.log" >&2; return 1; }
   enter "$host" sh -c 'rm -f /run/kernel-ssh; ip neighbour flush dev control'
+  # sshd detaches before it listens.
+  retry kernel_ssh "$host" true </dev/null
   kernel_ssh "$host" -o ControlMaster=yes -f -N </dev/null >>"$dir/kernel.log" 2>&1
 }
 

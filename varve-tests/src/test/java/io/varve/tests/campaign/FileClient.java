@@ -5,6 +5,7 @@ import java.io.BufferedReader;
 import java.io.BufferedWriter;
 import java.io.Closeable;
 import java.io.IOException;
+import java.util.concurrent.TimeUnit;
 
 /// A `qemu-io` on one host that keeps a qcow2 file open, with QEMU's image locks.
 final class FileClient implements Closeable {
@@ -47,6 +48,7 @@ final class FileClient implements Closeable {
   @Override
   public void close() throws IOException {
     commands.close();
-    process.onExit().join();
+    // It cannot close its file while the store is down.
+    process.onExit().orTimeout(Hosts.PATIENCE.toSeconds(), TimeUnit.SECONDS).join();
   }
 }
