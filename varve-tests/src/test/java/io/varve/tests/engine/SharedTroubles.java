@@ -3,7 +3,11 @@ package io.varve.tests.engine;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.varve.catalog.SqliteCatalog;
 import io.varve.engine.BusyException;
+import io.varve.engine.DamagedException;
+import io.varve.engine.EngineConfig;
+import io.varve.engine.ProblemCode;
 import io.varve.engine.StepHook;
 import io.varve.engine.Varve;
 import io.varve.engine.VarveException;
@@ -136,9 +140,13 @@ final class SharedTroubles {
   /// A file is somewhere else for a time.
   private Cure missingLayer(Path folder) throws IOException {
     Path file = anyLayer(false);
+    boolean needed = isBackingFile(file);
+    if (!needed && log.isEmpty()) {
+      // The homes are still new, and their first rescan would drop the file.
+      return Cure.NONE;
+    }
     Path away = folder.resolve("away.qcow2");
     log.add("moved " + file.getFileName() + " to " + away);
-    boolean needed = isBackingFile(file);
     Files.move(file, away);
     if (needed) {
       rescan();
@@ -243,7 +251,14 @@ final class SharedTroubles {
         "cp -a \"$0\" \"$1\" 2>/dev/null; true",
         pool.place().toString(),
         copy.toString());
-    try (Varve varve = PoolProgram.open(home, copy, StepHook.NONE)) {
+    try (Varve varve = Varve.open(EngineConfig.of(home, SqliteCatalog.ofHome(home)))) {
+      try {
+        varve.pools().rescan(copy);
+      } catch (DamagedException e) {
+        // Some disks have changed during the copy. The others were rescanned.
+        assertThat(e.code()).as(e.getMessage()).isEqualTo(ProblemCode.MIXED_FILES);
+      }
+      assertThat(varve.pools().list()).hasSize(1);
       disks.forEach((disk, states) ->
           states
               .snapshots()
