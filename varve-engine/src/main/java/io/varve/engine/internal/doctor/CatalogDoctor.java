@@ -143,7 +143,9 @@ final class CatalogDoctor {
             Kind.MISSING_LAYER,
             null,
             "disk '" + disk.name() + "' has snapshots but no active layer",
-            "Revert to its newest snapshot: " + hint + ".");
+            "Restore the file and rescan. If it is lost, revert to the newest snapshot: "
+                + hint
+                + ".");
       }
     }
     return missing;

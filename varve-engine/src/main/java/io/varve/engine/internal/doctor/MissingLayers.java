@@ -61,6 +61,11 @@ final class MissingLayers {
                     || layer.role() == VarveIdentity.Role.SNAPSHOT)
             .map(FoundLayer::disk)
             .collect(toSet());
+    Set<UUID> active =
+        scan.layers().values().stream()
+            .filter(layer -> layer.role() == VarveIdentity.Role.ACTIVE)
+            .map(FoundLayer::disk)
+            .collect(toSet());
     List<String> names = new ArrayList<>();
     for (DiskRow disk : tx.disksOfPool(poolDir.row().id())) {
       Predicate<UUID> gone =
@@ -70,6 +75,9 @@ final class MissingLayers {
       if (!found.contains(disk.id()) && gone.test(disk.activeLayer())) {
         names.add(disk.name());
       } else {
+        if (!active.contains(disk.id()) && gone.test(disk.activeLayer())) {
+          names.add("the active layer of " + disk.name());
+        }
         tx.snapshots(disk.id()).stream()
             .filter(each -> each.kind() == SnapshotKind.STORAGE && gone.test(each.layer()))
             .forEach(each -> names.add(disk.name() + "@" + each.name()));

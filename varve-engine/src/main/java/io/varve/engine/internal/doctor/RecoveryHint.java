@@ -65,7 +65,9 @@ final class RecoveryHint {
     for (LayerRow layer : layers) {
       DiskRow disk = tx.disk(layer.disk()).orElse(null);
       SnapshotRow name = tx.snapshotOfLayer(layer.id()).orElse(null);
-      if (disk != null && disk.activeLayer().equals(layer.id())) {
+      // The snapshots of a disk without an active layer cannot be deleted.
+      if (disk != null
+          && (disk.activeLayer().equals(layer.id()) || tx.layer(disk.activeLayer()).isEmpty())) {
         return Optional.of(leave(disk, lost));
       }
       if (disk != null && name != null) {

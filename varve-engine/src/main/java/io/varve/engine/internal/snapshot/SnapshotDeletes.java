@@ -199,6 +199,8 @@ public record SnapshotDeletes(
         selected.storage().add(row);
       }
     }
+    // Refuses after a rescan has dropped the active layer, which may return and need these layers.
+    Layers.active(context, found.disk());
     Holds.requireFree(context, found, selected.storage());
     for (DiskAddress snapshot : selected.compute()) {
       internal(found, snapshot);
