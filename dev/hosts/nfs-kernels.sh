@@ -91,11 +91,12 @@ boot_kernel() {
     ip link set port0 master switch' "$host"
   write_init "$host"
   : >"$dir/kernel.log"
-  # Without gro, an interface cannot receive the large frames that the others send.
+  # Without gro, an interface cannot receive the large frames that the others send. Without a
+  # periodic tick, an idle kernel can lose its timer and spin, which starves the others.
   enter "$host" setsid --fork sh -c 'echo $$ >"$0"; exec "$@"' "$dir/kernel.pid" \
     env TMPDIR=/dev/shm "${scheduling[@]}" \
     "$tools/usr/bin/linux.uml" mem=2G rootfstype=hostfs rw init="$dir/init" \
-    uml_dir=/run con=null con0=null,fd:1 ssl=null security=none \
+    uml_dir=/run con=null con0=null,fd:1 ssl=null security=none nohz=off highres=off \
     vec0:transport=tap,ifname=port0,gro=1 vec1:transport=tap,ifname=control,gro=1 "$@" \
     </dev/null >>"$dir/kernel.log" 2>&1
   retry grep -qE '^ready|Kernel panic' "$dir/kernel.log"

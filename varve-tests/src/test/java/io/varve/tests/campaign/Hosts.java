@@ -31,7 +31,7 @@ final class Hosts implements Closeable {
   private static final String VARVE = System.getProperty("varve.home") + "/bin/varve";
 
   /// Far beyond what any step takes, even on an overloaded machine. The emulated kernels of NFS
-  /// take some eight minutes to migrate a guest.
+  /// take several minutes to migrate a guest.
   static final Duration PATIENCE =
       Duration.ofMinutes("nfs".equals(System.getProperty("varve.store")) ? 20 : 8);
 

@@ -6,75 +6,17 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.varve.testkit.ThreeHosts;
 import io.varve.testkit.ToolRun;
 import java.io.IOException;
-import java.io.UncheckedIOException;
 import java.nio.file.Path;
-import java.time.Duration;
 import java.util.List;
-import java.util.concurrent.CompletableFuture;
-import java.util.function.Predicate;
-import org.junit.jupiter.api.AfterAll;
-import org.junit.jupiter.api.BeforeAll;
-import org.junit.jupiter.api.MethodOrderer;
 import org.junit.jupiter.api.Order;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.TestInstance;
-import org.junit.jupiter.api.TestMethodOrder;
 import org.junit.jupiter.api.condition.EnabledIfSystemProperty;
-import org.junit.jupiter.api.extension.RegisterExtension;
-import org.junit.jupiter.api.extension.TestExecutionExceptionHandler;
-import org.junit.jupiter.api.io.TempDir;
-import tools.jackson.databind.JsonNode;
 
-/// A cluster on Linux's NFS client and server. Each test continues from the state that the previous
-/// one has left.
+/// Merges, migrations and takeovers on NFS.
 @EnabledIfSystemProperty(named = "varve.store", matches = "nfs")
 @Tag("cluster")
-@TestInstance(TestInstance.Lifecycle.PER_CLASS)
-@TestMethodOrder(MethodOrderer.OrderAnnotation.class)
-class NfsClusterIT {
-  private static final String DISKS = "/pools/main/disks";
-
-  private Hosts hosts;
-  private Guest guest;
-  private GuideRun guide;
-  private Workload served;
-
-  @BeforeAll
-  void start(@TempDir Path folder) throws IOException {
-    hosts = new Hosts(folder, Duration.ofHours(2));
-    guest = new Guest(hosts);
-    guide = new GuideRun(hosts, guest);
-    served = new Workload(hosts, "a");
-    guide.createCluster();
-  }
-
-  @RegisterExtension
-  final TestExecutionExceptionHandler evidence =
-      (test, failure) -> {
-        System.out.printf(
-            "%s failed, evidence in %s: %s%n",
-            test.getDisplayName(), hosts.saveEvidence(), failure);
-        throw failure;
-      };
-
-  @AfterAll
-  void stop() throws IOException {
-    if (hosts != null) {
-      hosts.timings.print();
-      hosts.close();
-    }
-  }
-
-  private String createDisk(String name) throws IOException {
-    hosts.post(1, DISKS, "{'name':'%s','size':'%s'}".formatted(name, Blocks.DISK_SIZE));
-    return file(name);
-  }
-
-  private String file(String disk) throws IOException {
-    return hosts.read(1, DISKS + "/" + disk).path("file").asString();
-  }
-
+class NfsClusterIT extends NfsCluster {
   /// The merge waits if an overloaded host does not report its readers in time.
   private void deleteAndMerge(String snapshot) throws IOException {
     String layer = hosts.read(1, snapshot).findPath("file").asString();
@@ -88,18 +30,6 @@ class NfsClusterIT {
           }
           return merged;
         });
-  }
-
-  private List<JsonNode> members() throws IOException {
-    return hosts.read(1, "/cluster").path("members").valueStream().toList();
-  }
-
-  private List<String> storageProblems() throws IOException {
-    return members().stream().map(each -> each.path("storageProblem").asString("")).toList();
-  }
-
-  private void awaitAllHosts(String what, Predicate<String> storageProblem) throws IOException {
-    hosts.await(what, () -> storageProblems().stream().allMatch(storageProblem));
   }
 
   private String refusal(String name, String export, String options) throws IOException {
@@ -247,87 +177,5 @@ class NfsClusterIT {
   void aGuestFollowsTheGuideThroughAMigrationAndTwoTakeovers() throws IOException {
     served.stop(served.writer());
     guide.runGuest();
-  }
-
-  @Test
-  @Order(6)
-  void guestsContinueAfterTheServerRestartsDuringAMerge() throws IOException {
-    hosts.post(guest.host(), "/exports", "{'disk':'main/a'}");
-    served.open(guest.host());
-    served.resume();
-    guest.start();
-    String settings = "{'takeover':'restart','takeoverDelay':10}";
-    hosts.patiently(() -> hosts.api(1, "PUT", "/pools/main/settings", settings)).ok();
-    guest.snapshot(1);
-
-    CompletableFuture<Void> merge = CompletableFuture.runAsync(this::snapshotAndMerge);
-    hosts.await(
-        "the merge", () -> merge.isDone() || hosts.get(2, "/jobs").toString().contains("merge"));
-    hosts.bed.restartStore();
-    merge.join();
-
-    guest.awaitWriting(guest.host());
-    served.awaitProgress();
-  }
-
-  private void snapshotAndMerge() {
-    try {
-      guest.snapshot(1);
-    } catch (IOException e) {
-      throw new UncheckedIOException(e);
-    }
-  }
-
-  @Test
-  @Order(7)
-  void anOutageBeyondTheLeaseIsNamedAndStartsNoTakeover() throws IOException {
-    hosts.bed.disconnect(ThreeHosts.STORE);
-    try {
-      awaitAllHosts("the report of the outage", problem -> problem.contains("does not respond"));
-      String expired = "grep -E 'lease_expired=([3-9][0-9]|[0-9]{3})' /proc/self/mountstats";
-      hosts.await("30 s beyond the lease", () -> hosts.shell(1, expired).exit() == 0);
-      assertThat(members()).allMatch(member -> member.path("alive").asBoolean());
-    } finally {
-      hosts.bed.connect(ThreeHosts.STORE);
-    }
-
-    guest.awaitWriting(guest.host());
-    served.awaitProgress();
-    awaitAllHosts("the end of the outage", String::isEmpty);
-  }
-
-  @Test
-  @Order(8)
-  void revokedLocksAreReportedUntilTheGuestsAreRestarted() throws IOException {
-    int host = guest.host();
-    hosts.bed.revokeLocks(host);
-    hosts.await("the report", () -> storageProblems().get(host - 1).contains("main/shop"));
-    assertThat(storageProblems().get(host - 1)).contains("revoked", "main/a");
-
-    served.stop(served.writer());
-    guest.stop();
-    awaitAllHosts("the end of the report", String::isEmpty);
-    guest.start();
-    guest.stop();
-    served.open(host);
-    served.resume();
-    served.stop(served.writer());
-    assertThat(HistoryChecker.check(hosts.history)).isEmpty();
-  }
-
-  @Test
-  @Order(9)
-  void aFullExportRefusesASnapshotAndThePoolStaysIntact() throws IOException {
-    hosts.bed.run(ThreeHosts.STORE, "sh", "-c", "cat /dev/zero >/mnt/filler; sync").ok();
-    String snapshots = DISKS + "/direct/snapshots";
-    ToolRun refused = hosts.patiently(() -> hosts.api(1, "POST", snapshots, "{'name':'s'}"));
-    hosts.bed.run(ThreeHosts.STORE, "rm", "/mnt/filler").ok();
-
-    assertThat(refused.out()).contains("no-space");
-    hosts.post(1, snapshots, "{'name':'s'}");
-    hosts.patiently(() -> hosts.shell(2, "varve doctor main --deep")).ok();
-    hosts
-        .shell(1, "for f in /mnt/pool/main/layers/*; do qemu-img check -T none -q $f || exit; done")
-        .ok();
   }
 }

@@ -23,7 +23,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/// The revocation is simulated. `NfsClusterIT` causes a real one.
+/// The revocation is simulated. `NfsOutagesIT` causes a real one.
 class SentinelLocksTest {
   private static final DiskAddress DISK = DiskAddress.parse("main/a");
 
