@@ -15,6 +15,7 @@ import io.varve.engine.internal.pool.LayerFiles;
 import io.varve.engine.model.DoctorReport.Ailment;
 import io.varve.engine.model.DoctorReport.Kind;
 import io.varve.engine.model.DoctorSpec;
+import io.varve.engine.model.RescanSpec;
 import io.varve.testkit.QemuTools;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -27,6 +28,7 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.UUID;
 import java.util.random.RandomGenerator;
 import java.util.stream.Stream;
@@ -130,7 +132,23 @@ final class SharedTroubles {
       return Cure.NONE;
     }
     Files.write(books, Files.readAllBytes(copy));
-    return this::rescan;
+    return this::rescanWithNewestLayers;
+  }
+
+  /// A revert with outdated metadata gives its disk a second active layer.
+  private void rescanWithNewestLayers() {
+    try {
+      rescan();
+    } catch (DamagedException e) {
+      assertThat(e.cure()).as(e.getMessage()).contains("continue on the newest layer");
+      String command = e.cure().lines().toList().getLast().strip();
+      log.add(command);
+      List<UUID> newest =
+          Stream.of(command.split(" --active ")).skip(1).map(UUID::fromString).toList();
+      pool.varve()
+          .pools()
+          .rescan(PoolProgram.POOL, new RescanSpec(false, Set.of(), Set.copyOf(newest)));
+    }
   }
 
   private void rescan() {
