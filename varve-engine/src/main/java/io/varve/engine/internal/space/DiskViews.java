@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.space;
 
+import io.varve.engine.DamagedException;
 import io.varve.engine.VarveException;
 import io.varve.engine.catalog.DiskRow;
 import io.varve.engine.catalog.LayerRow;
@@ -140,8 +141,9 @@ public record DiskViews(Context context, LayerSpaces spaces) {
   private boolean isUnchanged(ResolvedDisk found) {
     try {
       return DiskChanges.isUnchanged(context, found);
-    } catch (IOException _) {
-      // Not proved, so reported as changed. ChainHealth names a damaged backing file.
+    } catch (IOException | DamagedException _) {
+      // Not proved, so reported as changed. ChainHealth names a damaged backing file, and a
+      // concurrent revert or delete may have removed the active layer.
       return false;
     }
   }
