@@ -110,6 +110,8 @@ class NfsOutagesIT extends NfsCluster {
 
     assertThat(refused.out()).contains("no-space");
     hosts.post(1, snapshots, "{'name':'s'}");
+    // Deletes the file that the merge under the guest has retained.
+    hosts.patiently(() -> hosts.shell(2, "varve upkeep")).ok();
     hosts.patiently(() -> hosts.shell(2, "varve doctor main --deep")).ok();
     hosts
         .shell(1, "for f in /mnt/pool/main/layers/*; do qemu-img check -T none -q $f || exit; done")
