@@ -135,7 +135,8 @@ final class SharedTroubles {
     return this::rescanWithNewestLayers;
   }
 
-  /// A revert with outdated metadata gives its disk a second active layer.
+  /// A disk gets a second active layer if it is reverted with outdated metadata, or while its
+  /// active layer is missing.
   private void rescanWithNewestLayers() {
     try {
       rescan();
@@ -175,7 +176,7 @@ final class SharedTroubles {
         Files.move(away, file);
       }
       log.add("moved back");
-      rescan();
+      rescanWithNewestLayers();
     };
   }
 
