@@ -40,7 +40,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 /// `vm clone` of a VM with two disks and UEFI variables is killed, and recovered.
 @Tag("slow")
-@Rotated(1)
+@Rotated(2)
 class VmCloneCrashTest {
   @TempDir(factory = MemoryFolder.class)
   Path root;

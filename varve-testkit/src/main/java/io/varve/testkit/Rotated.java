@@ -10,12 +10,14 @@ import org.junit.jupiter.api.extension.ExecutionCondition;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.extension.ExtensionContext;
 
-/// A slow class that CI runs for one commit in three. Without `-Dvarve.slice`, it always runs.
+/// A slow class that CI runs for one commit in five. Without `-Dvarve.slice`, it always runs.
 @Target(ElementType.TYPE)
 @Retention(RetentionPolicy.RUNTIME)
 @ExtendWith(Rotated.Condition.class)
 public @interface Rotated {
-  /// The slices that run it have this remainder modulo 3.
+  int GROUPS = 5;
+
+  /// The slices that run it have this remainder modulo [#GROUPS].
   int value();
 
   /// Disables the classes of the other slices.
@@ -24,9 +26,9 @@ public @interface Rotated {
     public ConditionEvaluationResult evaluateExecutionCondition(ExtensionContext context) {
       Integer selected = Integer.getInteger("varve.slice");
       Rotated rotated = context.getRequiredTestClass().getAnnotation(Rotated.class);
-      return selected == null || rotated == null || rotated.value() == selected % 3
+      return selected == null || rotated == null || rotated.value() == selected % GROUPS
           ? ConditionEvaluationResult.enabled("its slice is selected")
-          : ConditionEvaluationResult.disabled("runs in every third slice from " + rotated.value());
+          : ConditionEvaluationResult.disabled("runs in every fifth slice from " + rotated.value());
     }
   }
 }

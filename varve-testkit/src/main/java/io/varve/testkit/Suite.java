@@ -11,7 +11,7 @@ import org.junit.jupiter.api.extension.ExtensionContext;
 /// Selects the default suite or, with `-Dvarve.extended` and in long runs, the extended one. With
 /// `-Dvarve.slice`, the default suite includes one part of the extended one.
 public final class Suite implements ExecutionCondition {
-  /// The number of parts. `.ci/run` has three slices for each, one for each value of [Rotated].
+  /// The number of parts. `.ci/run` combines each with every group of [Rotated].
   static final int PARTS = 12;
 
   private static final int SAMPLE_STEP = 3;
@@ -24,7 +24,7 @@ public final class Suite implements ExecutionCondition {
   /// The selected part of the extended suite, or -1.
   private static int part() {
     Integer slice = Integer.getInteger("varve.slice");
-    return slice == null ? -1 : slice / 3 % PARTS;
+    return slice == null ? -1 : slice / Rotated.GROUPS % PARTS;
   }
 
   /// All cases in the extended suite; otherwise every third one. The part selects the first.

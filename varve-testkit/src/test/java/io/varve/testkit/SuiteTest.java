@@ -29,6 +29,6 @@ class SuiteTest {
   void continuousIntegrationReachesEveryPartWithEveryRotation() {
     assertThat(Path.of("../.ci/run"))
         .content()
-        .contains("$commit %% %d)".formatted(3 * Suite.PARTS));
+        .contains("$commit %% %d)".formatted(Rotated.GROUPS * Suite.PARTS));
   }
 }

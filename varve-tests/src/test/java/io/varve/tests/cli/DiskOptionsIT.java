@@ -32,7 +32,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 /// Snapshot, refresh, flatten and move under a running domain, with the options of libvirt's disks
 /// that change QEMU's block graph or its nodes. Each works, or is refused without a pause.
 @Tag("libvirt")
-@Rotated(2)
+@Rotated(4)
 class DiskOptionsIT {
   private static final String VM = "copy";
   private static final int CLUSTER = 64 << 10;

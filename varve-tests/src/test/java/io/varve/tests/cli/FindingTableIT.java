@@ -30,7 +30,7 @@ import org.junit.jupiter.api.TestFactory;
 ///
 /// `-Dvarve.rows=REGEX` selects rows by their names.
 @Tag("libvirt")
-@Rotated(1)
+@Rotated(3)
 class FindingTableIT {
   /// The rows that need a cluster are methods in the tests of varve-server.
   private static final Map<FindingCode, String> IN_A_CLUSTER =

@@ -21,7 +21,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 
 /// Kills an intake of two disks before each of its steps.
 @Tag("libvirt")
-@Rotated(2)
+@Rotated(0)
 class IntakeKillIT {
   private static LibvirtDaemon daemon;
 

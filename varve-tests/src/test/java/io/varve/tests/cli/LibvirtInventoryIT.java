@@ -28,7 +28,7 @@ import tools.jackson.databind.JsonNode;
 /// Domains with managed saves, with disks that are not plain files, and domains that change.
 @Tag("interop")
 @Tag("libvirt")
-@Rotated(2)
+@Rotated(0)
 class LibvirtInventoryIT {
   private static LibvirtDaemon daemon;
 

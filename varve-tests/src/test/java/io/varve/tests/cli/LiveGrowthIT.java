@@ -34,7 +34,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 /// The disk of a running VM grows.
 @Tag("interop")
 @Tag("slow")
-@Rotated(0)
+@Rotated(2)
 class LiveGrowthIT {
   private static final long SMALL = 16 << 20;
   private static final long LARGE = 1 << 30;

@@ -31,7 +31,7 @@ import org.junit.jupiter.api.Test;
 /// Pulls among everything that other tools and crashes do to a domain. `-Dvarve.pulls=100` makes it
 /// a long run.
 @Tag("libvirt")
-@Rotated(0)
+@Rotated(4)
 class MirrorModelIT {
   private enum Event {
     NOTHING,

@@ -22,7 +22,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 /// A protected VM beside virsh and virt-clone. [OtherToolsModelIT] has the remaining tools.
 @Tag("libvirt")
-@Rotated(0)
+@Rotated(3)
 class OtherToolsIT {
   private static LibvirtDaemon daemon;
 

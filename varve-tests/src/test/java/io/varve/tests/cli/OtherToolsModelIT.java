@@ -15,7 +15,7 @@ import org.junit.jupiter.api.Tag;
 
 /// The life of a protected VM among other tools, which act in a random order.
 @Tag("libvirt")
-@Rotated(1)
+@Rotated(4)
 class OtherToolsModelIT {
   @SeededTest(1)
   void withQemuAsItsOwnUser(RandomGenerator random) throws IOException {

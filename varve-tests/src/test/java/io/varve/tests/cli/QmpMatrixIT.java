@@ -28,7 +28,7 @@ import tools.jackson.databind.JsonNode;
 @Tag("interop")
 @Timeout(300)
 @Tag("slow")
-@Rotated(0)
+@Rotated(4)
 class QmpMatrixIT {
   private static final String MONITOR = "-qmp unix:vm.qmp,server=on,wait=off ";
   private static final String PLAIN = "-drive file=DISK,format=qcow2,if=virtio,id=d";

@@ -25,7 +25,7 @@ import org.junit.jupiter.api.Test;
 /// and incremental backups, and is never restarted. `-Dvarve.iterations=N` runs N hours with the
 /// retention of the guide.
 @Tag("libvirt")
-@Rotated(2)
+@Rotated(3)
 class UptimeIT {
   private static final int HOURS = Integer.getInteger("varve.iterations", 32);
   private static final boolean LONG = HOURS > 100;

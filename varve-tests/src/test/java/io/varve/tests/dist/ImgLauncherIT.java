@@ -21,7 +21,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 /// `qemu-img` and `qemu-io` as they are packaged: found, started and ended as scripts do it.
 @Tag("slow")
-@Rotated(1)
+@Rotated(0)
 class ImgLauncherIT {
   @TempDir Path folder;
   private Path home = Path.of("");

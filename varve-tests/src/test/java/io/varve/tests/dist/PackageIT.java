@@ -27,7 +27,7 @@ import org.junit.jupiter.api.io.TempDir;
 /// The package as people install it: made by a clone of this repository, which is gone before the
 /// program runs. No other Java is in reach.
 @Tag("package")
-@Rotated(0)
+@Rotated(1)
 class PackageIT {
   /// The time between two runs of upkeep. From three hours on, retention sees a jump of the clock.
   private static final int HOURS = Integer.getInteger("varve.iterations", 0) > 0 ? 2 : 42;

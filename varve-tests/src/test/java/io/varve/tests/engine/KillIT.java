@@ -33,7 +33,7 @@ import org.junit.jupiter.api.io.TempDir;
 /// recovers: every snapshot reads what it held, the tree fits the files, and QEMU finds leaks at
 /// most.
 @Tag("slow")
-@Rotated(2)
+@Rotated(1)
 final class KillIT {
   private static final int KILLS = 6;
   private static final int MOST_KILLS = 60;

@@ -19,7 +19,7 @@ import org.junit.jupiter.api.io.TempDir;
 /// touched, its snapshot, its tree. At the end everything is compared, rescanned and compared
 /// again, and QEMU is asked.
 @Tag("slow")
-@Rotated(1)
+@Rotated(3)
 class PoolTreeModelIT {
   private static final int LEAST_STEPS = 8;
   private static final int MOST_STEPS = 24;

@@ -31,7 +31,7 @@ import org.junit.jupiter.api.io.TempDir;
 ///
 /// `-Dvarve.iterations=N` runs it N times, and each time longer.
 @Tag("slow")
-@Rotated(0)
+@Rotated(3)
 class SharedPoolIT {
   private static final boolean LONG = !System.getProperty("varve.iterations", "").isBlank();
   private static final int PROGRAMS = 3;

@@ -20,7 +20,7 @@ import org.junit.jupiter.api.io.TempDir;
 /// suspended, and has mounted the file system again when they resume, so that nothing but Varve
 /// stops their renames and their new descriptors.
 @Tag("cluster")
-@Rotated(2)
+@Rotated(4)
 class StaleHostIT {
   @TempDir Path folder;
 

@@ -48,7 +48,7 @@ import org.junit.jupiter.params.provider.MethodSource;
 /// Every mutating operation of a layer, cut at each flush and each call, with what was not flushed
 /// lost, kept, reordered and torn.
 @Tag("slow")
-@Rotated(0)
+@Rotated(1)
 class LayerCrashTest {
   private static final int TORN = 12;
 
