@@ -96,10 +96,11 @@ final class PoolProgram {
     out.flush();
   }
 
+  /// One line, because the caller would take a second one as the answer to its next command.
   String answerTo(String command) {
     List<String> words = Arrays.asList(command.split(" "));
     try {
-      return "ok " + take(words.getFirst(), words.subList(1, words.size()));
+      return "ok " + take(words.getFirst(), words.subList(1, words.size())).replace('\n', ' ');
     } catch (VarveException e) {
       return "no " + e.code() + " " + String.valueOf(e.getMessage()).replace('\n', ' ');
     }
