@@ -33,6 +33,9 @@ public final class Key {
   private static final int SCRYPT_R = 8;
   private static final int SCRYPT_P = 3;
 
+  /// A system property with which the tests make their many repositories quick to open.
+  static final String TEST_SCRYPT_N = "varve.test.scryptN";
+
   /// A key file is not authenticated, and must not exhaust the heap.
   private static final long SCRYPT_MEMORY_LIMIT = 512 << 20;
 
@@ -150,14 +153,15 @@ public final class Key {
         .put("k", base64(Arrays.copyOfRange(bytes, 32, 48)))
         .put("r", base64(Arrays.copyOfRange(bytes, 48, LENGTH)));
     byte[] salt = random(LENGTH);
-    Key user = derive(password, salt, SCRYPT_N, SCRYPT_R, SCRYPT_P);
+    int n = Integer.getInteger(TEST_SCRYPT_N, SCRYPT_N);
+    Key user = derive(password, salt, n, SCRYPT_R, SCRYPT_P);
     return Json.bytes(
         Json.object()
             .put("created", now.toString())
             .put("username", "varve")
             .put("hostname", host)
             .put("kdf", "scrypt")
-            .put("N", SCRYPT_N)
+            .put("N", n)
             .put("r", SCRYPT_R)
             .put("p", SCRYPT_P)
             .put("salt", base64(salt))
