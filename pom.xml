@@ -7,7 +7,7 @@
 
   <groupId>io.varve</groupId>
   <artifactId>varve-parent</artifactId>
-  <version>0.2.0</version>
+  <version>0.3.0-SNAPSHOT</version>
   <packaging>pom</packaging>
   <name>varve</name>
   <description>Snapshots and clones of VM disks, on standard qcow2 files.</description>
@@ -18,10 +18,8 @@
     </license>
   </licenses>
 
-  <!-- ARCHITECTURE.md shows the dependencies.
-       dist and tests come last: the end-to-end tests run what dist has put together. -->
+  <!-- ARCHITECTURE.md shows the dependencies. -->
   <modules>
-    <module>dev/format-check</module>
     <module>varve-ffi</module>
     <module>varve-image</module>
     <module>varve-testkit</module>
@@ -67,25 +65,6 @@
     <slf4j.version>2.0.20</slf4j.version>
     <sqlite.version>3.54.1.0</sqlite.version>
     <zstd.version>1.5.7-28</zstd.version>
-
-    <!-- Error Prone takes all its options in one argument. -->
-    <varve.errorprone>-Xplugin:ErrorProne -XepDisableWarningsInGeneratedCode -XepExcludedPaths:.*/generated-(test-)?sources/.* -Xep:MissingSummary:OFF -Xep:StringSplitter:OFF -Xep:ArrayRecordComponent:OFF -Xep:NonApiType:OFF -Xep:DefaultCharset:OFF -Xep:DoNotCallSuggester:OFF -Xep:EnumOrdinal:OFF -Xep:ReferenceEquality:OFF -Xep:OperatorPrecedence:OFF -Xep:AnnotateFormatMethod:OFF -Xep:ImmutableEnumChecker:OFF</varve.errorprone>
-    <!-- Lint categories one module must turn off, such as ",-restricted" in varve-ffi. -->
-    <varve.lint.off/>
-    <!-- The modules that may call native code in the tests of a module. -->
-    <varve.native>ALL-UNNAMED</varve.native>
-    <!-- Further JVM arguments of the tests of a module. The second compiler takes more time from most
-         tests than it gives back. Modules with long loops or racing threads keep it. -->
-    <varve.test.args>-XX:TieredStopAtLevel=1</varve.test.args>
-    <!-- The same for tests whose names end in IT. -->
-    <varve.it.args>${varve.test.args}</varve.it.args>
-    <!-- JVMs that share the test classes of a module: many tests wait for a disk or for a process. -->
-    <varve.forks>3</varve.forks>
-    <!-- One printed seed reproduces a run; 0 or less means: each test chooses for itself. -->
-    <varve.seed/>
-    <varve.iterations/>
-    <!-- Seconds that the tests of a module may take. -->
-    <varve.longest>3600</varve.longest>
   </properties>
 
   <dependencyManagement>
@@ -159,12 +138,6 @@
         <groupId>io.varve</groupId>
         <artifactId>varve-testkit</artifactId>
         <version>${project.version}</version>
-      </dependency>
-      <dependency>
-        <groupId>io.varve</groupId>
-        <artifactId>varve-dist</artifactId>
-        <version>${project.version}</version>
-        <type>pom</type>
       </dependency>
 
       <dependency>
@@ -328,35 +301,25 @@
             <showWarnings>true</showWarnings>
             <parameters>true</parameters>
           </configuration>
+          <executions>
+            <execution>
+              <id>default-testCompile</id>
+              <configuration>
+                <useModulePath>false</useModulePath>
+              </configuration>
+            </execution>
+          </executions>
         </plugin>
+        <!-- For "mvn test" in one module. "./varve test" runs all tests: see docs/adr/0063. -->
         <plugin>
           <artifactId>maven-surefire-plugin</artifactId>
           <version>3.6.1</version>
           <configuration>
-            <argLine>--enable-native-access=${varve.native} --illegal-native-access=deny -Xmx1g -XX:+UseSerialGC ${varve.test.args}</argLine>
+            <argLine>--enable-native-access=ALL-UNNAMED -Xmx2g</argLine>
+            <useModulePath>false</useModulePath>
             <trimStackTrace>false</trimStackTrace>
-            <forkCount>${varve.forks}</forkCount>
-            <!-- A test that never ends must not take the run with it. -->
-            <forkedProcessTimeoutInSeconds>${varve.longest}</forkedProcessTimeoutInSeconds>
             <systemPropertyVariables>
-              <varve.seed>${varve.seed}</varve.seed>
-              <varve.iterations>${varve.iterations}</varve.iterations>
-              <junit.jupiter.extensions.autodetection.enabled>true</junit.jupiter.extensions.autodetection.enabled>
-            </systemPropertyVariables>
-          </configuration>
-        </plugin>
-        <plugin>
-          <artifactId>maven-failsafe-plugin</artifactId>
-          <version>3.6.1</version>
-          <configuration>
-            <argLine>--enable-native-access=${varve.native} --illegal-native-access=deny -Xmx1g -XX:+UseSerialGC ${varve.it.args}</argLine>
-            <trimStackTrace>false</trimStackTrace>
-            <forkCount>${varve.forks}</forkCount>
-            <!-- A test that never ends must not take the run with it. -->
-            <forkedProcessTimeoutInSeconds>${varve.longest}</forkedProcessTimeoutInSeconds>
-            <systemPropertyVariables>
-              <varve.seed>${varve.seed}</varve.seed>
-              <varve.iterations>${varve.iterations}</varve.iterations>
+              <varve.root>${project.basedir}/..</varve.root>
               <junit.jupiter.extensions.autodetection.enabled>true</junit.jupiter.extensions.autodetection.enabled>
             </systemPropertyVariables>
           </configuration>
@@ -389,7 +352,7 @@
           </execution>
         </executions>
       </plugin>
-      <!-- Whatever JDK runs Maven: the code is compiled, tested and formatted with JDK 25. -->
+      <!-- Whatever JDK runs Maven: the code is compiled and tested with JDK 25. -->
       <plugin>
         <artifactId>maven-toolchains-plugin</artifactId>
         <version>3.3.0</version>
@@ -405,30 +368,10 @@
           </execution>
         </executions>
       </plugin>
-      <plugin>
-        <artifactId>maven-failsafe-plugin</artifactId>
-        <executions>
-          <execution>
-            <id>integration</id>
-            <goals>
-              <goal>integration-test</goal>
-              <goal>verify</goal>
-            </goals>
-          </execution>
-        </executions>
-      </plugin>
     </plugins>
   </build>
 
   <profiles>
-    <!-- "mvn -Pformat" formats every Java file: see dev/format-check. -->
-    <profile>
-      <id>format</id>
-      <build>
-        <defaultGoal>initialize</defaultGoal>
-      </build>
-    </profile>
-
     <!-- Adds the jars with sources and Javadoc. -->
     <profile>
       <id>libraries</id>
@@ -464,113 +407,7 @@
       </build>
     </profile>
 
-    <!-- Long campaigns take hours. -->
-    <profile>
-      <id>long</id>
-      <activation>
-        <property>
-          <name>varve.iterations</name>
-        </property>
-      </activation>
-      <properties>
-        <varve.longest>86400</varve.longest>
-      </properties>
-    </profile>
-
-    <!-- The checks of the compiler. "-Dvarve.fast" leaves them out: see the profile "fast". -->
-    <profile>
-      <id>checks</id>
-      <activation>
-        <property>
-          <name>!varve.fast</name>
-        </property>
-      </activation>
-      <build>
-        <plugins>
-          <plugin>
-            <artifactId>maven-compiler-plugin</artifactId>
-            <configuration>
-              <!-- Error Prone looks into the compiler: the -J arguments need a compiler of its own. -->
-              <fork>true</fork>
-              <compilerArgs>
-                <arg>-Xlint:all,-classfile,-missing-explicit-ctor,-path,-processing,-requires-automatic,-exports,-serial${varve.lint.off}</arg>
-                <arg>-Werror</arg>
-                <arg>-Xmaxwarns</arg>
-                <arg>1000</arg>
-                <arg>-XDcompilePolicy=simple</arg>
-                <arg>-XDaddTypeAnnotationsToSymbol=true</arg>
-                <arg>--should-stop=ifError=FLOW</arg>
-                <!-- A compiler that runs for half a minute loses by its own optimisation. -->
-                <arg>-J-XX:+UseSerialGC</arg>
-                <arg>-J-XX:TieredStopAtLevel=1</arg>
-                <arg>-J--add-exports=jdk.compiler/com.sun.tools.javac.api=ALL-UNNAMED</arg>
-                <arg>-J--add-exports=jdk.compiler/com.sun.tools.javac.file=ALL-UNNAMED</arg>
-                <arg>-J--add-exports=jdk.compiler/com.sun.tools.javac.main=ALL-UNNAMED</arg>
-                <arg>-J--add-exports=jdk.compiler/com.sun.tools.javac.model=ALL-UNNAMED</arg>
-                <arg>-J--add-exports=jdk.compiler/com.sun.tools.javac.parser=ALL-UNNAMED</arg>
-                <arg>-J--add-exports=jdk.compiler/com.sun.tools.javac.processing=ALL-UNNAMED</arg>
-                <arg>-J--add-exports=jdk.compiler/com.sun.tools.javac.tree=ALL-UNNAMED</arg>
-                <arg>-J--add-exports=jdk.compiler/com.sun.tools.javac.util=ALL-UNNAMED</arg>
-                <arg>-J--add-opens=jdk.compiler/com.sun.tools.javac.code=ALL-UNNAMED</arg>
-                <arg>-J--add-opens=jdk.compiler/com.sun.tools.javac.comp=ALL-UNNAMED</arg>
-              </compilerArgs>
-              <annotationProcessorPaths>
-                <path>
-                  <groupId>com.google.errorprone</groupId>
-                  <artifactId>error_prone_core</artifactId>
-                  <version>${errorprone.version}</version>
-                </path>
-                <path>
-                  <groupId>com.uber.nullaway</groupId>
-                  <artifactId>nullaway</artifactId>
-                  <version>${nullaway.version}</version>
-                </path>
-              </annotationProcessorPaths>
-            </configuration>
-            <executions>
-              <execution>
-                <id>default-compile</id>
-                <configuration>
-                  <compilerArgs combine.children="append">
-                    <arg>${varve.errorprone} -Xep:NullAway:ERROR -XepOpt:NullAway:OnlyNullMarked=true -XepOpt:NullAway:JSpecifyMode=true</arg>
-                  </compilerArgs>
-                </configuration>
-              </execution>
-              <!-- Tests hand null to what must refuse it, and JUnit fills their fields. -->
-              <execution>
-                <id>default-testCompile</id>
-                <configuration>
-                  <compilerArgs combine.children="append">
-                    <arg>${varve.errorprone} -Xep:NullAway:OFF</arg>
-                  </compilerArgs>
-                </configuration>
-              </execution>
-            </executions>
-          </plugin>
-        </plugins>
-      </build>
-    </profile>
-
-    <!-- The program and nothing else, for "./varve" from a checkout. It has a directory of its own,
-         so that classes which no check has seen are never taken for checked ones. -->
-    <profile>
-      <id>fast</id>
-      <activation>
-        <property>
-          <name>varve.fast</name>
-        </property>
-      </activation>
-      <properties>
-        <maven.test.skip>true</maven.test.skip>
-        <enforcer.skip>true</enforcer.skip>
-      </properties>
-      <build>
-        <directory>${project.basedir}/target/fast</directory>
-      </build>
-    </profile>
-
-    <!-- "mvn install -DskipTests" is for people who want the library: no tests, and no checks of the
-         compiler. Failsafe asks for a property of its own. -->
+    <!-- "mvn install -DskipTests" is for people who want the libraries: it compiles no tests. -->
     <profile>
       <id>skip-tests</id>
       <activation>
@@ -581,28 +418,7 @@
       </activation>
       <properties>
         <maven.test.skip>true</maven.test.skip>
-        <skipITs>true</skipITs>
       </properties>
-      <build>
-        <plugins>
-          <plugin>
-            <artifactId>maven-compiler-plugin</artifactId>
-            <configuration>
-              <fork>false</fork>
-              <compilerArgs combine.self="override"/>
-              <annotationProcessorPaths combine.self="override"/>
-            </configuration>
-            <executions>
-              <execution>
-                <id>default-compile</id>
-                <configuration>
-                  <compilerArgs combine.self="override"/>
-                </configuration>
-              </execution>
-            </executions>
-          </plugin>
-        </plugins>
-      </build>
     </profile>
 
     <!-- maven-jar-plugin reads the module descriptor with the JDK that runs Maven, and JDK 17 cannot
@@ -629,8 +445,6 @@
                   <includes>
                     <include>module-info.java</include>
                   </includes>
-                  <compilerArgs combine.self="override"/>
-                  <annotationProcessorPaths combine.self="override"/>
                 </configuration>
               </execution>
             </executions>

@@ -4,6 +4,7 @@ root=$(dirname "$(dirname "$(readlink -f "${BASH_SOURCE[0]}")")")
 tool=$(basename "$0")
 say() { printf '%s: %s\n' "$tool" "$*" >&2; }
 . "$root/varve-dist/src/main/launcher/jdk25.sh"
+. "$root/dev/maven.sh"
 find_jdk25 || exit 1
 
 # Each checkout has a folder of its own outside the checkout: what lies there is never packaged.
@@ -13,13 +14,18 @@ mkdir -p "$work"
 # class_path POM FILE: writes the jars that POM names, and those they need, to FILE.
 class_path() {
   local log=$2.log
-  if ! (cd "$root" && JAVA_HOME=$VARVE_JDK MAVEN_OPTS="--sun-misc-unsafe-memory-access=allow --enable-native-access=ALL-UNNAMED" \
-    mvn -B -q -f "$1" dependency:build-classpath -Dmdep.outputFile="$2.new" </dev/null >"$log" 2>&1); then
+  need_maven
+  if ! maven -q -f "$1" dependency:build-classpath -Dmdep.outputFile="$2.new" >"$log" 2>&1; then
     say "cannot resolve the class path:"
     cat "$log" >&2
     exit 1
   fi
   mv "$2.new" "$2"
+}
+
+# dependency GROUP ARTIFACT VERSION: prints an element for jars_of.
+dependency() {
+  printf '<dependency><groupId>%s</groupId><artifactId>%s</artifactId><version>%s</version></dependency>\n' "$@"
 }
 
 # jars_of NAME: the jars of what standard input names as <dependency> elements, as the parent pom
@@ -43,4 +49,30 @@ POM
     printf '  </dependencies>\n</project>\n'
   } >"$work/$1.xml"
   class_path "$work/$1.xml" "$work/$1.classpath"
+}
+
+# java_files --all|--changed PATTERN...: lists the Java sources whose paths match. A file is changed if
+# it differs from the upstream branch or, without one, from the first commit that this checkout had.
+java_files() (
+  cd "$root"
+  if [ "$1" = --changed ] && [ -e .git ]; then
+    base=$(git merge-base HEAD '@{upstream}' 2>/dev/null) || base=$(git reflog --format=%H | tail -n 1)
+    files=$(git diff --name-only --diff-filter=d "${base:-HEAD}" -- && git ls-files --others --exclude-standard)
+  else
+    files=$(find varve-*/src bench examples/java -name '*.java')
+  fi
+  while read -r file; do
+    [[ $file == */src/*.java ]] || continue
+    for pattern in "${@:2}"; do
+      if [[ $file == $pattern ]]; then echo "$file" && break; fi
+    done
+  done <<<"$files"
+)
+
+# The classes and libraries of all modules and their tests, as "./varve test" last compiled them.
+test_class_path() {
+  {
+    printf '%s\n' "$root"/varve-*/target/{test-classes,classes}
+    awk 1 "$root"/varve-*/target/test.classpath | tr : '\n'
+  } | awk 'NF && !seen[$0]++' | paste -s -d :
 }

@@ -7,7 +7,7 @@ campaign() {
   dev/install-test-tools --all
   VARVE_BUILD_ONLY=yes ./varve
   local output=$RELEASE_DIR/campaign.out
-  dev/quick "$1" "-Dvarve.iterations=$2" "-Dvarve.home=$PWD/varve-dist/target/fast/varve" "${@:3}" | tee "$output"
+  dev/quick "$1" "-Dvarve.iterations=$2" "${@:3}" | tee "$output"
   grep -Eq '^\[ +[1-9][0-9]* tests successful' "$output"
   [ -n "${MAY_SKIP:-}" ] || [ "$(grep -Ec '^\[ +0 (containers|tests) aborted' "$output")" = 2 ]
 }
@@ -20,9 +20,10 @@ with_pages() {
   "$@"
 }
 
-# tagged EXPRESSION: the Java tests with these JUnit tags, in all their variations.
-tagged() {
-  with_pages mvn -B --fail-at-end verify -Dvarve.extended "-Dgroups=$1"
+checks() {
+  ./varve test SourceRulesTest
+  dev/format --check --all
+  dev/lint --all
 }
 
 s3_server() {
@@ -77,9 +78,10 @@ stock_host() {
   fi
 }
 
-entry suite-basic 'the checks and the basic tier, with all variations' ./varve test -Dvarve.extended
-entry suite-libvirt 'the tests with libvirt' tagged libvirt
-entry suite-other 'the other Java tests of the full tier' tagged '(guest | cluster | package | slow) & !libvirt'
+entry suite-checks 'the formatter and the linters, on all files' checks
+entry suite-basic 'the basic tier, with all variations' ./varve test -Dvarve.effort=9
+entry suite-libvirt 'the tests with libvirt' ./varve test -Dvarve.effort=9 --tags libvirt
+entry suite-other 'the other Java tests of the full tier' ./varve test -Dvarve.effort=9 --tags '(guest | cluster | package | slow) & !libvirt'
 entry suite-browser 'the console and the Cockpit page' with_pages dev/test-console
 entry libvirt-11-a 'the libvirt tests from A to K against libvirt 11' newer_libvirt '^[A-K]'
 entry libvirt-11-b 'the remaining ones' newer_libvirt '^[^A-K]'

@@ -7,16 +7,12 @@
   <parent>
     <groupId>io.varve</groupId>
     <artifactId>varve-parent</artifactId>
-    <version>0.2.0</version>
+    <version>0.3.0-SNAPSHOT</version>
   </parent>
 
   <artifactId>varve-cli</artifactId>
   <name>varve-cli</name>
   <description>The command line: varve, and varve img.</description>
-
-  <properties>
-    <varve.native>io.varve.ffi,com.github.luben.zstd_jni,org.xerial.sqlitejdbc</varve.native>
-  </properties>
 
   <dependencies>
     <dependency>

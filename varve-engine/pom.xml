@@ -7,16 +7,12 @@
   <parent>
     <groupId>io.varve</groupId>
     <artifactId>varve-parent</artifactId>
-    <version>0.2.0</version>
+    <version>0.3.0-SNAPSHOT</version>
   </parent>
 
   <artifactId>varve-engine</artifactId>
   <name>varve-engine</name>
   <description>Pools, disks, VMs, snapshots, clones, policy, jobs and recovery; declares the catalog port.</description>
-
-  <properties>
-    <varve.native>ALL-UNNAMED</varve.native>
-  </properties>
 
   <dependencies>
     <dependency>
@@ -43,22 +39,4 @@
       <scope>test</scope>
     </dependency>
   </dependencies>
-
-  <build>
-    <plugins>
-      <!-- The tests bring a VmLink of their own, which a named module cannot provide unasked. -->
-      <plugin>
-        <artifactId>maven-surefire-plugin</artifactId>
-        <configuration>
-          <useModulePath>false</useModulePath>
-        </configuration>
-      </plugin>
-      <plugin>
-        <artifactId>maven-failsafe-plugin</artifactId>
-        <configuration>
-          <useModulePath>false</useModulePath>
-        </configuration>
-      </plugin>
-    </plugins>
-  </build>
 </project>

@@ -7,18 +7,12 @@
   <parent>
     <groupId>io.varve</groupId>
     <artifactId>varve-parent</artifactId>
-    <version>0.2.0</version>
+    <version>0.3.0-SNAPSHOT</version>
   </parent>
 
   <artifactId>varve-ffi</artifactId>
   <name>varve-ffi</name>
   <description>Linux, through the foreign function and memory API; nothing else calls restricted methods.</description>
-
-  <properties>
-    <varve.lint.off>,-restricted</varve.lint.off>
-    <varve.native>io.varve.ffi</varve.native>
-    <varve.test.args/>
-  </properties>
 
   <dependencies>
     <dependency>

@@ -7,7 +7,7 @@
   <parent>
     <groupId>io.varve</groupId>
     <artifactId>varve-parent</artifactId>
-    <version>0.2.0</version>
+    <version>0.3.0-SNAPSHOT</version>
   </parent>
 
   <artifactId>varve-fuzz</artifactId>
@@ -16,8 +16,6 @@
 
   <!-- Jazzer is not a dependency: dev/fuzz resolves it, so that it is on no other class path. -->
   <properties>
-    <varve.lint.off>,-restricted</varve.lint.off>
-    <varve.forks>1</varve.forks>
     <maven.install.skip>true</maven.install.skip>
     <maven.deploy.skip>true</maven.deploy.skip>
   </properties>

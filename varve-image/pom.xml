@@ -7,17 +7,12 @@
   <parent>
     <groupId>io.varve</groupId>
     <artifactId>varve-parent</artifactId>
-    <version>0.2.0</version>
+    <version>0.3.0-SNAPSHOT</version>
   </parent>
 
   <artifactId>varve-image</artifactId>
   <name>varve-image</name>
   <description>qcow2 and raw layers, chains of them, and the operations on them; stands alone as a library.</description>
-
-  <properties>
-    <varve.native>io.varve.ffi,com.github.luben.zstd_jni</varve.native>
-    <varve.test.args/>
-  </properties>
 
   <dependencies>
     <dependency>

@@ -7,16 +7,12 @@
   <parent>
     <groupId>io.varve</groupId>
     <artifactId>varve-parent</artifactId>
-    <version>0.2.0</version>
+    <version>0.3.0-SNAPSHOT</version>
   </parent>
 
   <artifactId>varve-img</artifactId>
   <name>varve-img</name>
   <description>Speaks qemu-img and qemu-io: their commands, options, outputs and exit codes, on Varve's own library.</description>
-
-  <properties>
-    <varve.native>io.varve.ffi,com.github.luben.zstd_jni</varve.native>
-  </properties>
 
   <dependencies>
     <dependency>

@@ -7,17 +7,12 @@
   <parent>
     <groupId>io.varve</groupId>
     <artifactId>varve-parent</artifactId>
-    <version>0.2.0</version>
+    <version>0.3.0-SNAPSHOT</version>
   </parent>
 
   <artifactId>varve-nbd</artifactId>
   <name>varve-nbd</name>
   <description>NBD, the network block device protocol: a server and a client.</description>
-
-  <properties>
-    <varve.native>io.varve.ffi,com.github.luben.zstd_jni</varve.native>
-    <varve.test.args/>
-  </properties>
 
   <dependencies>
     <dependency>

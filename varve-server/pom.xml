@@ -7,18 +7,12 @@
   <parent>
     <groupId>io.varve</groupId>
     <artifactId>varve-parent</artifactId>
-    <version>0.2.0</version>
+    <version>0.3.0-SNAPSHOT</version>
   </parent>
 
   <artifactId>varve-server</artifactId>
   <name>varve-server</name>
   <description>The server: disks over NBD, and the HTTP API on a unix socket.</description>
-
-  <properties>
-    <varve.native>ALL-UNNAMED</varve.native>
-    <!-- HttpCore has a module name and no module description. -->
-    <varve.lint.off>,-requires-automatic</varve.lint.off>
-  </properties>
 
   <dependencies>
     <dependency>
@@ -101,22 +95,4 @@
       <scope>test</scope>
     </dependency>
   </dependencies>
-
-  <build>
-    <plugins>
-      <!-- The tests open a catalog, and start servers in processes of their own to kill them. -->
-      <plugin>
-        <artifactId>maven-surefire-plugin</artifactId>
-        <configuration>
-          <useModulePath>false</useModulePath>
-        </configuration>
-      </plugin>
-      <plugin>
-        <artifactId>maven-failsafe-plugin</artifactId>
-        <configuration>
-          <useModulePath>false</useModulePath>
-        </configuration>
-      </plugin>
-    </plugins>
-  </build>
 </project>

@@ -7,16 +7,12 @@
   <parent>
     <groupId>io.varve</groupId>
     <artifactId>varve-parent</artifactId>
-    <version>0.2.0</version>
+    <version>0.3.0-SNAPSHOT</version>
   </parent>
 
   <artifactId>varve-testkit</artifactId>
   <name>varve-testkit</name>
   <description>What tests need: reference disk, storage that crashes and fails, seeds, real-tool runners.</description>
-
-  <properties>
-    <varve.test.args/>
-  </properties>
 
   <dependencies>
     <dependency>
@@ -36,13 +32,29 @@
       <artifactId>junit-jupiter-api</artifactId>
     </dependency>
     <dependency>
+      <groupId>org.junit.platform</groupId>
+      <artifactId>junit-platform-launcher</artifactId>
+    </dependency>
+    <dependency>
       <groupId>org.assertj</groupId>
       <artifactId>assertj-core</artifactId>
     </dependency>
     <dependency>
       <groupId>org.junit.jupiter</groupId>
-      <artifactId>junit-jupiter-engine</artifactId>
+      <artifactId>junit-jupiter</artifactId>
       <scope>test</scope>
     </dependency>
   </dependencies>
+
+  <build>
+    <plugins>
+      <!-- "./varve test" compiles with maven.main.skip, but this module is test code too. -->
+      <plugin>
+        <artifactId>maven-compiler-plugin</artifactId>
+        <configuration>
+          <skipMain>false</skipMain>
+        </configuration>
+      </plugin>
+    </plugins>
+  </build>
 </project>

@@ -7,17 +7,12 @@
   <parent>
     <groupId>io.varve</groupId>
     <artifactId>varve-parent</artifactId>
-    <version>0.2.0</version>
+    <version>0.3.0-SNAPSHOT</version>
   </parent>
 
   <artifactId>varve-tests</artifactId>
   <name>varve-tests</name>
   <description>Tests across modules: the rules of the architecture, models, crashes, interop, end to end.</description>
-
-  <properties>
-    <varve.test.args/>
-    <varve.it.args>-XX:TieredStopAtLevel=1</varve.it.args>
-  </properties>
 
   <dependencies>
     <dependency>
@@ -70,13 +65,6 @@
       <artifactId>varve-testkit</artifactId>
       <scope>test</scope>
     </dependency>
-    <!-- For its place in the order of the build: the end-to-end tests run what it puts together. -->
-    <dependency>
-      <groupId>io.varve</groupId>
-      <artifactId>varve-dist</artifactId>
-      <type>pom</type>
-      <scope>test</scope>
-    </dependency>
     <dependency>
       <groupId>org.jspecify</groupId>
       <artifactId>jspecify</artifactId>
@@ -109,28 +97,4 @@
       <scope>test</scope>
     </dependency>
   </dependencies>
-
-  <build>
-    <pluginManagement>
-      <plugins>
-        <plugin>
-          <artifactId>maven-surefire-plugin</artifactId>
-          <configuration>
-            <systemPropertyVariables>
-              <varve.root>${project.basedir}/..</varve.root>
-            </systemPropertyVariables>
-          </configuration>
-        </plugin>
-        <plugin>
-          <artifactId>maven-failsafe-plugin</artifactId>
-          <configuration>
-            <systemPropertyVariables>
-              <varve.root>${project.basedir}/..</varve.root>
-              <varve.home>${project.basedir}/../varve-dist/target/varve</varve.home>
-            </systemPropertyVariables>
-          </configuration>
-        </plugin>
-      </plugins>
-    </pluginManagement>
-  </build>
 </project>

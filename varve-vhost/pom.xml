@@ -7,17 +7,12 @@
   <parent>
     <groupId>io.varve</groupId>
     <artifactId>varve-parent</artifactId>
-    <version>0.2.0</version>
+    <version>0.3.0-SNAPSHOT</version>
   </parent>
 
   <artifactId>varve-vhost</artifactId>
   <name>varve-vhost</name>
   <description>A vhost-user-blk back end: serves a block device to a VM through shared memory.</description>
-
-  <properties>
-    <varve.native>ALL-UNNAMED</varve.native>
-    <varve.test.args/>
-  </properties>
 
   <dependencies>
     <dependency>
@@ -44,27 +39,4 @@
       <scope>test</scope>
     </dependency>
   </dependencies>
-
-  <build>
-    <plugins>
-      <!-- The front end in varve-testkit uses io.varve.ffi.ipc, which is not exported to it. -->
-      <plugin>
-        <artifactId>maven-compiler-plugin</artifactId>
-        <executions>
-          <execution>
-            <id>default-testCompile</id>
-            <configuration>
-              <useModulePath>false</useModulePath>
-            </configuration>
-          </execution>
-        </executions>
-      </plugin>
-      <plugin>
-        <artifactId>maven-surefire-plugin</artifactId>
-        <configuration>
-          <useModulePath>false</useModulePath>
-        </configuration>
-      </plugin>
-    </plugins>
-  </build>
 </project>

@@ -7,16 +7,12 @@
   <parent>
     <groupId>io.varve</groupId>
     <artifactId>varve-parent</artifactId>
-    <version>0.2.0</version>
+    <version>0.3.0-SNAPSHOT</version>
   </parent>
 
   <artifactId>varve-vm</artifactId>
   <name>varve-vm</name>
   <description>Drivers for programs that run disks: QEMU by its monitor, QEMU under libvirt.</description>
-
-  <properties>
-    <varve.native>io.varve.ffi,com.github.luben.zstd_jni</varve.native>
-  </properties>
 
   <dependencies>
     <dependency>

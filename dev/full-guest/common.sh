@@ -9,7 +9,7 @@ if [ "${1:-}" != --inside ]; then
   [ -e "$images/system.raw" ] || "$here/build" "$images"
   if [ -z "${VARVE:-}" ]; then
     VARVE_BUILD_ONLY=yes "$here/../../varve"
-    export VARVE=$here/../../varve-dist/target/fast/varve/bin/varve
+    export VARVE=$here/../../varve-dist/target/varve/bin/varve
   fi
   state=$(mktemp -d)
   "$here/private-libvirt" "$state" "$(readlink -f "$0")" --inside "$(readlink -f "$images")" ||

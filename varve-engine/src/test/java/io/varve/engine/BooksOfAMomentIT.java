@@ -18,9 +18,9 @@ import io.varve.engine.model.PoolSpec;
 import io.varve.engine.model.SnapshotKindChoice;
 import io.varve.engine.model.SnapshotView;
 import io.varve.image.LayerFormat;
+import io.varve.testkit.Effort;
 import io.varve.testkit.MemoryFolder;
 import io.varve.testkit.QemuTools;
-import io.varve.testkit.Suite;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
@@ -267,7 +267,7 @@ final class BooksOfAMomentIT {
 
   @TestFactory
   Stream<DynamicTest> nothingIsLostByBooksOfTheMidstOfAVerb() {
-    return Suite.sample(
+    return Effort.sample(
         scenarios()
             .flatMap(each ->
                 Stream.of(Since.values())

@@ -15,8 +15,8 @@ import io.varve.engine.model.DoctorReport;
 import io.varve.engine.model.DoctorSpec;
 import io.varve.engine.model.JobState;
 import io.varve.engine.model.SnapshotKind;
+import io.varve.testkit.Effort;
 import io.varve.testkit.MemoryFolder;
-import io.varve.testkit.Suite;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
@@ -98,8 +98,8 @@ class StaleWriterTest {
   private record Position(int step, Map<String, String> files) {}
 
   /// If no file changes between two positions, the first adds little: the operation fails at the
-  /// second. So the default suite takes the last position of each step, and the extended suite also
-  /// the last one before each change.
+  /// second. So the full tier takes the last position of each step, and the release tier also the
+  /// last one before each change.
   private static List<Integer> select(List<Position> trace) {
     boolean all = Integer.getInteger("varve.iterations") != null;
     return IntStream.range(0, trace.size())
@@ -109,7 +109,7 @@ class StaleWriterTest {
   }
 
   private static boolean differ(Position one, Position next) {
-    return Suite.isExtended() ? !one.equals(next) : one.step() != next.step();
+    return Effort.isExhaustive() ? !one.equals(next) : one.step() != next.step();
   }
 
   /// Each disk and snapshot is as it was before the operation or after it.

@@ -22,8 +22,8 @@ import io.varve.image.WritableLayer.ZeroMode;
 import io.varve.image.chain.Chain;
 import io.varve.image.chain.ChainOptions;
 import io.varve.image.chain.OpenGate;
+import io.varve.testkit.Effort;
 import io.varve.testkit.MemoryFolder;
-import io.varve.testkit.Suite;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
@@ -145,7 +145,7 @@ final class VmAfterKillIT {
   @TestFactory
   Stream<DynamicTest> whatAVmWritesAfterAKillStays() {
     AtomicInteger count = new AtomicInteger();
-    return Suite.sample(
+    return Effort.sample(
         scenarios()
             .flatMap(each ->
                 (ALL ? Stream.of(false, true) : Stream.of(count.incrementAndGet() % 2 == 0))

@@ -20,7 +20,6 @@ import io.varve.engine.vm.FakeVmLink;
 import io.varve.engine.vm.VmFile;
 import io.varve.engine.vm.VmGoneException;
 import io.varve.testkit.MemoryFolder;
-import io.varve.testkit.Rotated;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -40,7 +39,6 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 /// `vm clone` of a VM with two disks and UEFI variables is killed, and recovered.
 @Tag("slow")
-@Rotated(2)
 class VmCloneCrashTest {
   @TempDir(factory = MemoryFolder.class)
   Path root;

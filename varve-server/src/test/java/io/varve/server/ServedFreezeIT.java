@@ -12,7 +12,6 @@ import io.varve.engine.VarveException;
 import io.varve.engine.model.Consistency;
 import io.varve.engine.model.VmSnapshotOutcome;
 import io.varve.engine.model.VmSnapshotSpec;
-import io.varve.testkit.Extended;
 import io.varve.testkit.GuestNumbers;
 import io.varve.testkit.QemuGuest;
 import java.io.IOException;
@@ -150,13 +149,11 @@ class ServedFreezeIT {
   }
 
   @Test
-  @Extended
   void aGuestThatFreezesOnlyWithTheNextServerIsThawed() throws Exception {
     killServer(HookedLink::beforeFreezing, "freezing");
   }
 
   @Test
-  @Extended
   void aSwitchAfterTheThawIsNotCalledQuiesced() {
     HookedLink.whenFrozen(() -> server.hang(true));
     HookedLink.afterThawing(() -> server.hang(false));

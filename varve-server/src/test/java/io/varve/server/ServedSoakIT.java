@@ -9,7 +9,6 @@ import io.varve.engine.Varve;
 import io.varve.engine.VarveException;
 import io.varve.engine.model.DoctorSpec;
 import io.varve.engine.model.SnapshotKindChoice;
-import io.varve.testkit.Extended;
 import io.varve.testkit.QemuTools;
 import java.io.ByteArrayOutputStream;
 import java.io.Closeable;
@@ -38,7 +37,6 @@ import org.junit.jupiter.api.io.TempDir;
 /// the minutes belongs to one server, whose memory and descriptors are watched. `varve.seed`
 /// repeats the requests and the faults, but not their timing.
 @Tag("interop")
-@Extended
 class ServedSoakIT {
   private static final int BLOCKS = 4096;
   private static final long SIZE = (long) BLOCKS * SoakClient.BLOCK;

@@ -92,13 +92,14 @@ public final class CrashStorage extends SparseStorage {
   /// Hands over the file as crashes leave it. For each stretch between two flushes: nothing of it
   /// kept; the changes up to each single one kept; each single one lost, and each kept alone; and
   /// `torn` random subsets of sectors, once with the new length of the file and once without.
+  /// [Effort] scales `torn`.
   public void images(RandomGenerator random, int torn, Consumer<CrashImage> consumer) {
     List<Epoch> all;
     synchronized (this) {
       all = List.copyOf(epochs);
     }
     for (int e = 0; e < all.size(); e++) {
-      images(e, all.get(e), random, torn, consumer);
+      images(e, all.get(e), random, Effort.scale(torn), consumer);
     }
   }
 

@@ -5,10 +5,13 @@ import java.lang.annotation.ElementType;
 import java.lang.annotation.Retention;
 import java.lang.annotation.RetentionPolicy;
 import java.lang.annotation.Target;
-import org.junit.jupiter.api.extension.ExtendWith;
+import org.junit.jupiter.api.condition.EnabledIf;
 
-/// A slow test of the [extended suite][Suite] only.
-@Target({ElementType.METHOD, ElementType.TYPE})
+/// A slow variation of another test, which runs only with the [effort][Effort] of the release tier.
+/// Do not use it for the only test of a behaviour.
+@Target(ElementType.METHOD)
 @Retention(RetentionPolicy.RUNTIME)
-@ExtendWith(Suite.class)
+@EnabledIf(
+    value = "io.varve.testkit.Effort#isExhaustive",
+    disabledReason = "runs with -Dvarve.effort=" + Effort.RELEASE)
 public @interface Extended {}

@@ -29,7 +29,7 @@ final class Seeds implements TestTemplateInvocationContextProvider {
     int byDefault = context.getRequiredTestMethod().getAnnotation(SeededTest.class).value();
     boolean fixed = number(SEED) > 0;
     long first = Seed.forTest(context.getRequiredTestMethod().toString()).value();
-    long count = number(ITERATIONS) > 0 ? number(ITERATIONS) : fixed ? 1 : byDefault;
+    long count = number(ITERATIONS) > 0 ? number(ITERATIONS) : fixed ? 1 : Effort.scale(byDefault);
     return IntStream.range(0, Math.toIntExact(count))
         .mapToObj(i -> new Invocation(new Seed(first + i)));
   }

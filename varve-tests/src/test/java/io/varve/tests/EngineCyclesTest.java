@@ -4,7 +4,6 @@ package io.varve.tests;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.tngtech.archunit.core.domain.JavaClass;
-import com.tngtech.archunit.core.importer.ClassFileImporter;
 import java.util.ArrayDeque;
 import java.util.Deque;
 import java.util.HashSet;
@@ -46,10 +45,7 @@ class EngineCyclesTest {
   /// By top-level class.
   private static Map<String, Set<String>> dependencies() {
     Map<String, Set<String>> uses = new TreeMap<>();
-    for (JavaClass type :
-        new ClassFileImporter()
-            .withImportOption(location -> !location.contains("/test"))
-            .importPackages(ENGINE)) {
+    for (JavaClass type : ProductClasses.in(ENGINE + "..")) {
       Set<String> targets = uses.computeIfAbsent(file(type), _ -> new HashSet<>());
       type.getDirectDependenciesFromSelf().stream()
           .map(dependency -> file(dependency.getTargetClass().getBaseComponentType()))

@@ -6,8 +6,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.tngtech.archunit.core.domain.JavaAccess;
 import com.tngtech.archunit.core.domain.JavaClass;
 import com.tngtech.archunit.core.domain.JavaClasses;
-import com.tngtech.archunit.core.importer.ClassFileImporter;
-import com.tngtech.archunit.core.importer.ImportOption;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.regex.Pattern;
@@ -16,11 +14,7 @@ import org.junit.jupiter.api.Test;
 /// Only `Fence` changes the files of a pool. A class that is missing from a list here must use it,
 /// unless its files are not in a pool.
 class FencingRulesTest {
-  private static final JavaClasses ENGINE =
-      new ClassFileImporter()
-          .withImportOption(ImportOption.Predefined.DO_NOT_INCLUDE_TESTS)
-          .withImportOption(location -> !location.contains("/test/"))
-          .importPackages("io.varve.engine");
+  private final JavaClasses engine = ProductClasses.in("io.varve.engine..");
 
   /// These bypass the fence only for files in the home, in the server's directory, of a VM, or at
   /// paths that a user gave.
@@ -117,10 +111,10 @@ class FencingRulesTest {
   }
 
   /// The top-level classes that use one of these members, apart from [#OUTSIDE_POOLS].
-  private static Set<String> callersOf(String... members) {
+  private Set<String> callersOf(String... members) {
     Pattern pattern = Pattern.compile(String.join("|", members));
     Set<String> callers = new TreeSet<>();
-    for (JavaClass type : ENGINE) {
+    for (JavaClass type : engine) {
       for (JavaAccess<?> access : type.getAccessesFromSelf()) {
         String member = access.getTargetOwner().getSimpleName() + "." + access.getName();
         if (pattern.matcher(member).matches()) {

@@ -12,8 +12,6 @@ import com.tngtech.archunit.core.domain.JavaAccess;
 import com.tngtech.archunit.core.domain.JavaCall;
 import com.tngtech.archunit.core.domain.JavaClass;
 import com.tngtech.archunit.core.domain.JavaClasses;
-import com.tngtech.archunit.core.importer.ClassFileImporter;
-import com.tngtech.archunit.core.importer.ImportOption;
 import com.tngtech.archunit.lang.ArchRule;
 import io.varve.image.storage.Directories;
 import io.varve.image.storage.StorageEvent;
@@ -36,12 +34,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 /// The dependencies that each module and package may have. A rule that matches no class fails.
 class LayeringTest {
-  private static final JavaClasses CLASSES =
-      new ClassFileImporter()
-          .withImportOption(ImportOption.Predefined.DO_NOT_INCLUDE_TESTS)
-          // Where dev/quick puts the classes of tests, some of them in the packages they test.
-          .withImportOption(location -> !location.contains("/varve-tests/test/"))
-          .importPackages("io.varve");
+  private final JavaClasses product = ProductClasses.all();
 
   /// Each module and those it may know: `ffi <- image <- engine <- catalog`, `nbd` and `img` beside
   /// the engine, `cli` on top.
@@ -119,7 +112,7 @@ class LayeringTest {
 
   @Test
   void findsTheClasses() {
-    assertThat(CLASSES.stream().map(JavaClass::getPackageName)).contains("io.varve.image");
+    assertThat(product.stream().map(JavaClass::getPackageName)).contains("io.varve.image");
   }
 
   @ParameterizedTest
@@ -142,7 +135,7 @@ class LayeringTest {
     String engine = "io.varve.engine.internal";
     assertThat(ROOMS)
         .containsAll(
-            CLASSES.stream()
+            product.stream()
                 .map(JavaClass::getPackageName)
                 .filter(name -> name.startsWith(engine))
                 .map(name -> name.substring(engine.length()))
@@ -163,14 +156,14 @@ class LayeringTest {
   @CsvSource({"ServerAddress, upgrade", "GuestAddress, upgrade"})
   void onlyTheMachinePackageInterpretsAddresses(String type, String exception) {
     String engine = "io.varve.engine.internal.";
-    assertThat(CLASSES.contain(engine + "machine." + type)).isTrue();
+    assertThat(product.contain(engine + "machine." + type)).isTrue();
     noClasses()
         .that()
         .resideOutsideOfPackages(engine + "machine", engine + exception)
         .should()
         .dependOnClassesThat()
         .haveFullyQualifiedName(engine + "machine." + type)
-        .check(CLASSES);
+        .check(product);
   }
 
   @ParameterizedTest
@@ -181,7 +174,7 @@ class LayeringTest {
   })
   void onlyTheConnectorAndTheDriversConnectToHypervisors(
       String type, String method, String callers) {
-    assertThat(CLASSES.get(type).getMethod(method, String.class).getAccessesToSelf())
+    assertThat(product.get(type).getMethod(method, String.class).getAccessesToSelf())
         .extracting(call -> call.getOriginOwner().getName())
         .isNotEmpty()
         .allMatch(name -> name.matches(callers));
@@ -190,7 +183,7 @@ class LayeringTest {
   @ParameterizedTest
   @ValueSource(strings = {"AttentionItem", "Fix"})
   void onlyTheChecksCreateFindings(String type) {
-    assertThat(CLASSES.get("io.varve.api.system." + type).getConstructorCallsToSelf())
+    assertThat(product.get("io.varve.api.system." + type).getConstructorCallsToSelf())
         .extracting(call -> call.getOriginOwner().getPackageName())
         .containsOnly("io.varve.ops.health");
   }
@@ -198,7 +191,7 @@ class LayeringTest {
   @Test
   void onlyTheEngineUsesItsComponents() {
     assertThat(
-            CLASSES.get("io.varve.engine.internal.EngineComponents").getDirectDependenciesToSelf())
+            product.get("io.varve.engine.internal.EngineComponents").getDirectDependenciesToSelf())
         .extracting(use -> use.getOriginClass().getSimpleName())
         .containsOnly("Engine");
   }
@@ -207,7 +200,7 @@ class LayeringTest {
   @Test
   void noInternalPackageOfTheEngineHasMoreThanFortyFiles() {
     Map<String, Long> files =
-        CLASSES.stream()
+        product.stream()
             .filter(type ->
                 type.isTopLevelClass() && type.getPackageName().startsWith("io.varve.engine."))
             .filter(type -> !type.getPackageName().equals("io.varve.engine.model"))
@@ -233,7 +226,7 @@ class LayeringTest {
         .haveNameMatching(".*\\.(Context|Resolver|VmConnector|VmDisks|VmSnapshots)")
         .orShould()
         .callCodeUnitWhere(mayFail)
-        .check(CLASSES);
+        .check(product);
   }
 
   @Test
@@ -395,7 +388,7 @@ class LayeringTest {
                 && names.contains(call.getTarget().getName()));
   }
 
-  private static void check(ArchRule rule) {
-    rule.check(CLASSES);
+  private void check(ArchRule rule) {
+    rule.check(product);
   }
 }

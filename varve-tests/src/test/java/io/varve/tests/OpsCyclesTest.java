@@ -3,7 +3,6 @@ package io.varve.tests;
 
 import static com.tngtech.archunit.library.dependencies.SlicesRuleDefinition.slices;
 
-import com.tngtech.archunit.core.importer.ClassFileImporter;
 import org.junit.jupiter.api.Test;
 
 class OpsCyclesTest {
@@ -13,9 +12,6 @@ class OpsCyclesTest {
         .matching("io.varve.(**)")
         .should()
         .beFreeOfCycles()
-        .check(
-            new ClassFileImporter()
-                .withImportOption(location -> !location.contains("/test"))
-                .importPackages("io.varve.ops"));
+        .check(ProductClasses.in("io.varve.ops.."));
   }
 }

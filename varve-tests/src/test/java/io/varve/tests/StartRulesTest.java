@@ -4,8 +4,6 @@ package io.varve.tests;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.tngtech.archunit.core.domain.JavaClass;
-import com.tngtech.archunit.core.importer.ClassFileImporter;
-import com.tngtech.archunit.core.importer.ImportOption;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.charset.StandardCharsets;
@@ -25,9 +23,7 @@ class StartRulesTest {
     List<String> found = new ArrayList<>();
     int looked = 0;
     for (JavaClass each :
-        new ClassFileImporter()
-            .withImportOption(ImportOption.Predefined.DO_NOT_INCLUDE_TESTS)
-            .importPackages("io.varve.ffi", "io.varve.image", "io.varve.img")) {
+        ProductClasses.in("io.varve.ffi..", "io.varve.image..", "io.varve.img..")) {
       looked++;
       if (text(each).contains(SWITCH)) {
         found.add(each.getName());

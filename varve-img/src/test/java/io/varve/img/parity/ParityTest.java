@@ -5,7 +5,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.DynamicTest.dynamicTest;
 
 import io.varve.testkit.QemuTools;
-import io.varve.testkit.Rotated;
 import java.io.IOException;
 import java.nio.file.FileVisitResult;
 import java.nio.file.Files;
@@ -31,7 +30,6 @@ import org.junit.jupiter.api.parallel.ExecutionMode;
 /// well, by turns; `-Dvarve.iterations=1` runs each with both. `-Dvarve.parity=PART` runs only the
 /// scripts whose path contains PART.
 @Tag("slow")
-@Rotated(2)
 class ParityTest {
   private static final boolean ALL = !System.getProperty("varve.iterations", "").isBlank();
 

@@ -18,10 +18,10 @@ import io.varve.api.hook.SetHook;
 import io.varve.api.metrics.Gauge;
 import io.varve.api.metrics.MetricsOperations;
 import io.varve.api.metrics.ReadMetrics;
+import io.varve.testkit.Effort;
 import io.varve.testkit.FaultyProxy;
 import io.varve.testkit.Restic;
 import io.varve.testkit.S3Server;
-import io.varve.testkit.Suite;
 import io.varve.testkit.ToolRun;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -322,7 +322,7 @@ class S3BackupIT {
     try (FaultyProxy proxy = new FaultyProxy(server.port())) {
       bed.add(server, proxy.location("killed"), null, null);
       // The lock, two packs, the index and the snapshot.
-      for (int allowed : Suite.isExtended() ? List.of(0, 1, 2, 3, 4, 5) : List.of(2, 4)) {
+      for (int allowed : Effort.isExhaustive() ? List.of(0, 1, 2, 3, 4, 5) : List.of(2, 4)) {
         bed.write("shop", 0, MIB);
         AtomicInteger left = new AtomicInteger(allowed);
         proxy.fault =

@@ -40,7 +40,6 @@ import io.varve.engine.shared.Owners;
 import io.varve.ops.cluster.ClusterStore;
 import io.varve.ops.failover.VmRecord;
 import io.varve.server.cluster.ClusterBed;
-import io.varve.testkit.Extended;
 import java.io.ByteArrayInputStream;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -281,7 +280,6 @@ class ClusterSettingsIT {
 
   @Test
   @Order(6)
-  @Extended
   void aRebuildKeepsTheSettingsAndTheVmsOfAHostThatIsDown() throws IOException {
     bed.host(3).command(ClusterOperations.SET_VM, new SetVm("web", RestartSetting.ON, 7));
     Path copy = bed.host(3).home.resolve("cluster/vms.json");

@@ -35,7 +35,6 @@ import io.varve.server.http.ListeningSocket;
 import io.varve.server.runtime.ServerLog;
 import io.varve.server.takeover.TakeoverRecords.HostReport;
 import io.varve.server.takeover.TakeoverRecords.PoolReport;
-import io.varve.testkit.Extended;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.nio.file.Files;
@@ -131,7 +130,6 @@ class TakeoverIT {
   }
 
   @Test
-  @Extended
   void aFencedHostLosesItsDiskAndStopsItsGuestBeforeItServesAgain() throws Exception {
     h1.start();
     h1.server().exports().attach(DISK.toString());

@@ -56,7 +56,6 @@ import io.varve.server.cluster.ClusterBed;
 import io.varve.server.cluster.HostFindings;
 import io.varve.server.takeover.TakeoverRecords.VmReport;
 import io.varve.server.takeover.TakeoverRecords.VmState;
-import io.varve.testkit.Extended;
 import java.io.IOException;
 import java.io.RandomAccessFile;
 import java.io.UncheckedIOException;
@@ -286,7 +285,6 @@ class VmRecordsIT {
 
   @Test
   @Order(6)
-  @Extended
   void aVmThatIsOffIsSnapshottedAndMovedWhileItsHostIsDown() throws IOException {
     bed.stop(2);
     assertThatThrownBy(
@@ -315,7 +313,6 @@ class VmRecordsIT {
 
   @Test
   @Order(7)
-  @Extended
   void aVmIsRevertedWhileItsServerIsDownUnlessItRunsAndItsChangesAreKept() throws IOException {
     bed.host(3).call(MigrationOperations.MIGRATE, new MigrateVm("idle", "h2"));
     ClusterBed.await("h3 removes its copy", () -> !bed.domains(3, "--all").contains("idle"));
@@ -349,7 +346,6 @@ class VmRecordsIT {
 
   @Test
   @Order(8)
-  @Extended
   void aTakeoverLeavesASavedVmOff() throws IOException {
     bed.add(2, "saved");
     bed.await("saved", "is recorded", _ -> true);
@@ -372,7 +368,6 @@ class VmRecordsIT {
 
   @Test
   @Order(8)
-  @Extended
   void aSavedVmOwnsItsDiskAlthoughItsServerNeverSawItRun() throws IOException {
     bed.add(2, "unseen");
     bed.await("unseen", "is recorded", _ -> true);
@@ -392,7 +387,6 @@ class VmRecordsIT {
 
   @Test
   @Order(9)
-  @Extended
   void aDiskThatWasSwappedWhileTheServerWasDownIsAChangeToKeep(@TempDir Path folder)
       throws IOException {
     bed.add(2, "swap");
@@ -419,7 +413,6 @@ class VmRecordsIT {
 
   @Test
   @Order(20)
-  @Extended
   void copiesForAnEarlierReleaseExistOnlyWhileAHostRunsIt() throws IOException {
     ClusterStore store = bed.host(3).cluster().store();
     TakeoverRecords copies = new TakeoverRecords(store);
@@ -438,7 +431,6 @@ class VmRecordsIT {
 
   @Test
   @Order(21)
-  @Extended
   void aVmThatCannotStartMovesToAnotherHost() throws IOException {
     Path hook = bed.libvirt(3).hooks().resolve("qemu.d/refuse");
     Files.createDirectories(hook.getParent());
@@ -456,7 +448,6 @@ class VmRecordsIT {
 
   @Test
   @Order(22)
-  @Extended
   void aVoterWithADamagedLogIsReportedAndRebuilt() throws IOException {
     Path log;
     try (Stream<Path> files =

@@ -5,7 +5,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import io.varve.engine.DiskAddress;
-import io.varve.testkit.Extended;
 import io.varve.testkit.ToolRun;
 import io.varve.tests.Checkout;
 import java.io.IOException;
@@ -37,7 +36,6 @@ class ExternalClientsIT extends ApiTest {
   }
 
   @Test
-  @Extended
   void aGeneratedTypeScriptClientWorksWithoutCasts(@TempDir Path work) throws IOException {
     require("npm");
     Path example = Checkout.root().resolve("examples/typescript");

@@ -12,7 +12,7 @@ import io.varve.server.remote.ApiClient;
 import io.varve.server.tls.SelfSignedCertificate;
 import io.varve.server.tls.ServerCertificate;
 import io.varve.server.tls.ServerTrust;
-import io.varve.testkit.Suite;
+import io.varve.testkit.Effort;
 import io.varve.tests.cli.Cli;
 import java.io.IOException;
 import java.net.InetAddress;
@@ -120,7 +120,7 @@ class RemoteCliTest extends ApiTest {
   }
 
   static Stream<String> formats() {
-    return Suite.sample(Stream.of(" --json", ""));
+    return Effort.sample(Stream.of(" --json", ""));
   }
 
   @ParameterizedTest

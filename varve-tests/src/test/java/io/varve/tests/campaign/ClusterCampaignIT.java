@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.tests.campaign;
 
-import io.varve.testkit.Rotated;
 import io.varve.testkit.Seed;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -16,7 +15,6 @@ import org.junit.jupiter.api.io.TempDir;
 /// guest taking part. `docs/internals/takeover.md` lists the other options. A failure keeps the
 /// history and the servers' logs.
 @Tag("cluster")
-@Rotated(2)
 class ClusterCampaignIT {
   @TempDir Path folder;
 

@@ -4,10 +4,10 @@ package io.varve.tests.cli;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
+import io.varve.testkit.Effort;
 import io.varve.testkit.FaultyProxy;
 import io.varve.testkit.Restic;
 import io.varve.testkit.S3Server;
-import io.varve.testkit.Suite;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -25,8 +25,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import tools.jackson.databind.JsonNode;
 
-/// Kills `varve backup create` at its requests to a bucket with Object Lock: in the extended suite
-/// at each one, and otherwise before its snapshot file.
+/// Kills `varve backup create` at its requests to a bucket with Object Lock: in the release tier at
+/// each one, and otherwise before its snapshot file.
 @Tag("slow")
 class BackupKillIT {
   @TempDir Path folder;
@@ -61,7 +61,7 @@ class BackupKillIT {
       varve.ok("backup", "create", "shop", "offsite", "--keep", "1");
 
       assertThat(backUpAndKill(line -> line.startsWith("PUT /killed/snapshots/"))).isTrue();
-      boolean killed = Suite.isExtended();
+      boolean killed = Effort.isExhaustive();
       for (int passed = 0; killed; passed++) {
         AtomicInteger left = new AtomicInteger(passed);
         killed = backUpAndKill(_ -> left.getAndDecrement() <= 0);

@@ -8,7 +8,6 @@ import io.varve.engine.Varve;
 import io.varve.engine.VarveException;
 import io.varve.testkit.LibvirtDaemon;
 import io.varve.testkit.QemuHolder;
-import io.varve.testkit.Rotated;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -27,7 +26,6 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 /// Jobs finish and free their space under a running libvirt VM, and its switch survives crashes.
 @Tag("libvirt")
-@Rotated(1)
 class ChainRefreshIT {
 
   private static LibvirtDaemon daemon;

@@ -3,7 +3,6 @@ package io.varve.tests.cli;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.varve.testkit.Extended;
 import io.varve.testkit.ToolRun;
 import io.varve.tests.Checkout;
 import java.io.IOException;
@@ -23,7 +22,6 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /// The set-up commands on hosts without systemd, where they leave a detached server and etcd.
-@Extended
 @Tag("cluster")
 class ClusterCommandsIT {
   private static final Pattern PROCESS = Pattern.compile("started a server \\(process (\\d+)");

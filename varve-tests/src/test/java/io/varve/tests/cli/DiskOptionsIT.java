@@ -7,11 +7,9 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import io.varve.engine.Varve;
 import io.varve.engine.VarveException;
-import io.varve.testkit.Extended;
+import io.varve.testkit.Effort;
 import io.varve.testkit.LibvirtDaemon;
 import io.varve.testkit.QemuTools;
-import io.varve.testkit.Rotated;
-import io.varve.testkit.Suite;
 import java.io.IOException;
 import java.io.RandomAccessFile;
 import java.nio.file.Files;
@@ -32,7 +30,6 @@ import org.junit.jupiter.params.provider.ValueSource;
 /// Snapshot, refresh, flatten and move under a running domain, with the options of libvirt's disks
 /// that change QEMU's block graph or its nodes. Each works, or is refused without a pause.
 @Tag("libvirt")
-@Rotated(4)
 class DiskOptionsIT {
   private static final String VM = "copy";
   private static final int CLUSTER = 64 << 10;
@@ -89,7 +86,7 @@ class DiskOptionsIT {
   }
 
   static Stream<Option> supported() {
-    return Suite.sample(
+    return Effort.sample(
         Stream.of(
             driver("cache='none' io='native' discard='unmap' detect_zeroes='unmap'"),
             driver("cache='directsync' io='threads' discard='ignore' detect_zeroes='on'"),
@@ -131,7 +128,7 @@ class DiskOptionsIT {
   }
 
   static Stream<Option> notOpenedAsLayer() {
-    return Suite.sample(
+    return Effort.sample(
         Stream.of(
             new Option("raw", "type='qcow2'", "type='raw'"),
             new Option("shareable", "type='qcow2'", "type='raw'", "</disk>", "<shareable/></disk>"),
@@ -142,7 +139,7 @@ class DiskOptionsIT {
   }
 
   static Stream<Option> neverWritten() {
-    return Suite.sample(
+    return Effort.sample(
         Stream.of(
             element("<transient/>"),
             element("<transient shareBacking='yes'/>"),
@@ -248,7 +245,6 @@ class DiskOptionsIT {
   }
 
   @Test
-  @Extended
   void aGraphFromTheCommandLineIsNotCopied() throws IOException {
     onlyBlockCopiesAreRefused(
         new Option(
@@ -332,7 +328,6 @@ class DiskOptionsIT {
   }
 
   @Test
-  @Extended
   void anImageWithADataFileIsNotAdopted() throws IOException {
     Path image = bed.host.folder.resolve("image.qcow2");
     Path data = bed.host.folder.resolve("data.raw");
@@ -363,7 +358,6 @@ class DiskOptionsIT {
 
   /// libvirt opens the copy's backing files only at the pivot.
   @Test
-  @Extended
   void aRefusedPivotResumesTheGuestOnItsOldFile() throws IOException {
     startWithQueuedMerge();
     Path active = bed.file(VM);
@@ -385,7 +379,6 @@ class DiskOptionsIT {
 
   @ParameterizedTest
   @ValueSource(strings = {"handover/start", "handover/pivot", "handover/record"})
-  @Extended
   void aFileSystemThatFillsUpDuringThePauseDoesNotKeepTheGuestPaused(String at) throws IOException {
     startWithQueuedMerge();
     List<Path> filler = new ArrayList<>();

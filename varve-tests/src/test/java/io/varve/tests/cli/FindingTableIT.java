@@ -7,7 +7,6 @@ import io.varve.api.system.AttentionItem;
 import io.varve.api.system.FindingCode;
 import io.varve.api.system.Fix;
 import io.varve.testkit.LibvirtDaemon;
-import io.varve.testkit.Rotated;
 import io.varve.tests.Checkout;
 import io.varve.tests.cli.FindingRow.Trait;
 import java.io.IOException;
@@ -30,7 +29,6 @@ import org.junit.jupiter.api.TestFactory;
 ///
 /// `-Dvarve.rows=REGEX` selects rows by their names.
 @Tag("libvirt")
-@Rotated(3)
 class FindingTableIT {
   /// The rows that need a cluster are methods in the tests of varve-server.
   private static final Map<FindingCode, String> IN_A_CLUSTER =

@@ -23,7 +23,6 @@ import org.junit.jupiter.api.Test;
 /// replica and a repository. The VM runs on the first day and on the last. Use
 /// `dev/with-libvirt-backports`; `-Dvarve.days=N` shortens the test, and `-Dvarve.stride=3` runs
 /// upkeep only every third hour while the VM is off.
-@Extended
 @Tag("libvirt")
 class FiveWeeksIT {
   private static final int HOURS = 24 * Integer.getInteger("varve.days", 35);
@@ -49,6 +48,7 @@ class FiveWeeksIT {
   }
 
   @Test
+  @Extended
   void everyRetainedStateCanBeRestored() throws IOException {
     try (LibvirtDaemon daemon = LibvirtDaemon.start();
         LibvirtBed opened = new LibvirtBed(daemon)) {

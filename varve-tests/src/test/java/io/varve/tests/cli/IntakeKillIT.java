@@ -8,7 +8,6 @@ import io.varve.engine.StepHook;
 import io.varve.engine.Varve;
 import io.varve.engine.view.VmIntakes;
 import io.varve.testkit.LibvirtDaemon;
-import io.varve.testkit.Rotated;
 import java.io.IOException;
 import java.util.LinkedHashSet;
 import java.util.Set;
@@ -21,7 +20,6 @@ import org.junit.jupiter.params.provider.CsvSource;
 
 /// Kills an intake of two disks before each of its steps.
 @Tag("libvirt")
-@Rotated(0)
 class IntakeKillIT {
   private static LibvirtDaemon daemon;
 

@@ -4,7 +4,6 @@ package io.varve.tests.cli;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
-import io.varve.testkit.Extended;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -118,7 +117,6 @@ class LauncherIT {
         "LANG=C.UTF-8 LC_CTYPE=UTF-8",
         "LANG=C.UTF-8 LC_TIME=xx_YY.UTF-8"
       })
-  @Extended
   void readsPathsAndNamesOfAnyLanguage(String locale) throws Exception {
     Path pool = folder.resolve("Müller 数据");
     String out =

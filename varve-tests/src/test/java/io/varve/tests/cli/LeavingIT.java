@@ -3,7 +3,6 @@ package io.varve.tests.cli;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.varve.testkit.Extended;
 import io.varve.testkit.LibvirtDaemon;
 import io.varve.testkit.ToolRun;
 import io.varve.tests.Checkout;
@@ -148,7 +147,6 @@ class LeavingIT {
   }
 
   @Test
-  @Extended
   void aSuspendedProtectionCanBeEnded() throws IOException {
     protect();
     ok("vm remove web");
@@ -161,7 +159,6 @@ class LeavingIT {
   }
 
   @Test
-  @Extended
   void aProtectionWithoutAScheduleResumesUnderAnotherName() throws IOException {
     ok("pool create vault " + bed.folder.resolve("vault"));
     ok("vm replicate web vault --follow");
@@ -175,7 +172,6 @@ class LeavingIT {
   }
 
   @Test
-  @Extended
   void aRestoredVmResumesTheProtectionOfTheRemovedOne() throws IOException {
     protect();
     ok("vm verify web --every never");

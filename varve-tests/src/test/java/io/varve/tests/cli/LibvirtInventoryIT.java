@@ -4,7 +4,6 @@ package io.varve.tests.cli;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.varve.testkit.LibvirtDaemon;
-import io.varve.testkit.Rotated;
 import io.varve.testkit.ToolRun;
 import io.varve.tests.Checkout;
 import java.io.IOException;
@@ -28,7 +27,6 @@ import tools.jackson.databind.JsonNode;
 /// Domains with managed saves, with disks that are not plain files, and domains that change.
 @Tag("interop")
 @Tag("libvirt")
-@Rotated(0)
 class LibvirtInventoryIT {
   private static LibvirtDaemon daemon;
 

@@ -3,7 +3,6 @@ package io.varve.tests.cli;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.varve.testkit.Extended;
 import io.varve.testkit.LibvirtDaemon;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -16,7 +15,6 @@ import org.junit.jupiter.api.Test;
 @Tag("libvirt")
 class LibvirtLayerLimitIT {
   @Test
-  @Extended
   void theLimitIsAnnounced() throws IOException {
     try (LibvirtDaemon daemon = LibvirtDaemon.start();
         LibvirtBed bed = new LibvirtBed(daemon)) {

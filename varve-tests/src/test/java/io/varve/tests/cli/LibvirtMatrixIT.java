@@ -4,8 +4,8 @@ package io.varve.tests.cli;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
+import io.varve.testkit.Effort;
 import io.varve.testkit.LibvirtDaemon;
-import io.varve.testkit.Suite;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -65,7 +65,7 @@ class LibvirtMatrixIT {
   }
 
   static Stream<Row> rows() {
-    return Suite.sample(
+    return Effort.sample(
         Stream.of(
             new Row(
                 "tuned disks, one on virtio-scsi with an iothread", LibvirtMatrixIT::tunedDisks),

@@ -134,7 +134,6 @@ class LibvirtRevertIT {
   }
 
   @Test
-  @Extended
   void memoryIsNotResumedWithOtherDrives() throws IOException {
     Path first = bed.image("first.iso");
     Path second = bed.image("second.iso");

@@ -3,8 +3,8 @@ package io.varve.tests.cli;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.varve.testkit.Effort;
 import io.varve.testkit.LibvirtDaemon;
-import io.varve.testkit.Suite;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.util.concurrent.locks.LockSupport;
@@ -59,7 +59,7 @@ class LibvirtServedIT {
   }
 
   static Stream<String> kinds() {
-    return Suite.sample(Stream.of("vhost mixed", "vhost", "nbd mixed", "nbd"));
+    return Effort.sample(Stream.of("vhost mixed", "vhost", "nbd mixed", "nbd"));
   }
 
   @Test

@@ -18,7 +18,6 @@ import io.varve.engine.model.VmRevertSpec;
 import io.varve.engine.model.VmSnapshotSpec;
 import io.varve.testkit.LibvirtDaemon;
 import io.varve.testkit.QemuTools;
-import io.varve.testkit.Rotated;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -34,7 +33,6 @@ import org.junit.jupiter.params.provider.ValueSource;
 /// The disk of a running VM grows.
 @Tag("interop")
 @Tag("slow")
-@Rotated(2)
 class LiveGrowthIT {
   private static final long SMALL = 16 << 20;
   private static final long LARGE = 1 << 30;

@@ -7,7 +7,6 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import io.varve.testkit.LibvirtDaemon;
 import io.varve.testkit.LoopDevice;
 import io.varve.testkit.QemuTools;
-import io.varve.testkit.Rotated;
 import io.varve.testkit.ScratchFileSystem;
 import io.varve.testkit.ToolRun;
 import io.varve.testkit.VirtInstall;
@@ -29,7 +28,6 @@ import org.junit.jupiter.api.Test;
 
 /// Pulls from unusual disks, with bitmaps, and through failures.
 @Tag("libvirt")
-@Rotated(1)
 class MirrorFaultsIT {
   private static LibvirtDaemon daemon;
   private MirrorBed bed;

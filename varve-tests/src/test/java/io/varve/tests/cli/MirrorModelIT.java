@@ -9,7 +9,6 @@ import io.varve.testkit.GuestConsole;
 import io.varve.testkit.GuestNumbers;
 import io.varve.testkit.LibvirtDaemon;
 import io.varve.testkit.QemuTools;
-import io.varve.testkit.Rotated;
 import io.varve.testkit.SeededTest;
 import java.io.Closeable;
 import java.io.IOException;
@@ -31,7 +30,6 @@ import org.junit.jupiter.api.Test;
 /// Pulls among everything that other tools and crashes do to a domain. `-Dvarve.pulls=100` makes it
 /// a long run.
 @Tag("libvirt")
-@Rotated(4)
 class MirrorModelIT {
   private enum Event {
     NOTHING,

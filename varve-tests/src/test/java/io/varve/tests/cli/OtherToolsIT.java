@@ -6,7 +6,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.varve.api.system.AttentionItem;
 import io.varve.api.system.FindingCode;
 import io.varve.testkit.LibvirtDaemon;
-import io.varve.testkit.Rotated;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -22,7 +21,6 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 /// A protected VM beside virsh and virt-clone. [OtherToolsModelIT] has the remaining tools.
 @Tag("libvirt")
-@Rotated(3)
 class OtherToolsIT {
   private static LibvirtDaemon daemon;
 

@@ -4,7 +4,6 @@ package io.varve.tests.cli;
 import static org.assertj.core.api.Assertions.assertThatCode;
 
 import io.varve.testkit.LibvirtDaemon;
-import io.varve.testkit.Rotated;
 import io.varve.testkit.SeededTest;
 import java.io.IOException;
 import java.util.ArrayList;
@@ -15,7 +14,6 @@ import org.junit.jupiter.api.Tag;
 
 /// The life of a protected VM among other tools, which act in a random order.
 @Tag("libvirt")
-@Rotated(4)
 class OtherToolsModelIT {
   @SeededTest(1)
   void withQemuAsItsOwnUser(RandomGenerator random) throws IOException {

@@ -4,7 +4,6 @@ package io.varve.tests.cli;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.varve.testkit.QemuTools;
-import io.varve.testkit.Rotated;
 import java.io.IOException;
 import java.net.StandardProtocolFamily;
 import java.net.UnixDomainSocketAddress;
@@ -28,7 +27,6 @@ import tools.jackson.databind.JsonNode;
 @Tag("interop")
 @Timeout(300)
 @Tag("slow")
-@Rotated(4)
 class QmpMatrixIT {
   private static final String MONITOR = "-qmp unix:vm.qmp,server=on,wait=off ";
   private static final String PLAIN = "-drive file=DISK,format=qcow2,if=virtio,id=d";

@@ -3,7 +3,6 @@ package io.varve.tests.cli;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.varve.testkit.Extended;
 import io.varve.testkit.GuestNumbers;
 import io.varve.testkit.GuestSetup;
 import io.varve.testkit.QemuGuest;
@@ -18,7 +17,6 @@ import org.junit.jupiter.api.io.TempDir;
 
 /// The packaged program beside a VM of plain QEMU, whose guest writes all the time.
 @Tag("interop")
-@Extended
 @Tag("guest")
 class RunningVmIT {
   @TempDir Path folder;

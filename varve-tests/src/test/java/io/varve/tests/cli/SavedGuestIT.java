@@ -3,7 +3,6 @@ package io.varve.tests.cli;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.varve.testkit.Extended;
 import io.varve.testkit.LibvirtDaemon;
 import io.varve.testkit.ToolRun;
 import java.io.IOException;
@@ -130,7 +129,6 @@ class SavedGuestIT {
   }
 
   @Test
-  @Extended
   void aDiscardedSaveStopsNeitherScheduleNorReplication() throws IOException {
     bed.virsh("managedsave", "web");
     bed.virsh("managedsave-remove", "web");
@@ -146,7 +144,6 @@ class SavedGuestIT {
   }
 
   @Test
-  @Extended
   void aFileIsRefusedAfterVarveHasChangedTheDisk() throws IOException {
     for (String change :
         List.of(
@@ -162,7 +159,6 @@ class SavedGuestIT {
   }
 
   @Test
-  @Extended
   void memoryThatSawAnOutsideChangeIsRefusedOnceThatIsDiscarded() throws IOException {
     cli.ok("pool", "create", "usb", bed.folder.resolve("usb").toString());
     cli.ok("disk", "send", "p/web", "usb");
@@ -185,7 +181,6 @@ class SavedGuestIT {
   }
 
   @Test
-  @Extended
   void savesOfTwoBootsOnOneLayerNeedADecision() throws IOException {
     String first = save("first");
     bed.start("web");

@@ -4,7 +4,6 @@ package io.varve.tests.cli;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
-import io.varve.testkit.Extended;
 import io.varve.testkit.ToolRun;
 import java.io.IOException;
 import java.io.InputStream;
@@ -169,7 +168,6 @@ class SnapshotVolumesIT {
   }
 
   @Test
-  @Extended
   void replaysExtOnALogicalVolumeAndNamesTheChoices() throws IOException {
     snapshotOf("lvm");
     assertThat(varve.refused(2, "snapshot", "files", "d@s", "--partition=5").err())

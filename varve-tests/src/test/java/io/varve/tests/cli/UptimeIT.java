@@ -6,7 +6,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.varve.testkit.GuestNumbers;
 import io.varve.testkit.LibvirtDaemon;
 import io.varve.testkit.QemuTools;
-import io.varve.testkit.Rotated;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -25,7 +24,6 @@ import org.junit.jupiter.api.Test;
 /// and incremental backups, and is never restarted. `-Dvarve.iterations=N` runs N hours with the
 /// retention of the guide.
 @Tag("libvirt")
-@Rotated(3)
 class UptimeIT {
   private static final int HOURS = Integer.getInteger("varve.iterations", 32);
   private static final boolean LONG = HOURS > 100;

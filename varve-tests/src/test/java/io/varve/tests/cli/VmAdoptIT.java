@@ -8,7 +8,6 @@ import io.varve.catalog.SqliteCatalog;
 import io.varve.engine.EngineConfig;
 import io.varve.engine.Varve;
 import io.varve.engine.model.VmAdoptSpec;
-import io.varve.testkit.Extended;
 import io.varve.testkit.GuestConsole;
 import io.varve.testkit.GuestNumbers;
 import io.varve.testkit.LibvirtDaemon;
@@ -333,7 +332,6 @@ class VmAdoptIT {
   }
 
   @Test
-  @Extended
   void anEncryptedDiskIsRefusedWithACommandThatWorks() throws IOException {
     String secret = "0a81f5b2-8403-7b23-c8d6-21ccc2f80d6f";
     Path file =

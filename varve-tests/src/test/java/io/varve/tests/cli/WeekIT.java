@@ -3,7 +3,6 @@ package io.varve.tests.cli;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.varve.testkit.Extended;
 import io.varve.testkit.ScratchFileSystem;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -16,7 +15,6 @@ import org.junit.jupiter.api.io.TempDir;
 
 /// A week passes on a host with a schedule and a copy that follows, and then its disk fills up. All
 /// that a person types is typed; the clock is the test's.
-@Extended
 class WeekIT {
   private static final long MIB = 1 << 20;
 

@@ -4,7 +4,6 @@ package io.varve.tests.dist;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
-import io.varve.testkit.Rotated;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.charset.StandardCharsets;
@@ -21,7 +20,6 @@ import org.junit.jupiter.api.io.TempDir;
 
 /// `qemu-img` and `qemu-io` as they are packaged: found, started and ended as scripts do it.
 @Tag("slow")
-@Rotated(0)
 class ImgLauncherIT {
   @TempDir Path folder;
   private Path home = Path.of("");

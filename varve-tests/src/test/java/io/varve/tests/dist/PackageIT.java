@@ -8,7 +8,6 @@ import io.varve.cli.demo.BootSector;
 import io.varve.testkit.Extended;
 import io.varve.testkit.LoopDevice;
 import io.varve.testkit.QemuTools;
-import io.varve.testkit.Rotated;
 import io.varve.testkit.ScratchFileSystem;
 import io.varve.tests.Checkout;
 import java.io.IOException;
@@ -27,7 +26,6 @@ import org.junit.jupiter.api.io.TempDir;
 /// The package as people install it: made by a clone of this repository, which is gone before the
 /// program runs. No other Java is in reach.
 @Tag("package")
-@Rotated(1)
 class PackageIT {
   /// The time between two runs of upkeep. From three hours on, retention sees a jump of the clock.
   private static final int HOURS = Integer.getInteger("varve.iterations", 0) > 0 ? 2 : 42;
@@ -206,7 +204,6 @@ class PackageIT {
   /// In a container that boots systemd: the maintainer scripts, the timer, and what the commands
   /// need under the restrictions of the units (ssh, block devices, another user's QEMU).
   @Test
-  @Extended
   void unitsAllowWhatTheirCommandsNeed() throws Exception {
     assumeTrue("root".equals(System.getProperty("user.name")), "only root starts a container");
     requireTool("systemd-nspawn");
@@ -259,7 +256,6 @@ class PackageIT {
   }
 
   @Test
-  @Extended
   void lintianFindsNoError() throws Exception {
     requireTool("lintian");
     String found = run("lintian --no-cfg --fail-on none packages/*.deb", true);

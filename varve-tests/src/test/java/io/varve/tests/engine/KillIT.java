@@ -15,7 +15,6 @@ import io.varve.engine.model.PoolSpec;
 import io.varve.engine.model.RescanReport;
 import io.varve.engine.model.SnapshotView;
 import io.varve.testkit.QemuTools;
-import io.varve.testkit.Rotated;
 import io.varve.testkit.SeededTest;
 import java.io.BufferedReader;
 import java.io.IOException;
@@ -33,7 +32,6 @@ import org.junit.jupiter.api.io.TempDir;
 /// recovers: every snapshot reads what it held, the tree fits the files, and QEMU finds leaks at
 /// most.
 @Tag("slow")
-@Rotated(1)
 final class KillIT {
   private static final int KILLS = 6;
   private static final int MOST_KILLS = 60;

@@ -8,7 +8,6 @@ import io.varve.engine.Varve;
 import io.varve.engine.model.DiskSpec;
 import io.varve.engine.model.VmRevertSpec;
 import io.varve.engine.model.VmSnapshotSpec;
-import io.varve.testkit.Extended;
 import io.varve.testkit.LibvirtDaemon;
 import io.varve.testkit.QemuTools;
 import io.varve.testkit.ToolRun;
@@ -82,7 +81,6 @@ class LibvirtCheckpointsIT {
   }
 
   @Test
-  @Extended
   void aRevertToMemoryInsideTheImageEndsTheCheckpoint() throws IOException {
     start(false);
     varve.vms().snapshot(VM, "lunch", new VmSnapshotSpec(false, true));

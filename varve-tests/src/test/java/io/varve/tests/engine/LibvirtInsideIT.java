@@ -13,7 +13,6 @@ import io.varve.engine.model.SnapshotView;
 import io.varve.engine.model.VmDeleteSpec;
 import io.varve.engine.model.VmRevertSpec;
 import io.varve.engine.model.VmSnapshotSpec;
-import io.varve.testkit.Extended;
 import io.varve.testkit.GuestConsole;
 import io.varve.testkit.GuestNumbers;
 import io.varve.testkit.LibvirtDaemon;
@@ -30,7 +29,6 @@ import org.junit.jupiter.api.io.TempDir;
 /// The disks of a domain lie on external storage, and its guest writes to them while snapshots come
 /// and go inside their images.
 @Tag("interop")
-@Extended
 @Tag("libvirt")
 class LibvirtInsideIT {
   private static final String VM = "shop";

@@ -9,7 +9,6 @@ import io.varve.engine.model.DiskSpec;
 import io.varve.engine.model.DoctorSpec;
 import io.varve.engine.model.VmRevertSpec;
 import io.varve.engine.model.VmSnapshotSpec;
-import io.varve.testkit.Extended;
 import io.varve.testkit.GuestConsole;
 import io.varve.testkit.GuestNumbers;
 import io.varve.testkit.LibvirtDaemon;
@@ -26,7 +25,6 @@ import org.junit.jupiter.api.io.TempDir;
 /// A domain of libvirt lives on disks of a pool: snapshots, merges and a revert while it runs, and
 /// starts that must find what these left.
 @Tag("interop")
-@Extended
 @Tag("libvirt")
 class LibvirtPoolIT {
   private static final DiskAddress A = PoolBed.at("a");

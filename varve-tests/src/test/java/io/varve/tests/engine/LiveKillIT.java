@@ -13,7 +13,6 @@ import io.varve.testkit.GuestConsole;
 import io.varve.testkit.GuestSetup;
 import io.varve.testkit.LibvirtDaemon;
 import io.varve.testkit.QemuGuest;
-import io.varve.testkit.Rotated;
 import io.varve.testkit.SeededTest;
 import io.varve.tests.engine.LiveKillProgram.Verb;
 import java.io.IOException;
@@ -33,7 +32,6 @@ import org.junit.jupiter.api.io.TempDir;
 @Tag("interop")
 @Tag("libvirt")
 @Tag("guest")
-@Rotated(0)
 class LiveKillIT {
   private static final String VM = "guest";
   private static final String PAST = "past";

@@ -3,7 +3,6 @@ package io.varve.tests.engine;
 
 import io.varve.testkit.MemoryFolder;
 import io.varve.testkit.QemuTools;
-import io.varve.testkit.Rotated;
 import io.varve.testkit.SeededTest;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -19,7 +18,6 @@ import org.junit.jupiter.api.io.TempDir;
 /// touched, its snapshot, its tree. At the end everything is compared, rescanned and compared
 /// again, and QEMU is asked.
 @Tag("slow")
-@Rotated(3)
 class PoolTreeModelIT {
   private static final int LEAST_STEPS = 8;
   private static final int MOST_STEPS = 24;

@@ -6,7 +6,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.varve.engine.model.DoctorReport.Kind;
 import io.varve.engine.model.DoctorSpec;
 import io.varve.testkit.MemoryFolder;
-import io.varve.testkit.Rotated;
 import io.varve.testkit.SeededTest;
 import io.varve.tests.engine.SharedTroubles.Cure;
 import java.io.IOException;
@@ -31,7 +30,6 @@ import org.junit.jupiter.api.io.TempDir;
 ///
 /// `-Dvarve.iterations=N` runs it N times, and each time longer.
 @Tag("slow")
-@Rotated(3)
 class SharedPoolIT {
   private static final boolean LONG = !System.getProperty("varve.iterations", "").isBlank();
   private static final int PROGRAMS = 3;

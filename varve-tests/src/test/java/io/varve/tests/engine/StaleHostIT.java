@@ -3,7 +3,6 @@ package io.varve.tests.engine;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.varve.testkit.Rotated;
 import io.varve.testkit.ThreeHosts;
 import io.varve.tests.Checkout;
 import java.io.BufferedReader;
@@ -20,7 +19,6 @@ import org.junit.jupiter.api.io.TempDir;
 /// suspended, and has mounted the file system again when they resume, so that nothing but Varve
 /// stops their renames and their new descriptors.
 @Tag("cluster")
-@Rotated(4)
 class StaleHostIT {
   @TempDir Path folder;
 

@@ -4,7 +4,6 @@ package io.varve.tests.engine;
 import static io.varve.testkit.ThreeHosts.MOUNT;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.varve.testkit.Extended;
 import io.varve.testkit.ThreeHosts;
 import io.varve.testkit.ToolRun;
 import io.varve.tests.Checkout;
@@ -19,7 +18,6 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /// Two hosts on real GlusterFS, which by default caches file sizes for a second.
-@Extended
 @Tag("cluster")
 class UnsafeMountIT {
   private static final String VARVE =

@@ -8,7 +8,6 @@ import io.varve.engine.model.DiskSpec;
 import io.varve.engine.model.DiskView;
 import io.varve.testkit.QemuTools;
 import io.varve.testkit.ReferenceDisk;
-import io.varve.testkit.Rotated;
 import io.varve.testkit.SeededTest;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -27,7 +26,6 @@ import org.junit.jupiter.api.io.TempDir;
 /// that was not is there as a whole or not at all (of a write: each sector); no file is left over
 /// and QEMU finds no fault. The history goes on in the next process.
 @Tag("slow")
-@Rotated(2)
 class VerbKillIT {
   private static final int KILLS = 3;
   private static final int MOST_STEPS_BEFORE = 12;

@@ -23,7 +23,6 @@ import io.varve.testkit.Fault;
 import io.varve.testkit.FaultyStorage;
 import io.varve.testkit.GuestReader;
 import io.varve.testkit.QemuTools;
-import io.varve.testkit.Rotated;
 import io.varve.testkit.SparseBytes;
 import io.varve.testkit.SparseStorage;
 import io.varve.testkit.Stamp;
@@ -45,7 +44,6 @@ import org.junit.jupiter.params.provider.MethodSource;
 /// Every operation on bitmaps, and tracked changes, cut at each flush and each call: all bitmaps
 /// are as before or as after, or they say that they are inconsistent. None ever misses a change.
 @Tag("slow")
-@Rotated(0)
 class BitmapCrashTest {
   private static final int TORN = 8;
   private static final int QEMU_EVERY = 40;

@@ -24,7 +24,6 @@ import io.varve.testkit.GuestOp.Zero;
 import io.varve.testkit.GuestOps;
 import io.varve.testkit.QemuTools;
 import io.varve.testkit.ReferenceDisk;
-import io.varve.testkit.Rotated;
 import io.varve.testkit.SeededTest;
 import io.varve.testkit.SparseBytes;
 import io.varve.testkit.SparseStorage;
@@ -48,7 +47,6 @@ import org.junit.jupiter.params.provider.MethodSource;
 /// Every mutating operation of a layer, cut at each flush and each call, with what was not flushed
 /// lost, kept, reordered and torn.
 @Tag("slow")
-@Rotated(1)
 class LayerCrashTest {
   private static final int TORN = 12;
 

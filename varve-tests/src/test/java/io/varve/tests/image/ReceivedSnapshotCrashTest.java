@@ -10,13 +10,13 @@ import io.varve.image.qcow2.InternalSnapshot;
 import io.varve.image.qcow2.Qcow2Layer;
 import io.varve.image.qcow2.Qcow2Options;
 import io.varve.image.qcow2.SnapshotRequest;
+import io.varve.testkit.Effort;
 import io.varve.testkit.GuestOp.ApplySnapshot;
 import io.varve.testkit.GuestOp.DeleteSnapshot;
 import io.varve.testkit.GuestOp.TakeSnapshot;
 import io.varve.testkit.GuestOp.Write;
 import io.varve.testkit.ReferenceDisk;
 import io.varve.testkit.Stamp;
-import io.varve.testkit.Suite;
 import io.varve.tests.image.CrashRun.Step;
 import java.io.EOFException;
 import java.io.IOException;
@@ -41,7 +41,7 @@ class ReceivedSnapshotCrashTest {
 
   /// Layouts that differ in how indexes are written, and can count a few snapshots.
   static Stream<ImageShape> shapes() {
-    return Suite.sample(
+    return Effort.sample(
         Stream.of(
             new ImageShape(3, 14, 3, true),
             new ImageShape(3, 9, 4, false),

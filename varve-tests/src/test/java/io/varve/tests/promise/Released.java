@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.tests.promise;
 
-import io.varve.testkit.Suite;
+import io.varve.testkit.Effort;
 import io.varve.tests.Checkout;
 import java.io.IOException;
 import java.nio.file.DirectoryStream;
@@ -44,7 +44,7 @@ final class Released {
       recording.writeTo(archive);
       return List.of(archive);
     }
-    return Suite.sample(files(kind + "-*.tar.gz").stream()).toList();
+    return Effort.sample(files(kind + "-*.tar.gz").stream()).toList();
   }
 
   /// Fails if `facts` lack an entry of the listing or add a requirement to it. Other additions are

@@ -13,7 +13,6 @@ import io.varve.engine.vm.VmState;
 import io.varve.ffi.libvirt.LibvirtConnection;
 import io.varve.ffi.libvirt.LibvirtDomain;
 import io.varve.image.storage.ImageUse;
-import io.varve.testkit.Extended;
 import io.varve.testkit.LibvirtDaemon;
 import io.varve.testkit.QemuTools;
 import java.io.IOException;
@@ -114,7 +113,6 @@ class DomainSnapshotsIT {
 
   /// The process ends, and another one is started, which cannot read the memory.
   @Test
-  @Extended
   void aGuestWhoseMemoryDoesNotFitStartsAnew() throws Exception {
     try (RunningVm vm = connect()) {
       List<VmDisk> disks = vm.disks();
@@ -169,7 +167,6 @@ class DomainSnapshotsIT {
 
   /// libvirt fails the query for a job that has no statistics.
   @Test
-  @Extended
   void theJobOfADomainCanBeQueriedThroughoutARevert() throws Exception {
     try (RunningVm vm = connect();
         LibvirtConnection watch = LibvirtConnection.open(daemon.uri());

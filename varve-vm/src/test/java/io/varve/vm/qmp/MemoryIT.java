@@ -13,13 +13,13 @@ import io.varve.engine.vm.SwitchOutcome;
 import io.varve.engine.vm.VmDisk;
 import io.varve.engine.vm.VmException;
 import io.varve.engine.vm.VmState;
+import io.varve.testkit.Effort;
 import io.varve.testkit.GuestNumbers;
 import io.varve.testkit.GuestSetup;
 import io.varve.testkit.QemuGuest;
 import io.varve.testkit.ScratchFileSystem;
 import io.varve.testkit.Seed;
 import io.varve.testkit.SeededTest;
-import io.varve.testkit.Suite;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -222,7 +222,7 @@ class MemoryIT {
   @ParameterizedTest
   @ValueSource(booleans = {true, false})
   void aGuestIsResetToAnEarlierState(boolean atOnce) throws IOException {
-    assumeTrue(atOnce || Suite.isExtended(), "one more boot");
+    assumeTrue(atOnce || Effort.isExhaustive(), "one more boot");
     guest.awaitProgress();
     try (RunningVm vm = connect()) {
       Path[] state = files(vm);

@@ -1,0 +1,105 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.testkit.runner;
+
+import io.varve.testkit.runner.Task.Stage;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Random;
+import org.jspecify.annotations.Nullable;
+
+/// The queue of a run. Thread-safe.
+///
+/// The stages run in order. Within a stage the longest task is first, so that all workers finish at
+/// about the same time. With a deadline, the stages after the basic tier are shuffled instead, so
+/// that each commit leaves other classes out.
+final class Schedule {
+  /// The estimates for tasks without a recorded time.
+  private static final Duration NEW_BASIC_TASK = Duration.ofSeconds(2);
+
+  private static final Duration NEW_TASK = Duration.ofMinutes(2);
+
+  private final Map<String, Duration> recorded;
+  private final @Nullable Instant deadline;
+  private final List<Task> waiting;
+  private final List<Task> running = new ArrayList<>();
+  private final List<Task> left = new ArrayList<>();
+
+  // The sums over the finished tasks. Their initial value damps the effect of the first ones.
+  private Duration expected = Duration.ofMinutes(5);
+  private Duration observed = expected;
+
+  /// @param recorded earlier elapsed times, by task name
+  Schedule(
+      List<Task> tasks, Map<String, Duration> recorded, @Nullable Instant deadline, long seed) {
+    this.recorded = recorded;
+    this.deadline = deadline;
+    waiting = new ArrayList<>(tasks);
+    waiting.sort(Comparator.comparing(Task::name));
+    Collections.shuffle(waiting, new Random(seed));
+    waiting.sort(
+        Comparator.comparing(Task::stage)
+            .thenComparing(task ->
+                deadline != null && task.stage().compareTo(Stage.BASIC) > 0
+                    ? Duration.ZERO
+                    : estimate(task).negated()));
+  }
+
+  /// Takes the next task. A new JVM is slow for its first classes, so a worker keeps to its module,
+  /// and then prefers one that has no worker.
+  ///
+  /// @param group that of the worker's last task
+  synchronized Optional<Task> next(String group, Instant now) {
+    List<Task> late = waiting.stream().filter(task -> isTooLate(task, now)).toList();
+    waiting.removeAll(late);
+    left.addAll(late);
+    Optional<Task> next =
+        waiting.stream()
+            .filter(task -> task.stage() == waiting.getFirst().stage())
+            .min(Comparator.comparingInt(task -> switchCost(task, group)));
+    next.ifPresent(waiting::remove);
+    next.ifPresent(running::add);
+    return next;
+  }
+
+  private int switchCost(Task task, String group) {
+    if (task.group().equals(group)) {
+      return 0;
+    }
+    return running.stream().anyMatch(other -> other.group().equals(task.group())) ? 2 : 1;
+  }
+
+  private boolean isTooLate(Task task, Instant now) {
+    return deadline != null
+        && task.stage() != Stage.CHECK
+        && now.plus(estimate(task)).isAfter(deadline);
+  }
+
+  synchronized void finished(Task task, Duration elapsed) {
+    running.remove(task);
+    Duration earlier = recorded.get(task.name());
+    if (earlier != null) {
+      expected = expected.plus(earlier);
+      observed = observed.plus(elapsed);
+    }
+  }
+
+  /// Grows on a machine that has been slower than the recorded times. It does not shrink on a
+  /// faster one, because many tests wait for timeouts.
+  synchronized Duration estimate(Task task) {
+    Duration usual =
+        recorded.getOrDefault(task.name(), task.stage() == Stage.BASIC ? NEW_BASIC_TASK : NEW_TASK);
+    double slowdown = Math.max(1, (double) observed.toMillis() / expected.toMillis());
+    return Duration.ofMillis(Math.round(usual.toMillis() * slowdown));
+  }
+
+  /// The tasks that were not started because of the deadline.
+  synchronized List<Task> left() {
+    return List.copyOf(left);
+  }
+}

@@ -1,0 +1,136 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.testkit.runner;
+
+import io.varve.testkit.Effort;
+import io.varve.testkit.runner.Report.Phase;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.concurrent.Callable;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import java.util.concurrent.Future;
+import org.junit.platform.commons.PreconditionViolationException;
+
+/// The last step of `dev/test`, which has compiled everything. Its working directory is the root of
+/// the checkout.
+final class TestRun {
+  private final Path root = Path.of("").toAbsolutePath();
+  private final Path logs = root.resolve("target/test-logs");
+  private final Options options;
+  private final Instant start;
+  private final Schedule schedule;
+  private final Report report;
+
+  private TestRun(Options options, Instant start) throws IOException {
+    this.options = options;
+    this.start = start;
+    Set<String> changed = Set.copyOf(Files.readAllLines(logs.resolve("changed")));
+    List<Task> tasks = Plan.of(root, options, changed);
+    Duration deadline = options.deadline();
+    schedule =
+        new Schedule(
+            tasks,
+            recordedTimes(),
+            deadline == null ? null : start.plus(deadline),
+            options.variation());
+    report = new Report(System.out, tasks);
+    System.out.printf(
+        "Running %d tasks with effort %d, %d at a time. Their logs are in %s.%n",
+        tasks.size(), options.effort(), options.jobs(), root.relativize(logs));
+  }
+
+  /// @param arguments the start of `dev/test` in seconds since the epoch, and its arguments
+  static void main(String[] arguments) throws Exception {
+    TestRun run;
+    try {
+      Options options = Options.parse(List.of(arguments).subList(1, arguments.length));
+      run = new TestRun(options, Instant.ofEpochSecond(Long.parseLong(arguments[0])));
+    } catch (IllegalArgumentException | PreconditionViolationException e) {
+      System.err.println("varve test: " + e.getMessage() + "; see ./varve test --help");
+      System.exit(2);
+      return;
+    }
+    Runtime.getRuntime()
+        .addShutdownHook(
+            new Thread(() -> ProcessHandle.current().children().forEach(Worker::kill)));
+    System.exit(run.execute() ? 0 : 1);
+  }
+
+  private Map<String, Duration> recordedTimes() throws IOException {
+    Map<String, Duration> times = new HashMap<>();
+    for (String line : Files.readAllLines(root.resolve("dev/test-times.tsv"))) {
+      String[] fields = line.split("\t");
+      times.put(fields[1], Duration.ofSeconds(Long.parseLong(fields[0])));
+    }
+    return times;
+  }
+
+  private boolean execute() throws IOException, InterruptedException, ExecutionException {
+    try (ExecutorService threads = Executors.newFixedThreadPool(options.jobs())) {
+      Callable<Boolean> job = Executors.callable(this::work, true);
+      for (Future<Boolean> each : threads.invokeAll(Collections.nCopies(options.jobs(), job))) {
+        each.get();
+      }
+    }
+    Files.write(root.resolve("target/test-times.tsv"), report.times());
+    Phase total =
+        new Phase(
+            "total",
+            Duration.between(start, Instant.now()),
+            Worker.cpuTime(ProcessHandle.current()));
+    return report.summarize(earlierPhases(), total, schedule.left());
+  }
+
+  /// Runs tasks until none is left, and reuses a worker while its group has more.
+  private void work() {
+    try {
+      Optional<Task> next = schedule.next("", Instant.now());
+      while (next.isPresent()) {
+        String group = next.get().group();
+        try (Worker worker = Worker.start(root, next.get(), options)) {
+          do {
+            run(worker, next.get());
+            next = schedule.next(group, Instant.now());
+          } while (worker.isAlive() && next.filter(task -> task.group().equals(group)).isPresent());
+        }
+      }
+    } catch (IOException | InterruptedException e) {
+      throw new IllegalStateException("cannot run the tests", e);
+    }
+  }
+
+  private void run(Worker worker, Task task) throws IOException, InterruptedException {
+    Path log = logs.resolve(task.name() + ".log");
+    Duration limit =
+        Duration.ofMinutes(15)
+            .plus(schedule.estimate(task).multipliedBy(2))
+            .multipliedBy(options.effort() > Effort.FULL ? options.effort() : 1);
+    Outcome outcome = worker.run(task, limit, log);
+    schedule.finished(task, outcome.elapsed());
+    report.add(outcome, root.relativize(log));
+  }
+
+  /// Each line has the elapsed, user and system seconds of a phase, and its name.
+  private List<Phase> earlierPhases() throws IOException {
+    List<Phase> phases = new ArrayList<>();
+    for (String line : Files.readAllLines(logs.resolve("phases"))) {
+      String[] fields = line.split(" ", 4);
+      long cpu = Long.parseLong(fields[1]) + Long.parseLong(fields[2]);
+      phases.add(
+          new Phase(
+              fields[3], Duration.ofSeconds(Long.parseLong(fields[0])), Duration.ofSeconds(cpu)));
+    }
+    return phases;
+  }
+}
