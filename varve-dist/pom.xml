@@ -65,7 +65,7 @@
               <outputDirectory>${project.build.directory}/varve/lib</outputDirectory>
             </configuration>
           </execution>
-          <!-- The S3 client, which the launcher adds only where it is needed. -->
+          <!-- The S3 client, in a folder of its own, which the package's copyright file refers to. -->
           <execution>
             <id>lib-s3</id>
             <phase>package</phase>

@@ -18,6 +18,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
 import picocli.CommandLine;
 import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Model.OptionSpec;
@@ -70,6 +71,11 @@ class LauncherCompilersTest {
           "vm verify",
           "upkeep");
 
+  /// Options of the compilers and the collector. None of them limits the heap.
+  private static final String TUNING =
+      "-XX:[+-]?(Tier|C1Profile|TypeProfile|CompileCommand|Use\\w+GC|MaxTenuring|UnlockDiag).*"
+          + "|-Xm[sn].*|-Dvarve.watchHeap=true";
+
   @TempDir static Path jdk;
 
   @BeforeAll
@@ -115,15 +121,17 @@ class LauncherCompilersTest {
     }
   }
 
-  @Test
-  void onlyCommandsThatMayReachARepositoryGetTheS3Client() throws IOException {
-    for (String line :
-        List.of("repo add", "backup ls", "upkeep", "serve", "vm restore", "snapshot files")) {
-      assertThat(options(line)).as(line).anyMatch(option -> option.contains("/lib/s3/"));
-    }
-    for (String line : List.of("status", "snapshot create", "disk import")) {
-      assertThat(options(line)).as(line).noneMatch(option -> option.contains("/lib/s3/"));
-    }
+  /// A command that is missing from one of the launcher's lists must still work.
+  @ParameterizedTest
+  @ValueSource(strings = {"vm show", "vm revert", "repo add", "backup create", "serve", "@file"})
+  void theCommandOnlyTunesTheJvm(String line) throws IOException {
+    assertThat(withoutTuning(line))
+        .anyMatch(option -> option.contains("/lib/s3/"))
+        .isEqualTo(withoutTuning("version"));
+  }
+
+  private static List<String> withoutTuning(String line) throws IOException {
+    return options(line).stream().filter(option -> !option.matches(TUNING)).toList();
   }
 
   @Test
