@@ -75,10 +75,13 @@ final class Training {
           "disk write main/training 0",
           "vm snapshot training@three",
           "upkeep",
+          "status",
           "vm start training",
           "vm list",
           "vm show training",
-          "status",
+          // The test driver takes no image locks, so the running domain seems to have lost its
+          // file.
+          "! status",
           "doctor",
           "! disk show missing",
           "snapshot --help",

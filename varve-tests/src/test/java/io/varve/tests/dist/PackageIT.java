@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import io.varve.cli.demo.BootSector;
+import io.varve.ffi.libvirt.LibvirtConnection;
 import io.varve.testkit.Extended;
 import io.varve.testkit.LoopDevice;
 import io.varve.testkit.QemuTools;
@@ -36,6 +37,7 @@ class PackageIT {
   @TempDir static Path folder;
 
   private static Path program = Path.of(".");
+  private static String packagingLog = "";
 
   @BeforeAll
   static void install() throws Exception {
@@ -54,6 +56,7 @@ class PackageIT {
           true);
     }
     run("clone/dev/package --fast --out packages --program '" + program + "'", true);
+    packagingLog = Files.readString(folder.resolve("err"));
     run("rm -rf clone", true);
 
     // A database of its own, without the packages that this system has.
@@ -97,6 +100,17 @@ class PackageIT {
     assertThat(run("root/usr/lib/varve/bin/qemu-img --version", false)).startsWith("qemu-img");
     assertThat(run("gzip -dc root/usr/share/man/man1/varve-snapshot-create.1.gz", false))
         .contains("varve snapshot create shop@before\\-upgrade");
+  }
+
+  /// `dev/package` only warns, because a host without libvirt's library can still build a package.
+  @Test
+  void theTrainingOfTheStartUpCacheIsComplete() {
+    assumeTrue(
+        LibvirtConnection.available() || "true".equals(System.getenv("CI")),
+        "libvirt is not installed");
+    assertThat(packagingLog)
+        .contains("building the start-up caches")
+        .doesNotContain("training is incomplete", "training:");
   }
 
   @Test
