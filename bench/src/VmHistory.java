@@ -32,7 +32,7 @@ final class VmHistory {
     for (int age = hours - 1; age >= 0; age--) {
       // The rule keeps only one snapshot of each earlier day.
       if (age < 24 || age % 24 == 0) {
-        System.err.printf("bench-vms: upkeep of %d VMs, %d h ago%n", vms, age);
+        System.err.printf("vms: upkeep of %d VMs, %d h ago%n", vms, age);
         Instant time = end.minus(Duration.ofHours(age));
         if (age % 24 == 0) {
           run(time, "upkeep");

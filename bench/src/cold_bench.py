@@ -277,7 +277,7 @@ def compare_layers(pool, options):
 
 
 def main():
-    parser = argparse.ArgumentParser(prog="bench-cold")
+    parser = argparse.ArgumentParser(prog="bench/cold")
     parser.add_argument("--rounds", type=int, default=3)
     parser.add_argument("--seconds", type=float, default=0.4)
     parser.add_argument("parts", nargs="*", metavar="slow|fast|layers")
