@@ -18,6 +18,7 @@ import java.util.List;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.function.Consumer;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -51,6 +52,7 @@ class ColdRevertCrashTest {
     "SERVED, kept, true, false",
     "MIXED, kept, false, false"
   })
+  @Tag("slow")
   void theGuestRunsAgainAfterAKillAtEveryStep(
       Writers writers, String keepAs, boolean resume, boolean definition) throws IOException {
     Spec spec = new Spec(keepAs, resume, !resume, definition, false);

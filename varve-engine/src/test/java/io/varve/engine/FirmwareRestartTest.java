@@ -17,6 +17,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
 import java.util.TreeSet;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -81,6 +82,7 @@ class FirmwareRestartTest {
 
   @ParameterizedTest
   @CsvSource({"FILES, true", "SERVED, true", "FILES, false"})
+  @Tag("slow")
   void disksAndFirmwareAgreeAfterAKillAtEveryStep(Writers writers, boolean virtual)
       throws IOException {
     Set<Integer> outcomes = new TreeSet<>();

@@ -19,6 +19,7 @@ import io.varve.engine.model.SnapshotRemark;
 import io.varve.engine.model.SnapshotView;
 import io.varve.engine.model.VmSnapshotSpec;
 import io.varve.engine.vm.FakeVm;
+import io.varve.testkit.Effort;
 import io.varve.testkit.MemoryFolder;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -166,7 +167,7 @@ class MoveTest {
   void aSecondMoveCompletesAKilledOne(boolean running, boolean sameFileSystem) throws IOException {
     Consumer<Varve> move = v -> v.relocations().moveVm("vm", TARGET, true, false);
     boolean died = true;
-    for (int cut = 0; died; cut++) {
+    for (int cut = 0; died; cut += Effort.stride()) {
       try (TestBed bed = bed(sameFileSystem)) {
         Varve varve = bed.varve;
         varve.clones().fast(at("a@first"), "c");

@@ -39,6 +39,7 @@ import java.util.Arrays;
 import java.util.List;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -136,6 +137,7 @@ class PreallocatedImagesTest {
 
   @ParameterizedTest
   @EnumSource
+  @Tag("slow")
   void aDiffStreamAndAFullCloneStoreOnlyData(Image image) throws IOException {
     adopt(create("a.qcow2", image));
     ByteArrayOutputStream stream = new ByteArrayOutputStream();
@@ -169,6 +171,7 @@ class PreallocatedImagesTest {
 
   @ParameterizedTest
   @EnumSource
+  @Tag("slow")
   void flatteningCopiesNoHoles(Image image) throws IOException {
     adopt(create("a.qcow2", image));
     bed.varve.clones().fast(at("p/a@s"), "c");

@@ -18,6 +18,7 @@ import io.varve.image.qcow2.Qcow2Create;
 import io.varve.image.qcow2.Qcow2CreateOptions;
 import io.varve.image.storage.FileStorage;
 import io.varve.image.storage.LockMode;
+import io.varve.testkit.Effort;
 import io.varve.testkit.MemoryFolder;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -79,7 +80,7 @@ class RelocationCrashTest {
   @CsvSource({"true, false", "true, true", "false, false", "false, true"})
   void aSecondAdoptionCompletesAKilledOne(boolean running, boolean copy) throws IOException {
     boolean died = true;
-    for (int cut = 0; died; cut++) {
+    for (int cut = 0; died; cut += Effort.stride()) {
       Path root = Files.createTempDirectory(folder, "");
       try (TestBed bed = new TestBed(root).withPool();
           FakeVm vm = vm(running, images(root))) {
@@ -149,7 +150,7 @@ class RelocationCrashTest {
   @ValueSource(booleans = {true, false})
   void aSecondReleaseCompletesAKilledOne(boolean running) throws IOException {
     boolean died = true;
-    for (int cut = 0; died; cut++) {
+    for (int cut = 0; died; cut += Effort.stride()) {
       Path root = Files.createTempDirectory(folder, "");
       Path out = Files.createDirectory(root.resolve("out"));
       try (TestBed bed = new TestBed(root).withPool();

@@ -14,6 +14,7 @@ import io.varve.engine.replica.ReplicaDisk;
 import io.varve.engine.replica.ReplicaReader;
 import io.varve.engine.replica.ReplicaSnapshot;
 import io.varve.engine.replica.Replicas;
+import io.varve.testkit.Effort;
 import io.varve.testkit.Seed;
 import io.varve.testkit.SeededTest;
 import java.nio.ByteBuffer;
@@ -35,7 +36,7 @@ import org.junit.jupiter.api.io.TempDir;
 /// each send the replica has its source's whole tree, no replicated snapshot is ever lost or
 /// changed, and a restore returns what the replica has.
 final class ReplicationModelTest {
-  private static final int STEPS = 90;
+  private static final int STEPS = Effort.scale(90);
   private static final int SECTOR = 512;
   private static final int SIZE = 512 * TestBed.KIB;
   private static final List<String> NAMES = List.of("a", "b", "c");

@@ -19,6 +19,7 @@ import java.nio.file.Path;
 import java.util.Arrays;
 import java.util.List;
 import java.util.random.RandomGenerator;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.io.TempDir;
 
 /// A merge that is too long for one night. Each night it moves a little and is paused, or killed.
@@ -43,6 +44,7 @@ final class RestingMergeIT {
   private int number;
 
   @SeededTest(2)
+  @Tag("slow")
   void endsThoughTheDiskIsWrittenToEachDay(RandomGenerator random, @TempDir Path root)
       throws IOException {
     try (TestBed bed = new TestBed(root).withPool().withDisk("d", expected.size())) {

@@ -19,6 +19,7 @@ import io.varve.engine.replica.Replicas;
 import io.varve.engine.replica.SnapshotContent;
 import io.varve.engine.vm.FakeVm;
 import io.varve.engine.vm.VmFile;
+import io.varve.testkit.Effort;
 import io.varve.testkit.Seed;
 import io.varve.testkit.SeededTest;
 import java.io.ByteArrayOutputStream;
@@ -38,7 +39,7 @@ import org.junit.jupiter.api.io.TempDir;
 /// replication and broken connections in between. After each send, every snapshot of the VM is on
 /// the replica with the state that it was taken with.
 final class VmReplicationModelTest {
-  private static final int STEPS = 30;
+  private static final int STEPS = Effort.scale(30);
   private static final List<String> FILES = List.of("uefi-vars", "tpm-tpm2-00.permall");
 
   @TempDir Path root;

@@ -25,6 +25,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.UUID;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -112,6 +113,7 @@ class WorkFolderTest {
   }
 
   @Test
+  @Tag("slow")
   void aDeleteFreesSpaceWhenNoFolderCanBeCreated() throws IOException {
     try (ScratchFileSystem xfs = ScratchFileSystem.xfs(Files.createDirectory(root.resolve("xfs")));
         TestBed bed = new TestBed(root)) {

@@ -27,6 +27,7 @@ class AnsweredRequestsIT {
   @TempDir Path folder;
 
   @SeededTest(1)
+  @Tag("slow")
   void theDiskIsTheSameAfterAKill(RandomGenerator random) throws IOException {
     try (ServerBed bed = new ServerBed(folder).withDisk("a", SIZE)) {
       try (NbdShell client = new NbdShell(bed.uri("p/a"))) {

@@ -80,6 +80,7 @@ class PendingWritesIT {
   }
 
   @Test
+  @Tag("slow")
   void crashesAtEachStepOfTheRecoveryOfTwoClonesKeepThem() throws Exception {
     bed.verbs.clones().fast(at("a"), List.of("x", "y"));
     ServerProcess server = new ServerProcess(bed.home, bed.sockets, "p");

@@ -37,6 +37,7 @@ import org.junit.jupiter.api.io.TempDir;
 /// the minutes belongs to one server, whose memory and descriptors are watched. `varve.seed`
 /// repeats the requests and the faults, but not their timing.
 @Tag("interop")
+@Tag("slow")
 class ServedSoakIT {
   private static final int BLOCKS = 4096;
   private static final long SIZE = (long) BLOCKS * SoakClient.BLOCK;

@@ -52,6 +52,11 @@ public final class Effort {
     return Math.ceilDiv(Math.multiplyExact(atFullEffort, level), FULL);
   }
 
+  /// The distance between the crash points of a loop: 3 in the basic tier, otherwise 1.
+  public static int stride() {
+    return Math.ceilDiv(FULL, level());
+  }
+
   /// Thins out the variations of a test: every ninth in the basic tier, every third in the full
   /// tier, and all in the release tier. At least one remains.
   public static <T> Stream<T> sample(Stream<T> cases) {

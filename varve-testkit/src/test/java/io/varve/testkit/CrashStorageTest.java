@@ -11,6 +11,7 @@ import java.util.List;
 import java.util.Set;
 import java.util.SplittableRandom;
 import java.util.random.RandomGenerator;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 class CrashStorageTest {
@@ -136,6 +137,7 @@ class CrashStorageTest {
   }
 
   @Test
+  @Tag("slow")
   void thousandsOfCutsOfALargeFileAreCheap() throws IOException {
     CrashStorage storage = new CrashStorage();
     for (int i = 0; i < 64; i++) {
@@ -149,6 +151,6 @@ class CrashStorageTest {
     long[] count = {0};
     storage.images(
         new SplittableRandom(3), 10, image -> count[0] += image.bytes().size() > 0 ? 1 : 0);
-    assertThat(count[0]).isGreaterThan(3000);
+    assertThat(count[0]).isGreaterThan(300L * Effort.scale(10));
   }
 }

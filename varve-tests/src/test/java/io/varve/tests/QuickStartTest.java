@@ -35,6 +35,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CancellationException;
 import java.util.function.BooleanSupplier;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -117,6 +118,7 @@ class QuickStartTest {
 
   /// Programs of their own, in a folder of their own. The second offers what the first has made.
   @Test
+  @Tag("slow")
   void theProgramsForSingleDisksRunAsTheyArePrinted() throws IOException {
     assertThat(printedProgram("docs/java.md", 1, "Disk.java")).isEqualTo("first\n");
     assertThat(printedProgram("docs/java.md", 4, "Serve.java")).isEqualTo("first\n");
@@ -130,6 +132,7 @@ class QuickStartTest {
 
   /// It makes a pool in the home that the command line would use.
   @Test
+  @Tag("slow")
   void theProgramForPlatformsRunsAsItIsPrinted() throws IOException {
     List<String> options = printedProgram("docs/java.md", 2, "Cloud.java").lines().toList();
     assertThat(options).hasSize(2).doesNotHaveDuplicates();

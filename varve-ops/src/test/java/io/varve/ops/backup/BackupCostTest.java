@@ -21,6 +21,7 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import jdk.jfr.Recording;
 import jdk.jfr.consumer.RecordingFile;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -94,6 +95,7 @@ class BackupCostTest {
   }
 
   @Test
+  @Tag("slow")
   void aPruneIsAdvisedOnlyForDataThatNoSnapshotNeeds() throws IOException {
     try (BackupBed bed = new BackupBed(folder)) {
       Path directory = folder.resolve("repository");

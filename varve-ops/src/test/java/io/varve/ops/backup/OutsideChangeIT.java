@@ -109,6 +109,7 @@ class OutsideChangeIT {
 
   @ParameterizedTest
   @ValueSource(strings = {"new cluster", "overwrite", "later writes", "resize"})
+  @Tag("slow")
   void upkeepFailsUntilTheChangeIsAcceptedAndThenReplicatesIt(String kind) throws IOException {
     if (kind.equals("resize")) {
       bed.ops.varve().disks().resize(SHOP, 12 * MIB, false);

@@ -20,6 +20,7 @@ import io.varve.api.recovery.RestoreVm;
 import io.varve.api.system.SystemRequest;
 import io.varve.engine.DiskAddress;
 import io.varve.ops.io.Folders;
+import io.varve.testkit.Effort;
 import io.varve.testkit.MemoryFolder;
 import io.varve.testkit.Seed;
 import java.io.IOException;
@@ -33,6 +34,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.UUID;
 import java.util.random.RandomGenerator;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -42,7 +44,7 @@ import org.junit.jupiter.api.io.TempDir;
 final class BackupLifeModelTest {
   private static final String REPO = "offsite";
   private static final String PLACE = "repo::" + REPO;
-  private static final int STEPS = 40;
+  private static final int STEPS = Effort.scale(40);
 
   @TempDir(factory = MemoryFolder.class)
   Path root;
@@ -93,6 +95,7 @@ final class BackupLifeModelTest {
   }
 
   @Test
+  @Tag("slow")
   void aHostThatReturnsAfterARestoreLeavesTheBackupsAlone() throws IOException {
     try (Site opened = begin(root, Seed.forTest("return"))) {
       site = opened;

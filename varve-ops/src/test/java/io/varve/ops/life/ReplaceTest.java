@@ -56,6 +56,7 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -236,6 +237,7 @@ class ReplaceTest {
 
   @ParameterizedTest
   @EnumSource
+  @Tag("slow")
   void fromAReplica(Loss loss) throws IOException {
     recovers(loss, "vault");
   }

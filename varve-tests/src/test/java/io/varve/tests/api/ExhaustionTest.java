@@ -8,6 +8,7 @@ import java.io.IOException;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /// One token cannot use up the server's memory or its audit log.
@@ -37,6 +38,7 @@ class ExhaustionTest extends ApiTest {
   }
 
   @Test
+  @Tag("slow")
   void largeOutcomesDisplaceOnlyTheCallersOwn() throws IOException {
     Http other = bed.keptAlive(bed.token("other", "viewer"));
     Http.Answer kept = other.async().get("/disks");

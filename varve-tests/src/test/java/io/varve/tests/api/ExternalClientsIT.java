@@ -36,6 +36,7 @@ class ExternalClientsIT extends ApiTest {
   }
 
   @Test
+  @Tag("slow")
   void aGeneratedTypeScriptClientWorksWithoutCasts(@TempDir Path work) throws IOException {
     require("npm");
     Path example = Checkout.root().resolve("examples/typescript");
@@ -110,6 +111,7 @@ class ExternalClientsIT extends ApiTest {
   }
 
   @Test
+  @Tag("slow")
   void prometheusScrapesWithAViewerToken() throws Exception {
     require("prometheus");
     populate();

@@ -15,6 +15,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 /// A plain QEMU VM in a pool that two hosts use without a cluster.
 @Tag("interop")
+@Tag("slow")
 class IncomingQemuIT {
   private static final String WARNING = "-incoming";
 

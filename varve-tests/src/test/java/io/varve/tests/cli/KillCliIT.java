@@ -4,6 +4,7 @@ package io.varve.tests.cli;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.varve.cli.Main;
+import io.varve.testkit.Effort;
 import io.varve.testkit.Extended;
 import io.varve.testkit.QemuTools;
 import io.varve.testkit.SeededTest;
@@ -20,7 +21,7 @@ import org.junit.jupiter.api.io.TempDir;
 /// The program is killed, without a warning, while it applies a stream or adopts a chain.
 @Tag("slow")
 class KillCliIT {
-  private static final int KILLS = 6;
+  private static final int KILLS = Effort.scale(6);
   private static final long MOST_MILLIS = 1500;
 
   @TempDir Path folder;

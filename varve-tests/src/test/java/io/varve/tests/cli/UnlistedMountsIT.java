@@ -77,6 +77,7 @@ class UnlistedMountsIT {
     "manual@s, /srv, 0, fstab: 2 (ext)",
     "dual@s, /etc, 2, --partition 1 or --partition 2",
   })
+  @Tag("slow")
   void aCopyNamesWhatItMayLack(String snapshot, String path, int code, String message) {
     Cli.Result result = varve.run("snapshot", "files", snapshot, path, "--to=" + out + "/copy");
     assertThat(result.err().replaceAll("\\s+", " ")).contains(message).doesNotContain("masked");

@@ -10,11 +10,13 @@ import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
 import java.util.Map;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /// A week passes on a host with a schedule and a copy that follows, and then its disk fills up. All
 /// that a person types is typed; the clock is the test's.
+@Tag("slow")
 class WeekIT {
   private static final long MIB = 1 << 20;
 

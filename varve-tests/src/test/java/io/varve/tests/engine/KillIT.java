@@ -14,6 +14,7 @@ import io.varve.engine.model.PoolKind;
 import io.varve.engine.model.PoolSpec;
 import io.varve.engine.model.RescanReport;
 import io.varve.engine.model.SnapshotView;
+import io.varve.testkit.Effort;
 import io.varve.testkit.QemuTools;
 import io.varve.testkit.SeededTest;
 import java.io.BufferedReader;
@@ -33,7 +34,7 @@ import org.junit.jupiter.api.io.TempDir;
 /// most.
 @Tag("slow")
 final class KillIT {
-  private static final int KILLS = 6;
+  private static final int KILLS = Effort.scale(6);
   private static final int MOST_KILLS = 60;
   private static final int LONGEST_LIFE_MILLIS = 1500;
 

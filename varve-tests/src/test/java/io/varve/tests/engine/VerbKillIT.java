@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.varve.engine.NotFoundException;
 import io.varve.engine.model.DiskSpec;
 import io.varve.engine.model.DiskView;
+import io.varve.testkit.Effort;
 import io.varve.testkit.QemuTools;
 import io.varve.testkit.ReferenceDisk;
 import io.varve.testkit.SeededTest;
@@ -27,7 +28,7 @@ import org.junit.jupiter.api.io.TempDir;
 /// and QEMU finds no fault. The history goes on in the next process.
 @Tag("slow")
 class VerbKillIT {
-  private static final int KILLS = 3;
+  private static final int KILLS = Effort.scale(3);
   private static final int MOST_STEPS_BEFORE = 12;
   private static final int SECTOR = 512;
 

@@ -15,6 +15,7 @@ import io.varve.image.qcow2.check.CheckProgress;
 import io.varve.image.qcow2.check.Qcow2Check;
 import io.varve.image.qcow2.check.RepairMode;
 import io.varve.image.storage.Storage;
+import io.varve.testkit.Effort;
 import io.varve.testkit.GuestOp;
 import io.varve.testkit.Seed;
 import io.varve.testkit.SeededTest;
@@ -38,7 +39,7 @@ import org.junit.jupiter.params.provider.MethodSource;
 /// Truncated, damaged and malicious images: whatever is done with them ends in data or in an
 /// [ImageException], soon, and without memory that the file does not justify.
 class HostileImageTest {
-  private static final int ROUNDS = 150;
+  private static final int ROUNDS = Effort.scale(150);
   private static final Duration LIMIT = Duration.ofSeconds(20);
 
   /// What one image may make this thread allocate in all. The L1 table alone may have 32 MiB, and

@@ -25,6 +25,7 @@ import java.security.NoSuchAlgorithmException;
 import java.util.HexFormat;
 import java.util.List;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
@@ -52,6 +53,7 @@ class ReleasedHomeIT {
 
   @ParameterizedTest
   @MethodSource("homes")
+  @Tag("slow")
   void comesBackWithoutItsCatalog(Path archive) throws IOException {
     ReleasedHome home = ReleasedHome.unpack(archive, folder);
     try (Stream<Path> files = Files.list(home.catalog().getParent())) {
