@@ -52,14 +52,19 @@ POM
 }
 
 # java_files --all|--changed PATTERN...: lists the Java sources whose paths match. A file is changed if
-# it differs from the upstream branch or, without one, from the first commit that this checkout had.
+# it differs from the origin's default branch or, without one, from the first commit in the reflog.
+# Without either, all files are.
 java_files() (
   cd "$root"
+  base=
   if [ "$1" = --changed ] && [ -e .git ]; then
-    base=$(git merge-base HEAD '@{upstream}' 2>/dev/null) || base=$(git reflog --format=%H | tail -n 1)
-    files=$(git diff --name-only --diff-filter=d "${base:-HEAD}" -- && git ls-files --others --exclude-standard)
+    base=$(git merge-base HEAD origin/HEAD 2>/dev/null) || base=$(git reflog --format=%H | tail -n 1) || exit
+  fi
+  if [ -n "$base" ]; then
+    files=$({ git diff -z --name-only --diff-filter=d "$base" -- && git ls-files -z --others --exclude-standard; } |
+      tr '\0' '\n') || exit
   else
-    files=$(find varve-*/src bench examples/java -name '*.java')
+    files=$(find varve-*/src bench examples/java -name '*.java') || exit
   fi
   while read -r file; do
     [[ $file == */src/*.java ]] || continue

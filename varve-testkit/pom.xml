@@ -14,6 +14,11 @@
   <name>varve-testkit</name>
   <description>What tests need: reference disk, storage that crashes and fails, seeds, real-tool runners.</description>
 
+  <properties>
+    <!-- "./varve" sets this. -->
+    <varve.programOnly>false</varve.programOnly>
+  </properties>
+
   <dependencies>
     <dependency>
       <groupId>io.varve</groupId>
@@ -48,11 +53,11 @@
 
   <build>
     <plugins>
-      <!-- "./varve test" compiles with maven.main.skip, but this module is test code too. -->
+      <!-- This module is test code: "./varve test" compiles it despite maven.main.skip. -->
       <plugin>
         <artifactId>maven-compiler-plugin</artifactId>
         <configuration>
-          <skipMain>false</skipMain>
+          <skipMain>${varve.programOnly}</skipMain>
         </configuration>
       </plugin>
     </plugins>

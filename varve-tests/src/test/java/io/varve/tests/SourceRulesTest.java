@@ -39,6 +39,17 @@ class SourceRulesTest {
         .isEmpty();
   }
 
+  /// `./varve test` finds a test class by the name of its file.
+  @Test
+  void noFileHasASecondTopLevelClassWithTests() {
+    assertThat(
+            filesWhere(lines ->
+                lines.stream().anyMatch(line -> line.strip().matches("@\\w*Test(Factory)?\\b.*"))
+                    && lines.stream().filter(line -> line.matches("([a-z]+ )*class .*")).count()
+                        > 1))
+        .isEmpty();
+  }
+
   private static List<Path> filesWhere(Predicate<List<String>> breaksTheRule) {
     return Checkout.javaFiles().stream()
         .filter(file -> breaksTheRule.test(linesOf(file)))

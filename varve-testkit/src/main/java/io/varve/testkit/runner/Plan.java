@@ -94,6 +94,10 @@ final class Plan {
             LauncherDiscoveryRequestBuilder.request()
                 .selectors(names.stream().map(DiscoverySelectors::selectClass).toList())
                 .filters(TagFilter.includeTags(filter))
+                // JUnit only warns of a test that it cannot run, such as a private method.
+                .configurationParameter(
+                    "junit.platform.discovery.issue.severity.critical", "WARNING")
+                .configurationParameter("junit.platform.discovery.issue.failure.phase", "discovery")
                 .build());
     String module = folder.getFileName().toString();
     List<Task> tasks = new ArrayList<>();

@@ -83,7 +83,14 @@ final class Report {
         planned.stream().filter(Task::isClass).count(),
         idle.size(),
         left.stream().filter(Task::isClass).count());
-    boolean passed = failed.isEmpty() && sum(Outcome::passed) > 0;
+    left.stream()
+        .filter(task -> !task.isClass())
+        .forEach(task -> out.printf("The %s tests were left as well.%n", task.name()));
+    boolean basicTierRan = left.stream().noneMatch(task -> task.stage() == Task.Stage.BASIC);
+    if (!basicTierRan) {
+      out.println("The deadline is too short even for the basic tier.");
+    }
+    boolean passed = failed.isEmpty() && basicTierRan && sum(Outcome::passed) > 0;
     out.printf(
         "%d tests passed, %d failed, %d were skipped. The run has %s.%n",
         sum(Outcome::passed),

@@ -89,9 +89,19 @@ final class Schedule {
     }
   }
 
+  /// The time after which a task counts as hung. It ends early enough for CI to print the summary.
+  ///
+  /// @param factor allows for an effort above that of the recorded times
+  synchronized Duration limit(Task task, int factor, Instant now) {
+    Duration limit = estimate(task).multipliedBy(2).plusMinutes(15).multipliedBy(factor);
+    return deadline == null
+        ? limit
+        : Collections.min(List.of(limit, Duration.between(now, deadline).plusMinutes(10)));
+  }
+
   /// Grows on a machine that has been slower than the recorded times. It does not shrink on a
   /// faster one, because many tests wait for timeouts.
-  synchronized Duration estimate(Task task) {
+  private Duration estimate(Task task) {
     Duration usual =
         recorded.getOrDefault(task.name(), task.stage() == Stage.BASIC ? NEW_BASIC_TASK : NEW_TASK);
     double slowdown = Math.max(1, (double) observed.toMillis() / expected.toMillis());

@@ -31,6 +31,7 @@ final class TestRun {
   private final Instant start;
   private final Schedule schedule;
   private final Report report;
+  private boolean stopped;
 
   private TestRun(Options options, Instant start) throws IOException {
     this.options = options;
@@ -61,9 +62,7 @@ final class TestRun {
       System.exit(2);
       return;
     }
-    Runtime.getRuntime()
-        .addShutdownHook(
-            new Thread(() -> ProcessHandle.current().children().forEach(Worker::kill)));
+    Runtime.getRuntime().addShutdownHook(new Thread(run::stop));
     System.exit(run.execute() ? 0 : 1);
   }
 
@@ -98,7 +97,7 @@ final class TestRun {
       Optional<Task> next = schedule.next("", Instant.now());
       while (next.isPresent()) {
         String group = next.get().group();
-        try (Worker worker = Worker.start(root, next.get(), options)) {
+        try (Worker worker = startWorker(next.get())) {
           do {
             run(worker, next.get());
             next = schedule.next(group, Instant.now());
@@ -110,13 +109,23 @@ final class TestRun {
     }
   }
 
+  private synchronized Worker startWorker(Task task) throws IOException, InterruptedException {
+    // The JVM is exiting.
+    while (stopped) {
+      wait();
+    }
+    return Worker.start(root, task, options);
+  }
+
+  private synchronized void stop() {
+    stopped = true;
+    ProcessHandle.current().children().forEach(Worker::kill);
+  }
+
   private void run(Worker worker, Task task) throws IOException, InterruptedException {
     Path log = logs.resolve(task.name() + ".log");
-    Duration limit =
-        Duration.ofMinutes(15)
-            .plus(schedule.estimate(task).multipliedBy(2))
-            .multipliedBy(options.effort() > Effort.FULL ? options.effort() : 1);
-    Outcome outcome = worker.run(task, limit, log);
+    int patience = options.effort() > Effort.FULL ? options.effort() : 1;
+    Outcome outcome = worker.run(task, schedule.limit(task, patience, Instant.now()), log);
     schedule.finished(task, outcome.elapsed());
     report.add(outcome, root.relativize(log));
   }

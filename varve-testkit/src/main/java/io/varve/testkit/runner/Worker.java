@@ -35,7 +35,7 @@ final class Worker implements AutoCloseable {
 
   /// Answers like [WorkerMain], and stays alive so that its CPU time can be read.
   private static final String SHELL =
-      "read -r; \"$@\" </dev/null; echo \"%s0 $(($? != 0)) 0\"; read -r"
+      "read -r || exit; \"$@\" </dev/null; echo \"%s0 $(($? != 0)) 0\"; read -r"
           .formatted(WorkerMain.RESULT);
 
   private static final String EXITED = "\u001fexited";

@@ -80,6 +80,15 @@ class ScheduleTest {
   }
 
   @Test
+  void aHungTaskEndsTenMinutesAfterTheDeadlineAtTheLatest() {
+    Task task = task("long", Stage.REST);
+    Schedule schedule = new Schedule(List.of(task), TIMES, DEADLINE, 1);
+
+    assertThat(schedule.limit(task, 1, START)).isEqualTo(ofMinutes(35));
+    assertThat(schedule.limit(task, 1, DEADLINE.minus(ofMinutes(11)))).isEqualTo(ofMinutes(21));
+  }
+
+  @Test
   void workersKeepToTheirModuleAndSpreadOverTheOthers() {
     List<Task> tasks =
         List.of(

@@ -135,17 +135,30 @@ class WorkerTest {
     assertThat(summary(outcome(0, 0))).endsWith("The run has FAILED.\n");
   }
 
+  @Test
+  void theDeadlineFailsARunOnlyIfItCutsTheBasicTier() {
+    assertThat(summary(List.of(Task.ofClass("m", "LateIT", Stage.REST)), outcome(1, 0)))
+        .contains("LateIT", "1 were left")
+        .endsWith("The run has passed.\n");
+    assertThat(summary(List.of(Task.ofClass("m", "LateTest", Stage.BASIC)), outcome(1, 0)))
+        .endsWith("The run has FAILED.\n");
+  }
+
   private static Outcome outcome(int passed, int failed) {
     Task task = Task.ofClass("m", "SomeTest", Stage.BASIC);
     return new Outcome(task, passed, failed, 0, Duration.ZERO, Duration.ZERO, "");
   }
 
   private String summary(Outcome... outcomes) {
+    return summary(List.of(), outcomes);
+  }
+
+  private String summary(List<Task> left, Outcome... outcomes) {
     ByteArrayOutputStream text = new ByteArrayOutputStream();
     Report report = new Report(new PrintStream(text, true, UTF_8), List.of());
     List.of(outcomes).forEach(each -> report.add(each, folder));
     boolean passed =
-        report.summarize(List.of(), new Phase("total", Duration.ZERO, Duration.ZERO), List.of());
+        report.summarize(List.of(), new Phase("total", Duration.ZERO, Duration.ZERO), left);
     assertThat(text.toString(UTF_8).contains("has passed")).isEqualTo(passed);
     return text.toString(UTF_8);
   }
