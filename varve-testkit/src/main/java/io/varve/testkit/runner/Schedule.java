@@ -50,8 +50,8 @@ final class Schedule {
                     : estimate(task).negated()));
   }
 
-  /// Takes the next task. A new JVM is slow for its first classes, so a worker keeps to its module,
-  /// and then prefers one that has no worker.
+  /// Takes the next task. Groups without a worker come first, so that a large module cannot occupy
+  /// all workers until the deadline. Then a worker keeps to its module, because a new JVM is slow.
   ///
   /// @param group that of the worker's last task
   synchronized Optional<Task> next(String group, Instant now) {
@@ -68,10 +68,8 @@ final class Schedule {
   }
 
   private int switchCost(Task task, String group) {
-    if (task.group().equals(group)) {
-      return 0;
-    }
-    return running.stream().anyMatch(other -> other.group().equals(task.group())) ? 2 : 1;
+    boolean occupied = running.stream().anyMatch(other -> other.group().equals(task.group()));
+    return (occupied ? 2 : 0) + (task.group().equals(group) ? 0 : 1);
   }
 
   private boolean isTooLate(Task task, Instant now) {

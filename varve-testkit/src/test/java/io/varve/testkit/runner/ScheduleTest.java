@@ -98,7 +98,7 @@ class ScheduleTest {
             Task.ofClass("b", "new", Stage.BASIC));
     Schedule schedule = new Schedule(tasks, TIMES, null, 1);
 
-    assertThat(Stream.of("", "", "b", "b").map(group -> schedule.next(group, START).orElseThrow()))
+    assertThat(Stream.of("", "a", "b", "b").map(group -> schedule.next(group, START).orElseThrow()))
         .extracting(Task::name)
         .containsExactly("long", "short", "new", "medium");
   }
