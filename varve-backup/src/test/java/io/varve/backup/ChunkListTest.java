@@ -11,6 +11,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.UUID;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -20,6 +21,7 @@ class ChunkListTest {
 
   @ParameterizedTest
   @ValueSource(ints = {256 << 10, SPARSE, 1 << 20})
+  @Tag("slow")
   void everyPatternOfHolesSurvivesTheTree(int chunkSize) {
     Map<Integer, Id> zeros = new HashMap<>();
     for (int tail : List.of(512, chunkSize / 2, chunkSize)) {

@@ -20,6 +20,7 @@ import java.util.Arrays;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -53,6 +54,7 @@ final class ApplyRecoveryIT {
   }
 
   @Test
+  @Tag("slow")
   void aChangeThatWasCutShortIsAppliedAgain() throws IOException {
     byte[] first = stream(null, "d@s1");
     byte[] second = stream("d@s1", "d@s2");

@@ -21,6 +21,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.SplittableRandom;
 import java.util.concurrent.atomic.AtomicInteger;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -142,6 +143,7 @@ final class CompactionUndeleteTest {
   }
 
   @Test
+  @Tag("slow")
   void soItIsWhereverACompactionWasCut() throws IOException {
     boolean more = true;
     int cut = 0;

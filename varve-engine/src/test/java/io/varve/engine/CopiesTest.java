@@ -38,6 +38,7 @@ import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -243,6 +244,7 @@ class CopiesTest {
   }
 
   @Test
+  @Tag("slow")
   void aPartialStreamOfAnOlderSenderResumesUnlessItDiffers() throws Exception {
     writeNoise(6 * MIB);
     snapshot("one");

@@ -22,6 +22,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicInteger;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -157,6 +158,7 @@ final class DiskUndeleteTest {
 
   /// Cut at every step of the delete and of the return, the disk is there or can come back.
   @Test
+  @Tag("slow")
   void whatWasCutShortIsFinishedOrUndone() throws IOException {
     for (boolean crash : new boolean[] {true, false}) {
       int cut = 0;

@@ -18,6 +18,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.UUID;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -58,6 +59,7 @@ final class InstantCloneTest {
   }
 
   @Test
+  @Tag("slow")
   void goesOnWhereverItsProgramDied() throws IOException {
     for (int cut = 0; cut < 60; cut++) {
       try (TestBed bed = bed(Files.createDirectory(root.resolve("cut" + cut)))) {

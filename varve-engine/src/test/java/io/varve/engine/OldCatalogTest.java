@@ -23,6 +23,7 @@ import java.util.List;
 import java.util.UUID;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -105,6 +106,7 @@ class OldCatalogTest {
   }
 
   @Test
+  @Tag("slow")
   void twoCatalogsDoNotWorkOnOneDiskAtOnce() {
     old.pools().rescan(bed.folder);
     List<ProblemCode> refused = new ArrayList<>();

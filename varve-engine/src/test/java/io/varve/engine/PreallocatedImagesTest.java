@@ -188,6 +188,7 @@ class PreallocatedImagesTest {
 
   @ParameterizedTest
   @EnumSource
+  @Tag("slow")
   void aMergeFreesWhatItsPreviewReports(Image image) throws IOException {
     adopt(create("a.qcow2", image));
     bed.write("p/a", 60L * MIB, 9, MIB / 2 + 4096);
@@ -208,6 +209,7 @@ class PreallocatedImagesTest {
   }
 
   @Test
+  @Tag("slow")
   void aHoleHidesTheBackingFile() throws IOException {
     Path base = create("base.qcow2", Image.PLAIN);
     try (Qcow2Layer layer = LayerFiles.openForWriting(base)) {

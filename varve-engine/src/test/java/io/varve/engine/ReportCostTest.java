@@ -23,6 +23,7 @@ import java.util.function.Consumer;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -144,6 +145,7 @@ class ReportCostTest {
   }
 
   @Test
+  @Tag("slow")
   void aDamagedCacheFileIsIgnored() throws IOException {
     assertReportsMatchAnUncachedEngine();
     assertThat(cacheFiles()).hasSize(3);

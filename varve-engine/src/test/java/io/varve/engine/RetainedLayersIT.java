@@ -21,6 +21,7 @@ import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -97,6 +98,7 @@ final class RetainedLayersIT {
   }
 
   @Test
+  @Tag("slow")
   void aCrashAtAnyStepLeavesANameForEachFileThatIsRead() throws IOException {
     boolean died = true;
     for (int step = 0; died; step++) {

@@ -39,6 +39,7 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -247,6 +248,7 @@ final class ScrubTest {
         "missing",
         "truncated"
       })
+  @Tag("slow")
   void damagedMetadataIsFoundAndRebuilt(String part) throws IOException {
     integrity.update(ALL);
     Path file = files.get("s2");

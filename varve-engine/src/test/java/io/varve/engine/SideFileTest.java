@@ -26,6 +26,7 @@ import java.util.List;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -123,6 +124,7 @@ class SideFileTest {
   }
 
   @Test
+  @Tag("slow")
   void readsTheSameWhereABitIsFlipped() throws IOException {
     for (String suffix : List.of(".map", ".pages")) {
       Path file = only(suffix);
@@ -145,6 +147,7 @@ class SideFileTest {
   /// @param snapshots taken before anybody reads: they are added to a map that is wrong by then
   @ParameterizedTest
   @ValueSource(ints = {0, 3})
+  @Tag("slow")
   void noticesAProgramThatWritesIntoAFrozenLayerAndSetsItsTimeBack(int snapshots)
       throws IOException {
     Path file = layerOf("s20");
@@ -185,6 +188,7 @@ class SideFileTest {
   }
 
   @Test
+  @Tag("slow")
   void staysRightThroughDeletesRevertsAndClones() throws IOException {
     for (int i : new int[] {5, 6, 20, 33, 1}) {
       bed.varve.snapshots().delete(at("p/d@s" + i));

@@ -12,6 +12,7 @@ import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
@@ -66,6 +67,7 @@ class FdGuardTest {
   /// A thread inside must never see the moment after the close.
   @Test
   @Timeout(120)
+  @Tag("slow")
   void nobodyIsInsideOnceItIsShut() throws Exception {
     int threads = 4;
     try (ExecutorService pool = Executors.newFixedThreadPool(threads + 1)) {

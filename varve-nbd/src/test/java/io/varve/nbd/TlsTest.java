@@ -20,6 +20,7 @@ import java.util.List;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
@@ -82,6 +83,7 @@ class TlsTest {
   }
 
   @Test
+  @Tag("slow")
   void refusesAClientOfAnotherAuthority() throws IOException {
     Path others = Certificates.make(folder.resolve("others"));
     Files.copy(

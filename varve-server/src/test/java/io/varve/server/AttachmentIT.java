@@ -332,6 +332,7 @@ class AttachmentIT {
   }
 
   @Test
+  @Tag("slow")
   void aGuestWhoseWritesWereLostNeverSeesAFlushSucceed() throws IOException {
     bed.end();
     ServerProcess first = new ServerProcess(bed.home, bed.sockets);

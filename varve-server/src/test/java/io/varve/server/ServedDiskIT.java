@@ -57,6 +57,7 @@ class ServedDiskIT {
   }
 
   @Test
+  @Tag("slow")
   void snapshotsOfAnotherProgramAreTakenWhileAClientWrites() throws IOException {
     try (ServerBed bed = new ServerBed(folder).withDisk("a", SIZE);
         NbdShell client = new NbdShell(bed.uri("p/a"))) {
@@ -165,6 +166,7 @@ class ServedDiskIT {
 
   /// The layer of the snapshot that was deleted last stays as long as the client writes above it.
   @Test
+  @Tag("slow")
   void aJobThatCannotGoOnLeavesTheBooksAlone() throws Exception {
     try (ServerBed bed = new ServerBed(folder).withDisk("a", SIZE);
         NbdShell client = new NbdShell(bed.uri("p/a"))) {

@@ -21,6 +21,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -82,6 +83,7 @@ class VhostServerIT {
   }
 
   @Test
+  @Tag("slow")
   void aGuestLosesNothingWhenTheServerStopsOrIsKilled() throws IOException {
     try (ServerBed bed = new ServerBed(folder).withDisk("a", 16 << 20);
         VhostFrontEnd vm = VhostFrontEnd.start(bed.server.exports().attach("a").vhostSocket())) {

@@ -50,7 +50,7 @@ class CrashStorageTest {
     storage.write(0, Stamp.data(0, 2048, 1));
 
     Set<Integer> seen = new HashSet<>();
-    for (CrashImage image : images(storage, 300)) {
+    for (CrashImage image : images(storage, 900)) {
       if (image.point().epoch() == 1) {
         int mask = 0;
         for (int i = 0; i < 4; i++) {

@@ -12,11 +12,13 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.stream.Stream;
 import javax.tools.ToolProvider;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /// The benchmarks and the example project are no Maven modules, so nothing else compiles them.
+@Tag("slow")
 class BenchmarkSourcesTest {
   @ParameterizedTest
   @ValueSource(strings = {"bench/src", "examples/java/src"})

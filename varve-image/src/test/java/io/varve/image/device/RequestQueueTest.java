@@ -23,6 +23,7 @@ import java.util.concurrent.atomic.AtomicInteger;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
@@ -272,6 +273,7 @@ class RequestQueueTest {
 
   @ParameterizedTest
   @CsvSource({"false, true", "false, false", "true, true", "true, false"})
+  @Tag("slow")
   void overlappingRequestsMatchAModel(boolean direct, boolean ring) throws IOException {
     System.setProperty(IoRing.PROPERTY, String.valueOf(ring));
     byte[] model;

@@ -7,6 +7,7 @@ import io.varve.testkit.SeededTest;
 import java.io.IOException;
 import java.nio.file.Path;
 import org.junit.jupiter.api.Assumptions;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.io.CleanupMode;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -24,6 +25,7 @@ class RandomSessionTest {
   }
 
   @SeededTest(2)
+  @Tag("slow")
   void aFailureLeavesWhatItLeavesWithTheRealTool(Seed seed) throws IOException {
     requireAlike(seed, true);
   }

@@ -31,6 +31,7 @@ class BackupCostTest {
   private final List<String> disks = new ArrayList<>();
 
   @Test
+  @Tag("slow")
   void noFileIsReadOnceForEachSource() throws IOException {
     try (BackupBed bed = new BackupBed(folder)) {
       bed.add(folder.resolve("repository"));

@@ -150,6 +150,7 @@ class OutsideChangeIT {
 
   @ParameterizedTest
   @ValueSource(ints = {8, 12})
+  @Tag("slow")
   void aChangeThatIsAcceptedWithDamagedChecksumsIsReplicated(int mebibytes) throws IOException {
     if (mebibytes > 8) {
       bed.ops.varve().disks().resize(SHOP, (long) mebibytes * MIB, false);
@@ -196,6 +197,7 @@ class OutsideChangeIT {
 
   /// The commit empties that snapshot, which still matches its checksums until the discard.
   @Test
+  @Tag("slow")
   void discardingTheCommitOfASnapshotKeepsThatSnapshotsWrites() throws IOException {
     bed.write("shop", 0, 512);
     bed.write("shop", 2 * MIB, 512);

@@ -33,6 +33,7 @@ import java.util.List;
 import java.util.UUID;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -120,6 +121,7 @@ class AdditionalBackupTest {
 
   @ParameterizedTest
   @ValueSource(ints = {1, 2})
+  @Tag("slow")
   void upkeepTakesNoSnapshotAfterManualOnes(int disks) throws IOException {
     String scheduled = protect(disks, "7d", REPOSITORY);
     work();
@@ -158,6 +160,7 @@ class AdditionalBackupTest {
   }
 
   @Test
+  @Tag("slow")
   void manualBackupsExpireOnlyEachOtherUntilTheirDayHasLeftTheRetention() throws IOException {
     String first = protect(1, "2d", REPOSITORY);
     bed.varve().snapshots().rename(DiskAddress.parse("main/a@" + first), "good");
@@ -181,6 +184,7 @@ class AdditionalBackupTest {
 
   @ParameterizedTest
   @ValueSource(booleans = {false, true})
+  @Tag("slow")
   void scheduledSnapshotsAreBackedUpAfterAnOutage(boolean byHand) throws IOException {
     protect(2, "7d", REPOSITORY);
     Path away = Files.move(folder.resolve("repository"), folder.resolve("away"));

@@ -244,6 +244,7 @@ class ReplaceTest {
 
   @ParameterizedTest
   @EnumSource(names = {"ONE_DISK", "MIDDLE"})
+  @Tag("slow")
   void fromABackup(Loss loss) throws IOException {
     recovers(loss, REPOSITORY);
   }
@@ -284,6 +285,7 @@ class ReplaceTest {
   }
 
   @Test
+  @Tag("slow")
   void anOlderBackupExpiresNoNewerOneAndKeepsTheLocalDefinition() throws IOException {
     protectTo(REPOSITORY);
     saved = web.read();
@@ -376,6 +378,7 @@ class ReplaceTest {
   /// Each attempt dies at the first step that has not killed one yet.
   @ParameterizedTest
   @EnumSource(names = {"NOTHING", "ONE_DISK", "DOMAIN"})
+  @Tag("slow")
   void aRepeatedCommandCompletesAfterACrashAtEachStep(Loss loss) throws IOException {
     protectTo("vault");
     suffer(loss);
@@ -438,6 +441,7 @@ class ReplaceTest {
   }
 
   @Test
+  @Tag("slow")
   void anAbortLeavesTheFirmwareThatBelongsToTheDisks() throws IOException {
     protectTo("vault");
     GuestState present = web.read();
@@ -495,6 +499,7 @@ class ReplaceTest {
 
   @ParameterizedTest
   @ValueSource(ints = {0, 1})
+  @Tag("slow")
   void aLostVmIsDeletedAndItsNamesakeIsNotReplaced(int graceDays) throws IOException {
     protectTo("vault");
     varve.clones().fast(A.at(stored("vault").getFirst()), "clone");

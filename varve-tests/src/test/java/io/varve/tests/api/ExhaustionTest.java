@@ -16,6 +16,7 @@ class ExhaustionTest extends ApiTest {
   private static final String SNAPSHOTS = "/pools/p/disks/a/snapshots";
 
   @Test
+  @Tag("slow")
   void deniedRequestsHaveSmallRecordsAndADailyLimit() throws IOException {
     Http viewer = bed.keptAlive(bed.token("eye", "viewer"));
     AuditLog log = new AuditLog(bed.home);

@@ -93,6 +93,7 @@ class ExternalClientsIT extends ApiTest {
   }
 
   @Test
+  @Tag("slow")
   void theAlertRulesFireAndUseOnlySeriesThatExist() throws IOException {
     require("promtool");
     Path cases =

@@ -19,6 +19,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /// Sends every operation over TLS with every role, with none, and with a token for another pool.
@@ -185,6 +186,7 @@ class RolesTest extends ApiTest {
   }
 
   @Test
+  @Tag("slow")
   void aTokenOfAnotherPoolSeesAndChangesNothing() throws IOException {
     Target named = populate();
     Path layer = bed.varve.disks().show(DiskAddress.parse("q/vault")).file();

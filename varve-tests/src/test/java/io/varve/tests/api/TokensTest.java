@@ -15,6 +15,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 class TokensTest extends ApiTest {
@@ -110,6 +111,7 @@ class TokensTest extends ApiTest {
   }
 
   @Test
+  @Tag("slow")
   void oneTokenCannotTakeAllConnections() throws IOException {
     Http greedy = bed.https(bed.token("greedy", "viewer"));
     List<Http.Events> streams = new ArrayList<>();

@@ -103,6 +103,7 @@ class GuestPathsIT {
     "shop@old, /manual, 2 of main/system",
     "shop@alone, /srv/my data, main/data is left out",
   })
+  @Tag("slow")
   void aMountPointIsNeverListedAsEmpty(String snapshot, String path, String reason) {
     assertThat(varve.refused(2, "snapshot", "files", snapshot, path).err()).contains(reason);
   }

@@ -129,6 +129,7 @@ class SnapshotFilesIT {
   }
 
   @Test
+  @Tag("slow")
   void linksWithinAPathLeadToFilesOfTheGuest() throws IOException {
     Files.createSymbolicLink(files.resolve("here"), Path.of("/etc"));
     Files.createSymbolicLink(files.resolve("loop"), Path.of("loop"));

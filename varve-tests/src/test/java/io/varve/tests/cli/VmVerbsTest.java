@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.varve.tests.vm.TestVm;
 import java.io.IOException;
 import java.nio.file.Path;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -68,6 +69,7 @@ class VmVerbsTest {
   }
 
   @Test
+  @Tag("slow")
   void aChainThatGetsTooDeepForQemuIsToldWithItsWaysOut() throws IOException {
     Cli varve = new Cli(folder.resolve("home"));
     varve.ok("pool", "create", "main", folder.resolve("main").toString());

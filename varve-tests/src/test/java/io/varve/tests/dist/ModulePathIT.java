@@ -9,11 +9,13 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /// The launcher and all other tests use the class path. This one shows that the module descriptors
 /// work for a program that embeds Varve: exports, services and native access.
+@Tag("slow")
 class ModulePathIT {
   private final Path lib = Path.of(System.getProperty("varve.home", "")).resolve("lib");
 

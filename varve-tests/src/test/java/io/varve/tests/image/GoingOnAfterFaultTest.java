@@ -27,6 +27,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.SplittableRandom;
 import java.util.random.RandomGenerator;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
@@ -78,6 +79,7 @@ class GoingOnAfterFaultTest {
   @EnumSource(
       value = Fault.class,
       names = {"IO_ERROR", "TORN_WRITE", "WRITTEN", "NO_SPACE"})
+  @Tag("slow")
   void aFlushThatBrokeOffLeavesNoClusterToTwoOwners(Fault fault) throws IOException {
     for (int call = 0; ; call++) {
       SparseBytes bytes = new SparseBytes();

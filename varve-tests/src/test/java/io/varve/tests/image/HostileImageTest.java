@@ -33,6 +33,7 @@ import java.util.SplittableRandom;
 import java.util.random.RandomGenerator;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Assertions;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 
@@ -222,6 +223,7 @@ class HostileImageTest {
   /// Each field of the header set to values that hurt.
   @ParameterizedTest
   @MethodSource("shapes")
+  @Tag("slow")
   void withEachHeaderFieldOutOfBounds(ImageShape shape) throws IOException {
     SparseBytes whole = image(shape);
     long[] values = {

@@ -35,6 +35,7 @@ import java.util.Map;
 import java.util.UUID;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
@@ -237,6 +238,7 @@ class LayerFaultTest {
 
   @ParameterizedTest
   @MethodSource("operations")
+  @Tag("slow")
   void afterAFullStoreTheSameLayerGoesOn(Operation operation) throws IOException {
     CrashScene scene = scene(operation.shape());
     for (int n = 0; ; n++) {

@@ -72,6 +72,7 @@ class ReleasedHomeIT {
 
   @ParameterizedTest
   @ValueSource(strings = {"home-37120cb.tar.gz", "home-32cd6657.tar.gz"})
+  @Tag("slow")
   void migratesAlthoughKilledAtEachStep(String archive) throws IOException {
     ReleasedHome home = ReleasedHome.unpack(Released.file(archive), folder);
     KilledMigration.run(home.catalog().getParent(), home.clock());

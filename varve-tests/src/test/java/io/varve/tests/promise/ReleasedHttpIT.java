@@ -45,6 +45,7 @@ class ReleasedHttpIT {
   }
 
   @Test
+  @Tag("slow")
   void recordedAdministrativeRequestsGetCompatibleResponses() throws IOException {
     try (Host host = Host.named("h1", folder)) {
       host.serve();

@@ -10,9 +10,11 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.regex.Pattern;
 import java.util.zip.GZIPInputStream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /// The recordings contain no private key, API token or join token.
+@Tag("slow")
 class ReleasedSecretsTest {
   private static final Pattern SECRET = Pattern.compile("PRIVATE KEY|" + HttpReplay.TOKEN);
 

@@ -17,6 +17,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -106,6 +107,7 @@ class MonitorTest {
   }
 
   @Test
+  @Tag("slow")
   void anAnswerThatDoesNotComeIsALostOne() throws Exception {
     Script silent =
         peer -> {

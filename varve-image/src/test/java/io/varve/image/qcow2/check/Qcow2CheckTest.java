@@ -13,6 +13,7 @@ import io.varve.image.storage.MemoryStorage;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CancellationException;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 class Qcow2CheckTest {
@@ -98,6 +99,7 @@ class Qcow2CheckTest {
   }
 
   @Test
+  @Tag("slow")
   void anL1TableThatNamesOneTableMillionsOfTimesIsReadOnce() throws Exception {
     int entries = 4 << 20;
     SmallImage image =

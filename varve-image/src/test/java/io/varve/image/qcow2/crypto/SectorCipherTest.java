@@ -12,6 +12,7 @@ import java.util.Random;
 import javax.crypto.Cipher;
 import javax.crypto.spec.IvParameterSpec;
 import javax.crypto.spec.SecretKeySpec;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 class SectorCipherTest {
@@ -126,6 +127,7 @@ class SectorCipherTest {
   }
 
   @Test
+  @Tag("slow")
   void manySectorsAtOnceAreThoseOneByOneForEveryCipher() throws Exception {
     for (CipherAlgorithm algorithm : CipherAlgorithm.values()) {
       for (CipherMode mode : CipherMode.values()) {
