@@ -2,6 +2,7 @@
 package io.varve.img.parity;
 
 import io.varve.testkit.ToolRun;
+import io.varve.testkit.UnixSocket;
 import java.io.IOException;
 import java.io.RandomAccessFile;
 import java.nio.ByteBuffer;
@@ -84,13 +85,7 @@ final class Props {
             .redirectErrorStream(true)
             .redirectOutput(ProcessBuilder.Redirect.DISCARD)
             .start();
-    for (int i = 0; i < 1000 && !Files.exists(socket); i++) {
-      try {
-        Thread.sleep(10);
-      } catch (InterruptedException e) {
-        throw new IOException(e);
-      }
-    }
+    UnixSocket.await(socket, holder::isAlive);
   }
 
   private void release() throws IOException {

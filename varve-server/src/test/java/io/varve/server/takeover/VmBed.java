@@ -159,6 +159,12 @@ final class VmBed implements AutoCloseable {
     host(3).awaitSeeing(host(host), false);
   }
 
+  /// Starts a host's server again, and waits until every host sees all others as alive.
+  void resume(int host) throws IOException {
+    host(host).start();
+    cluster.awaitHealthy();
+  }
+
   @Override
   public void close() throws IOException {
     try {

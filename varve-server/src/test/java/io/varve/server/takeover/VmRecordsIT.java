@@ -235,7 +235,7 @@ class VmRecordsIT {
     assertThat(takeOver(2, 3).vms()).hasSize(2).allMatch(HostTakenOver.Vm::started);
 
     assertThat(bed.domains(3)).containsExactlyInAnyOrder("web", "db");
-    bed.host(2).start();
+    bed.resume(2);
     ClusterBed.await("h1 removes its copies", () -> bed.domains(1, "--all").isEmpty());
     TakeoverRecords marks = new TakeoverRecords(bed.host(3).cluster().store());
     ClusterBed.await(
@@ -306,7 +306,7 @@ class VmRecordsIT {
       Owners.of(returning).monitor().accept(Assertions::fail);
     }
     assertThat(bed.query(2, "domblklist", "idle")).isEqualTo(bed.query(3, "domblklist", "idle"));
-    bed.host(2).start();
+    bed.resume(2);
     ClusterBed.await("h2 removes its copy", () -> !bed.domains(2, "--all").contains("idle"));
     assertThat(home.resolve("moved")).as("after moves without a change").doesNotExist();
   }
@@ -334,7 +334,7 @@ class VmRecordsIT {
     assertThat(after).isNotEqualTo(before);
     assertThat(bed.query(3, "dumpxml", "idle")).contains(after.toString());
     assertThat(Owners.of(bed.host(1).varve()).of(disk).host().name()).isEqualTo("h3");
-    bed.host(2).start();
+    bed.resume(2);
     ClusterBed.await("h2 removes its copy", () -> !bed.domains(2, "--all").contains("idle"));
     try (Stream<Path> kept = Files.list(bed.host(2).home.resolve("moved"))) {
       assertThat(contents(kept.findFirst().orElseThrow().resolve("definition.xml")))
@@ -358,7 +358,7 @@ class VmRecordsIT {
         .extracting(HostTakenOver.Vm::name, HostTakenOver.Vm::started)
         .containsExactly(tuple("saved", false));
 
-    bed.host(2).start();
+    bed.resume(2);
     ClusterBed.await("h2 removes its copy", () -> !bed.domains(2, "--all").contains("saved"));
     bed.libvirt(1).virsh("undefine", "saved").ok();
     bed.await("saved", "is reported", vm -> vm.run().problem() != null);
@@ -376,7 +376,7 @@ class VmRecordsIT {
     bed.libvirt(2).virsh("start", "unseen").ok();
     bed.libvirt(2).virsh("managedsave", "unseen").ok();
 
-    bed.host(2).start();
+    bed.resume(2);
 
     bed.await("unseen", "is seen saved", vm -> vm.run().saved());
     assertThat(Owners.of(bed.host(3).varve()).of(disk).isExclusive()).isTrue();
@@ -400,7 +400,7 @@ class VmRecordsIT {
         .ok();
 
     bed.host(1).call(MigrationOperations.MIGRATE, new MigrateVm("swap", "h1"));
-    bed.host(2).start();
+    bed.resume(2);
 
     ClusterBed.await("h2 removes its copy", () -> !bed.domains(2, "--all").contains("swap"));
     try (Stream<Path> kept = Files.list(bed.host(2).home.resolve("moved"))) {
@@ -425,7 +425,7 @@ class VmRecordsIT {
     assertThat(copies.vms(h3).getFirst().value().vm())
         .isEqualTo(bed.record("db").orElseThrow().vm());
 
-    bed.host(1).start();
+    bed.resume(1);
     ClusterBed.await("the copies are deleted", () -> copies.vms(h3).isEmpty());
   }
 
