@@ -26,6 +26,9 @@ function describe({
   freedBytes,
 }: Schemas["DeletionStep"]): string {
   const what = layers.length > 2 ? count(layers.length, "layer") : layers.join(" and ");
+  if (action === "keep" && into) {
+    return `Free ${size(freedBytes)} of ${what} now, and merge the rest into ${into} later.`;
+  }
   if (action === "keep") return `Keep the data of ${what}, which others still read.`;
   if (action === "remove") return `Remove ${what}: frees ${size(freedBytes)}.`;
   return `Merge ${what} into ${into}: copies ${size(movedBytes)}, frees ${size(freedBytes)}.`;
@@ -39,6 +42,7 @@ export function DeletePreview({ previews, memoryBytes = 0, detailed }: Props) {
     previews.reduce((total, each) => total + field(each), 0);
   const freed = sum((each) => each.freedBytes) + memoryBytes;
   const moved = sum((each) => each.movedBytes);
+  const later = sum((each) => each.freedLaterBytes);
   const inFile = sum((each) => each.freedInFileBytes);
   const steps = previews.flatMap((each) => each.steps.map(describe));
   const lines = [
@@ -62,6 +66,7 @@ export function DeletePreview({ previews, memoryBytes = 0, detailed }: Props) {
       <Facts
         rows={[
           ["Of that, saved memory", memoryBytes > 0 && <Bytes key="memory" value={memoryBytes} />],
+          ["Freed later, by a merge", later > 0 && <Bytes key="later" value={later} />],
           ["Data to rewrite", moved > 0 && <Bytes key="moved" value={moved} />],
           ["Freed inside the image", inFile > 0 && <Bytes key="inside" value={inFile} />],
         ]}

@@ -9,6 +9,6 @@ public enum DeletionAction {
   REMOVE,
   /// One layer reads it, so the two are merged.
   MERGE,
-  /// Several layers read it, so its file is kept.
+  /// Its file is kept, because several layers read it or its merge is postponed.
   KEEP
 }

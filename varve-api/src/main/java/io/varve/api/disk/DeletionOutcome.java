@@ -11,7 +11,7 @@ public enum DeletionOutcome {
   MERGED,
   /// A job will merge its data.
   QUEUED,
-  /// Its file is kept while other layers depend on it.
+  /// Its file is kept while other layers depend on it, or until a postponed merge.
   RETIRED,
   /// It is recoverable until its grace period ends.
   WAITING,

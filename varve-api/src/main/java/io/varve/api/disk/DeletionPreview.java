@@ -17,4 +17,6 @@ public record DeletionPreview(
             "Disks and snapshots that are backed by the deleted layers; their content stays"
                 + " the same.")
         List<String> dependents,
-    @Doc("Further explanations.") List<String> notes) {}
+    @Doc("Further explanations.") List<String> notes,
+    @Doc("Space that postponed merges return later, in addition to `freedBytes`.")
+        long freedLaterBytes) {}

@@ -9,7 +9,8 @@ import org.jspecify.annotations.Nullable;
 public record DeletionStep(
     @Doc("What happens.") DeletionAction action,
     @Doc("The layers that it happens to, newest first.") List<String> layers,
-    @Doc("For a merge, the layer that reads them and remains.") @Nullable String into,
+    @Doc("For a merge, also a postponed one, the layer that reads them and remains.")
+        @Nullable String into,
     @Doc("For a merge, which file is kept.") @Nullable MergeDirection direction,
     @Doc("Data that it copies.") long movedBytes,
     @Doc("Space that it returns to the file system.") long freedBytes) {}

@@ -19,7 +19,8 @@ public record Job(
     @Doc("Rate limit, or null for none.") @Nullable Long bytesPerSecond,
     @Doc("Local hours in which it may run, as `HH:MM-HH:MM`, or null for always.")
         @Nullable String window,
-    @Doc("Why it is waiting or has failed.") @Nullable String reason,
+    @Doc("Why it is waiting or has failed. For a job that is done, what it has postponed.")
+        @Nullable String reason,
     @Doc("When it was queued.") Instant created,
     @Doc("When it first ran.") @Nullable Instant started,
     @Doc("When it finished, failed or was cancelled.") @Nullable Instant ended,

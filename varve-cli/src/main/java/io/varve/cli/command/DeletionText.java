@@ -66,6 +66,7 @@ final class DeletionText {
 
   private static String how(Session session, String what, Deletion deletion) {
     String freed = SpaceText.freed(session, deletion.freedBytes(), deletion.heldBytes());
+    String soFar = deletion.freedBytes() > 0 ? freed + "; " : "";
     return switch (deletion.how()) {
       case REMOVED ->
           "deleted; %s, %s moved"
@@ -74,8 +75,9 @@ final class DeletionText {
                   deletion.movedBytes() == 0 ? "nothing" : session.size(deletion.movedBytes()));
       case MERGED ->
           "deleted and merged: %s moved, %s".formatted(session.size(deletion.movedBytes()), freed);
-      case QUEUED -> "deleted; a job will merge its data";
-      case RETIRED -> "deleted; its layer is kept while other layers depend on it";
+      case QUEUED -> "deleted; %sa job will merge its data".formatted(soFar);
+      case RETIRED ->
+          "deleted; %sits layer is kept while other layers depend on it".formatted(soFar);
       case WAITING ->
           "deleted; recoverable until %s (varve %s), and uses its space until then"
               .formatted(

@@ -129,10 +129,11 @@ final class JobText {
           case DONE ->
               movesNothing(job)
                   ? "done; " + SpaceText.freed(session, job.freedBytes())
-                  : "done; %s moved, %s"
+                  : "done; %s moved, %s%s"
                       .formatted(
                           session.size(job.doneBytes()),
-                          SpaceText.freed(session, job.freedBytes(), job.heldBytes()));
+                          SpaceText.freed(session, job.freedBytes(), job.heldBytes()),
+                          job.reason() == null ? "" : "; " + job.reason());
           case QUEUED, RUNNING ->
               job.totalBytes() == null
                   ? state(job)

@@ -59,8 +59,12 @@ final class PreviewText {
     long freed = preview.freedBytes() + preview.freedInFileBytes() - preview.punchedBytes();
     List<String> lines = new ArrayList<>();
     lines.add(
-        "deleting %s: %s, %s moved"
-            .formatted(what, SpaceText.freed(session, freed), session.size(preview.movedBytes())));
+        "deleting %s: %s%s, %s moved"
+            .formatted(
+                what,
+                SpaceText.freed(session, freed),
+                later(session, preview.freedLaterBytes()),
+                session.size(preview.movedBytes())));
     preview.steps().forEach(step -> lines.add("  " + line(session, step)));
     if (preview.freedInFileBytes() > 0) {
       lines.add("  %s of it inside the image".formatted(session.size(preview.freedInFileBytes())));
@@ -72,13 +76,21 @@ final class PreviewText {
     return lines;
   }
 
+  /// Follows the amount that a delete frees at once.
+  static String later(Session session, long bytes) {
+    return bytes == 0 ? "" : " now and %s later".formatted(session.size(bytes));
+  }
+
   private static String line(Session session, DeletionStep step) {
     String layers = Words.names(step.layers());
     return switch (step.action()) {
       case REMOVE ->
           "%s: its file is deleted, %s".formatted(layers, session.size(step.freedBytes()));
       case KEEP ->
-          "%s: deleted; its file is kept for the layers that depend on it".formatted(layers);
+          step.into() == null
+              ? "%s: deleted; its file is kept for the layers that depend on it".formatted(layers)
+              : "%s: %s that nothing reads is freed now; merged with %s later"
+                  .formatted(layers, session.size(step.freedBytes()), step.into());
       case MERGE ->
           "%s: merged %s %s, %s moved, %s"
               .formatted(

@@ -74,7 +74,8 @@ final class VmDelete extends Action {
       throws IOException {
     if (choice.dryRun) {
       answer(session, session.call(preview, request));
-    } else if (!session.asks() || session.confirmed(question(session.call(preview, request)))) {
+    } else if (!session.asks()
+        || session.confirmed(question(session, session.call(preview, request)))) {
       answer(session, session.call(delete, request));
     }
   }
@@ -98,14 +99,25 @@ final class VmDelete extends Action {
     session.answer(preview, lines);
   }
 
-  private String question(VmDeletionPreview preview) {
+  private String question(Session session, VmDeletionPreview preview) {
     List<DiskDeletionPreview> disks = preview.previews();
     String notes =
         PreviewText.sentences(
             disks.stream().flatMap(disk -> disk.preview().notes().stream()).toList());
     if (preview.snapshot() != null) {
-      return "Deletes snapshot %s@%s of %s.%s"
-          .formatted(preview.vm(), preview.snapshot(), Count.of(disks.size(), "disk"), notes);
+      long freed = disks.stream().mapToLong(disk -> disk.preview().freedBytes()).sum();
+      long later = disks.stream().mapToLong(disk -> disk.preview().freedLaterBytes()).sum();
+      return "Deletes snapshot %s@%s of %s%s.%s"
+          .formatted(
+              preview.vm(),
+              preview.snapshot(),
+              Count.of(disks.size(), "disk"),
+              later == 0
+                  ? ""
+                  : ", which frees "
+                      + session.size(freed + preview.memoryBytes())
+                      + PreviewText.later(session, later),
+              notes);
     }
     long snapshots = disks.stream().mapToLong(disk -> disk.preview().snapshots().size()).sum();
     return "Deletes VM %s%s%s.%s%s%s"

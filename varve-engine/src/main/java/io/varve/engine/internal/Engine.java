@@ -132,7 +132,8 @@ public final class Engine
             parts.snapshotDeletes(),
             parts.trash(),
             parts.computeSnapshots(),
-            parts.diskSnapshots());
+            parts.diskSnapshots(),
+            parts.beforeSnapshot());
     this.snapshots = snapshotsImpl;
     this.clones = parts.clones();
     this.data =

@@ -26,6 +26,7 @@ import io.varve.engine.internal.doctor.Rescan;
 import io.varve.engine.internal.guard.Definitions;
 import io.varve.engine.internal.intake.AddSnapshot;
 import io.varve.engine.internal.intake.SwitchIntake;
+import io.varve.engine.internal.job.BeforeSnapshot;
 import io.varve.engine.internal.job.JobRunner;
 import io.varve.engine.internal.job.OperationRunner;
 import io.varve.engine.internal.journal.Journal;
@@ -41,13 +42,17 @@ import io.varve.engine.internal.machine.VmDisks;
 import io.varve.engine.internal.machine.VmProtection;
 import io.varve.engine.internal.merge.ActiveLayerSwitch;
 import io.varve.engine.internal.merge.Compaction;
+import io.varve.engine.internal.merge.DeadDataPunch;
 import io.varve.engine.internal.merge.DeferredMerges;
 import io.varve.engine.internal.merge.FlattenCut;
 import io.varve.engine.internal.merge.FlattenJob;
 import io.varve.engine.internal.merge.MergeCommit;
 import io.varve.engine.internal.merge.MergeJob;
 import io.varve.engine.internal.merge.MergeQueue;
+import io.varve.engine.internal.merge.MergeTiming;
+import io.varve.engine.internal.merge.PostponedMerges;
 import io.varve.engine.internal.merge.PromoteClone;
+import io.varve.engine.internal.merge.PunchFirst;
 import io.varve.engine.internal.merge.Reaper;
 import io.varve.engine.internal.merge.ReclaimJob;
 import io.varve.engine.internal.merge.RemoveLayer;
@@ -58,6 +63,7 @@ import io.varve.engine.internal.open.OpenSessions;
 import io.varve.engine.internal.open.Sources;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.refresh.ChainRefresh;
+import io.varve.engine.internal.refresh.ChainShortener;
 import io.varve.engine.internal.refresh.StaleChains;
 import io.varve.engine.internal.relocate.AdoptDisks;
 import io.varve.engine.internal.relocate.AdoptVmDisks;
@@ -154,6 +160,7 @@ public record EngineComponents(
     FlattenJob flatten,
     Compaction compaction,
     DeferredMerges staying,
+    PunchFirst punchFirst,
     StaleChains staleChains,
     JobRunner jobs) {
 
@@ -193,7 +200,9 @@ public record EngineComponents(
     FlattenCut cut = new FlattenCut(context, journal);
     Reaper reaper = new Reaper(context, remove, retire, queue);
     VmReaders readers = new VmReaders(context, connector, sessions);
-    ReclaimJob reclaim = new ReclaimJob(context, spaces, readers);
+    DeadDataPunch punch = new DeadDataPunch(context, readers);
+    ReclaimJob reclaim = new ReclaimJob(context, spaces, punch);
+    PostponedMerges postponed = new PostponedMerges(context, new MergeTiming(context, connector));
     TakeSnapshot takeSnapshot = new TakeSnapshot(context, journal, definitions);
     TakeLiveSnapshot takeLive = new TakeLiveSnapshot(context, journal, takeSnapshot, connector);
     ActiveLayerSwitch activeLayers =
@@ -252,9 +261,11 @@ public record EngineComponents(
             new FlattenJob(context, cut, reaper, sessions, activeLayers, readers),
             new Compaction(context, queue, reclaim),
             new DeferredMerges(context, queue),
+            new PunchFirst(context, spaces, punch, postponed),
             new StaleChains(context, journal, operations, connector, jobs),
             jobs);
-    jobs.register(new MergeJob(context, commit, reaper, sessions, activeLayers, readers));
+    jobs.register(
+        new MergeJob(context, commit, reaper, sessions, activeLayers, readers, parts.punchFirst));
     jobs.register(parts.flatten);
     jobs.register(reclaim);
     journal.register(cut);
@@ -343,7 +354,12 @@ public record EngineComponents(
   }
 
   SnapshotDeletes snapshotDeletes() {
-    return new SnapshotDeletes(context, resolver, operations, reaper, computeSnapshots());
+    return new SnapshotDeletes(
+        context, resolver, operations, reaper, punchFirst, computeSnapshots());
+  }
+
+  BeforeSnapshot beforeSnapshot() {
+    return new ChainShortener(context, punchFirst.postponed(), jobs, staleChains);
   }
 
   SnapshotTrash trash() {
@@ -364,6 +380,7 @@ public record EngineComponents(
         spaces,
         diskViews,
         reaper,
+        punchFirst,
         deleteDisk,
         makeDisk,
         register,
@@ -498,7 +515,8 @@ public record EngineComponents(
             takeLive,
             inside,
             vmStateCapture(),
-            mirrorDisks());
+            mirrorDisks(),
+            beforeSnapshot());
     return new VmsImpl(
         context,
         connector,
@@ -576,7 +594,8 @@ public record EngineComponents(
   }
 
   public JobsImpl jobAdmin() {
-    return new JobsImpl(context, resolver, compaction, staying, staleChains, jobs, trash());
+    return new JobsImpl(
+        context, resolver, compaction, staying, punchFirst.postponed(), staleChains, jobs, trash());
   }
 
   GuestsImpl migratingGuests() {

@@ -84,7 +84,8 @@ public record DeleteOutcome(
     MERGED,
     /// The name was removed. A job will merge the data and delete the file.
     QUEUED,
-    /// The name was removed. The file is kept while other layers read it.
+    /// The name was removed. The file is kept while other layers read it, or until a postponed
+    /// merge.
     RETIRED,
     /// The name was removed. The file is kept for the undelete period.
     WAITING,

@@ -20,6 +20,7 @@ import org.jspecify.annotations.Nullable;
 /// @param dependents the disks, clones and snapshots that these snapshots back; their content does
 ///   not change
 /// @param notes further sentences for the user
+/// @param freedLaterBytes returned in addition by merges that wait while a libvirt VM runs
 public record DeletePreview(
     List<String> snapshots,
     long freedBytes,
@@ -28,13 +29,45 @@ public record DeletePreview(
     long punchedBytes,
     List<Step> steps,
     List<String> dependents,
-    List<String> notes) {
+    List<String> notes,
+    long freedLaterBytes) {
+
+  /// A preview without a postponed merge.
+  public DeletePreview(
+      List<String> snapshots,
+      long freedBytes,
+      long movedBytes,
+      long freedInFileBytes,
+      long punchedBytes,
+      List<Step> steps,
+      List<String> dependents,
+      List<String> notes) {
+    this(
+        snapshots,
+        freedBytes,
+        movedBytes,
+        freedInFileBytes,
+        punchedBytes,
+        steps,
+        dependents,
+        notes,
+        0);
+  }
+
   /// Returns a copy with an additional note.
   public DeletePreview withNote(String note) {
     List<String> more = new ArrayList<>(notes);
     more.add(note);
     return new DeletePreview(
-        snapshots, freedBytes, movedBytes, freedInFileBytes, punchedBytes, steps, dependents, more);
+        snapshots,
+        freedBytes,
+        movedBytes,
+        freedInFileBytes,
+        punchedBytes,
+        steps,
+        dependents,
+        more,
+        freedLaterBytes);
   }
 
   /// Returns a copy with additional compute snapshots, which free their space inside the image.
@@ -52,13 +85,14 @@ public record DeletePreview(
         punchedBytes + reclaimed,
         steps,
         dependents,
-        notes);
+        notes,
+        freedLaterBytes);
   }
 
   /// The action for a sequence of adjacent layers.
   ///
   /// @param layers the layers whose names or files are removed, top first
-  /// @param into their remaining reader for a merge, otherwise null
+  /// @param into their remaining reader for a merge, also a postponed one, otherwise null
   /// @param direction for a merge, else null
   /// @param movedBytes copied into the surviving file
   /// @param freedBytes returned to the file system
@@ -76,7 +110,8 @@ public record DeletePreview(
     REMOVE,
     /// It has one reader, and is merged with it.
     MERGE,
-    /// It has several readers. Its name is removed, and its file is kept until only one is left.
+    /// Its name is removed, and its file is kept: it has several readers, or its merge is
+    /// postponed. In that case, the data that nothing reads is punched out of it.
     KEEP
   }
 

@@ -22,7 +22,7 @@ public enum JobState {
   /// It needs the user action that [JobView#reason()] describes. The next run tries again.
   BLOCKED,
   DONE,
-  /// It failed with the error in [JobView#reason()]. Resuming it retries it.
+  /// It failed with the error in [JobView#reason()]. Upkeep retries it, and so does resuming it.
   FAILED,
   CANCELLED;
 

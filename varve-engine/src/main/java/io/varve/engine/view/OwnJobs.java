@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.view;
 
+import io.varve.engine.DiskAddress;
 import io.varve.engine.Varve;
 import io.varve.engine.model.JobView;
 import java.util.List;
@@ -32,4 +33,7 @@ public interface OwnJobs {
 
   /// Runs one job, regardless of its time window. Waits for it if it is running elsewhere.
   JobView runNow(UUID job);
+
+  /// The layers of a disk's chain that are merged as soon as it nears libvirt's limit.
+  int postponedLayers(DiskAddress disk);
 }

@@ -10,6 +10,7 @@ import io.varve.engine.model.ChainSummary;
 import io.varve.engine.model.CompactionPolicy;
 import io.varve.engine.model.DiskView;
 import io.varve.engine.serve.Attachments;
+import io.varve.engine.view.OwnJobs;
 import io.varve.ops.Addresses;
 import io.varve.ops.Enums;
 import io.varve.ops.OperationContext;
@@ -36,7 +37,11 @@ final class ChainDepth {
 
   private static @Nullable String advice(Varve varve, ChainSummary disk, ShowChain request) {
     int limit = varve.pools().compaction(disk.pool()).softDepth();
-    if (disk.depth() <= (limit == 0 ? DEFAULT_LIMIT : limit) || isServed(varve, disk)) {
+    int most = limit == 0 ? DEFAULT_LIMIT : limit;
+    DiskAddress address = DiskAddress.disk(disk.pool(), disk.disk());
+    if (disk.depth() <= most
+        || disk.depth() - OwnJobs.of(varve).postponedLayers(address) <= most
+        || isServed(varve, disk)) {
       return null;
     }
     String snapshot = request.snapshot();

@@ -176,7 +176,8 @@ public final class Deletions {
         preview.punchedBytes(),
         preview.steps().stream().map(Deletions::step).toList(),
         preview.dependents(),
-        preview.notes());
+        preview.notes(),
+        preview.freedLaterBytes());
   }
 
   private static DeletionStep step(DeletePreview.Step step) {

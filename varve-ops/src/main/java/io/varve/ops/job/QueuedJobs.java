@@ -8,9 +8,12 @@ import io.varve.engine.model.DeleteOutcome;
 import io.varve.engine.model.JobView;
 import io.varve.engine.view.OwnJobs;
 import java.util.HashSet;
+import java.util.LinkedHashSet;
 import java.util.List;
+import java.util.Optional;
 import java.util.Set;
 import java.util.UUID;
+import java.util.stream.Stream;
 
 /// The jobs that an operation queues. It runs them before it returns, unless the request asks for
 /// the background. It does not run the jobs of other callers.
@@ -38,15 +41,21 @@ public final class QueuedJobs {
     Set<UUID> pending = new HashSet<>(outcome.jobs());
     long moved = 0;
     long freed = 0;
+    Set<String> postponed = new LinkedHashSet<>();
     for (Job job : jobs) {
+      // A merge that waits for free space has punched out what it could.
+      freed += pending.contains(job.id()) ? job.freedBytes() : 0;
       if (job.state() == JobState.DONE && pending.remove(job.id())) {
         moved += job.doneBytes();
-        freed += job.freedBytes();
+        Optional.ofNullable(job.reason()).ifPresent(postponed::add);
       }
     }
-    boolean merged = outcome.how() == DeleteOutcome.How.QUEUED && pending.isEmpty();
+    DeleteOutcome.How how = outcome.how();
+    if (how == DeleteOutcome.How.QUEUED && pending.isEmpty()) {
+      how = postponed.isEmpty() ? DeleteOutcome.How.MERGED : DeleteOutcome.How.RETIRED;
+    }
     return new DeleteOutcome(
-        merged ? DeleteOutcome.How.MERGED : outcome.how(),
+        how,
         outcome.freedBytes() + freed,
         outcome.movedBytes() + moved,
         outcome.freedInFileBytes(),
@@ -54,7 +63,7 @@ public final class QueuedJobs {
         outcome.storeCanPunch(),
         outcome.collected(),
         outcome.jobs(),
-        outcome.notes(),
+        Stream.concat(outcome.notes().stream(), postponed.stream()).distinct().toList(),
         outcome.until());
   }
 }

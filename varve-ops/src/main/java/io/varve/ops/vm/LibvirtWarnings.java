@@ -9,6 +9,7 @@ import io.varve.engine.model.SnapshotRemark;
 import io.varve.engine.model.VmLayerCount;
 import io.varve.engine.model.VmView;
 import io.varve.engine.view.EngineViews;
+import io.varve.engine.view.OwnJobs;
 import io.varve.engine.view.VmSchedules;
 import io.varve.image.words.ShellWord;
 import io.varve.ops.Addresses;
@@ -27,16 +28,24 @@ public final class LibvirtWarnings {
   private LibvirtWarnings() {}
 
   /// The disks that have used half of the limit on layers. At 200 layers, that leaves an hourly
-  /// schedule four days. A VM that offloads its history counts only once it has reached the limit.
+  /// schedule four days. Postponed merges, and a VM that offloads its history, count only once the
+  /// limit is reached.
   public static List<VmLayerCount> nearLimit(Varve varve) {
     List<VmLayerCount> deep =
         varve.vms().layerCounts().stream()
             .filter(each -> each.counted() >= each.safe() / 2)
+            .filter(each ->
+                each.counted() - postponed(varve, each.disk()) >= each.safe() / 2
+                    || each.counted() >= each.safe())
             .toList();
     Set<String> offloading = deep.isEmpty() ? Set.of() : VmSchedules.of(varve).offloading();
     return deep.stream()
         .filter(each -> !offloading.contains(each.vm()) || each.counted() >= each.safe())
         .toList();
+  }
+
+  private static int postponed(Varve varve, String disk) {
+    return OwnJobs.of(varve).postponedLayers(DiskAddress.parseDisk(disk));
   }
 
   /// For upkeep and doctor: the VMs with a disk in these pools that is near the limit.
@@ -72,7 +81,7 @@ public final class LibvirtWarnings {
         varve.snapshots().list(address).stream()
             .filter(each -> remarks.getOrDefault(each.id(), SnapshotRemark.NONE).scheduled())
             .count();
-    return Math.max(1, depth - scheduled);
+    return Math.max(1, depth - scheduled - postponed(varve, disk));
   }
 
   private static String ofRetention(Varve varve, Keep keep, VmLayerCount count) {

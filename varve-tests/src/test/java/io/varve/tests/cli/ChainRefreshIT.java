@@ -46,6 +46,7 @@ class ChainRefreshIT {
   @BeforeEach
   void createBed() throws IOException {
     bed = new RefreshBed(daemon);
+    bed.mergeAtOnce();
   }
 
   @AfterEach

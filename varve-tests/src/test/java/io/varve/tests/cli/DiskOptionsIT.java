@@ -164,6 +164,7 @@ class DiskOptionsIT {
   @BeforeEach
   void createBed() throws IOException {
     bed = new RefreshBed(daemon);
+    bed.mergeAtOnce();
   }
 
   @AfterEach

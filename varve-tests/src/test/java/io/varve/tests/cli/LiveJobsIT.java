@@ -15,6 +15,7 @@ import io.varve.engine.model.JobView;
 import io.varve.engine.shared.DiskOwner;
 import io.varve.engine.shared.OtherHosts;
 import io.varve.engine.shared.OtherHosts.Readers;
+import io.varve.engine.shared.OtherHosts.Taken;
 import io.varve.engine.shared.Owners;
 import io.varve.engine.shared.SharedPools;
 import io.varve.testkit.LibvirtDaemon;
@@ -55,6 +56,7 @@ class LiveJobsIT {
   @BeforeEach
   void createBed() throws IOException {
     bed = new RefreshBed(daemon);
+    bed.mergeAtOnce();
   }
 
   @AfterEach

@@ -14,6 +14,7 @@ import java.io.IOException;
 import java.nio.file.FileStore;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.List;
 import java.util.function.Consumer;
 import java.util.stream.IntStream;
@@ -81,7 +82,7 @@ final class RefreshBed implements AutoCloseable {
     io(vm, "flush");
   }
 
-  private void io(String vm, String command) throws IOException {
+  void io(String vm, String command) throws IOException {
     assertThat(
             host.virsh(
                 "qemu-monitor-command",
@@ -89,6 +90,22 @@ final class RefreshBed implements AutoCloseable {
                 "--hmp",
                 "qemu-io -d %s \"%s\"".formatted(device, command)))
         .isBlank();
+  }
+
+  /// Kills a domain's QEMU without letting it flush, and waits until libvirt has noticed.
+  void killQemu(String vm) throws IOException {
+    Path pid = daemon.images().resolveSibling("run/libvirt/qemu/run/" + vm + ".pid");
+    ProcessHandle.of(Long.parseLong(Files.readString(pid).strip())).orElseThrow().destroyForcibly();
+    long start = System.nanoTime();
+    while (!state(vm).equals("shut off")) {
+      assertThat(Duration.ofNanos(System.nanoTime() - start)).isLessThan(Duration.ofMinutes(1));
+    }
+  }
+
+  /// Makes deletes merge and refresh at once, as they do near the limit on layers, if the chain has
+  /// more than two.
+  void mergeAtOnce() {
+    ok("pool set own --compact-depth 2");
   }
 
   /// Reads one MiB for each pattern through the running QEMU, which prints to the domain's log.

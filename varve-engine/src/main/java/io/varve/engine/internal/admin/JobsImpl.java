@@ -1,12 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.admin;
 
+import io.varve.engine.DiskAddress;
 import io.varve.engine.InvalidRequestException;
 import io.varve.engine.Jobs;
 import io.varve.engine.NotFoundException;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
 import io.varve.engine.VarveException;
+import io.varve.engine.catalog.DiskRow;
 import io.varve.engine.catalog.JobRow;
 import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.catalog.PoolRow;
@@ -15,6 +17,7 @@ import io.varve.engine.internal.job.JobRunner;
 import io.varve.engine.internal.merge.Compaction;
 import io.varve.engine.internal.merge.DeferredMerges;
 import io.varve.engine.internal.merge.JobLayers;
+import io.varve.engine.internal.merge.PostponedMerges;
 import io.varve.engine.internal.merge.ReclaimJob;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.PoolDirectory;
@@ -24,6 +27,7 @@ import io.varve.engine.internal.refresh.StaleChains;
 import io.varve.engine.internal.snapshot.SnapshotTrash;
 import io.varve.engine.internal.space.HeldAccounts;
 import io.varve.engine.internal.space.MergedFiles;
+import io.varve.engine.internal.tree.Layers;
 import io.varve.engine.internal.tree.Resolver;
 import io.varve.engine.model.HeldOpen;
 import io.varve.engine.model.JobState;
@@ -63,6 +67,7 @@ public final class JobsImpl implements Jobs, OwnJobs {
   private final SnapshotTrash trash;
   private final Compaction compaction;
   private final DeferredMerges staying;
+  private final PostponedMerges postponed;
   private final StaleChains chains;
 
   public JobsImpl(
@@ -70,6 +75,7 @@ public final class JobsImpl implements Jobs, OwnJobs {
       Resolver resolver,
       Compaction compaction,
       DeferredMerges staying,
+      PostponedMerges postponed,
       StaleChains chains,
       JobRunner runner,
       SnapshotTrash trash) {
@@ -79,6 +85,7 @@ public final class JobsImpl implements Jobs, OwnJobs {
     this.trash = trash;
     this.compaction = compaction;
     this.staying = staying;
+    this.postponed = postponed;
     this.chains = chains;
   }
 
@@ -133,7 +140,7 @@ public final class JobsImpl implements Jobs, OwnJobs {
     return runAll(pool, notFreed, true);
   }
 
-  /// @param unattended pause a guest only if that is due
+  /// @param unattended retry failed jobs, and pause a guest only if that is due
   private List<JobView> runAll(
       @Nullable String pool, BiConsumer<String, VarveException> notFreed, boolean unattended) {
     return Problems.guard(() -> {
@@ -141,18 +148,49 @@ public final class JobsImpl implements Jobs, OwnJobs {
       trash.collectDue(only, notFreed);
       staying.queue(layer -> (only == null || layer.pool().equals(only)) && isUnwritten(layer));
       compaction.byPolicy(only);
-      Set<UUID> jobs = runner.runAll(row -> only == null || row.pool().equals(only));
       List<PoolDirectory> pools =
           context.read(tx -> tx.pools()).stream()
               .filter(each -> only == null || each.id().equals(only))
               .map(PoolDirectory::new)
               .toList();
+      Predicate<JobRow> inPools = row -> only == null || row.pool().equals(only);
+      pools.forEach(poolDir -> queuePostponed(poolDir, notFreed));
+      if (unattended) {
+        runner.retryFailed(inPools);
+      }
+      Set<UUID> jobs = runner.runAll(inPools);
       if (unattended) {
         chains.refreshDue(pools, notFreed);
       } else {
         chains.refreshPools(pools);
       }
       return views(jobs);
+    });
+  }
+
+  private void queuePostponed(PoolDirectory poolDir, BiConsumer<String, VarveException> failed) {
+    for (UUID family : context.read(tx -> PostponedMerges.families(tx, poolDir.row().id()))) {
+      try {
+        postponed.queueDue(poolDir, family);
+      } catch (IOException | VarveException e) {
+        failed.accept(
+            "postponed merges in pool %s were not checked".formatted(poolDir.row().name()),
+            Problems.of(e));
+      }
+    }
+  }
+
+  @Override
+  public int postponedLayers(DiskAddress disk) {
+    return Problems.guard(() -> {
+      DiskRow row = resolver.disk(disk).disk();
+      Set<UUID> layers =
+          PostponedMerges.layers(context.read(tx -> tx.jobsOfFamily(row.pool(), row.family())));
+      List<LayerRow> chain =
+          layers.isEmpty()
+              ? List.of()
+              : context.read(tx -> Layers.chain(tx, Layers.require(tx, row.activeLayer())));
+      return (int) chain.stream().filter(layer -> layers.contains(layer.id())).count();
     });
   }
 

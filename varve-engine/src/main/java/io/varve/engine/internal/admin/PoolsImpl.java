@@ -459,7 +459,7 @@ public final class PoolsImpl implements Pools {
       JobRow row = jobs.runOrAwait(job, false);
       freed += row.freedBytes();
       moved += row.doneBytes();
-      if (row.state() != JobState.DONE) {
+      if (row.state() != JobState.DONE || row.reason() != null) {
         notes.add("%s is left to a job: %s".formatted(row.subject(), reason(row)));
       }
     }

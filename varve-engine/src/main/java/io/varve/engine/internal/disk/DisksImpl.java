@@ -16,6 +16,7 @@ import io.varve.engine.internal.journal.Journal;
 import io.varve.engine.internal.lifecycle.MirrorRow;
 import io.varve.engine.internal.lifecycle.RestoreRow;
 import io.varve.engine.internal.machine.VmMembership;
+import io.varve.engine.internal.merge.PunchFirst;
 import io.varve.engine.internal.merge.Reaper;
 import io.varve.engine.internal.open.LayerUse;
 import io.varve.engine.internal.pool.Context;
@@ -77,6 +78,7 @@ public record DisksImpl(
     LayerSpaces spaces,
     DiskViews diskViews,
     Reaper reaper,
+    PunchFirst punchFirst,
     DeleteDisk deleteDisk,
     MakeDisk makeDisk,
     RegisterImage register,
@@ -426,7 +428,7 @@ public record DisksImpl(
     DiskRow row = found.disk();
     Family family = context.read(tx -> Family.read(tx, row.family()));
     DeletePreview preview =
-        new DeletePreviews(context, found.poolDir(), family).ofDisk(row, snapshots);
+        new DeletePreviews(context, punchFirst, found.poolDir(), family).ofDisk(row, snapshots);
     return SnapshotTrash.noted(preview, found.poolDir(), "disks");
   }
 

@@ -16,8 +16,8 @@ import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 
 /// Prunes the job history to the most recent completed jobs of each pool. Failed and cancelled jobs
-/// are kept, because they prevent their work from being queued again. A job that deferred the merge
-/// of a layer is kept while that layer exists.
+/// are kept, because they prevent their work from being queued again. A job that deferred or
+/// postponed the merge of a layer is kept while that layer exists.
 public final class EndedJobs {
   /// The number of completed jobs kept per pool.
   public static final int MOST = 1000;
@@ -25,7 +25,20 @@ public final class EndedJobs {
   /// Job argument: a retired layer whose merge the job deferred.
   public static final String STAYS = "stays";
 
+  /// Job argument: retired layers that the job has punched, and whose merge waits.
+  public static final String POSTPONED = "postponed";
+
+  /// Job argument: what a job that is done has left for later. It becomes the job's reason.
+  public static final String NOTE = "note";
+
   private EndedJobs() {}
+
+  /// The layers whose merge the job postponed.
+  public static List<UUID> postponed(JobRow job) {
+    return job.args().contains(POSTPONED + "=")
+        ? Args.decode(job.args()).ids(POSTPONED)
+        : List.of();
+  }
 
   /// The layer whose merge the job deferred, or null.
   public static @Nullable UUID staying(JobRow job) {
@@ -36,7 +49,8 @@ public final class EndedJobs {
 
   private static boolean isNeeded(CatalogTx tx, JobRow job) {
     UUID layer = staying(job);
-    return layer != null && tx.layer(layer).isPresent();
+    return (layer != null && tx.layer(layer).isPresent())
+        || postponed(job).stream().anyMatch(each -> tx.layer(each).isPresent());
   }
 
   /// Deletes the oldest jobs beyond the limit, and returns their number.

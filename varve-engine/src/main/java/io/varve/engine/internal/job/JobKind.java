@@ -14,7 +14,7 @@ public interface JobKind {
   ///
   /// @throws JobWaitException if the job should be retried later; an
   ///   [io.varve.image.ImageInUseException] has the same effect
-  /// @throws IOException on other errors, which fail the job until a user resumes it
+  /// @throws IOException on other errors, which fail the job until upkeep or a user retries it
   void run(JobRun run) throws IOException;
 
   /// Frees the data that a cancelled job has copied, and reports it through [JobRun#freed].

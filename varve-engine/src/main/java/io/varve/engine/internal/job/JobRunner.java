@@ -5,6 +5,7 @@ import io.varve.engine.BusyException;
 import io.varve.engine.NotFoundException;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.StoreException;
+import io.varve.engine.VarveException;
 import io.varve.engine.catalog.JobRow;
 import io.varve.engine.catalog.PoolRow;
 import io.varve.engine.internal.attach.OwnerRows;
@@ -45,6 +46,9 @@ import org.jspecify.annotations.Nullable;
 public final class JobRunner {
   /// Job argument; see [#waitsForServer].
   private static final String FOR_SERVER = "for-server";
+
+  /// Job argument: where a copy resumes.
+  private static final String CURSOR = "cursor";
 
   private static final Duration LOCK_POLL = Duration.ofMillis(100);
 
@@ -204,6 +208,7 @@ public final class JobRunner {
       poolDir.requirePresent();
       owners.requireNoFileMoving(row.pool(), row.family());
       refresh.prepare(poolDir, row.family());
+      forgetFailedCopies(row);
       try (SaveRecords.Update _ = new SaveRecords(context).around(Map.of(row.family(), poolDir))) {
         InterruptedCopies.freeLeaks(context, run);
         kind.run(run);
@@ -212,7 +217,7 @@ public final class JobRunner {
       if (!run.row().family().equals(row.family())) {
         refresh.merged(poolDir, run.row().family());
       }
-      return end(run, JobState.DONE, null);
+      return end(run, JobState.DONE, run.args().textOrNull(EndedJobs.NOTE));
     } catch (JobStoppedException _) {
       JobRow left = leave(run);
       return left.state() == JobState.CANCELLED ? free(run) : left;
@@ -228,6 +233,36 @@ public final class JobRunner {
     } catch (IOException | RuntimeException e) {
       // A full file system may be temporary, so the job waits and keeps its progress.
       return end(run, lacksSpace(e) ? JobState.WAITING : JobState.FAILED, Problems.reason(e));
+    }
+  }
+
+  /// A failed job does not reserve its layers, so this one may change what that has copied. A retry
+  /// then copies from the start.
+  private void forgetFailedCopies(JobRow row) {
+    for (JobRow other : context.read(tx -> tx.jobsOfFamily(row.pool(), row.family()))) {
+      if (other.state() == JobState.FAILED
+          && Args.decode(other.args()).textOrNull(CURSOR) != null) {
+        change(other.id(), now -> now.withArgs(Args.decode(now.args()).with(CURSOR, 0).encode()));
+      }
+    }
+  }
+
+  /// Queues the matching jobs that have failed, because the cause may have passed. One that fails
+  /// again resumes from its last checkpoint each time, and so costs little.
+  public void retryFailed(Predicate<JobRow> which) {
+    for (JobRow failed : context.read(tx -> tx.jobs())) {
+      if (failed.state() == JobState.FAILED && which.test(failed)) {
+        try {
+          change(
+              failed.id(),
+              row ->
+                  row.state() == JobState.FAILED
+                      ? row.withState(JobState.QUEUED, null).withTimes(row.startedMillis(), 0)
+                      : row);
+        } catch (VarveException e) {
+          context.warn("the failed job for %s was not retried".formatted(failed.subject()), e);
+        }
+      }
     }
   }
 
@@ -284,6 +319,7 @@ public final class JobRunner {
     try (SaveRecords.Update _ =
         new SaveRecords(context).around(Map.of(run.row().family(), run.poolDir()))) {
       if (kind != null) {
+        forgetFailedCopies(run.row());
         InterruptedCopies.freeLeaks(context, run);
         kind.cancelled(run);
       }

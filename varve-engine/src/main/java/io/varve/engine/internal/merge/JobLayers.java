@@ -32,7 +32,7 @@ public final class JobLayers {
 
   private static List<MergeRange> merged(CatalogTx tx, UUID family, Args args) {
     Set<UUID> wanted = MergeQueue.layers(args);
-    Plan plan = Plan.of(Family.of(tx.layersOfFamily(family)), wanted, MergeQueue.intoClones(args));
+    Plan plan = Plan.of(Family.of(tx.layersOfFamily(family)), wanted, MergeQueue.isManual(args));
     return plan.runs().stream().filter(run -> run.holds(wanted)).toList();
   }
 

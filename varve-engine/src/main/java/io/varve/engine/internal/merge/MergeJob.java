@@ -50,7 +50,8 @@ import java.util.concurrent.CancellationException;
 ///    on other layers can run concurrently.
 /// 3. Under the lock again, it runs [MergeCommit].
 ///
-/// If a VM or the server writes to the child, [ActiveLayerSwitch] runs first.
+/// Under a running disk, [PunchFirst] precedes these steps and may postpone them. If a VM or the
+/// server writes to the child, [ActiveLayerSwitch] runs next.
 ///
 /// Step 2 saves checkpoints in the job's row. Repeating part of the copy after a crash is harmless.
 public record MergeJob(
@@ -59,14 +60,16 @@ public record MergeJob(
     Reaper reaper,
     OpenSessions sessions,
     ActiveLayerSwitch activeLayers,
-    VmReaders readers)
+    VmReaders readers,
+    PunchFirst punchFirst)
     implements JobKind {
   static final String NAME = "merge";
 
   private static final int MAX_ROUNDS = 64;
   static final long CHECKPOINT = 256L << 20;
 
-  /// Job argument for [ReclaimJob]: whether data from below the merged range may have been copied.
+  /// Job argument for [DeadDataPunch]: whether data from below the merged range may have been
+  /// copied.
   static final String FROM_BENEATH = "from-beneath";
 
   @Override
@@ -99,6 +102,7 @@ public record MergeJob(
 
   @Override
   public void run(JobRun job) throws IOException {
+    punchFirst.run(job, () -> plan(job));
     for (int round = 0; round < MAX_ROUNDS; round++) {
       activeLayers.freeze(job, context.domains().read(context, false).keySet());
       Optional<OpenRun> claimed = job.alone(() -> claim(job));
@@ -191,7 +195,7 @@ public record MergeJob(
                     : row)
             .toList();
     return Plan.of(
-        Family.of(layers), MergeQueue.layers(job.args()), MergeQueue.intoClones(job.args()));
+        Family.of(layers), MergeQueue.layers(job.args()), MergeQueue.isManual(job.args()));
   }
 
   /// If the active layer is in use, which may last for months, locks only the layers below it.

@@ -22,8 +22,8 @@ import java.util.Set;
 import java.util.UUID;
 import java.util.function.Predicate;
 
-/// Queues a job for each range of retired layers that has none, except for [DeferredMerges].
-/// Idempotent.
+/// Queues a job for each range of retired layers that has none, except for [DeferredMerges] and
+/// [PostponedMerges]. Idempotent.
 public record MergeQueue(Context context) {
   private static final String LAYERS = "layers";
   private static final String CLONES = "clones";
@@ -49,8 +49,9 @@ public record MergeQueue(Context context) {
     return args.withList(LAYERS, List.copyOf(layers));
   }
 
-  /// True if the job may merge any layer into a clone.
-  static boolean intoClones(Args args) {
+  /// True if a user has asked for the merge itself. The job then merges any layer into a clone, and
+  /// postpones nothing.
+  static boolean isManual(Args args) {
     return args.flag(CLONES);
   }
 
@@ -83,19 +84,38 @@ public record MergeQueue(Context context) {
     if (all.size() > 2 * EndedJobs.MOST) {
       EndedJobs.tidy(tx);
     }
-    List<JobRow> jobs =
-        all.stream()
-            .filter(job -> job.kind().equals(MergeJob.NAME) && job.state() != JobState.DONE)
-            .sorted(Comparator.comparing(job -> job.state().ended()))
-            .toList();
+    List<JobRow> jobs = unfinished(all);
     List<UUID> found = new ArrayList<>();
-    Predicate<MergeRange> deferred = DeferredMerges.leftBy(all);
+    Set<UUID> postponed = PostponedMerges.layers(all);
+    Predicate<MergeRange> deferred =
+        DeferredMerges.leftBy(all)
+            .or(run -> run.gone().stream().allMatch(row -> postponed.contains(row.id())));
     for (MergeRange run : Plan.of(tree, explicit.keySet(), manual).runs()) {
       if ((manual || !deferred.test(run)) && !spared.contains(run.top().id())) {
         found.add(jobFor(tx, pool, run, jobs, explicit, manual));
       }
     }
     return found;
+  }
+
+  /// Returns the job for a postponed range, queuing it if it is missing. Empty if the range has
+  /// changed.
+  ///
+  /// @param postponed all such layers of its family
+  List<UUID> resume(CatalogTx tx, MergeRange run, Set<UUID> postponed) {
+    UUID pool = run.top().pool();
+    UUID family = run.top().family();
+    return Plan.of(Family.of(tx.layersOfFamily(family)), postponed, false).runs().contains(run)
+        ? List.of(jobFor(tx, pool, run, unfinished(tx.jobsOfFamily(pool, family)), Map.of(), false))
+        : List.of();
+  }
+
+  /// The merge jobs that are not done, with those that can still run first.
+  private static List<JobRow> unfinished(List<JobRow> jobs) {
+    return jobs.stream()
+        .filter(job -> job.kind().equals(MergeJob.NAME) && job.state() != JobState.DONE)
+        .sorted(Comparator.comparing(job -> job.state().ended()))
+        .toList();
   }
 
   private UUID jobFor(
@@ -111,6 +131,9 @@ public record MergeQueue(Context context) {
       // A failed or cancelled job suppresses a new one, unless the range has grown since.
       boolean covers = !job.state().ended() || (!manual && own.containsAll(ids));
       if (run.holds(own) && covers) {
+        if (manual) {
+          tx.update(job.withArgs(Args.decode(job.args()).with(CLONES, true).encode()));
+        }
         return job.id();
       }
     }

@@ -11,6 +11,7 @@ import io.varve.engine.catalog.DiskRow;
 import io.varve.engine.catalog.JobRow;
 import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.catalog.PoolRow;
+import io.varve.engine.internal.job.EndedJobs;
 import io.varve.engine.internal.job.JobRunner;
 import io.varve.engine.internal.job.OperationRunner;
 import io.varve.engine.internal.journal.Journal;
@@ -29,6 +30,7 @@ import io.varve.engine.internal.readers.HeldSpace;
 import io.varve.engine.internal.refresh.StaleDisks.Stale;
 import io.varve.engine.internal.relocate.ReopenChain;
 import io.varve.engine.internal.space.HeldAccounts;
+import io.varve.engine.internal.space.MergedFiles;
 import io.varve.engine.internal.tree.Layers;
 import io.varve.engine.internal.tree.OwnFiles;
 import io.varve.engine.internal.tree.ResolvedDisk;
@@ -78,7 +80,11 @@ public record StaleChains(
     boolean small =
         held.stream().allMatch(HeldOpen::complete)
             && held.stream().mapToLong(HeldOpen::bytes).sum() < ActiveLayerSwitch.WORTH_A_PAUSE
-            && rows.stream().mapToLong(JobRow::freedBytes).sum() < ActiveLayerSwitch.WORTH_A_PAUSE;
+            && rows.stream()
+                    .filter(row -> EndedJobs.postponed(row).isEmpty() || MergedFiles.any(row))
+                    .mapToLong(JobRow::freedBytes)
+                    .sum()
+                < ActiveLayerSwitch.WORTH_A_PAUSE;
     refresh(disks, small ? Set.of() : disks);
   }
 

@@ -6,6 +6,7 @@ import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.internal.machine.HostView;
 import io.varve.engine.internal.machine.RegisteredVm;
 import io.varve.engine.internal.machine.VmConnector;
+import io.varve.engine.internal.merge.MergeTiming;
 import io.varve.engine.internal.merge.ReclaimJob;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.PoolDirectory;
@@ -33,10 +34,7 @@ import java.util.UUID;
 /// One search for the disks whose running VMs still have merged layers open. It uses the host view,
 /// and at most one scan of `/proc` for each pool.
 final class StaleDisks {
-  private static final long DUE_BYTES = 1L << 30;
-  private static final int DUE_PERCENT_HELD = 5;
   private static final int DUE_PERCENT_FREE = 20;
-  private static final int DUE_LAYERS = 24;
 
   record Stale(String vm, ResolvedDisk disk) {}
 
@@ -156,12 +154,11 @@ final class StaleDisks {
     long percent = store.getTotalSpace() / 100;
     int counted = seen.description().countedLayers(device);
     return disk.poolDir().autoRefresh()
-        && (counted - chain(disk).size() >= DUE_LAYERS
-            // The next snapshot, and a freeze for a merge, must still fit.
-            || counted + 2 >= seen.safeLayers()
+        && (counted - chain(disk).size() >= MergeTiming.DUE_LAYERS
+            || MergeTiming.isNearLimit(counted, seen.safeLayers())
             || store.getUsableSpace() < DUE_PERCENT_FREE * percent
             || delaysJobs(seen.description().chain(device), disk)
-            || heldBytes(disk) >= Math.min(DUE_BYTES, DUE_PERCENT_HELD * percent));
+            || heldBytes(disk) >= MergeTiming.dueBytes(disk.poolDir()));
   }
 
   /// True if a compaction waits, or the VM still reads layers that a flatten has left to others.

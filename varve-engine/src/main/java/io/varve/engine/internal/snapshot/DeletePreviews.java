@@ -4,6 +4,7 @@ package io.varve.engine.internal.snapshot;
 import io.varve.engine.catalog.DiskRow;
 import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.catalog.SnapshotRow;
+import io.varve.engine.internal.merge.PunchFirst;
 import io.varve.engine.internal.open.OpenRun;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.PoolDirectory;
@@ -26,11 +27,13 @@ import java.util.Collection;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Objects;
+import java.util.OptionalLong;
 import java.util.Set;
 import java.util.UUID;
 
 /// Previews the [Plan] of a delete, with the bytes that each step moves and frees.
-public record DeletePreviews(Context context, PoolDirectory poolDir, Family family) {
+public record DeletePreviews(
+    Context context, PunchFirst punchFirst, PoolDirectory poolDir, Family family) {
 
   /// Previews the deletion of storage snapshots.
   DeletePreview ofSnapshots(List<SnapshotRow> rows) throws IOException {
@@ -55,19 +58,38 @@ public record DeletePreviews(Context context, PoolDirectory poolDir, Family fami
       steps.add(new Step(Action.REMOVE, List.of(displayName(row)), null, null, 0, allocated(row)));
       DeleteNotes.ofGone(poolDir, row, displayName(row), notes);
     }
+    List<MergeRange> merged = new ArrayList<>();
+    long later = 0;
     for (MergeRange range : plan.runs()) {
-      steps.add(merge(range));
-      DeleteNotes.ofReader(context, poolDir, range.top(), displayName(range.top()), notes);
+      Step merge = merge(range);
+      OptionalLong punched = punchFirst.preview(poolDir, family, range, plan.removed());
+      if (punched.isPresent()) {
+        steps.add(
+            new Step(Action.KEEP, merge.layers(), merge.into(), null, 0, punched.getAsLong()));
+        later += Math.max(0, merge.freedBytes() - punched.getAsLong());
+      } else {
+        steps.add(merge);
+        merged.add(range);
+        DeleteNotes.ofReader(context, poolDir, range.top(), displayName(range.top()), notes);
+      }
       for (LayerRow row : range.gone()) {
         DeleteNotes.ofGone(poolDir, row, displayName(row), notes);
       }
+    }
+    if (merged.size() < plan.runs().size()) {
+      notes.add(
+          "the guest is not paused: the merge waits until the VM is off, its chain nears the limit,"
+              + " or you run 'varve pool collect %s'".formatted(poolDir.row().name()));
     }
     DeleteNotes.ofRunningDisks(
         context,
         poolDir,
         family,
-        plan.runs(),
-        steps.stream().mapToLong(step -> step.freedBytes() + step.movedBytes()).sum(),
+        merged,
+        steps.stream()
+            .filter(step -> step.action() != Action.KEEP)
+            .mapToLong(step -> step.freedBytes() + step.movedBytes())
+            .sum(),
         notes);
     for (LayerRow row : plan.kept()) {
       steps.add(new Step(Action.KEEP, List.of(displayName(row)), null, null, 0, 0));
@@ -80,7 +102,8 @@ public record DeletePreviews(Context context, PoolDirectory poolDir, Family fami
         0,
         steps,
         readers(deleted),
-        notes);
+        notes,
+        later);
   }
 
   private long allocated(LayerRow row) throws IOException {

@@ -7,6 +7,7 @@ import io.varve.engine.ProblemCode;
 import io.varve.engine.Snapshots;
 import io.varve.engine.catalog.SnapshotRow;
 import io.varve.engine.internal.job.OperationRunner;
+import io.varve.engine.internal.merge.PunchFirst;
 import io.varve.engine.internal.merge.Reaper;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.Fence;
@@ -47,6 +48,7 @@ public record SnapshotDeletes(
     Resolver resolver,
     OperationRunner operations,
     Reaper reaper,
+    PunchFirst punchFirst,
     ComputeService compute) {
 
   /// The selected snapshots of one disk.
@@ -125,7 +127,8 @@ public record SnapshotDeletes(
     List<Selected> disks = select(found, snapshots, null);
     List<SnapshotRow> rows = disks.stream().flatMap(disk -> disk.storage().stream()).toList();
     Family family = context.read(tx -> Family.read(tx, found.disk().family()));
-    DeletePreview preview = new DeletePreviews(context, found.poolDir(), family).ofSnapshots(rows);
+    DeletePreview preview =
+        new DeletePreviews(context, punchFirst, found.poolDir(), family).ofSnapshots(rows);
     if (!rows.isEmpty()) {
       preview = SnapshotTrash.noted(preview, found.poolDir(), "snapshots");
     }

@@ -12,6 +12,7 @@ import io.varve.engine.catalog.HoldRow;
 import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.catalog.SnapshotRow;
 import io.varve.engine.internal.integrity.OutsideChanges;
+import io.varve.engine.internal.job.BeforeSnapshot;
 import io.varve.engine.internal.job.OperationRunner;
 import io.varve.engine.internal.lifecycle.MirrorRow;
 import io.varve.engine.internal.lifecycle.PendingRemark;
@@ -74,6 +75,7 @@ public final class SnapshotsImpl implements Snapshots {
   private final ComputeService compute;
   private final DiskSnapshots diskSnapshots;
   private final SnapshotDeletes deletes;
+  private final BeforeSnapshot beforeSnapshot;
 
   public SnapshotsImpl(
       Context context,
@@ -91,7 +93,8 @@ public final class SnapshotsImpl implements Snapshots {
       SnapshotDeletes deletes,
       SnapshotTrash trash,
       ComputeService compute,
-      DiskSnapshots diskSnapshots) {
+      DiskSnapshots diskSnapshots,
+      BeforeSnapshot beforeSnapshot) {
     this.context = context;
     this.resolver = resolver;
     this.operations = operations;
@@ -109,6 +112,7 @@ public final class SnapshotsImpl implements Snapshots {
     this.compute = compute;
     this.diskSnapshots = diskSnapshots;
     this.deletes = deletes;
+    this.beforeSnapshot = beforeSnapshot;
   }
 
   @Override
@@ -125,6 +129,7 @@ public final class SnapshotsImpl implements Snapshots {
   public SnapshotView take(
       DiskAddress disk, String name, SnapshotKindChoice choice, PendingRemark remark) {
     Names.check("snapshot", name);
+    Problems.guard(() -> beforeSnapshot.prepare(List.of(resolver.disk(disk.diskOnly()))));
     return operations.onDisk(
         disk.diskOnly(),
         found -> {

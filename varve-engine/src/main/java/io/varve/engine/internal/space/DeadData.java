@@ -10,6 +10,7 @@ import io.varve.image.qcow2.Qcow2Layer;
 import io.varve.image.sparse.HoleMap;
 import java.io.IOException;
 import java.util.ArrayList;
+import java.util.Collection;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
@@ -39,6 +40,13 @@ public final class DeadData {
       return bytes;
     }
   }
+
+  /// The unreferenced data of some layers.
+  ///
+  /// @param dead the clusters that can be punched out
+  /// @param deadBytes the data in those clusters
+  /// @param leftBytes the rest, which only a merge frees
+  public record Hidden(List<Dead> dead, long deadBytes, long leftBytes) {}
 
   private DeadData(SpaceTree tree) throws IOException {
     // Visit children before their parents.
@@ -70,39 +78,68 @@ public final class DeadData {
     wanted.merge(parent, through, RangeSet::plus);
   }
 
-  /// Of these retired layers, those that hold dead clusters.
-  public static List<Dead> of(SpaceTree tree, List<LayerRow> layers) throws IOException {
+  /// The unreferenced data in those of these layers that are retired.
+  public static Hidden hidden(SpaceTree tree, Collection<LayerRow> layers) throws IOException {
     DeadData data = new DeadData(tree);
     List<Dead> dead = new ArrayList<>();
+    long deadBytes = 0;
+    long allBytes = 0;
     for (LayerRow row : layers) {
-      if (row.role() == NodeRole.RETIRED && data.parents.contains(row.id())) {
-        RangeSet unread = RangeSet.ALL.without(data.wanted.getOrDefault(row.id(), RangeSet.ALL));
-        List<Long> clusters = unread.count() == 0 ? List.of() : clusters(tree, row, unread);
-        if (!clusters.isEmpty()) {
-          dead.add(new Dead(row, clusters));
+      RangeSet unread = data.unread(row);
+      if (!unread.isEmpty()) {
+        try (Qcow2Layer layer = LayerFiles.openToInspect(tree.poolDir().file(row))) {
+          List<Long> clusters = clusters(layer, unread);
+          RangeSet.Builder whole = new RangeSet.Builder();
+          for (int i = 0; i < clusters.size(); i += 2) {
+            whole.add(clusters.get(i), clusters.get(i + 1));
+          }
+          deadBytes += dataBytes(layer, whole.build());
+          allBytes += dataBytes(layer, unread);
+          if (!clusters.isEmpty()) {
+            dead.add(new Dead(row, clusters));
+          }
         }
       }
     }
-    return dead;
+    return new Hidden(dead, deadBytes, Math.max(0, allBytes - deadBytes));
+  }
+
+  private RangeSet unread(LayerRow row) {
+    return row.role() == NodeRole.RETIRED && parents.contains(row.id())
+        ? RangeSet.ALL.without(wanted.getOrDefault(row.id(), RangeSet.ALL))
+        : RangeSet.NONE;
+  }
+
+  /// A compressed cluster counts with its uncompressed size.
+  private static long dataBytes(Qcow2Layer layer, RangeSet ranges) throws IOException {
+    HoleMap holes = HoleMap.forAccounting();
+    long bytes = 0;
+    for (int i = 0; i < ranges.count(); i++) {
+      long end = Math.min(ranges.end(i), layer.size());
+      for (long at = ranges.start(i); at < end; ) {
+        LayerExtent extent = holes.lookup(layer, at, end - at);
+        boolean stored = extent.kind() == ExtentKind.DATA || extent.kind() == ExtentKind.COMPRESSED;
+        bytes += stored ? extent.length() : 0;
+        at = extent.end();
+      }
+    }
+    return bytes;
   }
 
   /// The unreferenced clusters that can be freed individually. Compressed clusters and layers with
   /// compute snapshots are skipped, because their host clusters may be shared.
-  private static List<Long> clusters(SpaceTree tree, LayerRow row, RangeSet unread)
-      throws IOException {
+  private static List<Long> clusters(Qcow2Layer layer, RangeSet unread) throws IOException {
     List<Long> found = new ArrayList<>();
-    try (Qcow2Layer layer = LayerFiles.openToInspect(tree.poolDir().file(row))) {
-      if (!layer.snapshots().list().isEmpty() || layer.mappedStorage() != layer.storage()) {
-        return found;
-      }
-      HoleMap holes = HoleMap.forAccounting();
-      int cluster = layer.clusterSize();
-      long end = Math.ceilDiv(layer.size(), cluster) * cluster;
-      for (int i = 0; i < unread.count() && unread.start(i) < layer.size(); i++) {
-        long from = Math.ceilDiv(unread.start(i), cluster) * cluster;
-        long to = unread.end(i) >= layer.size() ? end : unread.end(i) / cluster * cluster;
-        addHeld(layer, holes, from, to, found);
-      }
+    if (!layer.snapshots().list().isEmpty() || layer.mappedStorage() != layer.storage()) {
+      return found;
+    }
+    HoleMap holes = HoleMap.forAccounting();
+    int cluster = layer.clusterSize();
+    long end = Math.ceilDiv(layer.size(), cluster) * cluster;
+    for (int i = 0; i < unread.count() && unread.start(i) < layer.size(); i++) {
+      long from = Math.ceilDiv(unread.start(i), cluster) * cluster;
+      long to = unread.end(i) >= layer.size() ? end : unread.end(i) / cluster * cluster;
+      addHeld(layer, holes, from, to, found);
     }
     return found;
   }

@@ -9,6 +9,7 @@ import io.varve.engine.catalog.SnapshotRow;
 import io.varve.engine.internal.guard.DriftGuard;
 import io.varve.engine.internal.guard.NextStartGuard;
 import io.varve.engine.internal.integrity.OutsideChanges;
+import io.varve.engine.internal.job.BeforeSnapshot;
 import io.varve.engine.internal.job.OperationRunner;
 import io.varve.engine.internal.lifecycle.PendingRemark;
 import io.varve.engine.internal.machine.LiveDisk;
@@ -59,7 +60,8 @@ public record VmSnapshotter(
     TakeLiveSnapshot takeLive,
     ComputeVmSnapshots computeSnapshots,
     VmStateCapture vmStateCapture,
-    MirrorDisks mirrors) {
+    MirrorDisks mirrors,
+    BeforeSnapshot beforeSnapshot) {
 
   void take(String name, String snapshot, VmSnapshotSpec spec) {
     take(name, snapshot, spec, Set.of(), PendingRemark.NONE);
@@ -74,7 +76,8 @@ public record VmSnapshotter(
     Names.check("snapshot", snapshot);
     return Problems.guard(() ->
         EngineCall.withCachedRows(() -> {
-          Machine machine = disks.of(name);
+          Machine first = disks.of(name);
+          Machine machine = beforeSnapshot.prepare(first.found()) ? disks.of(name) : first;
           VmSnapshotOutcome outcome =
               new FirmwareGuard(context, connector, name)
                   .around(

@@ -3,6 +3,7 @@ package io.varve.engine.internal.job;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.assertj.core.api.Assertions.fail;
 
 import io.varve.engine.EngineConfig;
 import io.varve.engine.InvalidRequestException;
@@ -236,6 +237,45 @@ final class JobRunnerTest {
     var done = jobs.runAll(null).getFirst();
     assertThat(done.state()).isEqualTo(JobState.DONE);
     assertThat(done.reason()).isNull();
+  }
+
+  @Test
+  void upkeepRetriesAFailedJobUntilItsCauseHasPassed() {
+    String id = queue();
+    work =
+        fake(_ -> {
+          throw new IOException("its redo log is on another host");
+        });
+    jobs.run(id);
+
+    assertThat(upkeep()).extracting(JobView::state).containsExactly(JobState.FAILED);
+    work = fake(_ -> {});
+    assertThat(upkeep()).extracting(JobView::state).containsExactly(JobState.DONE);
+    assertThat(upkeep()).isEmpty();
+  }
+
+  @Test
+  void aRetryResumesUnlessAnotherJobMayHaveChangedItsCopy() {
+    List<String> cursors = new ArrayList<>();
+    JobKind failing =
+        fake(run -> {
+          cursors.add(String.valueOf(run.args().textOrNull("cursor")));
+          run.save(run.args().with("cursor", 7));
+          throw new IOException("the disk is on fire");
+        });
+    work = failing;
+    jobs.run(queue());
+    upkeep();
+    work = fake(_ -> {});
+    jobs.run(queue());
+    work = failing;
+    upkeep();
+
+    assertThat(cursors).containsExactly("null", "7", "0");
+  }
+
+  private List<JobView> upkeep() {
+    return jobs.runAll(null, (what, e) -> fail(what, e));
   }
 
   @Test
