@@ -103,6 +103,7 @@ class ChainRefreshIT {
     bed.assertStored("web@s2", 2, 2);
     bed.host.virsh("destroy web; start web");
     bed.assertVmReads("web", 4, 9, 4);
+    bed.ok("pool set own --compact-depth off");
     bed.ok("doctor");
   }
 
