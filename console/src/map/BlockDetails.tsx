@@ -2,7 +2,7 @@
 import { useDebouncedValue } from "@mantine/hooks";
 import { keepPreviousData, useQuery } from "@tanstack/react-query";
 import { diskPath } from "../api/address";
-import { ApiError, api, result } from "../api/client";
+import { api, result } from "../api/client";
 import { count, hex, size } from "../format/units";
 import { Card, Tag } from "../ui/page";
 import { Empty, Loaded } from "../ui/states";
@@ -13,27 +13,15 @@ const SETTLE_MILLIS = 80;
 type Props = {
   disk: string;
   snapshot: string;
-  /** The newest snapshot beneath the disk, as POOL/DISK@NAME. */
-  newest: string | null | undefined;
   start: number;
   length: number;
 };
 
-async function locate({ disk, snapshot, newest, start, length }: Props) {
-  function ask(address: string, name: string | undefined) {
-    const query = { snapshot: name || undefined, start, length, data: true, limit: MOST };
-    return result(
-      api.GET("/pools/{pool}/disks/{disk}/where", { params: { path: diskPath(address), query } }),
-    );
-  }
-  try {
-    return { ...(await ask(disk, snapshot)), instead: undefined };
-  } catch (error) {
-    // The active layer of a running VM cannot be opened.
-    if (snapshot || !newest || !(error instanceof ApiError && error.status === 409)) throw error;
-    const [owner = "", name] = newest.split("@");
-    return { ...(await ask(owner, name)), instead: name };
-  }
+function locate({ disk, snapshot, start, length }: Props) {
+  const query = { snapshot: snapshot || undefined, start, length, data: true, limit: MOST };
+  return result(
+    api.GET("/pools/{pool}/disks/{disk}/where", { params: { path: diskPath(disk), query } }),
+  );
 }
 
 /** The layer and host offset of the data in one range. */
@@ -79,11 +67,6 @@ export function BlockDetails(props: Props) {
           )
         }
       </Loaded>
-      {query.data?.instead && (
-        <div className="padded muted small">
-          The disk is in use, so this is its snapshot {query.data.instead}.
-        </div>
-      )}
     </Card>
   );
 }

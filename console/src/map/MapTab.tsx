@@ -247,7 +247,6 @@ export function MapTab({ subject }: { subject: Subject }) {
           <BlockDetails
             disk={disk}
             snapshot={snapshot}
-            newest={shown.layers.find((layer) => layer.role === "snapshot")?.name}
             start={at}
             length={Math.min(shown.bucketBytes, shown.size - at)}
           />

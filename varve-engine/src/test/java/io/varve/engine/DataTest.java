@@ -141,6 +141,19 @@ final class DataTest {
   }
 
   @Test
+  void locatesDataBesideAWriter() {
+    bed.write("d", 0, 1, BLOCK);
+    bed.varve.snapshots().create(at("d"), "s", SnapshotKindChoice.AUTO);
+    try (DiskSession writer = bed.varve.data().open(at("d"), true)) {
+      writer.write(BLOCK, ByteBuffer.allocate(BLOCK).put(0, (byte) 2));
+      writer.flush();
+      assertThat(bed.varve.data().where(at("d"), 0, 2 * BLOCK))
+          .extracting(WhereExtent::layerName)
+          .containsExactly("d@s", "p/d");
+    }
+  }
+
+  @Test
   void countsWhatWasAskedForAndWhatItCost() {
     try (DiskSession session = bed.varve.data().open(at("d"), true)) {
       session.write(0, ByteBuffer.allocate(4 * KIB));

@@ -24,7 +24,8 @@ import picocli.CommandLine.Parameters;
       "unallocated.",
       "",
       "Without OFFSET it shows the whole disk, and without LENGTH one byte. Frozen layers are",
-      "shown as DISK@SNAP, and the active layer as POOL/DISK.",
+      "shown as DISK@SNAP, and the active layer as POOL/DISK. The disk may be in use: writes that",
+      "its guest has not flushed may be missing then.",
     },
     footerHeading = "%nExamples:%n",
     footer = {

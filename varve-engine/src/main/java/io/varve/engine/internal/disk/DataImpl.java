@@ -14,6 +14,7 @@ import io.varve.engine.internal.job.OperationRunner;
 import io.varve.engine.internal.lifecycle.MirrorRow;
 import io.varve.engine.internal.open.Sources;
 import io.varve.engine.internal.pool.ChainIndexes;
+import io.varve.engine.internal.pool.ConcurrentReadRetry;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.FreeSpaceGuard;
 import io.varve.engine.internal.pool.LayerFiles;
@@ -29,6 +30,7 @@ import io.varve.engine.model.IoProbeRow;
 import io.varve.engine.model.IoProbeSpec;
 import io.varve.engine.model.WhereExtent;
 import io.varve.image.storage.CountingStorage;
+import io.varve.image.storage.ImageUse;
 import io.varve.image.storage.IoCounters;
 import java.io.IOException;
 import java.io.InputStream;
@@ -222,10 +224,23 @@ public record DataImpl(
     return operations.opening(
         source,
         found -> {
-          try (Sources.Opened opened =
-              sources.open(found, source, false, UnaryOperator.identity())) {
-            return new WhereViews(context, found, source).of(opened, offset, length);
+          Path active = found.poolDir().file(Layers.active(context, found.disk()));
+          boolean written = Files.exists(active) && ImageUse.of(active).written();
+          if (written && source.snapshot() == null) {
+            context
+                .config()
+                .progress()
+                .warning(
+                    "disk '%s' is in use; writes that its guest has not flushed may be missing"
+                        .formatted(found.address()));
           }
+          Sources reader = written ? sources.besideWriter() : sources;
+          return ConcurrentReadRetry.steady(() -> {
+            try (Sources.Opened opened =
+                reader.open(found, source, false, UnaryOperator.identity())) {
+              return new WhereViews(context, found, source).of(opened, offset, length);
+            }
+          });
         });
   }
 

@@ -22,6 +22,7 @@ import io.varve.image.chain.map.FrozenSource;
 import io.varve.image.qcow2.Qcow2Layer;
 import io.varve.image.qcow2.Qcow2Options;
 import io.varve.image.qcow2.format.VarveIdentity;
+import io.varve.image.storage.LockMode;
 import io.varve.image.storage.Storage;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -49,6 +50,7 @@ public final class OpenChain implements FrozenSource {
   private boolean taken;
   private boolean growing;
   private boolean directIo;
+  private boolean besideWriter;
   private @Nullable UUID redoDisk;
 
   public OpenChain(Context context, PoolDirectory poolDir, LayerRow top) {
@@ -65,6 +67,12 @@ public final class OpenChain implements FrozenSource {
 
   OpenChain withDirectIo(boolean direct) {
     directIo = direct;
+    return this;
+  }
+
+  /// See [Sources#besideWriter].
+  OpenChain besideWriter() {
+    besideWriter = true;
     return this;
   }
 
@@ -89,6 +97,10 @@ public final class OpenChain implements FrozenSource {
             .withCacheBytes(cacheBytes())
             .withDirectIo(directIo)
             .withFrozenSource(this);
+    if (besideWriter) {
+      // The writer may have mapped a cluster that it has not written to its end yet.
+      options = options.withBaseLock(LockMode.FORCE_SHARE).withRequireWhole(false);
+    }
     try {
       Chain chain =
           Chain.open(

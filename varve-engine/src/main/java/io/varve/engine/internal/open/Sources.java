@@ -36,24 +36,33 @@ public final class Sources {
   private final Context context;
   private final OpenSessions sessions;
   private final boolean directIo;
+  private final boolean besideWriter;
 
   public Sources(Context context, OpenSessions sessions) {
-    this(context, sessions, false);
+    this(context, sessions, false, false);
   }
 
-  private Sources(Context context, OpenSessions sessions, boolean directIo) {
+  private Sources(Context context, OpenSessions sessions, boolean directIo, boolean besideWriter) {
     this.context = context;
     this.sessions = sessions;
     this.directIo = directIo;
+    this.besideWriter = besideWriter;
   }
 
   /// Returns a copy that opens chains with or without direct I/O.
   public Sources withDirectIo(boolean direct) {
-    return new Sources(context, sessions, direct);
+    return new Sources(context, sessions, direct, besideWriter);
+  }
+
+  /// Returns a copy that also opens an image that another process writes. Such a chain has the
+  /// mappings that the writer has flushed, and must not be used to read guest data.
+  public Sources besideWriter() {
+    return new Sources(context, sessions, directIo, true);
   }
 
   private OpenChain chainOf(ResolvedDisk found, LayerRow top) {
-    return new OpenChain(context, found.poolDir(), top).withDirectIo(directIo);
+    OpenChain chain = new OpenChain(context, found.poolDir(), top).withDirectIo(directIo);
+    return besideWriter ? chain.besideWriter() : chain;
   }
 
   /// An open chain.
