@@ -7,6 +7,9 @@ import java.time.Duration;
 ///
 /// Every call has a time limit, even if the guest is waiting for a disk. Not thread-safe.
 public interface Freeze {
+  /// The warning for a freeze that [#hasLapsed].
+  String LAPSED = "The guest reported that its file systems did not stay frozen.";
+
   /// Freezes the file systems, and returns their number.
   ///
   /// @throws VmException if the guest refuses or times out; it may still freeze them later
@@ -23,7 +26,8 @@ public interface Freeze {
   /// Thaws the file systems. Returns false if the guest has not confirmed that.
   boolean end();
 
-  /// True if [#end] found that the freeze had not held. Windows ends a freeze after ten seconds.
+  /// True if [#end] found that the freeze had not held. Windows ends a freeze after ten seconds and
+  /// then fails the thaw. A guest that another program has thawed has nothing left to thaw.
   default boolean hasLapsed() {
     return false;
   }

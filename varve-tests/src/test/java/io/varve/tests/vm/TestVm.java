@@ -33,6 +33,7 @@ public final class TestVm implements RunningVm {
   private final String name;
   private final Map<String, Chain> disks = new TreeMap<>();
   private SwitchOrder lastOrder;
+  private boolean freezeLapses;
 
   /// Starts it; its devices are `vda`, `vdb` and so on.
   public TestVm(String name, Path... files) throws IOException {
@@ -71,6 +72,11 @@ public final class TestVm implements RunningVm {
         .toList();
   }
 
+  /// Makes its later freezes end before the switch.
+  public void lapseFreezes() {
+    freezeLapses = true;
+  }
+
   public SwitchOrder lastOrder() {
     return lastOrder;
   }
@@ -85,7 +91,7 @@ public final class TestVm implements RunningVm {
     } catch (IOException e) {
       throw new VmException(e.toString(), "", e);
     }
-    return new SwitchOutcome(order.quiesce() ? 1 : 0, false, Duration.ofMillis(4));
+    return new SwitchOutcome(order.quiesce() && !freezeLapses ? 1 : 0, false, Duration.ofMillis(4));
   }
 
   @Override

@@ -52,6 +52,7 @@ final class BackupJob implements VmBackup.Reading {
   private BackupBitmaps.Plan plan = BackupBitmaps.Plan.NONE;
   private Consistency consistency = Consistency.CRASH;
   private boolean frozen;
+  private boolean lapsed;
 
   private BackupJob(
       Domain domain,
@@ -204,6 +205,7 @@ final class BackupJob implements VmBackup.Reading {
           "the guest of '%s' did not thaw its file systems".formatted(domain.name()),
           "Run: " + new DomainAddress(domain.uri(), domain.name()).virsh("domfsthaw"));
     }
+    lapsed = freeze != null && freeze.hasLapsed();
     watchdog.report(BackupWatchdog.Event.THAWED);
     Definition now =
         caller.answer(() -> {
@@ -293,7 +295,7 @@ final class BackupJob implements VmBackup.Reading {
 
   @Override
   public Consistency consistency() {
-    return consistency;
+    return lapsed ? Consistency.CRASH : consistency;
   }
 
   /// An export outlasts its aborted job for a moment, and then returns the guest's newer data.
@@ -328,8 +330,10 @@ final class BackupJob implements VmBackup.Reading {
 
   @Override
   public List<String> notes() {
-    return Stream.ofNullable(plan.reason())
-        .map("The disks were read in full, because %s."::formatted)
+    return Stream.concat(
+            Stream.ofNullable(plan.reason())
+                .map("The disks were read in full, because %s."::formatted),
+            lapsed ? Stream.of(Freeze.LAPSED) : Stream.empty())
         .toList();
   }
 

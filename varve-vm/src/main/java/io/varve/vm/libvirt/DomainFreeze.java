@@ -27,6 +27,8 @@ final class DomainFreeze implements Freeze {
   private final String uri;
   private final String name;
   private CompletableFuture<Integer> last = CompletableFuture.completedFuture(0);
+  private boolean frozen;
+  private boolean lapsed;
 
   DomainFreeze(String uri, String name) {
     this.uri = uri;
@@ -45,7 +47,9 @@ final class DomainFreeze implements Freeze {
 
   @Override
   public int begin(Duration timeout) throws VmException {
-    return ask(LibvirtDomain::freeze, "flush and freeze", timeout);
+    int count = ask(LibvirtDomain::freeze, "flush and freeze", timeout);
+    frozen = count > 0;
+    return count;
   }
 
   @Override
@@ -59,14 +63,29 @@ final class DomainFreeze implements Freeze {
   }
 
   boolean end(Duration longest) {
+    boolean wasFrozen = frozen;
+    frozen = false;
     try {
-      ask(LibvirtDomain::thaw, "thaw", longest);
+      int thawed = ask(LibvirtDomain::thaw, "thaw", longest);
+      lapsed |= wasFrozen && thawed == 0;
       return true;
     } catch (VmException e) {
+      if (!(e.getCause() instanceof LibvirtException refusal)) {
+        return false;
+      }
+      if (wasFrozen && refusal.code() != LibvirtException.AGENT_UNRESPONSIVE) {
+        lapsed = true;
+        // Windows reports the lapse once, and confirms the next thaw.
+        return end(longest);
+      }
       // A domain without a channel for an agent has frozen nothing.
-      return e.getCause() instanceof LibvirtException refusal
-          && refusal.code() == LibvirtException.ARGUMENT_UNSUPPORTED;
+      return refusal.code() == LibvirtException.ARGUMENT_UNSUPPORTED;
     }
+  }
+
+  @Override
+  public boolean hasLapsed() {
+    return lapsed;
   }
 
   /// Each order follows the last one: a thaw must not overtake a late freeze.

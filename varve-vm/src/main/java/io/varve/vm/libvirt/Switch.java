@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.vm.libvirt;
 
+import io.varve.engine.vm.Freeze;
 import io.varve.engine.vm.GuestPhase;
 import io.varve.engine.vm.NewLayer;
 import io.varve.engine.vm.NoAnswerException;
@@ -55,6 +56,11 @@ record Switch(Domain domain, List<NewLayer> layers, SwitchOrder order) {
       }
       requireSwitched(running, e);
       troubles.add(resumeAfter(before, e));
+      if (order.quiesce()) {
+        // Only the thaw follows the switch, and Windows fails it if the freeze has lapsed.
+        frozen = 0;
+        troubles.add(Freeze.LAPSED);
+      }
     }
     if (whilePaused != null) {
       runPaused(whilePaused, before);

@@ -2,12 +2,14 @@
 package io.varve.vm.libvirt;
 
 import io.varve.engine.model.VmSnapshotSpec;
+import io.varve.engine.vm.Freeze;
 import io.varve.engine.vm.NewLayer;
 import io.varve.engine.vm.SwitchOrder;
 import io.varve.engine.vm.SwitchOutcome;
 import io.varve.engine.vm.VmException;
 import io.varve.ffi.libvirt.LibvirtException;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 
 /// A quiesced [Switch] with a freeze timeout. libvirt's snapshot call has none, and its agent
@@ -29,9 +31,16 @@ record TimedFreezeSwitch(Domain domain, DomainFreeze freeze, Duration timeout) {
     } finally {
       thawed = thaw();
     }
-    return thawed
-        ? new SwitchOutcome(frozen, false, switched.pause(), switched.troubles())
-        : switched.and(List.of("The guest did not confirm its thaw. " + thawByHand()));
+    List<String> warnings = new ArrayList<>();
+    if (freeze.hasLapsed()) {
+      warnings.add(Freeze.LAPSED);
+    }
+    if (!thawed) {
+      warnings.add("The guest did not confirm its thaw. " + thawByHand());
+    }
+    return new SwitchOutcome(
+            warnings.isEmpty() ? frozen : 0, false, switched.pause(), switched.troubles())
+        .and(warnings);
   }
 
   /// Waits long, because the request can only be sent once a late freeze has finished.

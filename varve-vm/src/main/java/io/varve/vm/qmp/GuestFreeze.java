@@ -25,6 +25,7 @@ final class GuestFreeze implements Freeze, AutoCloseable {
   private final RandomGenerator chance;
   private final GuestAgent agent;
   private long start;
+  private int frozen;
   private boolean lapsed;
 
   /// Connects, and learns that the agent answers.
@@ -63,7 +64,8 @@ final class GuestFreeze implements Freeze, AutoCloseable {
   public int begin(Duration timeout) throws VmException {
     try {
       Answer answer = agent.ask("guest-fsfreeze-freeze", timeout);
-      return Math.toIntExact(answer.number("return"));
+      frozen = Math.toIntExact(answer.number("return"));
+      return frozen;
     } catch (NoAnswerException e) {
       // The answer may still come, and would be taken for that to the thaw.
       agent.close();
@@ -90,7 +92,8 @@ final class GuestFreeze implements Freeze, AutoCloseable {
   @Override
   public boolean end() {
     try (GuestAgent first = agent) {
-      first.ask(THAW, until(patience.frozen()).dividedBy(2));
+      Answer thawed = first.ask(THAW, until(patience.frozen()).dividedBy(2));
+      lapsed = frozen > 0 && thawed.numberOrNone("return") == 0;
       return true;
     } catch (VmException e) {
       lapsed = e instanceof RefusalException;

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.vm.qmp;
 
+import io.varve.engine.vm.Freeze;
 import io.varve.engine.vm.SwitchOutcome;
 import io.varve.engine.vm.VmException;
 import java.time.Duration;
@@ -50,7 +51,7 @@ final class QuietSwitch {
     }
     if (guest.hasLapsed()) {
       frozen = 0;
-      troubles.add("The guest reported that its file systems did not stay frozen.");
+      troubles.add(Freeze.LAPSED);
     }
     if (!thawed) {
       troubles.add("The guest agent did not confirm that the file systems are thawed.");

@@ -14,6 +14,8 @@ import java.time.Duration;
 import java.util.Random;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 class GuestFreezeTest {
   private static final Duration LONG = Duration.ofSeconds(30);
@@ -86,16 +88,18 @@ class GuestFreezeTest {
     }
   }
 
-  /// The agent on Windows fails the thaw if VSS has released the writes early.
-  @Test
-  void aThawThatFailsMeansThatTheFreezeHasLapsed() throws Exception {
+  /// The agent on Windows fails the thaw if VSS has released the writes early. After another
+  /// program's thaw, nothing is left to thaw.
+  @ParameterizedTest
+  @ValueSource(strings = {"{\"error\": {\"desc\": \"couldn't hold writes\"}}", "{\"return\": 0}"})
+  void aThawThatFailsMeansThatTheFreezeHasLapsed(String thaw) throws Exception {
     Script script =
         peer -> {
           for (String line = peer.hear(); line != null; line = peer.hear()) {
             if (line.contains("sync")) {
               peer.say("\u00ff{\"return\": " + line.replaceFirst(".*\"id\":(\\d+).*", "$1") + "}");
             } else if (line.contains("thaw")) {
-              peer.say("{\"error\": {\"desc\": \"couldn't hold writes\"}}");
+              peer.say(thaw);
             } else {
               peer.say(line.contains("status") ? "{\"return\": \"thawed\"}" : "{\"return\": 1}");
             }

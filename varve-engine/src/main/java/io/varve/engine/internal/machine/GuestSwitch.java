@@ -135,7 +135,7 @@ public record GuestSwitch(GuestAddress address, DiskWriter server, RunningVm gue
     }
     if (freeze.hasLapsed()) {
       frozen = 0;
-      warnings.add("The guest reported that its file systems did not stay frozen.");
+      warnings.add(Freeze.LAPSED);
     }
     Duration pause = Duration.ofNanos(System.nanoTime() - start);
     List<String> switchWarnings = await(switched).troubles();

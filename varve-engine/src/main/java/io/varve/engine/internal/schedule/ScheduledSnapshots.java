@@ -16,6 +16,7 @@ import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.tree.AutomaticNames;
 import io.varve.engine.internal.tree.ResolvedDisk;
+import io.varve.engine.model.Consistency;
 import io.varve.engine.model.ScheduleSubject;
 import io.varve.engine.model.SnapshotKindChoice;
 import io.varve.engine.model.UpkeepEvent.Kind;
@@ -259,6 +260,15 @@ final class ScheduledSnapshots {
                   new VmSnapshotSpec(quiesce, false, freezeTimeout(batch)),
                   excluded,
                   remark);
+      if (quiesce && outcome.reached() == Consistency.CRASH) {
+        events.failed(
+            batch.label(),
+            "@%s is only crash-consistent, the guest's file systems were not frozen when it was taken"
+                .formatted(batch.name),
+            ("Windows ends a freeze after ten seconds. Check the guest agent, and retry when the"
+                    + " host is less busy: varve vm snapshot %s@%s-quiesced --quiesce")
+                .formatted(vm.name(), batch.name));
+      }
     } catch (AlreadyExistsException | BusyException | CancelledException e) {
       throw e;
     } catch (VarveException e) {
