@@ -116,6 +116,25 @@ test("counts saved memory in what a delete frees", async ({ page }) => {
   expect(Number(freed)).toBeGreaterThanOrEqual(memoryBytes);
 });
 
+test("maps the disk of a running VM", async ({ page }) => {
+  const located = page.waitForResponse(/\/where\?/);
+  await page.goto(`${origin}/vms/web/map`);
+  expect((await located).status()).toBe(200);
+});
+
+test("asks for the memory that libvirt needs with two hosts", async ({ page }) => {
+  for (const host of ["one", "two"]) await site.varve("pool", "add-host", "main", host);
+  await page.goto(`${origin}/vms/web`);
+  await button(page, "Take snapshot").click();
+  await expect(dialog(page)).toContainText("libvirt needs it for a compute snapshot");
+  await page.getByRole("textbox", { name: "Name" }).fill("inside");
+  await page.getByLabel("Save the memory too").check();
+  await submit(page);
+  await expect(snapshot(page, "inside")).toBeVisible();
+  await site.varve("vm", "delete", "web@inside", "--yes");
+  for (const host of ["one", "two"]) await site.varve("pool", "remove-host", "main", host);
+});
+
 test("clones a VM with cloud-init", async ({ page }) => {
   await libvirt.define("debian");
   await site.varve("vm", "adopt", `${libvirt.uri}#debian`, "--pool", "main");

@@ -97,7 +97,10 @@ export function RevertDialog({ subject, name }: { subject: Subject; name: string
   const { vm, disk } = subject;
   const running = isRunning(subject);
   const libvirt = vm?.address.startsWith("libvirt:");
-  const hasMemory = libvirt && Boolean(vmSnapshot(subject, name)?.memoryBytes);
+  const snapshot = vmSnapshot(subject, name);
+  // Only a running VM can load the memory of a compute snapshot.
+  const compute = snapshot?.kind === "compute";
+  const hasMemory = libvirt && Boolean(snapshot?.memoryBytes) && (running || !compute);
   const [resume, resumeInput] = useFlag(hasMemory);
   const [restoreDefinition, definitionInput] = useFlag();
   const notAdmin = useRoleBlock("admin");
@@ -106,7 +109,7 @@ export function RevertDialog({ subject, name }: { subject: Subject; name: string
     queryKey: ["revert-preview", subjectName(subject), name, resume, restoreDefinition],
     gcTime: 0,
     // The preview of a state that the VM lacks lists its destinations.
-    ...(vm && !vmSnapshot(subject, name) ? STATIC : {}),
+    ...(vm && !snapshot ? STATIC : {}),
     queryFn: () => preview(subject, name, { restart, resume, restoreDefinition }),
   });
   const [keep, keepInput] = useFlag(true);
@@ -171,6 +174,7 @@ export function RevertDialog({ subject, name }: { subject: Subject; name: string
       )}
       <Checkbox
         label="Keep the current state as a snapshot"
+        description={compute && resume ? "It includes the guest's memory." : undefined}
         data-autofocus
         name="keep"
         {...keepInput}
@@ -181,7 +185,7 @@ export function RevertDialog({ subject, name }: { subject: Subject; name: string
       {hasMemory && (
         <Checkbox label="Resume from the snapshot's memory" name="resume" {...resumeInput} />
       )}
-      {libvirt && !notAdmin && (
+      {libvirt && !notAdmin && !compute && (
         <Checkbox
           label="Also restore the VM's definition"
           name="restoreDefinition"

@@ -40,11 +40,15 @@ function TakeDialog({ subject }: { subject: Subject }) {
   const [expires, expiresInput] = useText();
   const [quiesce, quiesceInput] = useFlag();
   const [memory, memoryInput] = useFlag();
-  const [compute, setCompute] = useState(false);
+  const [chosen, setCompute] = useState(false);
   const pool = usePool(subject);
   const noStorage = forbidden(pool?.verbs["storage-snapshot"]);
   const noCompute = forbidden(pool?.verbs["compute-snapshot"]);
   const stopped = isRunning(subject) ? undefined : "The VM is not running.";
+  // On virtual storage, a disk gets a compute snapshot only on request.
+  const compute = chosen || (!vm && Boolean(noStorage) && pool?.kind === "virtual");
+  const needsMemory =
+    Boolean(noStorage && !stopped && vm?.address.startsWith("libvirt:")) && !vm?.mirrored;
 
   async function run() {
     const body = { name, description: description || undefined, expires: expires || undefined };
@@ -78,6 +82,7 @@ function TakeDialog({ subject }: { subject: Subject }) {
       title={`Take a snapshot of ${subjectName(subject)}`}
       submitLabel="Take snapshot"
       command={line}
+      ready={!needsMemory || memory}
       run={run}
     >
       <TextInput
@@ -101,13 +106,18 @@ function TakeDialog({ subject }: { subject: Subject }) {
           <Checkbox
             label="Freeze the guest's file systems"
             description={stopped ?? "Needs the QEMU guest agent."}
-            disabled={Boolean(stopped) || memory}
+            disabled={Boolean(stopped) || memory || needsMemory}
             name="quiesce"
             {...quiesceInput}
           />
           <Checkbox
             label="Save the memory too"
-            description={stopped ?? "A revert can then resume the guest from it."}
+            description={
+              stopped ??
+              (needsMemory
+                ? "libvirt needs it for a compute snapshot. The guest pauses while it is saved."
+                : "A revert can then resume the guest from it.")
+            }
             disabled={Boolean(stopped || subject.vm?.mirrored) || quiesce}
             name="memory"
             {...memoryInput}

@@ -146,7 +146,7 @@ public interface Vms {
 
   /// Returns how many bytes of memory are transferred while the guest is paused, when taking or
   /// reverting to a snapshot with memory. Returns 0 if the guest need not wait for the transfer, as
-  /// on virtual storage.
+  /// with storage snapshots.
   long standstillBytes(String name);
 
   /// Returns the recorded VM state that a disk's snapshot belongs to; empty if the snapshot was

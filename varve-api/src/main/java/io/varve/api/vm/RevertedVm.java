@@ -18,7 +18,7 @@ public record RevertedVm(
     @Doc("True if the guest is not running and can be resumed from the snapshot's memory.")
         boolean resumable,
     @Doc("True if the VM has a disk on external storage.") boolean externalStorage,
-    @Doc("The new active layer of each disk on virtual storage, by address.")
+    @Doc("The new active layer of each disk, by address. Empty for a compute snapshot.")
         Map<String, String> activeFiles,
     @Doc("The previous state, if the pools have a grace period.") List<DeletedSnapshot> recoverable,
     @Doc("How long the revert took, without its jobs.") long durationMicros,

@@ -2,6 +2,7 @@
 package io.varve.api.vm;
 
 import io.varve.api.Doc;
+import io.varve.api.snapshot.RequestedKind;
 import org.jspecify.annotations.Nullable;
 
 @Doc("Takes an atomic snapshot of all disks of a VM.")
@@ -17,4 +18,8 @@ public record SnapshotVm(
     @Doc(
             "Take it even if libvirt could not start the VM with one more layer, or if its UEFI"
                 + " variables or TPM state cannot be saved.")
-        boolean force) {}
+        boolean force,
+    @Doc(
+            "`auto` by default: a storage snapshot if the VM's pools allow one, otherwise a compute"
+                + " snapshot.")
+        @Nullable RequestedKind kind) {}

@@ -2,6 +2,7 @@
 package io.varve.api.vm;
 
 import io.varve.api.Doc;
+import io.varve.api.snapshot.KindOfSnapshot;
 import java.time.Instant;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
@@ -20,4 +21,6 @@ public record VmSnapshot(
     @Doc("The snapshot that it is based on.") @Nullable String parent,
     @Doc("True if the VM is based on it.") boolean current,
     @Doc("Current disks of the VM that are not part of it.") List<String> excludedDisks,
-    @Doc("Disks that are part of it and that the VM no longer has.") List<String> detachedDisks) {}
+    @Doc("Disks that are part of it and that the VM no longer has.") List<String> detachedDisks,
+    @Doc("Null if it has a `problem`, or if the kind differs between its disks.")
+        @Nullable KindOfSnapshot kind) {}

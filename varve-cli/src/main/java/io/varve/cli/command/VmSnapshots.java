@@ -4,6 +4,8 @@ package io.varve.cli.command;
 import io.varve.api.ApiException;
 import io.varve.api.Problem;
 import io.varve.api.pool.PoolKind;
+import io.varve.api.snapshot.KindOfSnapshot;
+import io.varve.api.snapshot.RequestedKind;
 import io.varve.api.vm.DefinitionChange;
 import io.varve.api.vm.RevertVm;
 import io.varve.api.vm.RevertedVm;
@@ -56,8 +58,12 @@ final class VmSnapshots {
         "By default it is crash-consistent: it contains what the guest had flushed. With --quiesce,"
             + " the guest agent flushes and freezes the file systems first. With --memory, the"
             + " guest can be resumed later (see 'varve vm resume'); the memory takes space in the"
-            + " pool, and the guest is paused for less than a second. In a pool of --kind external"
-            + " it is paused until all memory is written.",
+            + " pool, and the guest is paused for less than a second.",
+        "",
+        "The pool decides the kind. On external storage, and with two hosts and no witness, it is a"
+            + " compute snapshot, which is stored inside the images. libvirt takes that of a"
+            + " running VM only with --memory, and the guest is paused until all memory is"
+            + " written.",
         "",
         "Each snapshot includes the UEFI variables, the TPM state and the VM's definition. Disks"
             + " outside pools are left out and listed in the output. Each disk has the snapshot as"
@@ -83,6 +89,13 @@ final class VmSnapshots {
 
     @Option(names = "--memory", description = "also save the guest's memory")
     boolean memory;
+
+    @Option(
+        names = "--kind",
+        paramLabel = "KIND",
+        defaultValue = "auto",
+        description = "auto (chosen by the pool), storage or compute (default: auto)")
+    RequestedKind kind = RequestedKind.AUTO;
 
     @Option(
         names = "--force",
@@ -113,7 +126,8 @@ final class VmSnapshots {
                   memory,
                   remark.expires,
                   remark.text,
-                  force));
+                  force,
+                  kind == RequestedKind.AUTO ? null : kind));
       session.answer(taken, VmText.taken(taken));
       taken
           .snapshots()
@@ -130,15 +144,15 @@ final class VmSnapshots {
         "Changes since the last snapshot are lost, unless --keep-as saves them. Disks that are not"
             + " part of the snapshot stay unchanged and are listed. A running VM needs --restart,"
             + " which resets the guest, or --resume, which restores its memory; a VM with a managed"
-            + " save is refused. In a pool of --kind external, a running guest is resumed from the"
+            + " save is refused. A revert to a compute snapshot resumes a running guest from the"
             + " snapshot's memory, if it has any.",
         "",
         "A snapshot that only a replica or a backup has is fetched first, while the VM keeps"
             + " running. 'varve vm show' lists those too.",
         "",
-        "The UEFI variables and the TPM state are reverted with the disks. --resume checks the"
-            + " definition before it stops the guest, and then sets the guest's clock through its"
-            + " agent.",
+        "The UEFI variables and the TPM state are reverted with the disks, and a VM generation ID"
+            + " is renewed. --resume checks the definition before it stops the guest, and then sets"
+            + " the guest's clock through its agent.",
       },
       footerHeading = "%nExamples:%n",
       footer = {
@@ -349,7 +363,10 @@ final class VmSnapshots {
 
     private static String resumeHint(RevertedVm reverted, String snapshot) {
       Vm vm = reverted.vm();
-      if (reverted.externalStorage()) {
+      if (reverted.externalStorage()
+          || vm.snapshots().stream()
+              .anyMatch(
+                  each -> each.name().equals(snapshot) && each.kind() == KindOfSnapshot.COMPUTE)) {
         return "  to resume the guest with its memory, start the VM, then run: varve vm revert %s@%s"
             .formatted(vm.name(), snapshot);
       }

@@ -51,7 +51,8 @@ final class VmText {
           null,
           false,
           List.of(),
-          List.of());
+          List.of(),
+          null);
 
   private VmText() {}
 
@@ -171,10 +172,14 @@ final class VmText {
   static List<String> taken(TakenVmSnapshot taken) {
     List<String> lines = new ArrayList<>();
     lines.add(
-        "%s@%s: atomic snapshot of %s%s"
+        "%s@%s: atomic %ssnapshot of %s%s"
             .formatted(
                 taken.vm(),
                 taken.name(),
+                taken.snapshots().stream()
+                        .anyMatch(each -> each.snapshot().kind() == KindOfSnapshot.COMPUTE)
+                    ? "compute "
+                    : "",
                 Count.of(taken.snapshots().size(), "disk"),
                 // libvirt does not report how long a switch took.
                 taken.reached() == Consistency.OFF || taken.pauseMicros() == 0
@@ -228,10 +233,16 @@ final class VmText {
             Column.left("STATE"),
             Column.right("MEMORY"),
             Column.left("RESTORE WITH"));
-    // On external storage, the revert itself restores the memory.
+    // The revert to a compute snapshot itself restores the memory. An older server reports no kind.
     List<String> resumable = details.externalStorage() ? List.of() : details.resumableSnapshots();
     tree(vm, session.unicode())
-        .forEach(line -> row(session, table, line, resumable.contains(line.node().name())));
+        .forEach(line ->
+            row(
+                session,
+                table,
+                line,
+                resumable.contains(line.node().name())
+                    && line.node().kind() != KindOfSnapshot.COMPUTE));
     List<String> lines = new ArrayList<>(session.table(table, "  "));
     lines.addAll(differences(vm, VmSnapshot::excludedDisks, "is not part of"));
     lines.addAll(differences(vm, VmSnapshot::detachedDisks, "is no longer attached, but part of"));

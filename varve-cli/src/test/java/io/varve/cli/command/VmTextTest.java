@@ -154,7 +154,8 @@ class VmTextTest {
         parent,
         current,
         List.of(),
-        List.of());
+        List.of(),
+        null);
   }
 
   @Test

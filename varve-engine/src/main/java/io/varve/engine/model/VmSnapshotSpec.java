@@ -12,8 +12,13 @@ import org.jspecify.annotations.Nullable;
 ///   or for libvirt's own setting if libvirt takes the snapshot
 /// @param force take it even if the VM could not start with one more layer, or if its UEFI
 ///   variables or TPM state cannot be saved
+/// @param kind with [SnapshotKindChoice#AUTO], a storage snapshot if the pools allow one
 public record VmSnapshotSpec(
-    boolean quiesce, boolean memory, @Nullable Duration freezeTimeout, boolean force) {
+    boolean quiesce,
+    boolean memory,
+    @Nullable Duration freezeTimeout,
+    boolean force,
+    SnapshotKindChoice kind) {
   /// Matches the time that the guest agent on Windows waits for VSS.
   public static final Duration DEFAULT_FREEZE_TIMEOUT = Duration.ofSeconds(60);
 
@@ -28,12 +33,22 @@ public record VmSnapshotSpec(
     requireFreezeTimeout(freezeTimeout);
   }
 
+  public VmSnapshotSpec(
+      boolean quiesce, boolean memory, @Nullable Duration freezeTimeout, boolean force) {
+    this(quiesce, memory, freezeTimeout, force, SnapshotKindChoice.AUTO);
+  }
+
   public VmSnapshotSpec(boolean quiesce, boolean memory, @Nullable Duration freezeTimeout) {
     this(quiesce, memory, freezeTimeout, false);
   }
 
   public VmSnapshotSpec(boolean quiesce, boolean memory) {
     this(quiesce, memory, null);
+  }
+
+  /// Returns a copy that asks for this kind of snapshot.
+  public VmSnapshotSpec withKind(SnapshotKindChoice choice) {
+    return new VmSnapshotSpec(quiesce, memory, freezeTimeout, force, choice);
   }
 
   static void requireFreezeTimeout(@Nullable Duration timeout) {

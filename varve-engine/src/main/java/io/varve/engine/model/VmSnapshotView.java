@@ -19,6 +19,7 @@ import org.jspecify.annotations.Nullable;
 /// @param current true if it is the VM's current snapshot
 /// @param excluded addresses of the VM's current disks that are not part of it
 /// @param detached addresses of disks that are part of it, and that the VM no longer has
+/// @param kind null if it has a `problem`, or if the kind differs between its disks
 public record VmSnapshotView(
     String name,
     Instant created,
@@ -31,7 +32,37 @@ public record VmSnapshotView(
     @Nullable String parent,
     boolean current,
     List<String> excluded,
-    List<String> detached) {
+    List<String> detached,
+    @Nullable SnapshotKind kind) {
+  public VmSnapshotView(
+      String name,
+      Instant created,
+      @Nullable Consistency asked,
+      @Nullable Consistency reached,
+      long memoryBytes,
+      List<String> files,
+      @Nullable String program,
+      @Nullable String problem,
+      @Nullable String parent,
+      boolean current,
+      List<String> excluded,
+      List<String> detached) {
+    this(
+        name,
+        created,
+        asked,
+        reached,
+        memoryBytes,
+        files,
+        program,
+        problem,
+        parent,
+        current,
+        excluded,
+        detached,
+        null);
+  }
+
   public VmSnapshotView(
       String name,
       Instant created,
@@ -72,7 +103,8 @@ public record VmSnapshotView(
         below,
         here,
         excluded,
-        detached);
+        detached,
+        kind);
   }
 
   /// Returns a copy for a VM whose disks have changed since.
@@ -89,6 +121,25 @@ public record VmSnapshotView(
         parent,
         current,
         notInIt,
-        notInVm);
+        notInVm,
+        kind);
+  }
+
+  /// Returns a copy with the kind that it has on its disks.
+  public VmSnapshotView withKind(@Nullable SnapshotKind found) {
+    return new VmSnapshotView(
+        name,
+        created,
+        asked,
+        reached,
+        memoryBytes,
+        files,
+        program,
+        problem,
+        parent,
+        current,
+        excluded,
+        detached,
+        found);
   }
 }

@@ -2,6 +2,7 @@
 package io.varve.engine.vm;
 
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 /// Manages internal snapshots in images that a VM has open, and that therefore only the VM can
 /// modify.
@@ -25,6 +26,16 @@ public interface InsideSnapshots {
 
   /// As [#take], with the guest's memory, which goes into the first disk's image.
   SwitchOutcome takeWithMemory(List<VmDisk> disks, String name) throws VmException;
+
+  /// True if [#take] is refused, and only [#takeWithMemory] works.
+  default boolean needsMemory() {
+    return false;
+  }
+
+  /// Why the hypervisor would refuse [#takeWithMemory], as a clause; null if no reason is known.
+  default @Nullable String obstacle() throws VmException {
+    return null;
+  }
 
   /// The guest's memory size, which is an upper bound on what [#takeWithMemory] writes.
   long memoryBytes() throws VmException;

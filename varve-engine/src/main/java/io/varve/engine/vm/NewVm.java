@@ -19,6 +19,7 @@ import org.jspecify.annotations.Nullable;
 /// @param excluded the devices of disks to remove, even from a trusted definition
 /// @param formerFiles null unless it is a VM of this host that has lost its definition. Its UEFI
 ///   variables then keep their path, and `replace` may overwrite these files
+/// @param newGeneration its disks may have gone back in time, so its generation ID is renewed
 public record NewVm(
     String definition,
     Map<String, Path> disks,
@@ -27,7 +28,20 @@ public record NewVm(
     boolean replace,
     @Nullable String identity,
     List<String> excluded,
-    @Nullable List<VmFile> formerFiles) {
+    @Nullable List<VmFile> formerFiles,
+    boolean newGeneration) {
+  public NewVm(
+      String definition,
+      Map<String, Path> disks,
+      List<VmFile> files,
+      boolean trusted,
+      boolean replace,
+      @Nullable String identity,
+      List<String> excluded,
+      @Nullable List<VmFile> formerFiles) {
+    this(definition, disks, files, trusted, replace, identity, excluded, formerFiles, false);
+  }
+
   public NewVm(
       String definition,
       Map<String, Path> disks,
@@ -52,5 +66,11 @@ public record NewVm(
   public NewVm {
     disks = Map.copyOf(disks);
     files = List.copyOf(files);
+  }
+
+  /// Returns a copy with [#newGeneration].
+  public NewVm withNewGeneration() {
+    return new NewVm(
+        definition, disks, files, trusted, replace, identity, excluded, formerFiles, true);
   }
 }

@@ -139,6 +139,12 @@ public interface RunningVm extends DiskWriter, GuestControl {
     return false;
   }
 
+  /// True if its guest has a VM generation ID, which only a new process of the hypervisor can
+  /// change.
+  default boolean hasGenerationId() throws VmException {
+    return false;
+  }
+
   /// Its live migration.
   ///
   /// @throws VmException if Varve cannot reach its hypervisor

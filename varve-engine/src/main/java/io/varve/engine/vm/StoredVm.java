@@ -62,6 +62,10 @@ public interface StoredVm {
     return null;
   }
 
+  /// Gives the VM a new generation ID, if it has one. From that, its guest learns at its next start
+  /// that its disks have gone back in time.
+  default void renewGenerationId() throws VmException {}
+
   /// Points all disks that come from a server of Varve at the server with this NBD socket.
   default void useServer(Path nbdSocket) throws VmException {}
 

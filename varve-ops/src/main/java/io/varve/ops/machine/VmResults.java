@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.ops.machine;
 
+import io.varve.api.snapshot.KindOfSnapshot;
 import io.varve.api.vm.Consistency;
 import io.varve.api.vm.DefinitionChange;
 import io.varve.api.vm.DefinitionChangeKind;
@@ -16,6 +17,8 @@ import io.varve.engine.model.VmCloneChange;
 import io.varve.engine.model.VmDiskView;
 import io.varve.engine.model.VmSnapshotView;
 import io.varve.engine.model.VmView;
+import io.varve.engine.policy.Verb;
+import io.varve.engine.policy.Verdict;
 import io.varve.engine.view.EngineViews;
 import io.varve.engine.view.VmDirectory;
 import io.varve.ops.Addresses;
@@ -78,7 +81,8 @@ public final class VmResults {
         snapshot.parent(),
         snapshot.current(),
         snapshot.excluded(),
-        snapshot.detached());
+        snapshot.detached(),
+        snapshot.kind() == null ? null : Enums.convert(snapshot.kind(), KindOfSnapshot.class));
   }
 
   public static List<ExcludedDisk> excluded(List<io.varve.engine.model.ExcludedDisk> disks) {
@@ -111,6 +115,12 @@ public final class VmResults {
         .filter(pool -> pool.kind() == io.varve.engine.model.PoolKind.EXTERNAL)
         .map(PoolView::name)
         .toList();
+  }
+
+  /// True on external storage, and with two hosts that have no quorum.
+  public static boolean takesComputeSnapshots(PoolView pool) {
+    Verdict verdict = pool.verbs().get(Verb.COMPUTE_SNAPSHOT);
+    return verdict != null && verdict.allowed();
   }
 
   /// True if a QEMU process has the VM's disks open.

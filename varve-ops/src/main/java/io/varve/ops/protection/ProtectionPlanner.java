@@ -95,6 +95,13 @@ final class ProtectionPlanner {
     RelocationReport adoption = null;
     if (domain != null
         && (known == null || request.pool() != null || VmResults.disksInPools(known).isEmpty())) {
+      if (known != null) {
+        StorageAdvice.require(context, known.name(), VmResults.pools(known), true);
+      }
+      String target = pool();
+      if (target != null) {
+        StorageAdvice.require(context, request.vm(), List.of(target), true);
+      }
       adopt = new AdoptVm(domain, pool(), null, request.exclude(), false, false);
       adoption =
           RelocateHandlers.adopt(
@@ -332,17 +339,13 @@ final class ProtectionPlanner {
     if (disks.isEmpty()) {
       throw ProtectionPlan.failure(
           "VM '%s' has no disk that can be protected".formatted(vm),
-          "Move its disks into a pool: see varve disk adopt --help");
+          StorageAdvice.withoutDisks(
+              context,
+              known == null ? request.vm() : vm,
+              known == null ? request.vm() : domain(known)));
     }
     pools().forEach(context::concerns);
-    for (String pool : VmResults.externalPools(EngineViews.of(varve).poolsWithoutSpace())) {
-      if (pools().contains(pool)) {
-        throw ProtectionPlan.failure(
-            "VM '%s' has a disk in pool %s, which is on external storage".formatted(vm, pool),
-            "Shut it down, copy the disk to virtual storage with 'varve disk import', and give the"
-                + " VM the new disk's path.");
-      }
-    }
+    StorageAdvice.require(context, vm, pools(), known != null && domain(known) != null);
   }
 
   private Keep keep(ProtectionPlan plan, CurrentProtection current) {

@@ -74,7 +74,7 @@ final class DiskReverts {
         discards,
         before.parent(),
         changed,
-        state.recoverableFor().toSeconds(),
+        target.kind() == SnapshotKind.STORAGE ? state.recoverableFor().toSeconds() : 0,
         VmDirectory.of(varve).vmsOf(before.id()));
   }
 

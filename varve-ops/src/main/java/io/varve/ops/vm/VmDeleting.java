@@ -12,6 +12,7 @@ import io.varve.engine.Vms;
 import io.varve.engine.model.DeleteOutcome;
 import io.varve.engine.model.DeletePreview;
 import io.varve.engine.model.PoolKind;
+import io.varve.engine.model.SnapshotKind;
 import io.varve.engine.model.VmDeleteSpec;
 import io.varve.engine.model.VmSnapshotView;
 import io.varve.engine.model.VmView;
@@ -83,9 +84,10 @@ record VmDeleting(
         disks,
         kept(view),
         snapshots(view).mapToLong(VmSnapshotView::memoryBytes).sum(),
-        EngineViews.of(context.varve()).poolsWithoutSpace().stream()
-            .filter(pool -> pools.contains(pool.name()) && pool.kind() == PoolKind.VIRTUAL)
-            .anyMatch(pool -> Objects.requireNonNullElse(grace, pool.undeleteFor()).isZero()),
+        (snapshot == null || snapshots(view).noneMatch(each -> each.kind() == SnapshotKind.COMPUTE))
+            && EngineViews.of(context.varve()).poolsWithoutSpace().stream()
+                .filter(pool -> pools.contains(pool.name()) && pool.kind() == PoolKind.VIRTUAL)
+                .anyMatch(pool -> Objects.requireNonNullElse(grace, pool.undeleteFor()).isZero()),
         protection(previews.keySet()));
   }
 

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.ops.vm;
 
+import io.varve.api.snapshot.RequestedKind;
 import io.varve.api.vm.AddVm;
 import io.varve.api.vm.Consistency;
 import io.varve.api.vm.DefineVm;
@@ -24,6 +25,7 @@ import io.varve.api.vm.VmRevertPreview;
 import io.varve.engine.Varve;
 import io.varve.engine.model.PoolKind;
 import io.varve.engine.model.PoolView;
+import io.varve.engine.model.SnapshotKindChoice;
 import io.varve.engine.model.SnapshotRemark;
 import io.varve.engine.model.VmDiskView;
 import io.varve.engine.model.VmSnapshotOutcome;
@@ -54,6 +56,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Collections;
 import java.util.List;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
 
@@ -151,7 +154,11 @@ public final class VmHandlers {
     boolean external = !Collections.disjoint(VmResults.pools(vm), VmResults.externalPools(pools));
     List<Path> folders =
         pools.stream().filter(pool -> pool.kind() == PoolKind.VIRTUAL).map(PoolView::path).toList();
-    boolean mayPause = external && vm.problem() == null && VmResults.isActive(vm);
+    boolean compute =
+        pools.stream()
+            .anyMatch(pool ->
+                VmResults.pools(vm).contains(pool.name()) && VmResults.takesComputeSnapshots(pool));
+    boolean mayPause = compute && vm.problem() == null && VmResults.isActive(vm);
     return new VmDetails(
         VmResults.of(vm, varve, OwnerHosts.of(context)),
         external,
@@ -177,7 +184,14 @@ public final class VmHandlers {
     SnapshotRemark remark = Remarks.parse(context, request.expires(), request.description());
     Duration timeout = FreezeTimeouts.parse(request.freezeTimeout(), request.quiesce());
     VmSnapshotSpec spec =
-        new VmSnapshotSpec(request.quiesce(), request.memory(), timeout, request.force());
+        new VmSnapshotSpec(
+            request.quiesce(),
+            request.memory(),
+            timeout,
+            request.force(),
+            Enums.convert(
+                Objects.requireNonNullElse(request.kind(), RequestedKind.AUTO),
+                SnapshotKindChoice.class));
     VmMoves.fetch(context, request.vm(), false);
     VmSnapshotOutcome taken =
         context.varve().vms().snapshot(request.vm(), request.name(), spec, Set.of(), remark);

@@ -12,6 +12,7 @@ import io.varve.engine.Varve;
 import io.varve.engine.VarveException;
 import io.varve.engine.model.DiskView;
 import io.varve.engine.model.PoolKind;
+import io.varve.engine.model.SnapshotKind;
 import io.varve.engine.model.VmSnapshotView;
 import io.varve.engine.model.VmStatus;
 import io.varve.engine.model.VmView;
@@ -55,7 +56,8 @@ final class VmReverts {
     this.before = VmHandlers.audited(VmRollbacks.of(varve).inspect(request.vm()), context);
     this.disks = disks(before);
     this.state = new PreRevertState(varve, disks);
-    boolean mayResume = VmResults.isActive(before) && !request.restart() && hasMemory(before);
+    boolean mayResume =
+        VmResults.isActive(before) && !request.restart() && hasMemory(before) && isCompute();
     this.pauseBytes = mayResume ? varve.vms().standstillBytes(request.vm()) : 0;
   }
 
@@ -77,6 +79,10 @@ final class VmReverts {
 
   private Stream<VmSnapshotView> target() {
     return before.snapshots().stream().filter(each -> each.name().equals(request.snapshot()));
+  }
+
+  private boolean isCompute() {
+    return target().anyMatch(each -> each.kind() == SnapshotKind.COMPUTE);
   }
 
   private boolean hasMemory(VmView vm) {
@@ -116,7 +122,7 @@ final class VmReverts {
         request.snapshot(),
         effect,
         confirm,
-        state.recoverableFor().toSeconds(),
+        isCompute() ? 0 : state.recoverableFor().toSeconds(),
         pauseBytes,
         VmResults.changes(plan.changes()),
         discards || (request.keepAs() == null && VmResults.isActive(before)),
@@ -136,7 +142,7 @@ final class VmReverts {
     List<DiskView> reverted = disks(after);
     Map<String, String> files = new LinkedHashMap<>();
     reverted.stream()
-        .filter(disk -> disk.poolKind() == PoolKind.VIRTUAL)
+        .filter(disk -> disk.poolKind() == PoolKind.VIRTUAL && !isCompute())
         .forEach(disk -> files.put(disk.address(), disk.file().toString()));
     List<DeletedSnapshot> recoverable = state.recoverable();
     List<UUID> jobs = queued.jobs();
@@ -146,7 +152,7 @@ final class VmReverts {
         QueuedJobs.run(varve, jobs, request.background()),
         VmRevertEffect.valueOf(outcome.effect().name()),
         hasMemory(after) && after.status() != VmStatus.RUNNING && after.status() != VmStatus.PAUSED,
-        files.size() < reverted.size(),
+        reverted.stream().anyMatch(disk -> disk.poolKind() != PoolKind.VIRTUAL),
         files,
         recoverable,
         micros,

@@ -74,6 +74,27 @@ class ScheduleVmTest {
   }
 
   @Test
+  void aFreezeThatLapsesFailsTheScheduleAndKeepsTheSnapshot() {
+    varve.ok("schedule", "set", "vm:shop", "--keep", "2h", "--quiesce");
+    vm.lapseFreezes();
+    Cli.Result upkeep = varve.run("upkeep");
+    assertThat(upkeep.code()).isEqualTo(1);
+    assertThat(upkeep.out()).contains("only crash-consistent");
+    assertThat(found()).isEqualTo("[VM shop@auto-2026-12-21-1005]");
+    varve.ok("vm", "snapshot", "shop@auto-2026-12-21-1005-quiesced", "--quiesce");
+  }
+
+  @Test
+  void twoHostsGetComputeSnapshotsOnlyOnRequest() {
+    varve.ok("pool", "add-host", "main", "one");
+    varve.ok("pool", "add-host", "main", "two");
+    varve.ok("schedule", "set", "vm:shop", "--keep", "2h");
+    assertThat(varve.run("upkeep").out()).contains("witness");
+    assertThat(found()).isEqualTo("[]");
+    assertThat(varve.ok("vm", "snapshot", "shop@a").out()).contains("compute snapshot");
+  }
+
+  @Test
   void anExpiredSnapshotStaysOnAllDisksWhileOneHoldsIt() {
     varve.ok("vm", "snapshot", "shop@u", "--expires", "30min");
     varve.ok("snapshot", "hold", "root@u");

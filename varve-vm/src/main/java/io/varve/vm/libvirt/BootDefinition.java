@@ -96,6 +96,8 @@ final class BootDefinition {
 
   private static String settings(String xml) throws LibvirtException {
     Definition definition = Definition.parse(xml);
+    // A revert changes it.
+    definition.renewGenerationId();
     for (DefinedDisk disk : definition.disks()) {
       if (disk.writable() && disk.file().isPresent()) {
         disk.pointAt(Path.of("/"));

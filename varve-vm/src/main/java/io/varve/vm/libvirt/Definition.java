@@ -104,6 +104,15 @@ final class Definition {
         .ifPresent(processor -> root().appendChild(document.importNode(processor, true)));
   }
 
+  boolean hasGenerationId() {
+    return Xml.child(root(), "genid").isPresent();
+  }
+
+  /// libvirt generates an ID for an empty element.
+  void renewGenerationId() {
+    Xml.children(root(), "genid").forEach(id -> id.setTextContent(""));
+  }
+
   /// How much memory its guest has.
   long memoryBytes() {
     return Xml.child(root(), "memory")

@@ -75,6 +75,9 @@ final class DomainBuilder {
     } catch (LibvirtException e) {
       throw malformed(e);
     }
+    if (vm.newGeneration()) {
+      built.renewGenerationId();
+    }
     disks();
   }
 
@@ -210,7 +213,7 @@ final class DomainBuilder {
       Xml.descendants(card, "virtualport", "parameters")
           .forEach(port -> port.removeAttribute("interfaceid"));
     }
-    Xml.children(built.root(), "genid").forEach(id -> id.setTextContent(""));
+    built.renewGenerationId();
   }
 
   /// Removes all devices of these kinds, and what was reported about them.

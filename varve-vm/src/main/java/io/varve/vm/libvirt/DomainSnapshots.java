@@ -7,6 +7,7 @@ import io.varve.engine.vm.NoAnswerException;
 import io.varve.engine.vm.SwitchOutcome;
 import io.varve.engine.vm.VmDisk;
 import io.varve.engine.vm.VmException;
+import io.varve.engine.vm.VmGoneException;
 import io.varve.engine.vm.VmState;
 import io.varve.ffi.libvirt.LibvirtDomain;
 import io.varve.ffi.libvirt.LibvirtException;
@@ -19,7 +20,9 @@ import io.varve.image.storage.LockMode;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.List;
+import java.util.Optional;
 import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
 
 /// Orders to libvirt for snapshots inside the images of a domain that runs.
 ///
@@ -30,6 +33,9 @@ final class DomainSnapshots implements InsideSnapshots {
   interface Orders {
     <T> T answer(Daemon.Call<T> order) throws VmException;
   }
+
+  /// The first version of libvirt that takes internal snapshots of a domain with UEFI firmware.
+  private static final long SNAPSHOTS_WITH_UEFI = 10_009_000;
 
   private final Domain domain;
   private final Orders orders;
@@ -45,15 +51,59 @@ final class DomainSnapshots implements InsideSnapshots {
   public SwitchOutcome take(List<VmDisk> disks, String name, boolean quiesce) throws VmException {
     throw new VmException(
         "libvirt takes internal snapshots of a running VM only with its memory",
-        "Save the memory too (varve vm snapshot VM@NAME --memory), or shut the VM down first. For"
-            + " scheduled snapshots, move its disks to virtual storage.");
+        "Add --memory, or shut the VM down first.");
+  }
+
+  @Override
+  public boolean needsMemory() {
+    return true;
+  }
+
+  @Override
+  public @Nullable String obstacle() throws VmException {
+    return orders
+        .answer(() -> obstacle(domain.now(), domain.connection().libraryVersion()))
+        .orElse(null);
+  }
+
+  /// libvirt tests these after the memory, so its own error would first ask for that in vain.
+  static Optional<String> obstacle(Definition live, long version) {
+    boolean flash =
+        Xml.descendants(live.root(), "os", "loader").stream()
+            .anyMatch(loader -> loader.getAttribute("type").equals("pflash"));
+    if (flash && version < SNAPSHOTS_WITH_UEFI) {
+      return Optional.of("it has UEFI firmware (pflash), which needs libvirt 10.9 or later");
+    }
+    if (flash
+        && Xml.descendants(live.root(), "os", "nvram").stream()
+            .anyMatch(nvram -> !nvram.getAttribute("format").equals("qcow2"))) {
+      return Optional.of("its UEFI variables are not in a qcow2 file");
+    }
+    return live.disks().stream()
+        .filter(disk -> disk.writable() && disk.file().isPresent())
+        .filter(disk -> disk.element().getAttribute("snapshot").equals("no"))
+        .findFirst()
+        .map(disk -> "its disk %s has snapshot='no'".formatted(disk.device()));
   }
 
   @Override
   public SwitchOutcome takeWithMemory(List<VmDisk> disks, String name) throws VmException {
     return orders.answer(() -> {
       long start = System.nanoTime();
-      domain.calls().snapshot(SnapshotXml.inside(name), LibvirtDomain.SNAPSHOT_NO_METADATA);
+      try {
+        domain.calls().snapshot(SnapshotXml.inside(name), LibvirtDomain.SNAPSHOT_NO_METADATA);
+      } catch (LibvirtException e) {
+        VmException refusal = Refusal.of(domain, e);
+        // For example, a device whose state cannot be saved.
+        throw refusal instanceof NoAnswerException
+                || refusal instanceof VmGoneException
+                || !refusal.cure().isEmpty()
+            ? refusal
+            : new VmException(
+                String.valueOf(refusal.getMessage()),
+                "Remove the cause, or shut the VM down and omit --memory.",
+                e);
+      }
       return new SwitchOutcome(0, true, Duration.ofNanos(System.nanoTime() - start));
     });
   }
@@ -72,6 +122,10 @@ final class DomainSnapshots implements InsideSnapshots {
               : LibvirtSnapshot.REVERT_RUNNING;
       long start = System.nanoTime();
       List<String> troubles = List.of();
+      if (domain.calls().persistent()) {
+        // libvirt renews only the ID of the process that it starts.
+        new StoredDefinition(domain).renewGenerationId();
+      }
       try {
         revert(disks, name, then);
       } catch (LibvirtException e) {
@@ -168,6 +222,7 @@ final class DomainSnapshots implements InsideSnapshots {
       StoredDefinition stored = new StoredDefinition(domain);
       Definition definition = stored.read();
       definition.lend(disks.stream().map(VmDisk::device).collect(Collectors.toSet()));
+      definition.renewGenerationId();
       stored.write(definition);
       if (domain.state() != VmState.OFF) {
         domain.calls().destroy();

@@ -222,6 +222,11 @@ final class LibvirtVm implements RunningVm {
   }
 
   @Override
+  public boolean hasGenerationId() throws VmException {
+    return answer(domain::now).hasGenerationId();
+  }
+
+  @Override
   public GuestMigration migration() {
     return new DomainMigration(domain, this::answer, this::answerAtLength);
   }
@@ -420,6 +425,11 @@ final class LibvirtVm implements RunningVm {
     @Override
     public boolean startsWithLayers(int layers) throws VmException {
       return answer(() -> new DepthTrial(domain).starts(layers));
+    }
+
+    @Override
+    public void renewGenerationId() throws VmException {
+      order(new StoredDefinition(domain)::renewGenerationId);
     }
 
     @Override

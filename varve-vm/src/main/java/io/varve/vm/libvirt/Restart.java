@@ -27,6 +27,7 @@ record Restart(Domain domain, List<NewLayer> layers) {
     Definition running = domain.now();
     Definition old = stored.read();
     Definition next = stored.read();
+    next.renewGenerationId();
     for (NewLayer layer : layers) {
       List<DefinedDisk> disks = StoredDefinition.disksOf(layer, next, running);
       if (disks.isEmpty()) {

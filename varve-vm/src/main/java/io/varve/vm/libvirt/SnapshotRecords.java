@@ -68,8 +68,12 @@ record SnapshotRecords(Domain domain) {
       own.setAttribute("name", disk.device());
       own.setAttribute("snapshot", disk.writable() ? "internal" : "no");
     }
-    root.appendChild(
-        document.importNode(Xml.parse(domain.calls().xml(WHOLE)).getFirstChild(), true));
+    Definition live = Definition.parse(domain.calls().xml(WHOLE));
+    // A revert starts QEMU from this definition, whose backing files may have been merged.
+    live.disks().stream()
+        .filter(disk -> disk.writable() && disk.driver().getAttribute("type").equals("qcow2"))
+        .forEach(disk -> Xml.remove(disk.element(), "backingStore"));
+    root.appendChild(document.importNode(live.root(), true));
     if (domain.calls().persistent()) {
       // What the domain is to be from its next start on stays as its user has it.
       Element next = Xml.add(root, "inactiveDomain");

@@ -61,6 +61,14 @@ record StoredDefinition(Domain domain) {
         .toList();
   }
 
+  void renewGenerationId() throws LibvirtException {
+    Definition stored = read();
+    if (stored.hasGenerationId()) {
+      stored.renewGenerationId();
+      write(stored);
+    }
+  }
+
   Definition read() throws LibvirtException {
     return domain.parse(domain.calls().xml(WHOLE));
   }

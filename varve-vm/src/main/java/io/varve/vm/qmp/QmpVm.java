@@ -291,6 +291,16 @@ final class QmpVm implements RunningVm {
   }
 
   @Override
+  public boolean hasGenerationId() throws VmException {
+    try {
+      return monitor.ask("query-vm-generation-id").has("return");
+    } catch (RefusalException _) {
+      // QEMU has no other way to say that the device is absent.
+      return false;
+    }
+  }
+
+  @Override
   public InsideSnapshots inside() {
     return inside;
   }

@@ -16,8 +16,10 @@ import io.varve.engine.internal.state.VmStates;
 import io.varve.engine.internal.tree.FileFacts;
 import io.varve.engine.internal.tree.Layers;
 import io.varve.engine.internal.tree.OwnFiles;
+import io.varve.engine.internal.tree.Policy;
 import io.varve.engine.internal.tree.ResolvedDisk;
 import io.varve.engine.model.NodeRole;
+import io.varve.engine.model.SnapshotKind;
 import io.varve.engine.vm.VmDisk;
 import io.varve.engine.vm.VmState;
 import io.varve.image.process.Descriptor;
@@ -71,7 +73,11 @@ public record Drifts(Context context, List<UUID> recorded) {
     if (isRewritten(disk)) {
       return Kind.REWRITTEN;
     }
-    return LayerHeaders.hasSnapshots(active) ? Kind.INTERNAL : null;
+    // In a pool of two hosts, all snapshots are internal.
+    return LayerHeaders.hasSnapshots(active)
+            && Policy.snapshotKind(context, disk.poolDir()) == SnapshotKind.STORAGE
+        ? Kind.INTERNAL
+        : null;
   }
 
   /// A paused guest holds no image locks after a migration or a save of its memory.

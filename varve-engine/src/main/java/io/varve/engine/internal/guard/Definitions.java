@@ -21,9 +21,11 @@ import io.varve.engine.vm.ManagedSave;
 import io.varve.engine.vm.NewLayer;
 import io.varve.engine.vm.RunningVm;
 import io.varve.engine.vm.ServedDisk;
+import io.varve.engine.vm.StoredVm;
 import io.varve.engine.vm.VmDisk;
 import io.varve.engine.vm.VmException;
 import io.varve.engine.vm.VmGoneException;
+import io.varve.engine.vm.VmState;
 import io.varve.image.storage.ImageUse;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -109,6 +111,27 @@ public final class Definitions {
               }
             }
           });
+    }
+  }
+
+  /// Gives each stopped VM with one of these disks a new generation ID. Call before the disks are
+  /// reverted: a crash can then cause a needless change of the ID, but never a missed one.
+  public void renewGenerationIds(List<ResolvedDisk> disks) throws IOException {
+    List<ResolvedDisk> idle = anyDefined() ? idle(disks) : List.of();
+    for (RegisteredVm entry : defined(connector.view().defining(idle))) {
+      if (!entry.isMirrored()) {
+        visit(entry, idle, vm -> renewGenerationId(vm.vm(), idle));
+      }
+    }
+  }
+
+  private void renewGenerationId(RunningVm vm, List<ResolvedDisk> disks) throws IOException {
+    StoredVm stored = vm.hasGenerationId() && vm.state() == VmState.OFF ? vm.stored() : null;
+    for (ResolvedDisk disk : disks) {
+      if (stored != null && has(vm, disk)) {
+        stored.renewGenerationId();
+        return;
+      }
     }
   }
 

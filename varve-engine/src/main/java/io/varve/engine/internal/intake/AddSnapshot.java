@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.intake;
 
+import io.varve.engine.catalog.SnapshotRow;
 import io.varve.engine.internal.journal.Journal;
 import io.varve.engine.internal.journal.StepListOperation;
 import io.varve.engine.internal.journal.Steps;
@@ -14,6 +15,7 @@ import io.varve.engine.model.SnapshotKind;
 import io.varve.image.storage.Directories;
 import java.io.IOException;
 import java.util.List;
+import java.util.Optional;
 import java.util.UUID;
 
 /// Adds a staged layer to a disk as a snapshot beside its active layer. Publishing it is the commit
@@ -47,12 +49,22 @@ public final class AddSnapshot extends StepListOperation<AddSnapshot.Added> {
         .commit(() -> {
           Published layer = Published.of(poolDir, List.of(it.layer));
           return tx -> {
-            tx.snapshot(it.disk, it.name)
-                .filter(row -> row.kind() == SnapshotKind.COMPUTE)
-                .ifPresent(row -> tx.deleteSnapshot(row.id()));
+            Optional<UUID> converted =
+                tx.snapshot(it.disk, it.name)
+                    .filter(row -> row.kind() == SnapshotKind.COMPUTE)
+                    .map(SnapshotRow::id);
+            RemarkRow before =
+                converted
+                    .flatMap(RemarkRow.ROWS.in(tx, poolDir.row().id())::get)
+                    .orElse(RemarkRow.empty(it.snapshot, it.disk));
+            converted.ifPresent(tx::deleteSnapshot);
             layer.insert(tx, poolDir, steps.family());
-            RemarkRow.empty(it.snapshot, it.disk)
-                .withDescription(it.description)
+            new RemarkRow(
+                    it.snapshot,
+                    it.disk,
+                    it.description.isEmpty() ? before.description() : it.description,
+                    before.expires(),
+                    before.mark())
                 .store(tx, poolDir.row().id());
           };
         })

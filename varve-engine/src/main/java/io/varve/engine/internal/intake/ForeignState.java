@@ -7,6 +7,9 @@ import io.varve.engine.internal.drift.LayerHeaders;
 import io.varve.engine.internal.pool.BackingName;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.LayerFiles;
+import io.varve.engine.internal.state.SavedVmState;
+import io.varve.engine.internal.state.VmStates;
+import io.varve.engine.internal.tree.ComputeSnapshots;
 import io.varve.engine.internal.tree.OwnFiles;
 import io.varve.engine.model.NodeRole;
 import io.varve.engine.vm.VmStorage;
@@ -47,6 +50,13 @@ record ForeignState(
 
   Instant taken() {
     return record != null ? record.taken() : Objects.requireNonNull(inside).takenAt();
+  }
+
+  /// The VM state of a compute snapshot that Varve has taken itself, while the pool had no quorum.
+  Optional<SavedVmState> ownState(Context context) throws IOException {
+    return inside == null || record != null
+        ? Optional.empty()
+        : new VmStates(context).of(ComputeSnapshots.idOf(drift.disk().disk(), inside));
   }
 
   /// A repeated intake recognizes its own snapshots by this.

@@ -33,6 +33,7 @@ import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
 import java.util.UUID;
+import org.jspecify.annotations.Nullable;
 
 /// What other programs have done to the disks of a VM, and which snapshots an intake makes of it.
 /// It changes nothing, and reads no guest data.
@@ -41,8 +42,13 @@ public final class IntakeSurvey {
   ///
   /// @param states those that are still in foreign files
   /// @param members also those that an interrupted intake has completed
+  /// @param own see [ForeignState#ownState]
   record Group(
-      String name, List<ForeignState> states, List<StateRecord.Member> members, boolean memory) {
+      String name,
+      List<ForeignState> states,
+      List<StateRecord.Member> members,
+      boolean memory,
+      @Nullable SavedVmState own) {
     ForeignState first() {
       return states.getFirst();
     }
@@ -194,6 +200,12 @@ public final class IntakeSurvey {
     VmStorage.Snapshot record = first.record();
     boolean inside =
         states.stream().anyMatch(each -> each.inside() != null && each.inside().vmStateSize() > 0);
+    SavedVmState own = first.ownState(context).orElse(null);
+    boolean saved =
+        new VmStates(context)
+            .of(members.getFirst().snapshot())
+            .map(SavedVmState::memory)
+            .isPresent();
     boolean memory = false;
     if (record != null) {
       List<String> lacking =
@@ -202,11 +214,7 @@ public final class IntakeSurvey {
               .filter(device -> members.stream().noneMatch(each -> each.device().equals(device)))
               .toList();
       lacking.forEach(device -> losses.add("%s in snapshot '%s'".formatted(device, record.name())));
-      boolean saved =
-          new VmStates(context)
-              .of(members.getFirst().snapshot())
-              .map(SavedVmState::memory)
-              .isPresent();
+
       Path file = record.memoryFile();
       boolean overwritten =
           records.stream()
@@ -217,6 +225,12 @@ public final class IntakeSurvey {
       // Memory must not be resumed beside a disk that has moved on.
       boolean whole = lacking.isEmpty() && record.whole();
       memory = record.memory() && record.definition() != null && available && whole;
+    } else if (own != null) {
+
+      memory =
+          (saved || inside)
+              && own.definition() != null
+              && own.record().disks().size() == members.size();
     }
     if (!memory && (record == null ? inside : record.memory())) {
       losses.add("the memory of snapshot '%s'".formatted(first.name()));
@@ -225,7 +239,8 @@ public final class IntakeSurvey {
         done.isEmpty() ? FreeNames.derive(first.name(), names) : done.getFirst().name(),
         states,
         members,
-        memory);
+        memory,
+        own);
   }
 
   public List<String> losses() {

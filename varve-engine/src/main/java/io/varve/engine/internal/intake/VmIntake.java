@@ -16,6 +16,7 @@ import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.Fence;
 import io.varve.engine.internal.pool.FreeSpaceGuard;
 import io.varve.engine.internal.relocate.Handover;
+import io.varve.engine.internal.state.SavedVmState;
 import io.varve.engine.internal.state.StateFolder;
 import io.varve.engine.internal.state.StateRecord;
 import io.varve.engine.internal.state.VmStates;
@@ -41,6 +42,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
+import org.jspecify.annotations.Nullable;
 
 /// One intake of a VM, under the locks of its disks. Each phase leaves a VM that works, and is
 /// skipped if it is done:
@@ -169,9 +171,25 @@ final class VmIntake implements Closeable {
         diskOf(state).add(state, group.name(), new AddSnapshot(context, journal));
       }
       VmStorage.Snapshot record = group.first().record();
-      if (record != null
-          && new VmStates(context).of(group.members().getFirst().snapshot()).isEmpty()) {
-        saveState(survey, group, record);
+      SavedVmState own = group.own();
+      if (new VmStates(context).of(group.members().getFirst().snapshot()).isPresent()) {
+        continue;
+      }
+      if (record != null) {
+        Consistency level = record.off() ? Consistency.OFF : Consistency.CRASH;
+        List<VmFile> files = session.vm().files();
+        saveState(survey, group, new Contents(level, record.definition(), null, files, files));
+      } else if (own != null) {
+        Consistency level = own.record().reached();
+        saveState(
+            survey,
+            group,
+            new Contents(
+                level == null || level == Consistency.MEMORY ? Consistency.CRASH : level,
+                own.definition(),
+                own.bootDefinition(),
+                own.record().files(),
+                own.files()));
       }
     }
     for (DiskIntake disk : disks) {
@@ -185,13 +203,23 @@ final class VmIntake implements Closeable {
     return disks.stream().filter(disk -> disk.has(state)).findFirst().orElseThrow();
   }
 
-  private void saveState(IntakeSurvey survey, IntakeSurvey.Group group, VmStorage.Snapshot record)
+  /// The VM state of a snapshot, apart from its memory.
+  ///
+  /// @param level its consistency if it has no memory
+  /// @param files where the VM has its UEFI variables and TPM state
+  /// @param sources the files from which those are copied
+  private record Contents(
+      Consistency level,
+      @Nullable String definition,
+      @Nullable String bootDefinition,
+      List<VmFile> files,
+      List<VmFile> sources) {}
+
+  private void saveState(IntakeSurvey survey, IntakeSurvey.Group group, Contents contents)
       throws IOException {
     context.step(SwitchIntake.NAME, "state");
     ResolvedDisk first = survey.disk(group.members().getFirst());
-    Consistency level =
-        group.memory() ? Consistency.MEMORY : record.off() ? Consistency.OFF : Consistency.CRASH;
-    List<VmFile> files = session.vm().files();
+    Consistency level = group.memory() ? Consistency.MEMORY : contents.level;
     long taken =
         survey.snapshot(first, group.members().getFirst().snapshot()).orElseThrow().createdMillis();
     StateRecord state =
@@ -204,19 +232,26 @@ final class VmIntake implements Closeable {
             level,
             session.vm().program(),
             group.members(),
-            files,
+            contents.files,
             connector.catalog().id(session.name()).orElse(null));
     StateFolder folder =
         StateFolder.of(context, first.poolDir())
             .stagedIn(Fence.of(first.poolDir(), first.disk().family()));
-    folder.begin(state, record.definition(), diskOf(group.first()).ownerFile());
-    for (VmFile file : files) {
+    folder.begin(state, contents.definition, diskOf(group.first()).ownerFile());
+    if (contents.bootDefinition != null && !contents.bootDefinition.equals(contents.definition)) {
+      folder.addBootDefinition(state.id(), contents.bootDefinition);
+    }
+    for (VmFile file : contents.sources) {
       folder.add(state.id(), file);
     }
     if (group.memory()) {
       folder.addMemory(
           state.id(),
-          memory(survey, group, record, FreeSpaceGuard.in(context, first.poolDir().folder())));
+          memory(
+              survey,
+              group,
+              Objects.requireNonNull(contents.definition),
+              FreeSpaceGuard.in(context, first.poolDir().folder())));
       for (StateRecord.Member member : group.members()) {
         ResolvedDisk disk = survey.disk(member);
         new OutsideChanges(context, disk.poolDir())
@@ -228,12 +263,9 @@ final class VmIntake implements Closeable {
   }
 
   private StateFolder.Content memory(
-      IntakeSurvey survey,
-      IntakeSurvey.Group group,
-      VmStorage.Snapshot record,
-      FreeSpaceGuard space)
+      IntakeSurvey survey, IntakeSurvey.Group group, String definition, FreeSpaceGuard space)
       throws IOException {
-    String what = "the memory of '%s'".formatted(record.name());
+    String what = "the memory of '%s'".formatted(group.first().name());
     context.config().progress().progress("copy " + what, 0, 0);
     for (ForeignState state : group.states()) {
       InternalSnapshot inside = state.inside();
@@ -242,12 +274,12 @@ final class VmIntake implements Closeable {
         Qcow2Layer image =
             Objects.requireNonNull(diskOf(state).writer.open(state.file(), state.format()).qcow2());
         return out -> {
-          out.write(survey.storage.memoryHeader(Objects.requireNonNull(record.definition())));
+          out.write(survey.storage.memoryHeader(definition));
           image.snapshots().copyVmState(inside, out);
         };
       }
     }
-    Path file = Objects.requireNonNull(record.memoryFile());
+    Path file = Objects.requireNonNull(Objects.requireNonNull(group.first().record()).memoryFile());
     space.require(what, Files.size(file));
     return out -> {
       try (InputStream in = Files.newInputStream(file)) {

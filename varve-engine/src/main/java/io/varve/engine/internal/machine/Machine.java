@@ -192,4 +192,14 @@ public record Machine(
         "Start the VM (%s) and shut it down. Or discard the saved memory, which equals a power failure: %s"
             .formatted(saved.startCommand(), saved.discardCommand()));
   }
+
+  /// For a revert that would keep the process of a VM with a generation ID.
+  public static RefusedException generationIdRefusal(String vm, String snapshot) {
+    return new RefusedException(
+        ProblemCode.VM_RUNS,
+        "VM '%s' has a generation ID, which cannot change while its QEMU runs".formatted(vm),
+        ("Shut it down, run 'varve vm revert %s@%s', and start it with a new ID: guid=auto for"
+                + " QEMU's device vmgenid, or an empty <genid/> in libvirt.")
+            .formatted(vm, snapshot));
+  }
 }

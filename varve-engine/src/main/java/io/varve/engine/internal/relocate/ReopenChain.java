@@ -124,7 +124,7 @@ public final class ReopenChain extends StepListOperation<ReopenChain.Reopened> {
         throw new BusyException(
             ProblemCode.BUSY,
             "a copy of the active layer would lack its compute snapshots",
-            "Delete them first.");
+            "The space returns when the VM is shut down.");
       }
     }
   }

@@ -364,7 +364,7 @@ final class Failback {
     if (vm != null) {
       services
           .vms()
-          .snapshot(vm.name(), name, VmSnapshotSpec.FORCED)
+          .snapshot(vm.name(), name, VmSnapshotSpec.FORCED.withKind(SnapshotKindChoice.STORAGE))
           .disks()
           .forEach(each -> left.remove(DiskAddress.parseDisk(each.disk())));
     }
@@ -423,12 +423,13 @@ final class Failback {
       }
     }
     return new NewVm(
-        stored.definition(),
-        files,
-        stored.files(),
-        spec.trusted(),
-        true,
-        stored.identity(),
-        spec.exclude());
+            stored.definition(),
+            files,
+            stored.files(),
+            spec.trusted(),
+            true,
+            stored.identity(),
+            spec.exclude())
+        .withNewGeneration();
   }
 }

@@ -36,6 +36,7 @@ import io.varve.engine.vm.NewLayer;
 import io.varve.engine.vm.NewVm;
 import io.varve.engine.vm.RunningVm;
 import io.varve.engine.vm.ServedDisk;
+import io.varve.engine.vm.StoredVm;
 import io.varve.engine.vm.VariablesFile;
 import io.varve.engine.vm.VmDisk;
 import io.varve.engine.vm.VmFactory;
@@ -289,6 +290,18 @@ final class ReplacedVm {
           }
           if (!layers.isEmpty()) {
             vm.moved(layers);
+          }
+          return true;
+        },
+        false);
+  }
+
+  void renewGenerationId() throws IOException {
+    query(
+        vm -> {
+          StoredVm stored = vm.stored();
+          if (stored != null) {
+            stored.renewGenerationId();
           }
           return true;
         },

@@ -24,6 +24,7 @@ import io.varve.engine.internal.tree.Policy;
 import io.varve.engine.internal.tree.ResolvedDisk;
 import io.varve.engine.internal.tree.Resolver;
 import io.varve.engine.model.Count;
+import io.varve.engine.model.SnapshotKindChoice;
 import io.varve.engine.model.VmSnapshotSpec;
 import io.varve.engine.policy.Verb;
 import io.varve.engine.recovery.Restores;
@@ -275,7 +276,10 @@ record Replacement(
     boolean whole = !unsaved.isEmpty() && readable.containsAll(vm.disks());
     String name = freeName();
     if (whole) {
-      dependencies.services().vms().snapshot(spec.name(), name, VmSnapshotSpec.FORCED);
+      dependencies
+          .services()
+          .vms()
+          .snapshot(spec.name(), name, VmSnapshotSpec.FORCED.withKind(SnapshotKindChoice.STORAGE));
       warn("the former state is kept as %s@%s".formatted(spec.name(), name));
     } else {
       for (DiskAddress disk : unsaved) {

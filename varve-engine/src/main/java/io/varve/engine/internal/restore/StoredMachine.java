@@ -138,14 +138,15 @@ record StoredMachine(
     }
     String local = localDefinition();
     return new NewVm(
-        effectiveDefinition(),
-        disks,
-        files,
-        spec.trusted() || local != null,
-        spec.replace(),
-        local == null ? identity : local,
-        spec.exclude(),
-        lost == null ? null : lost.files());
+            effectiveDefinition(),
+            disks,
+            files,
+            spec.trusted() || local != null,
+            spec.replace(),
+            local == null ? identity : local,
+            spec.exclude(),
+            lost == null ? null : lost.files())
+        .withNewGeneration();
   }
 
   /// A state with the VM's own identity, or null. The replica of a copy also has the snapshots that

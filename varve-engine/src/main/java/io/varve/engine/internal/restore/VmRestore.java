@@ -302,6 +302,8 @@ final class VmRestore implements OverlaySwitch.Host {
     if (!live) {
       fetch(reader);
     }
+    // A live restore starts the guest before any disk is reverted.
+    steps.vm().renewGenerationId();
     steps.keepAndInstall(machine == null ? steps.firmwareOf(copies) : machine.files());
     if (live) {
       overlays.create(fence, point.disks());

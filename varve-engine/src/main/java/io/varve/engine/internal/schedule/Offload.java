@@ -157,7 +157,8 @@ final class Offload {
                 row.name(),
                 row.taken(),
                 false,
-                RemarkRow.empty(row.snapshot(), row.disk())));
+                RemarkRow.empty(row.snapshot(), row.disk()),
+                false));
       }
     }
     return all;

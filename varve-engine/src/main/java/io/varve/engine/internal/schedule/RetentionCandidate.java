@@ -24,7 +24,9 @@ import java.util.stream.Stream;
 /// A snapshot as retention sees it. In a virtual pool it comes from the metadata alone.
 ///
 /// @param needed it is held, has a clone, or is the base of a replica
-record RetentionCandidate(UUID id, String name, Instant taken, boolean needed, RemarkRow remark) {
+/// @param compute it is a compute snapshot
+record RetentionCandidate(
+    UUID id, String name, Instant taken, boolean needed, RemarkRow remark, boolean compute) {
   /// Fails if an image on external storage is unreadable: it may contain a snapshot that must also
   /// stay on the other disks of its VM.
   static List<RetentionCandidate> of(Context context, EngineServices services, ResolvedDisk disk) {
@@ -42,7 +44,8 @@ record RetentionCandidate(UUID id, String name, Instant taken, boolean needed, R
                     view.name(),
                     view.created(),
                     bases.contains(view.id()),
-                    remark(tx, disk, view.id())))
+                    remark(tx, disk, view.id()),
+                    true))
             .toList();
       }
       return tx.snapshots(disk.disk().id()).stream()
@@ -52,7 +55,8 @@ record RetentionCandidate(UUID id, String name, Instant taken, boolean needed, R
                   row.name(),
                   Instant.ofEpochMilli(row.createdMillis()),
                   bases.contains(row.id()) || isInUse(tx, row),
-                  remark(tx, disk, row.id())))
+                  remark(tx, disk, row.id()),
+                  row.kind() == SnapshotKind.COMPUTE))
           .toList();
     });
   }
@@ -70,7 +74,8 @@ record RetentionCandidate(UUID id, String name, Instant taken, boolean needed, R
                 each.name,
                 Objects.requireNonNullElse(each.remark.mark().taken(), each.taken),
                 each.needed,
-                each.remark))
+                each.remark,
+                each.compute))
         .toList();
   }
 

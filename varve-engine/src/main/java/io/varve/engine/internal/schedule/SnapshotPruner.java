@@ -118,10 +118,7 @@ final class SnapshotPruner {
     }
     past.values().forEach(all -> all.removeIf(each -> kept.contains(each.name())));
     VmView vm = unit.vm();
-    if (vm != null
-        && unit.isVm()
-        && unit.disks().size() == ScheduleTarget.disksOf(vm).size()
-        && unit.disks().stream().noneMatch(disk -> disk.poolDir().virtual())) {
+    if (vm != null && unit.isVm() && unit.disks().size() == ScheduleTarget.disksOf(vm).size()) {
       deleteOnAll(vm.name(), List.copyOf(past.values()), Kind.DELETED, why);
     }
     past.forEach(
@@ -185,11 +182,13 @@ final class SnapshotPruner {
     }
   }
 
-  /// Deletes through the VM the snapshots that are in all of these lists, and removes them from the
-  /// lists. A running VM may be able to delete a compute snapshot only from all its disks at once.
+  /// Deletes through the VM the compute snapshots that are in all of these lists, and removes them
+  /// from the lists. A running VM may be able to delete one only from all its disks at once.
   private void deleteOnAll(String vm, List<List<RetentionCandidate>> disks, Kind kind, String why) {
     for (String name : disks.getFirst().stream().map(RetentionCandidate::name).toList()) {
-      if (disks.stream().allMatch(of -> of.stream().anyMatch(each -> each.name().equals(name)))) {
+      if (disks.stream()
+          .allMatch(
+              of -> of.stream().anyMatch(each -> each.compute() && each.name().equals(name)))) {
         delete(
             "VM " + vm,
             List.of(name),
@@ -265,7 +264,7 @@ final class SnapshotPruner {
           () -> spareNeeded(vm, ofVm, catalog))) {
         ofVm.forEach(List::clear);
       }
-      if (!poolDir.virtual() && ofVm.size() > 1) {
+      if (ofVm.size() > 1) {
         deleteOnAll(vm.name(), ofVm, Kind.EXPIRED, "expired");
       }
     }

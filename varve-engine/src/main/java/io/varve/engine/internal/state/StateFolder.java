@@ -98,7 +98,7 @@ public record StateFolder(
   }
 
   /// See [SavedVmState#bootDefinition].
-  void addBootDefinition(UUID id, String definition) throws IOException {
+  public void addBootDefinition(UUID id, String definition) throws IOException {
     Files.writeString(createFile(unfinished(id), ReplicaState.BOOT_DEFINITION), definition);
   }
 

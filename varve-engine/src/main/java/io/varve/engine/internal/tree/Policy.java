@@ -9,6 +9,7 @@ import io.varve.engine.catalog.PoolRow;
 import io.varve.engine.internal.metadata.ClusterRow;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.PoolDirectory;
+import io.varve.engine.model.SnapshotKind;
 import io.varve.engine.policy.CapabilityPolicy;
 import io.varve.engine.policy.Verb;
 import io.varve.engine.policy.Verdict;
@@ -30,6 +31,15 @@ public final class Policy {
 
   private static int count(List<MemberRow> members, MemberRow.Role role) {
     return (int) members.stream().filter(m -> m.role() == role).count();
+  }
+
+  /// The kind of snapshot that a pool allows, which is always exactly one.
+  public static SnapshotKind snapshotKind(Context context, PoolDirectory poolDir) {
+    Verdict storage =
+        context
+            .<Map<Verb, Verdict>>read(tx -> verdicts(tx, poolDir.row()))
+            .get(Verb.STORAGE_SNAPSHOT);
+    return storage != null && storage.allowed() ? SnapshotKind.STORAGE : SnapshotKind.COMPUTE;
   }
 
   /// @throws RefusedException with the policy's reason and fix

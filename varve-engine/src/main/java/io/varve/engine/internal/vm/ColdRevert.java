@@ -34,6 +34,7 @@ import io.varve.engine.internal.tree.Layers;
 import io.varve.engine.internal.tree.ResolvedDisk;
 import io.varve.engine.internal.vm.RevertPlan.Step;
 import io.varve.engine.internal.vm.VmSnapshots.Coverage;
+import io.varve.engine.model.SnapshotKindChoice;
 import io.varve.engine.model.VmCloneChange;
 import io.varve.engine.model.VmSnapshotSpec;
 import io.varve.engine.vm.GivenDisk;
@@ -262,7 +263,10 @@ public final class ColdRevert extends StepListOperation<ColdRevert.Reverting> {
         guest.vm().pause();
       }
     }
-    snapshotter.take(it.vm, Objects.requireNonNull(it.keep), VmSnapshotSpec.FORCED);
+    snapshotter.take(
+        it.vm,
+        Objects.requireNonNull(it.keep),
+        VmSnapshotSpec.FORCED.withKind(SnapshotKindChoice.STORAGE));
   }
 
   /// Also waits until the server has closed the disks. If it keeps one, the revert refuses.
@@ -335,7 +339,8 @@ public final class ColdRevert extends StepListOperation<ColdRevert.Reverting> {
     }
     boolean local = isLocal(context, state, coverage.disks());
     return new NewVm(
-        Objects.requireNonNull(state.definition()), layers, files, local || trusted, true);
+            Objects.requireNonNull(state.definition()), layers, files, local || trusted, true)
+        .withNewGeneration();
   }
 
   /// True if no other host can have written the state's definition.

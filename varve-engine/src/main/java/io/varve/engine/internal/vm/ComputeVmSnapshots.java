@@ -3,9 +3,11 @@ package io.varve.engine.internal.vm;
 
 import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
+import io.varve.engine.internal.guard.Definitions;
 import io.varve.engine.internal.lifecycle.PendingRemark;
 import io.varve.engine.internal.machine.LiveDisk;
 import io.varve.engine.internal.machine.Machine;
+import io.varve.engine.internal.machine.MachineDisk;
 import io.varve.engine.internal.machine.VmConnector;
 import io.varve.engine.internal.machine.VmSession;
 import io.varve.engine.internal.pool.Context;
@@ -16,12 +18,10 @@ import io.varve.engine.internal.snapshot.compute.TakeInside;
 import io.varve.engine.internal.state.ReturnFiles;
 import io.varve.engine.internal.state.SavedVmState;
 import io.varve.engine.internal.tree.FreeNames;
-import io.varve.engine.internal.tree.Policy;
 import io.varve.engine.internal.tree.ResolvedDisk;
 import io.varve.engine.model.Consistency;
 import io.varve.engine.model.VmRevertSpec;
 import io.varve.engine.model.VmSnapshotSpec;
-import io.varve.engine.policy.Verb;
 import io.varve.engine.vm.SwitchOrder;
 import io.varve.engine.vm.SwitchOutcome;
 import io.varve.engine.vm.VmFile;
@@ -30,8 +30,8 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 
-/// Snapshots and reverts of VMs on external storage, whose snapshots are inside their images.
-/// Called under the locks of all their families.
+/// Takes the compute snapshots of VMs, and reverts to them. Called under the locks of all their
+/// families.
 public record ComputeVmSnapshots(
     Context context,
     VmConnector connector,
@@ -42,31 +42,6 @@ public record ComputeVmSnapshots(
     VmFileRestore fileRestore,
     VmStateCapture stateCapture,
     VmSnapshots snapshots) {
-
-  /// True if these disks use compute snapshots, false if they use storage snapshots.
-  ///
-  /// @throws RefusedException if the VM has disks of both kinds
-  static boolean isFor(String vm, List<ResolvedDisk> disks) {
-    List<String> inside = addresses(disks, false);
-    List<String> layers = addresses(disks, true);
-    if (!inside.isEmpty() && !layers.isEmpty()) {
-      throw new RefusedException(
-          ProblemCode.NOT_ALLOWED_HERE,
-          ("VM '%s' has disks on virtual storage (%s) and on external storage (%s), so their"
-                  + " snapshots cannot be atomic")
-              .formatted(vm, String.join(", ", layers), String.join(", ", inside)),
-          "Handle each disk separately (varve snapshot create and revert), or import the disks on"
-              + " external storage into a pool on virtual storage.");
-    }
-    return layers.isEmpty();
-  }
-
-  private static List<String> addresses(List<ResolvedDisk> disks, boolean virtual) {
-    return disks.stream()
-        .filter(disk -> disk.poolDir().virtual() == virtual)
-        .map(ResolvedDisk::address)
-        .toList();
-  }
 
   /// Takes a snapshot of each disk. The caller has checked that the name is unused and, if memory
   /// is saved, that the VM writes to no other disk.
@@ -82,15 +57,19 @@ public record ComputeVmSnapshots(
       if (spec.quiesce()) {
         throw new RefusedException(
             ProblemCode.VM_REFUSED,
-            "--memory and --quiesce cannot be combined on external storage",
+            "--memory and --quiesce cannot be combined",
             "Omit --quiesce: the saved memory includes the guest's unwritten data.");
       }
     }
-    for (ResolvedDisk disk : disks) {
-      Policy.require(context, disk.poolDir(), Verb.COMPUTE_SNAPSHOT);
-    }
+
     if (!machine.runs()) {
       return takeOffline(vm, disks, name, machine.atRest(), remark);
+    }
+    if (!machine.writtenBy(MachineDisk.Writer.SERVER, disks).isEmpty()) {
+      throw new RefusedException(
+          ProblemCode.VM_REFUSED,
+          "VM '%s' has served disks, and varve serve cannot take compute snapshots".formatted(vm),
+          "Shut the VM down, then run: varve vm snapshot %s@%s".formatted(vm, name));
     }
     try (VmSession session = connector.writer(vm)) {
       return take(session, live(session, disks), name, spec, remark);
@@ -104,6 +83,7 @@ public record ComputeVmSnapshots(
       VmSnapshotSpec spec,
       PendingRemark remark)
       throws IOException {
+    TakeInside.requirePossible(session, name, spec.memory());
     connector.catalog().paths().recordFiles(session.name(), session.vm().files());
     List<ResolvedDisk> found = disks.stream().map(LiveDisk::found).toList();
     VmStateCapture.Draft state = stateCapture.ofRunning(session, found, name, spec.asked());
@@ -168,6 +148,7 @@ public record ComputeVmSnapshots(
         warnings.addAll(
             takeOffline(vm, disks, spec.keepAs(), atRest, PendingRemark.NONE).troubles());
       }
+      new Definitions(context, connector).renewGenerationIds(disks);
       revertInside.revert(disks, name, files);
       return warnings;
     }
@@ -209,7 +190,7 @@ public record ComputeVmSnapshots(
   static RefusedException noResume(String vm) {
     return new RefusedException(
         ProblemCode.VM_REFUSED,
-        "VM '" + vm + "' stores its memory inside its images, and only a running VM can load it",
+        "VM '" + vm + "' has compute snapshots, whose memory only a running VM can load",
         "Start the VM normally, then revert it: varve vm revert " + vm + "@SNAPSHOT.");
   }
 }

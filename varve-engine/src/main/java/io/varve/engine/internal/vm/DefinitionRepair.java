@@ -318,8 +318,8 @@ record DefinitionRepair(
     changes.addAll(
         VmConnector.factory(vm.guestAddress())
             .define(
-                new NewVm(
-                    definition, layers, files, trusted, false, definition, detached, former)));
+                new NewVm(definition, layers, files, trusted, false, definition, detached, former)
+                    .withNewGeneration()));
     recordFiles(vm);
     if (vm.isServed()) {
       disks.updateAddress(vm.name());

@@ -31,6 +31,7 @@ import io.varve.engine.internal.tree.ResolvedDisk;
 import io.varve.engine.internal.tree.Resolver;
 import io.varve.engine.internal.tree.Standing;
 import io.varve.engine.internal.vm.RevertPlan.Step;
+import io.varve.engine.model.SnapshotKind;
 import io.varve.engine.serve.Attachment;
 import io.varve.engine.vm.DiskReference;
 import io.varve.engine.vm.RunningVm;
@@ -68,9 +69,15 @@ record RevertChecks(
     if (steps.contains(Step.SWITCH) || steps.contains(Step.SERVER_RESET)) {
       storage.requireSameFiles(machine.name(), disks, snapshot);
     }
+    SnapshotKinds kinds = new SnapshotKinds(context);
+    boolean compute = kinds.isCompute(disks, snapshot);
+    if (!compute) {
+      kinds.requireNoCompute(
+          machine, disks, "a revert to the storage snapshot @%s would lose".formatted(snapshot));
+    }
     for (ResolvedDisk disk : disks) {
       requireNoOtherUser(machine, disk);
-      if (disk.poolDir().virtual()) {
+      if (!compute) {
         Standing.require(context, disk.poolDir(), layer(disk, snapshot));
         new OutsideChanges(context, disk.poolDir()).requireNone(layer(disk, snapshot).id());
         RevertDisk.requireNoComputeSnapshots(file(disk), disk.address());
@@ -162,7 +169,7 @@ record RevertChecks(
   }
 
   private long size(ResolvedDisk disk, Qcow2Layer active, String snapshot) throws IOException {
-    if (!disk.poolDir().virtual()) {
+    if (new SnapshotKinds(context).of(disk, snapshot) == SnapshotKind.COMPUTE) {
       return ComputeSnapshots.find(active, snapshot, at(disk, snapshot)).diskSize();
     }
     try (Qcow2Layer frozen = LayerFiles.openToInspect(disk.poolDir().file(layer(disk, snapshot)))) {

@@ -22,8 +22,8 @@ import org.jspecify.annotations.Nullable;
 /// |---|---|---|
 /// | any | resume or definition | `KEEP`, `POWER_OFF`, `REVERT`, `DEFINE`, `RESUME` or `START`, as needed |
 /// | off | other | `REVERT` |
-/// | running on external storage | no restart | `LOAD` |
-/// | running, defined, with firmware state | restart | `POWER_OFF`, `REVERT`, `START` |
+/// | running, to a compute snapshot | no restart | `LOAD` |
+/// | running and defined; with firmware state, served with a generation ID, or keeping a compute snapshot | restart | `POWER_OFF`, `REVERT`, `START` |
 /// | running on files | restart | `SWITCH` |
 /// | running on served disks that all have the snapshot | restart | `SERVER_RESET` |
 /// | running, any other | restart | `KEEP` if requested, `POWER_OFF`, `REVERT`, `START` |
@@ -58,6 +58,8 @@ record RevertPlan(Machine machine, List<Step> steps, @Nullable VarveException re
   /// @param othersInDefinition those of them that its definition names
   /// @param detached disks that have it, and that the VM no longer has
   /// @param hasFirmware it or the VM has UEFI variables or TPM state
+  /// @param hasGenerationId the running guest has one
+  /// @param isCompute it is a compute snapshot
   record Target(
       String name,
       List<ResolvedDisk> disks,
@@ -66,11 +68,9 @@ record RevertPlan(Machine machine, List<Step> steps, @Nullable VarveException re
       List<String> detached,
       boolean hasMemory,
       boolean hasDefinition,
-      boolean hasFirmware) {
-    boolean isExternal() {
-      return disks.stream().noneMatch(disk -> disk.poolDir().virtual());
-    }
-  }
+      boolean hasFirmware,
+      boolean hasGenerationId,
+      boolean isCompute) {}
 
   static RevertPlan of(Machine machine, Target target, Spec request) {
     List<ExcludedDisk> omitted = new ArrayList<>();
@@ -84,7 +84,7 @@ record RevertPlan(Machine machine, List<Step> steps, @Nullable VarveException re
     Machine covered = machine.restrictedTo(target.disks, omitted);
     try {
       machine.requireNotSaved();
-      boolean loads = target.isExternal() && machine.runs() && target.hasMemory;
+      boolean loads = target.isCompute && machine.runs() && target.hasMemory;
       List<Step> steps =
           request.definition() || (request.resume() && !loads)
               ? restore(machine, target, request)
@@ -117,7 +117,10 @@ record RevertPlan(Machine machine, List<Step> steps, @Nullable VarveException re
     if (!vm.runs()) {
       return List.of(Step.REVERT);
     }
-    if (!request.restart() && target.isExternal()) {
+    if (target.hasGenerationId && !vm.defined()) {
+      throw Machine.generationIdRefusal(vm.name(), target.name);
+    }
+    if (!request.restart() && target.isCompute) {
       if (!target.hasMemory) {
         throw noMemoryToLoad(vm.name(), target.name);
       }
@@ -137,9 +140,15 @@ record RevertPlan(Machine machine, List<Step> steps, @Nullable VarveException re
         vm.isServed()
             ? target.others.isEmpty()
             : vm.writtenBy(MachineDisk.Writer.SERVER, target.disks).isEmpty();
-    if (oneWriter || target.isExternal()) {
-      if (target.hasFirmware && vm.defined()) {
-        // Only a new QEMU reads these files. As in a switch, the revert itself keeps the old state.
+    if (oneWriter || target.isCompute) {
+      // Only a new QEMU reads the firmware state and the generation ID. libvirt would save the
+      // memory with a compute snapshot of the running VM.
+      boolean needsPowerOff =
+          target.hasFirmware
+              || (target.hasGenerationId && vm.isServed())
+              || (target.isCompute && request.keepAs() != null);
+      if (needsPowerOff && vm.defined()) {
+        // As in a switch, the revert itself keeps the old state.
         return List.of(Step.POWER_OFF, Step.REVERT, Step.START);
       }
       return List.of(vm.isServed() ? Step.SERVER_RESET : Step.SWITCH);
@@ -157,10 +166,12 @@ record RevertPlan(Machine machine, List<Step> steps, @Nullable VarveException re
 
   /// A revert that restores the definition, or memory from a file.
   private static List<Step> restore(Machine vm, Target target, Spec request) {
-    if (target.isExternal()) {
+    if (target.isCompute) {
       throw refusal(
-          "VM '" + vm.name() + "' is on external storage, where a revert restores memory by itself",
-          "Start the VM, then revert it without options.");
+          "%s@%s is a compute snapshot: only the running VM can load its memory, and its definition cannot be restored"
+              .formatted(vm.name(), target.name),
+          "Omit --resume and --restore-definition. A running guest resumes from the snapshot's"
+              + " memory, if it has any.");
     }
     if (!vm.defined()) {
       throw refusal(

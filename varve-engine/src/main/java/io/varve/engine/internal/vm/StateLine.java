@@ -6,6 +6,7 @@ import io.varve.engine.catalog.SnapshotRow;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.space.SnapshotViews;
 import io.varve.engine.internal.tree.ResolvedDisk;
+import io.varve.engine.model.SnapshotKind;
 import io.varve.engine.model.SnapshotView;
 import java.io.IOException;
 import java.util.ArrayList;
@@ -36,15 +37,27 @@ record StateLine(Map<String, String> beneath, @Nullable String here) {
         .read(tx -> tx.layersOfFamily(disk.disk().family()))
         .forEach(row -> layers.put(row.id(), row));
     List<SnapshotRow> rows = context.read(tx -> tx.snapshots(disk.disk().id()));
-    rows.forEach(row -> names.put(row.layer(), row.name()));
+    Map<@Nullable String, @Nullable String> inside = new HashMap<>();
+    for (SnapshotRow row : rows) {
+      if (row.kind() == SnapshotKind.STORAGE) {
+        names.put(row.layer(), row.name());
+      } else {
+        inside.put(row.internalId(), row.name());
+      }
+    }
+    // The compute snapshots are in the active layer, so all descend from its nearest snapshot.
+    String newest = nearestAncestor(layers, names, disk.disk().activeLayer());
     Map<String, String> beneath = new HashMap<>();
     for (SnapshotRow row : rows) {
-      String name = nearestAncestor(layers, names, row.layer());
+      String name =
+          row.kind() == SnapshotKind.STORAGE
+              ? nearestAncestor(layers, names, row.layer())
+              : inside.getOrDefault(row.computeParent(), newest);
       if (name != null) {
         beneath.put(row.name(), name);
       }
     }
-    return new StateLine(beneath, nearestAncestor(layers, names, disk.disk().activeLayer()));
+    return new StateLine(beneath, inside.getOrDefault(disk.disk().computeParent(), newest));
   }
 
   private static @Nullable String nearestAncestor(

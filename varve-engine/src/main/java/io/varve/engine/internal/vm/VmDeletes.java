@@ -112,7 +112,7 @@ public record VmDeletes(
   private Map<DiskAddress, DeleteOutcome> deleteFromAllImages(
       String vm, Map<DiskAddress, ResolvedDisk> disks, String snapshot) throws IOException {
     Map<DiskAddress, DeleteOutcome> outcomes = new LinkedHashMap<>();
-    if (disks.values().stream().anyMatch(disk -> disk.poolDir().virtual())) {
+    if (!new SnapshotKinds(context).isCompute(List.copyOf(disks.values()), snapshot)) {
       return outcomes;
     }
     try (VmSession session = connector.writer(vm)) {

@@ -179,7 +179,8 @@ public final class VmRevert {
   void resume(String vm) throws IOException {
     connector.catalog().requireListed(vm).requireOwned("resume it from a snapshot");
     Machine machine = machines.of(vm);
-    if (ComputeVmSnapshots.isFor(vm, machine.found())) {
+    if (machine.found().stream()
+        .anyMatch(disk -> !disk.poolDir().virtual() || disk.disk().computeParent() != null)) {
       throw ComputeVmSnapshots.noResume(vm);
     }
     machine.requireNotSaved();

@@ -18,10 +18,12 @@ import io.varve.engine.internal.tree.ResolvedDisk;
 import io.varve.engine.internal.vm.RevertPlan.Step;
 import io.varve.engine.internal.vm.VmSnapshots.Coverage;
 import io.varve.engine.model.Consistency;
+import io.varve.engine.model.SnapshotKind;
 import io.varve.engine.model.VmCloneChange;
 import io.varve.engine.model.VmRevertSpec;
 import io.varve.engine.model.VmStatus;
 import io.varve.engine.model.VmView;
+import io.varve.engine.vm.VmGoneException;
 import io.varve.engine.vm.VmRollbacks;
 import java.io.IOException;
 import java.util.ArrayList;
@@ -128,13 +130,15 @@ public record VmRollbacksImpl(
 
   private RevertPlan plan(Machine machine, String snapshot, Spec spec) throws IOException {
     connector.catalog().require(machine.name()).requireOwned("revert it");
-    boolean external = ComputeVmSnapshots.isFor(machine.name(), machine.found());
     Coverage coverage = snapshots.coverage(machine.name(), machine.found(), snapshot);
+    boolean isCompute =
+        new SnapshotKinds(context).of(machine.name(), coverage.disks(), snapshot)
+            == SnapshotKind.COMPUTE;
     SavedVmState state = coverage.state();
     boolean restores = spec.resume() || spec.definition();
     String definition = state != null && restores ? state.definition() : null;
     boolean memory = state != null && restores && state.memory() != null;
-    if (external && machine.runs() && !spec.restart()) {
+    if (isCompute && machine.runs() && !spec.restart()) {
       memory = SavedInside.of(context, coverage.disks(), snapshot).memoryBytes() > 0;
     }
     RevertPlan.Target target =
@@ -148,8 +152,9 @@ public record VmRollbacksImpl(
             coverage.detached(),
             memory,
             definition != null,
-            (state != null && !state.files().isEmpty())
-                || (spec.restart() && hasFirmware(machine)));
+            (state != null && !state.files().isEmpty()) || (spec.restart() && hasFirmware(machine)),
+            hasGenerationId(machine),
+            isCompute);
     return RevertPlan.of(machine, target, spec);
   }
 
@@ -159,6 +164,19 @@ public record VmRollbacksImpl(
     }
     try (VmSession guest = connector.hypervisor(connector.catalog().require(machine.name()))) {
       return !guest.vm().firmware().isEmpty();
+    }
+  }
+
+  private boolean hasGenerationId(Machine machine) throws IOException {
+    RegisteredVm entry = connector.catalog().require(machine.name());
+    if (!machine.runs() || !entry.hasHypervisor()) {
+      return false;
+    }
+    try (VmSession guest = connector.hypervisor(entry)) {
+      return guest.vm().hasGenerationId();
+    } catch (VmGoneException _) {
+      // Only the server still has its disks open.
+      return false;
     }
   }
 
@@ -253,7 +271,7 @@ public record VmRollbacksImpl(
       boolean runs,
       Consistency atRest)
       throws IOException {
-    return ComputeVmSnapshots.isFor(vm, found)
+    return new SnapshotKinds(context).of(vm, found, snapshot) == SnapshotKind.COMPUTE
         ? compute.revert(vm, found, snapshot, spec, runs, atRest)
         : storage.revert(vm, found, snapshot, spec, runs, atRest);
   }

@@ -17,6 +17,7 @@ import io.varve.engine.internal.state.VmStates;
 import io.varve.engine.internal.tree.ResolvedDisk;
 import io.varve.engine.internal.tree.Resolver;
 import io.varve.engine.model.Consistency;
+import io.varve.engine.model.SnapshotKind;
 import io.varve.engine.model.SnapshotView;
 import io.varve.engine.model.VmSnapshotView;
 import io.varve.image.storage.FileAccess;
@@ -38,6 +39,7 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.UUID;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /// Groups the snapshots of a VM's disks into VM snapshots.
@@ -47,7 +49,7 @@ public final class VmSnapshots {
   private final VmStates states;
 
   /// A snapshot of one disk.
-  private record Named(UUID id, String name, long when) {}
+  private record Named(UUID id, String name, long when, SnapshotKind kind) {}
 
   public VmSnapshots(Context context, SnapshotViews snapshotViews) {
     this.context = context;
@@ -72,12 +74,15 @@ public final class VmSnapshots {
     for (Named named : names.values()) {
       Coverage coverage = coverage(disks, own, byMember, named.name);
       SavedVmState state = coverage == null ? null : coverage.state;
+      SnapshotKind kind = kind(own, named.name);
+      long memory = coverage == null ? 0 : memoryInside(coverage.disks, named.name, kind);
       if (coverage != null && state == null) {
-        views.add(plain(disks, named));
+        views.add(plain(named, memory).withKind(kind));
       } else if (coverage != null && state != null) {
         shown.add(state);
         views.add(
-            view(state, named.name, null, memoryInside(coverage.disks, named.name))
+            view(state, named.name, null, memory)
+                .withKind(kind)
                 .withDisks(
                     coverage.excluded.stream().map(ResolvedDisk::address).toList(),
                     coverage.detached));
@@ -211,11 +216,13 @@ public final class VmSnapshots {
     Map<String, Named> named = new LinkedHashMap<>();
     if (disk.poolDir().virtual()) {
       for (SnapshotRow row : context.read(tx -> tx.snapshots(disk.disk().id()))) {
-        named.put(row.name(), new Named(row.id(), row.name(), row.createdMillis()));
+        named.put(row.name(), new Named(row.id(), row.name(), row.createdMillis(), row.kind()));
       }
     } else {
       for (SnapshotView view : snapshotViews.list(disk)) {
-        named.put(view.name(), new Named(view.id(), view.name(), view.created().toEpochMilli()));
+        named.put(
+            view.name(),
+            new Named(view.id(), view.name(), view.created().toEpochMilli(), view.kind()));
       }
     }
     return named;
@@ -262,8 +269,20 @@ public final class VmSnapshots {
     return member.device().isEmpty() ? "a disk that was deleted" : member.device();
   }
 
-  private long memoryInside(List<ResolvedDisk> disks, String name) throws IOException {
-    if (disks.stream().anyMatch(disk -> disk.poolDir().virtual())) {
+  /// Null if it differs between the disks.
+  private static @Nullable SnapshotKind kind(List<Map<String, Named>> disks, String name) {
+    List<SnapshotKind> kinds =
+        disks.stream()
+            .flatMap(disk -> Stream.ofNullable(disk.get(name)))
+            .map(Named::kind)
+            .distinct()
+            .toList();
+    return kinds.size() == 1 ? kinds.getFirst() : null;
+  }
+
+  private long memoryInside(List<ResolvedDisk> disks, String name, @Nullable SnapshotKind kind)
+      throws IOException {
+    if (kind != SnapshotKind.COMPUTE) {
       return 0;
     }
     try {
@@ -274,9 +293,9 @@ public final class VmSnapshots {
     }
   }
 
-  private VmSnapshotView plain(List<ResolvedDisk> disks, Named named) throws IOException {
+  private static VmSnapshotView plain(Named named, long memory) {
     Instant created = Instant.ofEpochMilli(named.when);
-    long memory = memoryInside(disks, named.name);
+
     Consistency reached = memory > 0 ? Consistency.MEMORY : null;
     return new VmSnapshotView(
         named.name, created, reached, reached, memory, List.of(), null, null, null, false);
@@ -315,9 +334,9 @@ public final class VmSnapshots {
 
   /// The VM snapshot that a disk's snapshot belongs to.
   Optional<VmSnapshotView> of(DiskAddress address) throws IOException {
-    UUID snapshot =
-        snapshotViews.show(new Resolver(context).disk(address.diskOnly()), address).id();
-    Optional<SavedVmState> state = states.of(snapshot);
+    SnapshotView snapshot =
+        snapshotViews.show(new Resolver(context).disk(address.diskOnly()), address);
+    Optional<SavedVmState> state = states.of(snapshot.id());
     if (state.isEmpty()) {
       return Optional.empty();
     }
@@ -330,6 +349,8 @@ public final class VmSnapshots {
         disks.add(new ResolvedDisk(new PoolDirectory(pool), disk));
       }
     }
-    return Optional.of(view(state.get(), record.name(), null, memoryInside(disks, record.name())));
+    return Optional.of(
+        view(state.get(), record.name(), null, memoryInside(disks, record.name(), snapshot.kind()))
+            .withKind(snapshot.kind()));
   }
 }

@@ -31,15 +31,15 @@ import io.varve.engine.internal.snapshot.storage.TakeSnapshot;
 import io.varve.engine.internal.space.SnapshotViews;
 import io.varve.engine.internal.state.VmStateWriter;
 import io.varve.engine.internal.tree.FreeNames;
-import io.varve.engine.internal.tree.Policy;
 import io.varve.engine.internal.tree.ResolvedDisk;
 import io.varve.engine.internal.tree.Resolver;
 import io.varve.engine.model.Consistency;
 import io.varve.engine.model.ExcludedDisk;
+import io.varve.engine.model.SnapshotKind;
+import io.varve.engine.model.SnapshotKindChoice;
 import io.varve.engine.model.SnapshotView;
 import io.varve.engine.model.VmSnapshotOutcome;
 import io.varve.engine.model.VmSnapshotSpec;
-import io.varve.engine.policy.Verb;
 import io.varve.engine.vm.ManagedSave;
 import io.varve.engine.vm.SwitchOutcome;
 import java.io.IOException;
@@ -95,7 +95,7 @@ public record VmSnapshotter(
   private void watchLayers(Machine machine, String snapshot) throws IOException {
     for (ResolvedDisk disk : machine.found()) {
       SnapshotRow row = context.read(tx -> tx.snapshot(disk.disk().id(), snapshot)).orElse(null);
-      if (row != null && disk.poolDir().virtual()) {
+      if (row != null && row.kind() == SnapshotKind.STORAGE) {
         new OutsideChanges(context, disk.poolDir()).watch(row.layer());
       }
     }
@@ -136,6 +136,9 @@ public record VmSnapshotter(
     }
     RegisteredVm entry = connector.catalog().require(name);
     if (entry.isMirrored()) {
+      if (spec.kind() == SnapshotKindChoice.COMPUTE) {
+        entry.requireOwned("take a compute snapshot of them");
+      }
       if (spec.memory() || !excluded.isEmpty()) {
         entry.requireOwned(
             spec.memory() ? "save its memory" : "take a snapshot of only some of them");
@@ -144,35 +147,46 @@ public record VmSnapshotter(
     }
     if (machine.runs() && spec.memory()) {
       machine.requireForMemory(
-          "Move those disks into a pool (varve disk adopt, import or register), or omit --memory.");
+          "Move those disks into a pool (varve disk adopt, import or register), or %somit --memory."
+              .formatted(
+                  machine.defined() && kinds().areCompute(machine.found())
+                      ? "shut the VM down and "
+                      : ""));
     }
     return operations.onDisks(
         included,
         found -> {
           disks.requireUnchanged(machine);
           new DriftGuard(context, connector).requireNone(machine);
-          boolean external = ComputeVmSnapshots.isFor(name, found);
+          SnapshotKind kind = kinds().choose(name, found, spec.kind(), remark.isUnattended());
           for (ResolvedDisk disk : found) {
             new FreeNames(context).require(disk, snapshot);
           }
-          if (!spec.force()) {
+          if (kind == SnapshotKind.STORAGE) {
+            kinds().requireNoCompute(machine, found, "a storage snapshot would make unreachable");
+          }
+          if (!spec.force() && kind == SnapshotKind.STORAGE) {
             new NextStartGuard(context, connector).requireForSnapshot(found, remark.isUnattended());
           }
           List<PoolDirectory> poolDirs =
               found.stream().map(ResolvedDisk::poolDir).distinct().toList();
           poolDirs.forEach(poolDir -> FreeSpaceGuard.requireForLayer(context, poolDir));
-          if (external) {
+          if (kind == SnapshotKind.COMPUTE) {
             SwitchOutcome outcome =
                 computeSnapshots.take(name, found, snapshot, spec, machine, remark);
             return outcome(name, found, snapshot, machine, outcome);
           }
-          poolDirs.forEach(poolDir -> Policy.require(context, poolDir, Verb.STORAGE_SNAPSHOT));
+
           SwitchOutcome outcome =
               machine.runs()
                   ? takeRunning(machine, found, snapshot, spec, remark)
                   : takeOffline(name, found, snapshot, machine.atRest(), remark);
           return outcome(name, found, snapshot, machine, outcome);
         });
+  }
+
+  SnapshotKinds kinds() {
+    return new SnapshotKinds(context);
   }
 
   private VmSnapshotOutcome pull(

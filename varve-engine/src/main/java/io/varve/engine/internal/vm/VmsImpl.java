@@ -259,8 +259,12 @@ public record VmsImpl(
   public long standstillBytes(String name) {
     return Problems.guard(() -> {
       Machine machine = disks.look(name);
-      boolean external = machine.found().stream().noneMatch(disk -> disk.poolDir().virtual());
-      return external && machine.runs() ? snapshotter.computeSnapshots().memoryBytes(name) : 0;
+      SnapshotKinds kinds = snapshotter.kinds();
+      boolean compute =
+          kinds.areCompute(machine.found()) || !kinds.computeNames(machine.found()).isEmpty();
+      return compute && machine.runs() && !machine.isServed()
+          ? snapshotter.computeSnapshots().memoryBytes(name)
+          : 0;
     });
   }
 

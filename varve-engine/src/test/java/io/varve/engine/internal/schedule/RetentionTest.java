@@ -19,7 +19,7 @@ import org.junit.jupiter.api.io.TempDir;
 class RetentionTest {
   private static RetentionCandidate takenAt(long hour) {
     return new RetentionCandidate(
-        new UUID(0, hour), "s" + hour, Instant.ofEpochSecond(hour * 3600), false, null);
+        new UUID(0, hour), "s" + hour, Instant.ofEpochSecond(hour * 3600), false, null, false);
   }
 
   @Test

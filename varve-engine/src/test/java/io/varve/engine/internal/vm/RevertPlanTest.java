@@ -31,7 +31,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 /// - `served`, `mixed`: a server writes both disks, or only `b`;
 /// - `added`: `b` is newer than the snapshot; `omitted`: only its definition has `b`;
 /// - `detached`: the snapshot has a third disk; `unmanaged`: the VM writes to one in no pool;
-/// - `uefi`: the snapshot has firmware state.
+/// - `uefi`: the snapshot has firmware state; `genid`: the guest has a generation ID.
 class RevertPlanTest {
   @ParameterizedTest(name = "{0}: {1}")
   @CsvSource(
@@ -49,6 +49,10 @@ class RevertPlanTest {
           uefi served        | restart                 | RESTART [POWER_OFF, REVERT, START]
           uefi external      | restart                 | RESTART [POWER_OFF, REVERT, START]
           uefi transient     | restart                 | RESTART [SWITCH]
+          genid              | restart                 | RESTART [SWITCH]
+          genid served       | restart                 | RESTART [POWER_OFF, REVERT, START]
+          genid external     | resume                  | RESUME [LOAD]
+          external           | restart keep            | RESTART [POWER_OFF, REVERT, START]
           served added       | restart                 | RESTART [POWER_OFF, REVERT, START]
           mixed              | restart keep            | RESTART [KEEP, POWER_OFF, REVERT, START]
           mixed added        | restart                 | RESTART [SWITCH]
@@ -75,6 +79,7 @@ class RevertPlanTest {
           running            | definition         | VM_RUNS
           off saved          | restart            | VM_RUNS
           mixed transient    | restart            | VM_RUNS
+          genid transient    | restart            | VM_RUNS
           external no-memory | keep               | VM_RUNS
           external no-memory | resume             | VM_REFUSED
           external off       | resume             | VM_REFUSED
@@ -124,7 +129,9 @@ class RevertPlanTest {
             facts.contains("detached") ? List.of("p/c") : List.of(),
             !facts.contains("no-memory"),
             !facts.contains("no-definition"),
-            facts.contains("uefi")),
+            facts.contains("uefi"),
+            facts.contains("genid"),
+            facts.contains("external")),
         new Spec(
             options.contains("keep") ? "kept" : null,
             options.contains("resume"),

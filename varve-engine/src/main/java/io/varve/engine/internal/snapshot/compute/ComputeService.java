@@ -4,8 +4,10 @@ package io.varve.engine.internal.snapshot.compute;
 import io.varve.engine.DiskAddress;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
+import io.varve.engine.internal.guard.Definitions;
 import io.varve.engine.internal.lifecycle.PendingRemark;
 import io.varve.engine.internal.machine.LiveDisk;
+import io.varve.engine.internal.machine.Machine;
 import io.varve.engine.internal.machine.VmConnector;
 import io.varve.engine.internal.machine.VmSession;
 import io.varve.engine.internal.pool.Context;
@@ -41,6 +43,7 @@ public record ComputeService(
     } catch (ImageInUseException e) {
       try (VmSession session = holding(found, e)) {
         LiveDisk disk = LiveDisk.of(context, session, found);
+        TakeInside.requirePossible(session, name, false);
         takeInside.take(
             session,
             List.of(disk),
@@ -105,6 +108,7 @@ public record ComputeService(
         compute.create(found, keepAs, PendingRemark.NONE);
       }
       DiskAddress address = DiskAddress.parse(found.address());
+      new Definitions(context, connector).renewGenerationIds(List.of(found));
       compute.apply(resolver.again(found.disk().id(), address), snapshot);
     } catch (ImageInUseException e) {
       try (VmSession session = holding(found, e)) {
@@ -130,6 +134,9 @@ public record ComputeService(
                   session.name(),
                   snapshot.name(),
                   snapshot.vmStateSize() == 0 ? " --restart" : ""));
+    }
+    if (session.vm().hasGenerationId() && session.vm().stored() == null) {
+      throw Machine.generationIdRefusal(session.name(), snapshot.name());
     }
     if (keepAs != null) {
       takeInside.take(

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.snapshot.compute;
 
+import io.varve.engine.ProblemCode;
+import io.varve.engine.RefusedException;
 import io.varve.engine.catalog.DiskRow;
 import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.internal.journal.IntentGroup;
@@ -68,6 +70,29 @@ public final class TakeInside extends StepListOperation<TakeInside.Taken> {
   @FunctionalInterface
   public interface Order {
     SwitchOutcome give(InsideSnapshots vm, List<VmDisk> disks) throws VmException;
+  }
+
+  /// Refuses a snapshot that the hypervisor of a running VM cannot take.
+  public static void requirePossible(VmSession session, String name, boolean memory)
+      throws VmException {
+    InsideSnapshots inside = session.vm().inside();
+    String command = "varve vm snapshot %s@%s".formatted(session.name(), name);
+    String obstacle = inside.obstacle();
+    if (obstacle != null) {
+      throw new RefusedException(
+          ProblemCode.VM_REFUSED,
+          "libvirt cannot take a compute snapshot of the running VM '%s': %s"
+              .formatted(session.name(), obstacle),
+          "Shut the VM down, then run: " + command);
+    }
+    if (!memory && inside.needsMemory()) {
+      throw new RefusedException(
+          ProblemCode.VM_REFUSED,
+          "libvirt takes a compute snapshot of the running VM '%s' only with its memory"
+              .formatted(session.name()),
+          "Shut the VM down first, or let its guest pause while the memory is saved: %s --memory"
+              .formatted(command));
+    }
   }
 
   /// Makes the VM take snapshots with an unused name. The caller holds the locks of all families.

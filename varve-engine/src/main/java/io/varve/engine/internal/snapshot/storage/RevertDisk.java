@@ -85,6 +85,7 @@ public final class RevertDisk extends StepListOperation<RevertDisk.Reverted> {
       throws IOException {
     PoolDirectory poolDir = found.poolDir();
     Reverted it = prepare(found, target, keepAs, false);
+    definitions.renewGenerationIds(List.of(found));
     run(
         poolDir,
         found.disk().family(),
@@ -151,6 +152,7 @@ public final class RevertDisk extends StepListOperation<RevertDisk.Reverted> {
       parts.add(part(found.poolDir(), found.disk().family(), it));
       all.add(it);
     }
+    definitions.renewGenerationIds(disks);
     UUID state = context.newId();
     String members = LiveGroup.Member.encode(group);
     parts.forEach(part -> files.note(part.args().with("group", members), state));
