@@ -160,6 +160,21 @@ class ComputeVmIT {
   }
 
   @Test
+  void aDeleteKeepsTheBlocksThatOnlyAComputeSnapshotReads() throws IOException {
+    define(VirtInstall.BIOS);
+    bed.start("web");
+    write(1, 0);
+    ok("vm snapshot web@old");
+    addHosts();
+    ok("vm snapshot web@a --memory");
+    write(2, 0);
+
+    ok("vm delete web@old --yes");
+    ok("vm revert web@a --yes");
+    assertThat(read(0)).isEqualTo(1);
+  }
+
+  @Test
   void aWitnessLetsComputeSnapshotsBecomeStorageSnapshots() throws IOException {
     define(VirtInstall.BIOS);
     bed.start("web");
