@@ -78,7 +78,7 @@ public final class CapabilityPolicy {
             + operation.words()
             + " there",
         operation == Verb.FAST_CLONE
-            ? "Create a full clone, or import the disk into a pool on virtual storage."
+            ? "Create a full clone (for a VM, add --full), or import the disk into a pool on virtual storage."
             : "Take a compute snapshot (--kind compute), or import the disk into a pool on virtual"
                 + " storage.");
   }
@@ -96,15 +96,15 @@ public final class CapabilityPolicy {
                 .formatted(inCluster ? JOIN : "varve pool add-witness");
     String instead =
         operation == Verb.FAST_CLONE
-            ? "create a full clone"
-            : "take a compute snapshot with --kind compute";
+            ? ", or create a full clone (for a VM, add --full)."
+            : ". Until then, the pool takes only compute snapshots (--kind compute).";
     return Verdict.refuse(
         "a cluster of two hosts"
             + (profile == QuorumProfile.STRICT ? " (profile strict: witnesses do not count)" : "")
             + " has no quorum for shared metadata, which a "
             + operation.words()
             + " changes",
-        join + ", or " + instead + ".");
+        join + instead);
   }
 
   private static Verdict computeOnVirtual(QuorumProfile profile, int hosts, int witnesses) {
