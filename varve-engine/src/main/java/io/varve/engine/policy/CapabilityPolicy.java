@@ -78,7 +78,8 @@ public final class CapabilityPolicy {
             + operation.words()
             + " there",
         operation == Verb.FAST_CLONE
-            ? "Create a full clone (for a VM, add --full), or import the disk into a pool on virtual storage."
+            ? "Create a full clone (for a VM, add --full), or import the disk into a pool on"
+                  + " virtual storage."
             : "Take a compute snapshot (--kind compute), or import the disk into a pool on virtual"
                 + " storage.");
   }

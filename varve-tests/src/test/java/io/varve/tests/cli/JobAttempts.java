@@ -69,7 +69,9 @@ final class JobAttempts {
               "snapshot files %s@first /greeting --stdout".formatted(vm),
               ran -> ran.out().equals(JobBed.GREETING));
       case CLONE ->
-          attempt("vm clone %s@first %s-clone%s".formatted(vm, vm, hasLayers() ? "" : " --full"), _ -> isCopy(vm + "-clone"));
+          attempt(
+              "vm clone %s@first %s-clone%s".formatted(vm, vm, hasLayers() ? "" : " --full"),
+              _ -> isCopy(vm + "-clone"));
       case DELETE -> delete();
       case REVERT -> back("vm revert %s@first --yes".formatted(vm));
       case RESTORE_BESIDE ->

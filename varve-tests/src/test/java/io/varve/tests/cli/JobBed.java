@@ -77,7 +77,9 @@ final class JobBed implements AutoCloseable {
     SetUp setUp = scenario.setUp();
     boolean plain = setUp == SetUp.ADOPTED || setUp == SetUp.IN_PLACE;
     if (setUp == SetUp.EXTERNAL) {
-      prepare("pool create san %s --kind external".formatted(Files.createDirectory(host.folder.resolve("san"))));
+      prepare(
+          "pool create san %s --kind external"
+              .formatted(Files.createDirectory(host.folder.resolve("san"))));
     }
     if (!plain) {
       prepare("disk import %s %s".formatted(disk(), image));

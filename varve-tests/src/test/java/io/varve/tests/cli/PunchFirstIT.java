@@ -127,6 +127,26 @@ class PunchFirstIT {
     assertIntact();
   }
 
+  /// QEMU releases its locks when it saves the memory, and takes them again at the resume.
+  @Test
+  void aPausedGuestWithoutImageLocksIsNotTakenForOneThatIsOff() throws IOException {
+    startWithTwoSnapshots();
+    deleteOld();
+    bed.host.virsh("suspend", "web");
+    bed.ok("vm snapshot web@memory --memory");
+    Path active = bed.host.file("web");
+
+    bed.cli.run("vm", "delete", "web@memory", "--yes");
+    bed.cli.run("upkeep");
+    Cli.Result revert = bed.cli.run("snapshot", "revert", "own/web@new", "--yes");
+
+    assertThat(revert.code()).as(revert.out()).isNotZero();
+    assertThat(bed.host.file("web")).isEqualTo(active);
+    bed.host.virsh("resume", "web");
+    bed.write("web", 7, 3, 1);
+    bed.assertStored("web", 1, 2, 3, 7);
+  }
+
   @Test
   void aCollectMergesPostponedAndQueuedLayers() throws IOException {
     startWithTwoSnapshots();

@@ -3,7 +3,6 @@ package io.varve.engine.internal.guard;
 
 import io.varve.engine.BusyException;
 import io.varve.engine.ProblemCode;
-import io.varve.engine.RefusedException;
 import io.varve.engine.StoreException;
 import io.varve.engine.catalog.DiskRow;
 import io.varve.engine.catalog.LayerRow;
@@ -60,6 +59,13 @@ public final class Definitions {
     new MigrationGuard(context, connector).requireNotMigrating(disks);
   }
 
+  /// See [MigrationGuard#requireNoPausedGuest].
+  public void requireNoPausedGuest(List<ResolvedDisk> disks) throws IOException {
+    if (!connector.view().vms().isEmpty()) {
+      new MigrationGuard(context, connector).requireNoPausedGuest(idle(disks));
+    }
+  }
+
   public DriftGuard drift() {
     return new DriftGuard(context, connector);
   }
@@ -91,6 +97,7 @@ public final class Definitions {
   /// @throws RefusedException if a guest with a managed save has one of them, or one that `virsh
   ///   restore` would resume on it
   public void requireNotSaved(List<ResolvedDisk> disks) throws IOException {
+    requireNoPausedGuest(disks);
     List<ResolvedDisk> idle = anyDefined() ? idle(disks) : List.of();
     for (ResolvedDisk disk : idle) {
       drift().requireNoOverlay(disk);

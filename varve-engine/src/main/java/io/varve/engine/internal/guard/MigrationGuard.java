@@ -5,6 +5,8 @@ import io.varve.engine.BusyException;
 import io.varve.engine.DiskAddress;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.internal.attach.OwnerRows;
+import io.varve.engine.internal.machine.HostView;
+import io.varve.engine.internal.machine.RegisteredVm;
 import io.varve.engine.internal.machine.VmConnector;
 import io.varve.engine.internal.machine.VmSession;
 import io.varve.engine.internal.pool.Context;
@@ -16,10 +18,12 @@ import io.varve.engine.vm.GuestPhase;
 import io.varve.engine.vm.VmDisk;
 import io.varve.engine.vm.VmException;
 import io.varve.engine.vm.VmGoneException;
+import io.varve.engine.vm.VmState;
 import io.varve.image.storage.ImageUse;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.UUID;
 
 /// Protects the files of a guest that another program migrates. QEMU holds no image lock between
 /// the source's last write and the target's first, so the disk appears to be unused.
@@ -84,6 +88,38 @@ public final class MigrationGuard {
               .formatted(vm),
           "Resume the VM, then try again.");
     }
+  }
+
+  /// Call before an operation takes the absence of image locks as proof that disks are unused. QEMU
+  /// also releases them when it saves the memory of a paused guest, until that resumes.
+  ///
+  /// @param idle disks that no process has locked for writing
+  /// @throws BusyException if a paused VM has one of them open
+  void requireNoPausedGuest(List<ResolvedDisk> idle) throws IOException {
+    List<UUID> ids = idle.stream().map(disk -> disk.disk().id()).toList();
+    for (RegisteredVm vm : connector.catalog().having(ids)) {
+      try {
+        // The view may be older than the VM's shutdown.
+        if (vm.hasHypervisor()
+            && isPausedOn(connector.view().of(vm), ids)
+            && isPausedOn(connector.view().read(vm), ids)) {
+          throw new BusyException(
+              ProblemCode.BUSY,
+              "VM '%s' is paused, and QEMU has released the locks on its disks"
+                  .formatted(vm.name()),
+              "Resume the VM or shut it down, then try again.");
+        }
+      } catch (VmException _) {
+        // It is gone, or the caller's own visit decides whether an unreachable VM matters.
+      }
+    }
+  }
+
+  private static boolean isPausedOn(HostView.Observation seen, List<UUID> disks) {
+    return seen.description().state() == VmState.PAUSED
+        && seen.disks().entrySet().stream()
+            .anyMatch(
+                each -> each.getKey().writable() && disks.contains(each.getValue().disk().id()));
   }
 
   private boolean isUnlocked(VmSession guest, ResolvedDisk disk) throws IOException {

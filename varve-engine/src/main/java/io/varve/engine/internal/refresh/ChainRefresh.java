@@ -16,6 +16,7 @@ import io.varve.image.storage.ImageUse;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.List;
 import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 
@@ -27,10 +28,12 @@ public record ChainRefresh(Context context, VmConnector connector, Definitions d
 
   @Override
   public void prepare(PoolDirectory poolDir, UUID family) throws IOException {
-    definitions.requireNotMigrating(
+    List<ResolvedDisk> disks =
         context.read(tx -> tx.disksOfFamily(family)).stream()
             .map(disk -> new ResolvedDisk(poolDir, disk))
-            .toList());
+            .toList();
+    definitions.requireNotMigrating(disks);
+    definitions.requireNoPausedGuest(disks);
     definitions.dropBackingFiles(poolDir, family);
   }
 

@@ -58,6 +58,7 @@ public record DiskSnapshots(
       throws IOException {
     MirrorRow.requireNone(context, found.disk());
     definitions.requireReachable(List.of(found));
+    definitions.requireNoPausedGuest(List.of(found));
     definitions.drift().requireNone(found);
     new NextStartGuard(context, connector)
         .requireForSnapshot(List.of(found), remark.isUnattended());
