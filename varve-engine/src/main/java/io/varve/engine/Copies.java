@@ -73,6 +73,11 @@ public interface Copies {
   /// sent to this destination.
   void failed(DiskAddress disk, String to, String why);
 
+  /// The same with the [CopyView#problemCode].
+  default void failed(DiskAddress disk, String to, String why, @Nullable ProblemCode code) {
+    failed(disk, to, why);
+  }
+
   /// Forgets a replica and releases its base, unless another replica needs it. The replica stays.
   void forget(DiskAddress disk, String to);
 

@@ -107,6 +107,52 @@ final class OutsideChangesTest {
     assertThat(read).containsOnly(0L);
   }
 
+  private void snapshotWithoutChecksums() {
+    bed.write("d", 0, 3, BLOCK);
+    bed.varve.snapshots().create(at("d"), "s3", SnapshotKindChoice.AUTO);
+  }
+
+  /// Each of them writes to the file of `s3`.
+  private List<Runnable> ownChanges() {
+    return List.of(
+        () -> bed.varve.snapshots().hold(at("d@s3"), "ann", "audit"),
+        () -> bed.varve.snapshots().release(at("d@s3")),
+        () -> bed.varve.snapshots().delete(List.of(at("d@s2"))),
+        () -> bed.runJobs(),
+        () -> integrity.update(ALL));
+  }
+
+  @Test
+  void aWriteBeforeTheFirstChecksumsIsReportedUntilItIsAccepted() throws IOException {
+    snapshotWithoutChecksums();
+    bed.varve.snapshots().rename(at("d@s3"), "other");
+    bed.varve.snapshots().rename(at("d@other"), "s3");
+    overwrite("s3", 0);
+
+    for (Runnable change : ownChanges()) {
+      change.run();
+      assertThat(integrity.earlyWrites("p")).extracting(Damage::file).containsExactly(file("s3"));
+    }
+
+    assertThat(integrity.accept(ALL).repaired()).hasSize(1);
+    assertThat(integrity.earlyWrites("p")).isEmpty();
+  }
+
+  @Test
+  void varvesOwnChangesAndACopyAreNoEarlyWrites() throws IOException {
+    snapshotWithoutChecksums();
+    for (Runnable change : ownChanges()) {
+      change.run();
+      assertThat(integrity.earlyWrites("p")).isEmpty();
+    }
+
+    bed.varve.snapshots().create(at("d"), "s4", SnapshotKindChoice.AUTO);
+    Path copy = Files.copy(file("s4"), root.resolve("copy"));
+    Files.setLastModifiedTime(copy, LATER);
+    Files.move(copy, file("s4"), StandardCopyOption.REPLACE_EXISTING);
+    assertThat(integrity.earlyWrites("p")).isEmpty();
+  }
+
   @Test
   void aCopiedFileIsVerifiedOnceAndIsNoFinding() throws IOException {
     Path copy = Files.copy(file("s1"), root.resolve("copy"));

@@ -19,12 +19,19 @@ public enum FindingCode {
   RESTORE_UNFINISHED(AttentionKind.DAMAGE),
   /// A file does not match its checksums.
   CHECKSUM_MISMATCH(AttentionKind.DAMAGE),
+
+  /// The file of a snapshot was written before it had checksums.
+  SNAPSHOT_WRITTEN(AttentionKind.DAMAGE),
   /// This host is not part of a live majority.
   NO_QUORUM(AttentionKind.CLUSTER_PROBLEM),
   /// A member of the cluster is down, and not in maintenance.
   MEMBER_DOWN(AttentionKind.CLUSTER_PROBLEM),
   /// A member's etcd is failing, or it cannot use a shared pool.
   MEMBER_DEGRADED(AttentionKind.CLUSTER_PROBLEM),
+
+  /// If a host failed now, it could not be fenced, a VM could not restart, or another host could
+  /// not run a hook or reach a destination. Advice for a replication that only one host has.
+  TAKEOVER_AT_RISK(AttentionKind.CLUSTER_PROBLEM),
   /// Advice: a file system has less than 10 % and less than 50 GiB free.
   LOW_SPACE(AttentionKind.LOW_SPACE),
   /// Advice: no backup needs 40 % or more of a repository, and at least 64 MiB.

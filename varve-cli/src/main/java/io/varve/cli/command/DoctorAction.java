@@ -7,6 +7,7 @@ import io.varve.api.doctor.ExaminePools;
 import io.varve.api.doctor.Finding;
 import io.varve.api.doctor.FindingKind;
 import io.varve.api.doctor.PoolFindings;
+import io.varve.api.system.AttentionItem;
 import io.varve.cli.ExitCode;
 import io.varve.cli.text.Table;
 import io.varve.engine.model.Count;
@@ -61,7 +62,12 @@ final class DoctorAction extends Action {
         pools.isEmpty() ? "checking all pools" : "checking pool " + String.join(", ", pools));
     Examination result = session.call(DoctorOperations.EXAMINE, new ExaminePools(pools, fix, deep));
     List<String> lines = new ArrayList<>();
-    result.pools().forEach(pool -> lines.addAll(session.script() ? table(pool) : text(pool)));
+    boolean clean =
+        result.findings().stream().noneMatch(AttentionItem::urgent)
+            && result.pools().stream().allMatch(pool -> pool.mendable() + pool.forPeople() == 0);
+    result
+        .pools()
+        .forEach(pool -> lines.addAll(session.script() ? table(pool) : text(pool, clean)));
     if (!session.script()) {
       result.lowSpace().forEach(low -> lines.add(PoolText.lowSpace(session, low)));
       if (result.pools().isEmpty()) {
@@ -91,7 +97,8 @@ final class DoctorAction extends Action {
         .toList();
   }
 
-  private static List<String> text(PoolFindings report) {
+  /// @param clean the command reports no problem anywhere
+  private static List<String> text(PoolFindings report, boolean clean) {
     List<String> lines = new ArrayList<>();
     long left = report.mendable() + report.forPeople();
     long mended = report.ailments().size() - left;
@@ -100,7 +107,9 @@ final class DoctorAction extends Action {
             .formatted(
                 report.pool(),
                 Count.of(report.layers(), "layer"),
-                left == 0 ? "no problems found" : Count.of(left, "thing") + " wrong",
+                clean
+                    ? "no problems found"
+                    : left == 0 ? "its files are in order" : Count.of(left, "thing") + " wrong",
                 mended == 0 ? "" : ", " + mended + " repaired"));
     for (Finding each : report.ailments()) {
       if (each.kind() == FindingKind.MIXED_FILES) {

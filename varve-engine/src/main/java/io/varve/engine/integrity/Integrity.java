@@ -4,6 +4,7 @@ package io.varve.engine.integrity;
 import io.varve.engine.DiskAddress;
 import io.varve.engine.Varve;
 import io.varve.engine.replica.SnapshotContent;
+import java.util.List;
 import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 
@@ -46,6 +47,10 @@ public interface Integrity {
 
   /// True if [#accept] has approved a change to this snapshot's data.
   boolean hasAcceptedChange(String pool, UUID snapshot);
+
+  /// The snapshots whose files were written before they had checksums, one for each. Nothing can
+  /// show what has changed, so they stay usable, and are listed until [#accept] or their deletion.
+  List<Damage> earlyWrites(String pool);
 
   /// Returns the recorded checksum status of a pool. Opens images only if there is damage.
   IntegrityStatus status(String pool);

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.model;
 
+import io.varve.engine.ProblemCode;
 import java.time.Instant;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
@@ -19,6 +20,7 @@ import org.jspecify.annotations.Nullable;
 /// @param followedElsewhere another home follows it and this one does not, as after a pool has
 ///   moved. `varve replica send DISK TO --follow` connects it here
 /// @param baseCreated when `base` was taken, which gives the replica's age. Null for none
+/// @param problemCode null unless `problem` is that of a failed operation
 public record CopyView(
     String disk,
     String to,
@@ -29,7 +31,33 @@ public record CopyView(
     boolean following,
     List<String> omitted,
     boolean followedElsewhere,
-    @Nullable Instant baseCreated) {
+    @Nullable Instant baseCreated,
+    @Nullable ProblemCode problemCode) {
+  public CopyView(
+      String disk,
+      String to,
+      @Nullable String base,
+      @Nullable Instant last,
+      int behind,
+      @Nullable String problem,
+      boolean following,
+      List<String> omitted,
+      boolean followedElsewhere,
+      @Nullable Instant baseCreated) {
+    this(
+        disk,
+        to,
+        base,
+        last,
+        behind,
+        problem,
+        following,
+        omitted,
+        followedElsewhere,
+        baseCreated,
+        null);
+  }
+
   public CopyView(
       String disk,
       String to,

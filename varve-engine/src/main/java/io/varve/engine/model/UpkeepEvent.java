@@ -3,6 +3,7 @@ package io.varve.engine.model;
 
 import java.util.List;
 import java.util.UUID;
+import org.jspecify.annotations.Nullable;
 
 /// An action that upkeep performed, would perform, or failed to perform.
 ///
@@ -14,6 +15,7 @@ import java.util.UUID;
 /// @param jobs that free the rest
 /// @param schedules that caused it; several if disks of one VM were due together, none for expiry
 /// @param pools the names of the pools that it concerns, if they are known
+/// @param cause null unless it is a failure
 public record UpkeepEvent(
     Kind kind,
     String subject,
@@ -23,12 +25,27 @@ public record UpkeepEvent(
     long freedBytes,
     List<UUID> jobs,
     List<ScheduleSubject> schedules,
-    List<String> pools) {
+    List<String> pools,
+    @Nullable FailureCause cause) {
   public UpkeepEvent {
     snapshots = List.copyOf(snapshots);
     jobs = List.copyOf(jobs);
     schedules = List.copyOf(schedules);
     pools = List.copyOf(pools);
+  }
+
+  /// An event without a cause.
+  public UpkeepEvent(
+      Kind kind,
+      String subject,
+      List<String> snapshots,
+      String text,
+      String cure,
+      long freedBytes,
+      List<UUID> jobs,
+      List<ScheduleSubject> schedules,
+      List<String> pools) {
+    this(kind, subject, snapshots, text, cure, freedBytes, jobs, schedules, pools, null);
   }
 
   /// An event of no schedule and no pool.
@@ -41,6 +58,17 @@ public record UpkeepEvent(
       long freedBytes,
       List<UUID> jobs) {
     this(kind, subject, snapshots, text, cure, freedBytes, jobs, List.of(), List.of());
+  }
+
+  /// A failure of no schedule and no pool.
+  public static UpkeepEvent failed(String subject, FailureCause cause, String text, String cure) {
+    return new UpkeepEvent(
+        Kind.FAILED, subject, List.of(), text, cure, 0, List.of(), List.of(), List.of(), cause);
+  }
+
+  public UpkeepEvent withPools(List<String> names) {
+    return new UpkeepEvent(
+        kind, subject, snapshots, text, cure, freedBytes, jobs, schedules, names, cause);
   }
 
   /// The type of the event.

@@ -3,6 +3,7 @@ package io.varve.engine.view;
 
 import io.varve.engine.Schedules;
 import io.varve.engine.Varve;
+import io.varve.engine.model.FailureCause;
 import io.varve.engine.model.Schedule;
 import io.varve.engine.model.ScheduleView;
 import io.varve.engine.model.UpkeepEvent;
@@ -18,8 +19,11 @@ public interface VmSchedules {
     return (VmSchedules) engine.schedules();
   }
 
+  /// @param code see [FailureCause#problem]
+  record Unreadable(String code, String text) {}
+
   /// The results of [Schedules#list] and [Schedules#unreadable].
-  record Survey(List<ScheduleView> schedules, List<String> unreadable) {
+  record Survey(List<ScheduleView> schedules, List<Unreadable> unreadable) {
     public static final Survey NONE = new Survey(List.of(), List.of());
   }
 

@@ -3,9 +3,12 @@ package io.varve.ops.copy;
 
 import io.varve.api.Problem;
 import io.varve.engine.Copies;
+import io.varve.engine.ProblemCode;
 import io.varve.engine.VarveException;
 import io.varve.engine.model.CopyOutcome;
 import io.varve.engine.model.CopyView;
+import io.varve.engine.model.FailureCause;
+import io.varve.engine.model.FailureCause.Step;
 import io.varve.engine.model.ScheduleSubject;
 import io.varve.engine.model.UpkeepEvent;
 import io.varve.engine.model.UpkeepEvent.Kind;
@@ -101,7 +104,7 @@ public final class FollowedReplication {
         continue;
       }
       if (each.problem() != null) {
-        events.accept(each.to(), failure(each.what(), each.to(), each.problem(), cure(each)));
+        events.accept(each.to(), failure(each.what(), each.to(), null, each.problem(), cure(each)));
       }
       if (!each.disks().isEmpty()) {
         byRights.computeIfAbsent(each.pools(), _ -> new ArrayList<>()).add(each);
@@ -143,7 +146,7 @@ public final class FollowedReplication {
     round.useHooks(text ->
         events.accept(
             String.join(", ", byDestination.keySet()),
-            new UpkeepEvent(Kind.FAILED, "hooks", List.of(), text, "", 0, List.of())));
+            UpkeepEvent.failed("hooks", FailureCause.of(Step.HOOK), text, "")));
     List<Transfer> transfers = new ArrayList<>();
     byDestination.forEach((to, disks) -> {
       Route route =
@@ -165,7 +168,7 @@ public final class FollowedReplication {
       if (missing != null) {
         String reason = "only host '%s' can do that, and it is down".formatted(missing);
         String cure = "Start that host, or replicate to a destination that all hosts reach.";
-        events.accept(copy.to(), failure(copy.disk(), copy.to(), reason, cure));
+        events.accept(copy.to(), failure(copy.disk(), copy.to(), null, reason, cure));
       } else if (ReplicationLapse.affects(copy)) {
         events.accept(copy.to(), lapse(copy));
       } else if (copy.followedElsewhere()) {
@@ -250,7 +253,14 @@ public final class FollowedReplication {
       if (obstacle != null) {
         String cure = Objects.requireNonNullElse(obstacle.cure(), "");
         for (String disk : followed.disks()) {
-          events.accept(to, failure(disk, "this host " + obstacle.detail(), cure));
+          events.accept(
+              to,
+              UpkeepEvent.failed(
+                      disk,
+                      FailureCause.of(Step.REPLICATION, obstacle.code()).at(to),
+                      "this host " + obstacle.detail(),
+                      cure)
+                  .withPools(pools(disk)));
         }
         return false;
       }
@@ -274,14 +284,11 @@ public final class FollowedReplication {
       for (String device : UncoveredDisks.notExcluded(context, view)) {
         events.accept(
             followed.to(),
-            new UpkeepEvent(
-                Kind.FAILED,
+            UpkeepEvent.failed(
                 "VM " + vm,
-                List.of(),
+                FailureCause.of(Step.UNCOVERED_DISK).at(device),
                 UncoveredDisks.problem(device),
-                UncoveredDisks.cure(vm, device),
-                0,
-                List.of()));
+                UncoveredDisks.cure(vm, device)));
       }
     }
   }
@@ -290,7 +297,7 @@ public final class FollowedReplication {
     String cure =
         "Resume it with 'varve replica send %s %s --follow', or end it with 'varve replica forget %1$s %2$s'."
             .formatted(copy.disk(), ShellWord.of(copy.to()));
-    return failure(copy.disk(), copy.to(), ReplicationLapse.PROBLEM, cure);
+    return failure(copy.disk(), copy.to(), null, ReplicationLapse.PROBLEM, cure);
   }
 
   private static String cure(Copies.Followed followed) {
@@ -318,13 +325,14 @@ public final class FollowedReplication {
         || followed.disks().stream().anyMatch(disk -> disk.startsWith(pool + "/"));
   }
 
-  private static UpkeepEvent failure(String subject, String to, String reason, String cure) {
-    return failure(subject, "not replicated to %s: %s".formatted(to, reason), cure);
-  }
-
-  private static UpkeepEvent failure(String subject, String text, String cure) {
-    return new UpkeepEvent(
-        Kind.FAILED, subject, List.of(), text, cure, 0, List.of(), List.of(), pools(subject));
+  private static UpkeepEvent failure(
+      String subject, String to, @Nullable ProblemCode code, String reason, String cure) {
+    return UpkeepEvent.failed(
+            subject,
+            FailureCause.of(Step.REPLICATION, code).at(to),
+            "not replicated to %s: %s".formatted(to, reason),
+            cure)
+        .withPools(pools(subject));
   }
 
   /// The pool of a disk's address. Other subjects are sources that no longer exist.
@@ -362,14 +370,15 @@ public final class FollowedReplication {
         events.accept(
             place.toString(),
             warning.equals(problem)
-                ? failure(outcome.disk(), place.toString(), warning, "")
+                ? failure(outcome.disk(), place.toString(), null, warning, "")
                 : note(outcome.disk(), warning));
       }
     }
 
     @Override
     public void failed(String disk, VarveException why) {
-      events.accept(place.toString(), failure(disk, place.toString(), why.reason(), why.cure()));
+      events.accept(
+          place.toString(), failure(disk, place.toString(), why.code(), why.reason(), why.cure()));
     }
   }
 }

@@ -116,7 +116,7 @@ final class ReplicationRound {
 
   private void record(String disk, Destination place, VarveException why) {
     try {
-      copies.failed(DiskAddress.parseDisk(disk), place.toString(), why.reason());
+      copies.failed(DiskAddress.parseDisk(disk), place.toString(), why.reason(), why.code());
     } catch (VarveException e) {
       // The failure itself has been reported; only `copy list` will not show it.
       why.addSuppressed(e);

@@ -20,9 +20,8 @@ import io.varve.ops.Handlers;
 import io.varve.ops.OperationContext;
 import io.varve.ops.failover.ClusterHealth;
 import io.varve.ops.health.Checks;
+import io.varve.ops.health.TakeoverReadiness;
 import io.varve.ops.pool.LowSpaceCheck;
-import io.varve.ops.sharing.CephChecks;
-import io.varve.ops.sharing.ClusterSettings;
 import io.varve.ops.sharing.OwnerHosts;
 import io.varve.ops.vm.LibvirtWarnings;
 import java.util.ArrayList;
@@ -58,7 +57,7 @@ public final class DoctorHandlers {
                 Stream.of(
                         owners.problems(name),
                         ClusterHealth.problems(context, name),
-                        CephChecks.problems(context, name))
+                        TakeoverReadiness.fencing(context, name))
                     .flatMap(List::stream)
                     .toList()));
       } catch (StoreException e) {
@@ -73,11 +72,11 @@ public final class DoctorHandlers {
     // Settings belong to no pool, and are reported with the first shared one.
     for (int i = 0; i < findings.size(); i++) {
       if (owners.isShared(findings.get(i).pool())) {
-        findings.set(i, withProblems(findings.get(i), ClusterSettings.problems(context)));
+        findings.set(i, withProblems(findings.get(i), TakeoverReadiness.settings(context)));
         break;
       }
     }
-    ClusterHealth.warnOfCapacity(context);
+
     return new Examination(
         findings,
         LibvirtWarnings.nearLimit(varve, names::contains),

@@ -2,6 +2,7 @@
 package io.varve.ops.failover;
 
 import io.varve.api.Problem;
+import io.varve.engine.model.FailureCause;
 import io.varve.ops.OperationContext;
 import io.varve.ops.cluster.ClusterStore;
 import io.varve.ops.hook.Failure;
@@ -95,7 +96,9 @@ public final class ClusterEvents {
             event.subject(),
             event.pools(),
             Problem.of(503, "cluster-event", message, event.cure()));
-        failures.add(new Failure(event.subject(), message, event.cure()));
+        FailureCause cause =
+            FailureCause.of(FailureCause.Step.CLUSTER, event.action()).at(entry.key());
+        failures.add(new Failure(event.subject(), cause, message, event.cure()));
       }
     }
     List<String> problems = Notifier.send(context, failures);

@@ -95,44 +95,49 @@ public final class ClusterHealth {
         .formatted(vm);
   }
 
-  /// Warns of each host whose running VMs would not fit on the others, or cannot leave it.
-  public static void warnOfCapacity(OperationContext context) {
-    Cluster cluster = context.cluster().orElse(null);
-    if (cluster != null && isHostWithQuorum(cluster, cluster.recentView())) {
-      shortages(
-              cluster.recentView(),
-              HostStatus.all(cluster.store()),
-              new VmRecords(cluster.store()).all())
-          .forEach(context::warn);
-    }
+  /// VMs that should restart if their host fails, and could not.
+  public record Shortage(List<String> vms, String message, String cure) {}
+
+  /// Empty while a host is down or has not reported its resources.
+  public static List<Shortage> shortages(Cluster cluster) {
+    ClusterView view = cluster.recentView();
+    Map<UUID, HostStatus> statuses = HostStatus.all(cluster.store());
+    return view.hosts().stream().allMatch(host -> host.alive() && statuses.containsKey(host.id()))
+        ? shortages(view, statuses, new VmRecords(cluster.store()).all())
+        : List.of();
   }
 
-  static List<String> shortages(
+  static List<Shortage> shortages(
       ClusterView view, Map<UUID, HostStatus> statuses, List<VmRecord> vms) {
-    List<String> warnings = new ArrayList<>();
+    List<Shortage> shortages = new ArrayList<>();
     for (Member host : view.allowsTakeover() ? view.hosts() : List.<Member>of()) {
       VmPlacement placement = new VmPlacement(view, statuses, vms);
       List<String> left = new ArrayList<>();
       for (VmRecord vm : VmPlacement.sorted(vms)) {
-        if (vm.host().equals(host.id()) && vm.run().wanted() && vm.obstacle() != null) {
-          warnings.add(
-              "if %s fails, no other host can run %s: %s"
-                  .formatted(host.name(), vm.name(), vm.obstacle()));
+        if (!vm.host().equals(host.id()) || !vm.run().wanted() || !vm.restarts(_ -> true)) {
+          continue;
         }
-        if (vm.host().equals(host.id())
-            && vm.run().wanted()
-            && vm.obstacle() == null
-            && placement.place(vm, null).filter(VmPlacement.Choice::fits).isEmpty()) {
+        if (vm.obstacle() != null) {
+          shortages.add(
+              new Shortage(
+                  List.of(vm.name()),
+                  "if %s fails, no other host can run %s: %s"
+                      .formatted(host.name(), vm.name(), vm.obstacle()),
+                  "Remove what ties it to its host."));
+        } else if (placement.place(vm, null).filter(VmPlacement.Choice::fits).isEmpty()) {
           left.add(vm.name());
         }
       }
       if (!left.isEmpty()) {
-        warnings.add(
-            "if %s fails, no other host has enough free memory for: %s"
-                .formatted(host.name(), String.join(", ", left)));
+        shortages.add(
+            new Shortage(
+                left,
+                "if %s fails, no other host has enough free memory for: %s"
+                    .formatted(host.name(), String.join(", ", left)),
+                "Add memory or a host, or stop other VMs."));
       }
     }
-    return warnings;
+    return shortages;
   }
 
   public static Problem voterFailing(Member member, String etcd) {

@@ -12,6 +12,7 @@ import io.varve.api.system.SubjectKind;
 import io.varve.engine.model.CompactionPolicy;
 import io.varve.engine.model.Count;
 import io.varve.engine.model.DiskView;
+import io.varve.engine.model.FailureCause;
 import io.varve.engine.model.JobView;
 import io.varve.engine.model.PoolView;
 import io.varve.engine.model.ScheduleSubject;
@@ -33,6 +34,8 @@ import org.jspecify.annotations.Nullable;
 
 /// Free space, the depth of chains, and the jobs that reclaim both.
 record CapacityChecks(OperationContext context, Inventory inventory, Findings found) {
+  static final FailureCause BLOCKED_JOB = FailureCause.of(FailureCause.Step.JOB, "blocked");
+
   private static final Duration JOB_AGE = Duration.ofHours(1);
 
   /// Half of the depth at which QEMU 10 crashes.
@@ -109,7 +112,9 @@ record CapacityChecks(OperationContext context, Inventory inventory, Findings fo
                     .to("Remove the cause, then run"))
             .affecting(inventory.withDependents(subject))
             .folded =
-        found.explains(subject, String.valueOf(job.reason()));
+        found.explains(
+            subject,
+            job.state() == JobState.FAILED ? FailureCause.of(FailureCause.Step.JOB) : BLOCKED_JOB);
   }
 
   void chains() {

@@ -4,6 +4,8 @@ package io.varve.ops.health;
 import io.varve.api.system.FindingCode;
 import io.varve.api.system.Fix;
 import io.varve.api.system.SubjectKind;
+import io.varve.engine.model.FailureCause;
+import io.varve.engine.model.FailureCause.Step;
 import io.varve.engine.model.ScheduleSubject;
 import io.varve.engine.view.EngineViews;
 import io.varve.ops.OperationContext;
@@ -12,6 +14,7 @@ import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /// The one list of checks (ADR 60). They read metadata, ask each VM once, and use the stored
@@ -19,12 +22,12 @@ import org.jspecify.annotations.Nullable;
 public final class Checks {
   private Checks() {}
 
-  private interface Step {
+  private interface Action {
     void run() throws IOException;
   }
 
   /// @param part names it in the finding for its own failure
-  private record Check(String part, Step step) {}
+  private record Check(String part, Action action) {}
 
   public static Findings run(OperationContext context) {
     return run(context, inventory(context), null);
@@ -64,8 +67,10 @@ public final class Checks {
             new Check("checksums", damage::checksums),
             new Check("VMs", vms::deletedDisks),
             new Check("VMs", vms::definitions),
+            new Check("checksums", damage::earlyWrites),
             new Check("VMs", vms::availability),
             new Check("cluster", cluster::vms),
+            new Check("cluster", cluster::takeover),
             new Check("VMs", vms::coverage),
             new Check("hooks", upkeep::hooks),
             new Check("schedules", schedules::snapshots),
@@ -86,7 +91,7 @@ public final class Checks {
             new Check("results of upkeep", () -> upkeep.failures(failures)),
             new Check("timer", upkeep::timer));
     for (Check check : checks) {
-      inventory.gaps().attempt(check.part, null, () -> runStep(check.step), false);
+      inventory.gaps().attempt(check.part, null, () -> runAction(check.action), false);
     }
     inventory.gaps().all().forEach(gap -> report(gap, found));
     return found;
@@ -114,9 +119,9 @@ public final class Checks {
     return Inventory.read(context, EngineViews.of(context.varve()).poolsWithoutSpace());
   }
 
-  private static boolean runStep(Step step) {
+  private static boolean runAction(Action action) {
     try {
-      step.run();
+      action.run();
       return true;
     } catch (IOException e) {
       throw new UncheckedIOException(e);
@@ -126,7 +131,8 @@ public final class Checks {
   private static void report(Gaps.Gap gap, Findings found) {
     String pool = gap.pool();
     ScheduleSubject subject = pool == null ? null : ScheduleSubject.pool(pool);
-    if (found.explains(subject, gap.reason())) {
+    FailureCause cause = FailureCause.of(Step.CHECK, gap.code());
+    if (found.explains(subject, cause)) {
       return;
     }
     String message = "cannot check the %s: %s".formatted(gap.part(), gap.reason());
@@ -138,6 +144,15 @@ public final class Checks {
         subject == null
             ? found.add(FindingCode.NOT_CHECKED, SubjectKind.SERVICE, "checks", message, fix)
             : found.add(FindingCode.NOT_CHECKED, subject, message, fix);
-    finding.explaining(gap.reason());
+    finding
+        .from(cause)
+        .covering((on, failure) ->
+            failure.problem().equals(gap.code())
+                && (Objects.equals(on, subject)
+                    || finding.concerns(on)
+                    || failure.step() == Step.SCHEDULE));
+    if (gap.code().equals(UpkeepChecks.UNREADABLE_HOOK)) {
+      finding.covering((_, failure) -> failure.step() == Step.HOOK);
+    }
   }
 }

@@ -1,14 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.ops.health;
 
+import io.varve.api.Permission;
 import io.varve.api.Problem;
 import io.varve.api.cluster.ClusterOperations;
 import io.varve.api.cluster.ClusterVm;
+import io.varve.api.doctor.DoctorOperations;
 import io.varve.api.host.TakeoverOperations;
 import io.varve.api.system.FindingCode;
 import io.varve.api.system.Fix;
 import io.varve.api.system.SubjectKind;
 import io.varve.api.vm.VmOperations;
+import io.varve.engine.model.FailureCause;
 import io.varve.engine.model.PoolView;
 import io.varve.engine.model.ScheduleSubject;
 import io.varve.ops.OperationContext;
@@ -41,7 +44,7 @@ record ClusterChecks(OperationContext context, Inventory inventory, Findings fou
                   noQuorum.detail(),
                   fix(noQuorum))
               .asCause()
-              .explaining(noQuorum.detail());
+              .covering((_, cause) -> cause.problem().equals(noQuorum.code()));
       inventory.pools().stream()
           .map(PoolView::name)
           .filter(inventory.owners()::isShared)
@@ -125,6 +128,68 @@ record ClusterChecks(OperationContext context, Inventory inventory, Findings fou
             .asConsequence();
       }
     }
+  }
+
+  /// What would make the next takeover fail. The slow checks have stored their results.
+  void takeover() {
+    Cluster cluster = context.cluster().orElse(null);
+    if (cluster == null
+        || context.caller().isLimitedToPools()
+        || !ClusterHealth.isHostWithQuorum(cluster, cluster.recentView())) {
+      return;
+    }
+    boolean maintenance = cluster.recentView().hosts().stream().anyMatch(Member::maintenance);
+    for (ClusterHealth.Shortage each : ClusterHealth.shortages(cluster)) {
+      String vm = each.vms().getFirst();
+      found
+          .add(
+              FindingCode.TAKEOVER_AT_RISK,
+              ScheduleSubject.vm(vm),
+              each.message(),
+              FixCommand.manual(each.cure()))
+          .or(
+              FixCommand.of(ClusterOperations.SET_VM, "vm set")
+                  .operand("vm", vm)
+                  .option("restart", "off")
+                  .to("Accept that it stays off after a failure"))
+          .affecting(each.vms().stream().map(name -> ScheduleSubject.vm(name).argument()).toList())
+          .urgentIf(!maintenance)
+          .asConsequence();
+    }
+    for (TakeoverReadiness.Result result : TakeoverReadiness.read(context)) {
+      String pool = result.pool();
+      if (pool == null || inventory.owners().isShared(pool)) {
+        stored(result, result.problems(), true);
+        stored(result, result.advice(), false);
+      }
+    }
+  }
+
+  private void stored(TakeoverReadiness.Result result, List<Problem> problems, boolean urgent) {
+    if (problems.isEmpty()) {
+      return;
+    }
+    Problem first = problems.getFirst();
+    String pool = result.pool();
+    boolean administrator = context.caller().has(Permission.ADMINISTER);
+    String cure = administrator ? Objects.requireNonNullElse(first.cure(), "") : "";
+    found
+        .add(
+            FindingCode.TAKEOVER_AT_RISK,
+            pool == null ? SubjectKind.SERVICE : SubjectKind.POOL,
+            pool == null ? "cluster" : pool,
+            // It may quote a hook.
+            administrator
+                ? first.detail()
+                    + (problems.size() > 1 ? "; and %d more".formatted(problems.size() - 1) : "")
+                : "a check of the cluster has failed; an administrator can see why",
+            FixCommand.of(DoctorOperations.EXAMINE, "doctor")
+                .to(
+                    (cure.isEmpty() ? "Remove the cause" : cure)
+                        .replaceFirst("[.]?$", ". Then check again")))
+        .from(FailureCause.of(FailureCause.Step.CLUSTER, first.code()))
+        .covering((_, cause) -> cause.problem().equals(first.code()))
+        .urgentIf(urgent);
   }
 
   private static Fix fix(Problem problem) {

@@ -5,13 +5,19 @@ import io.varve.api.copy.CopyOperations;
 import io.varve.api.pool.PoolOperations;
 import io.varve.api.recovery.RestoreOperations;
 import io.varve.api.scrub.ScrubOperations;
+import io.varve.api.snapshot.SnapshotOperations;
 import io.varve.api.system.FindingCode;
 import io.varve.api.system.Fix;
 import io.varve.api.system.SubjectKind;
+import io.varve.engine.DiskAddress;
+import io.varve.engine.ProblemCode;
 import io.varve.engine.integrity.Damage;
+import io.varve.engine.integrity.Integrity;
 import io.varve.engine.integrity.IntegrityStatus;
 import io.varve.engine.model.CopyView;
 import io.varve.engine.model.DiskView;
+import io.varve.engine.model.FailureCause;
+import io.varve.engine.model.FailureCause.Step;
 import io.varve.engine.model.PoolView;
 import io.varve.engine.model.ScheduleSubject;
 import io.varve.engine.recovery.Restores;
@@ -25,18 +31,17 @@ import java.nio.file.Path;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
+import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
-import java.util.regex.MatchResult;
-import java.util.regex.Pattern;
-import java.util.stream.Stream;
+import java.util.Optional;
+import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /// Pools, disks and snapshots that cannot be read, or do not match their checksums.
 record DamageChecks(OperationContext context, Inventory inventory, Findings found) {
-  private static final Pattern LAYER = Pattern.compile("[-0-9a-f]{36}\\.qcow2");
 
   void pools() {
     for (PoolView pool : inventory.pools()) {
@@ -69,11 +74,20 @@ record DamageChecks(OperationContext context, Inventory inventory, Findings foun
       } else {
         continue;
       }
-      finding.asCause().asConsequence().explaining("not replicated to " + name + ":");
-      if (unreadable != null) {
-        finding.explaining(unreadable.reason());
-      }
+      finding
+          .asCause()
+          .asConsequence()
+          .covering((_, cause) -> cause.step() == Step.REPLICATION && isIn(cause.target(), name))
+          .covering((on, cause) ->
+              on == null
+                  && (cause.is(ProblemCode.POOL_GONE)
+                      || (unreadable != null && cause.problem().equals(unreadable.code()))));
     }
+  }
+
+  /// True if a destination is this pool, or a disk in it.
+  private static boolean isIn(String destination, String pool) {
+    return destination.equals(pool) || destination.startsWith(pool + "/");
   }
 
   void restores() {
@@ -106,15 +120,7 @@ record DamageChecks(OperationContext context, Inventory inventory, Findings foun
                   .computeIfAbsent(
                       vm == null ? disk : ScheduleSubject.vm(vm), _ -> new ArrayList<>())
                   .add(fault);
-          case SNAPSHOT_LOST ->
-              found
-                  .add(FindingCode.SNAPSHOT_LOST, disk, fault.problem(), copyBack(fault))
-                  .or(
-                      giveUp(
-                          Objects.requireNonNull(fault.removal()),
-                          "that snapshot",
-                          "Continue without it"))
-                  .explaining(files(fault));
+          case SNAPSHOT_LOST -> snapshotLost(fault);
           case NEEDS_RESCAN ->
               found
                   .add(
@@ -143,6 +149,55 @@ record DamageChecks(OperationContext context, Inventory inventory, Findings foun
     }
     damaged.values().forEach(faults -> faults.forEach(each -> found.damagedDisks.add(each.disk())));
     damaged.forEach(this::damaged);
+  }
+
+  private void snapshotLost(DiskFault fault) {
+    List<Fix> fixes = new ArrayList<>();
+    fromSource(fault).ifPresent(fixes::add);
+    fixes.add(copyBack(fault));
+    fixes.add(
+        giveUp(Objects.requireNonNull(fault.removal()), "that snapshot", "Continue without it"));
+    Finding finding =
+        found.add(
+            FindingCode.SNAPSHOT_LOST,
+            ScheduleSubject.disk(fault.disk()),
+            fault.problem(),
+            fixes.getFirst());
+    fixes.stream().skip(1).forEach(finding::or);
+    coverReaders(finding, fault);
+  }
+
+  /// The scrubs, merges and transfers that need a damaged file fail too.
+  private static void coverReaders(Finding finding, DiskFault fault) {
+    ScheduleSubject pool = ScheduleSubject.pool(Addresses.pool(fault.disk()));
+    finding
+        .covering(Step.JOB)
+        .covering((on, cause) ->
+            (finding.concerns(on) || pool.equals(on))
+                && cause.is(
+                    ProblemCode.LAYER_MISSING, ProblemCode.CORRUPT_IMAGE, ProblemCode.FOREIGN_FILE))
+        .covering(
+            (on, cause) -> pool.equals(on) && Set.of(Step.SCRUB, Step.JOB).contains(cause.step()))
+        .covering((_, cause) ->
+            cause.step() == Step.DAMAGE && fault.missing().contains(Path.of(cause.target())));
+  }
+
+  /// Empty unless a replica of a disk on this host lacks only files of snapshots.
+  private Optional<Fix> fromSource(DiskFault fault) {
+    CopyView incoming = replicationTo(fault.disk());
+    DiskView replica = inventory.disks().get(fault.disk());
+    if (incoming == null || replica == null || fault.missing().contains(replica.file())) {
+      return Optional.empty();
+    }
+    DiskAddress address = DiskAddress.parseDisk(fault.disk());
+    return Optional.of(
+        FixCommand.of(ScrubOperations.SCRUB, "scrub")
+            .word(fault.disk())
+            .field("pool", address.pool())
+            .field("disk", address.disk())
+            .flag("repair")
+            .option("from", Addresses.pool(incoming.disk()))
+            .to("Repair it from its source, if that still has the snapshot"));
   }
 
   private List<DiskFault> inspect(String pool) {
@@ -194,6 +249,9 @@ record DamageChecks(OperationContext context, Inventory inventory, Findings foun
                 .to("Restore it under another name, before you give up the damaged disk"));
       }
     }
+    if (!isVm) {
+      fromSource(first).ifPresent(fixes::addFirst);
+    }
     fixes.add(copyBack(first));
     Inspection.Removal removal = first.removal();
     CopyView incoming = isVm ? null : replicationTo(first.disk());
@@ -217,7 +275,7 @@ record DamageChecks(OperationContext context, Inventory inventory, Findings foun
                 fixes.getFirst())
             .asCause();
     fixes.stream().skip(1).forEach(finding::or);
-    faults.forEach(each -> finding.explaining(files(each)));
+    faults.forEach(each -> coverReaders(finding, each));
   }
 
   /// If a scrub has recorded the loss, only another one clears it.
@@ -227,7 +285,9 @@ record DamageChecks(OperationContext context, Inventory inventory, Findings foun
     boolean recorded =
         status != null
             && status.damage().stream()
-                .anyMatch(each -> files(fault).stream().anyMatch(each.file().toString()::endsWith));
+                .anyMatch(each ->
+                    fault.missing().contains(each.file())
+                        || fault.disk().equals(pool + "/" + each.disk()));
     FixCommand examine =
         recorded
             ? FixCommand.of(ScrubOperations.SCRUB, "scrub").operand("pool", pool).flag("damaged")
@@ -255,14 +315,6 @@ record DamageChecks(OperationContext context, Inventory inventory, Findings foun
         .orElseGet(() -> FixCommand.removal(removal).discarding(data, purpose));
   }
 
-  /// The failures of scrubs, merges and transfers name the same files.
-  private static List<String> files(DiskFault fault) {
-    return Stream.concat(
-            fault.missing().stream().map(Path::toString),
-            LAYER.matcher(fault.problem()).results().map(MatchResult::group))
-        .toList();
-  }
-
   /// Null unless the disk is the replica of a readable disk on this host.
   private @Nullable CopyView replicationTo(String disk) {
     return inventory.promises().replicas().stream()
@@ -279,21 +331,58 @@ record DamageChecks(OperationContext context, Inventory inventory, Findings foun
         .forEach((pool, status) -> status.damage().forEach(each -> checksum(pool, each)));
   }
 
+  void earlyWrites() {
+    for (PoolView pool : inventory.pools()) {
+      IntegrityStatus status = inventory.promises().checksums().get(pool.name());
+      if (status != null) {
+        Integrity.of(context.varve()).earlyWrites(pool.name()).stream()
+            .filter(write ->
+                status.damage().stream()
+                    .noneMatch(each -> Objects.equals(each.disk(), write.disk())))
+            .forEach(write -> earlyWrite(pool.name(), write));
+      }
+    }
+  }
+
+  private void earlyWrite(String pool, Damage write) {
+    String disk = pool + "/" + write.disk();
+    String snapshot = write.affected().getFirst().subject();
+    found
+        .add(
+            FindingCode.SNAPSHOT_WRITTEN,
+            ScheduleSubject.disk(disk),
+            "another program has written to the file of %s, and no earlier checksums show whether its data has changed"
+                .formatted(snapshot),
+            accept(pool, write.disk()).to("Keep the snapshot as it is now"))
+        .or(
+            FixCommand.of(SnapshotOperations.DELETE, "snapshot delete")
+                .address(snapshot)
+                .discarding("that snapshot", "Delete it"))
+        .asConsequence();
+  }
+
+  private static FixCommand accept(String pool, @Nullable String disk) {
+    return FixCommand.of(ScrubOperations.ACCEPT, "scrub")
+        .word(disk == null ? pool : pool + "/" + disk)
+        .word("--accept")
+        .field("pool", pool)
+        .field("disk", disk);
+  }
+
   private void checksum(String pool, Damage damage) {
     String disk = damage.disk();
     String target = disk == null ? pool : pool + "/" + disk;
     ScheduleSubject subject =
         disk == null ? ScheduleSubject.pool(pool) : ScheduleSubject.disk(target);
-    if (Files.notExists(damage.file()) && found.explains(subject, damage.file().toString())) {
+    FailureCause mismatch = FailureCause.of(Step.DAMAGE).at(damage.file().toString());
+    if (Files.notExists(damage.file()) && found.explains(subject, mismatch)) {
       return;
     }
-    FixCommand accept =
-        FixCommand.of(ScrubOperations.ACCEPT, "scrub")
-            .word(target)
-            .word("--accept")
-            .field("pool", pool)
-            .field("disk", disk);
+    FixCommand accept = accept(pool, disk);
     FixCommand repair = FixCommand.of(ScrubOperations.SCRUB, "scrub").field("pool", pool);
+    CopyView incoming = replicationTo(target);
+    String source = incoming == null ? null : Addresses.pool(incoming.disk());
+    String origin = source == null ? "a replica" : "its source";
     List<Fix> fixes =
         damage.modified()
             ? List.of(
@@ -304,10 +393,16 @@ record DamageChecks(OperationContext context, Inventory inventory, Findings foun
                     .flag("repair")
                     .flag("damaged")
                     .flag("discardChanges")
+                    .option("from", source)
                     .discarding(
-                        "the change", "Stop the VMs that use it, and repair it from a replica"))
+                        "the change", "Stop the VMs that use it, and repair it from " + origin))
             : List.of(
-                repair.word(pool).flag("repair").flag("damaged").to("Repair it from a replica"),
+                repair
+                    .word(pool)
+                    .flag("repair")
+                    .flag("damaged")
+                    .option("from", source)
+                    .to("Repair it from " + origin),
                 accept.discarding("the checksums that a repair needs", "Keep the data as it is"));
     Finding finding =
         found
@@ -318,7 +413,18 @@ record DamageChecks(OperationContext context, Inventory inventory, Findings foun
                 damage.describe("a file"),
                 fixes.getFirst())
             .affecting(inventory.withDependents(subject))
-            .explaining(damage.problem());
+            .from(mismatch)
+            .covering((_, cause) -> cause.equals(mismatch))
+            .covering(
+                (_, cause) -> cause.is(ProblemCode.CORRUPT_IMAGE) && isIn(cause.target(), pool));
+    Set<String> readers = new HashSet<>(finding.affects);
+    damage.affected().stream()
+        .map(each -> ScheduleSubject.disk(each.subject().replaceFirst("@.*", "")))
+        .forEach(each -> readers.addAll(inventory.withDependents(each)));
+    finding.covering((on, cause) ->
+        on != null
+            && readers.contains(on.argument())
+            && (cause.is(ProblemCode.CORRUPT_IMAGE) || cause.equals(CapacityChecks.BLOCKED_JOB)));
     if (!damage.problem().equals(Damage.WITHOUT_CHECKSUMS)) {
       finding.or(fixes.getLast());
     }

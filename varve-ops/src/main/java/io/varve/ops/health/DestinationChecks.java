@@ -10,10 +10,13 @@ import io.varve.api.system.Fix;
 import io.varve.api.system.SubjectKind;
 import io.varve.backup.Repositories;
 import io.varve.engine.DiskAddress;
+import io.varve.engine.ProblemCode;
 import io.varve.engine.VarveException;
 import io.varve.engine.model.CopyView;
 import io.varve.engine.model.Count;
 import io.varve.engine.model.DiskView;
+import io.varve.engine.model.FailureCause;
+import io.varve.engine.model.FailureCause.Step;
 import io.varve.engine.model.ScheduleSubject;
 import io.varve.engine.model.SnapshotView;
 import io.varve.engine.view.ReplicationLapse;
@@ -58,7 +61,8 @@ record DestinationChecks(
                 FixCommand.manual(
                     Objects.requireNonNullElse(problem.cure(), "Make that file readable.")))
             .affecting(sourcesOf(name))
-            .explaining(problem.detail());
+            .covering((_, cause) -> cause.target().equals(RepositoryAccess.PREFIX + name))
+            .covering((on, cause) -> on == null && cause.problem().equals(problem.code()));
       }
     }
   }
@@ -81,8 +85,8 @@ record DestinationChecks(
     for (Finding each : found.fold()) {
       CopyView copy = all.get(each);
       if (copy != null) {
-        String cause =
-            copy.following() && copy.problem() != null ? copy.problem() : each.code + source(copy);
+        Object cause =
+            copy.following() && copy.problemCode() != null ? cause(copy) : each.code + source(copy);
         // Advice must not replace a failure.
         byCause
             .computeIfAbsent(List.of(copy.to(), cause, each.urgent), _ -> new ArrayList<>())
@@ -92,10 +96,24 @@ record DestinationChecks(
     byCause.values().forEach(same -> merge(same, Objects.requireNonNull(all.get(same.getFirst()))));
   }
 
+  private static FailureCause cause(CopyView copy) {
+    return FailureCause.of(Step.REPLICATION, copy.problemCode()).at(copy.to());
+  }
+
   private boolean hasKnownCause(CopyView copy) {
-    String problem = copy.problem();
     return found.isUnreadable(Inventory.localReplica(copy))
-        || (problem != null && found.explains(null, problem));
+        || (copy.problem() != null && found.covers(ScheduleSubject.disk(copy.disk()), cause(copy)));
+  }
+
+  /// True if a failure concerns the storage of a repository, whatever was being done there.
+  private static boolean isOutage(FailureCause cause) {
+    return cause.is(
+        ProblemCode.IO_ERROR,
+        ProblemCode.ACCESS_DENIED,
+        ProblemCode.WRONG_CLOCK,
+        ProblemCode.WRONG_PASSWORD,
+        ProblemCode.REPOSITORY_NOT_FOUND,
+        ProblemCode.NOT_LOCKED);
   }
 
   private void merge(List<Finding> same, CopyView copy) {
@@ -113,6 +131,7 @@ record DestinationChecks(
                       first.message,
                       Findings.some(same.stream().map(each -> each.subject).toList())),
               FixCommand.upkeep().to(retry(copy)))
+          .from(first.origin)
           .replacing(same);
     }
   }
@@ -128,7 +147,12 @@ record DestinationChecks(
               "replication to %s failed: %s".formatted(copy.to(), problem),
               send(copy).to(retry(copy)))
           .or(forget(copy))
-          .explaining(problem);
+          .from(cause(copy))
+          .covering((on, cause) ->
+              cause.target().equals(copy.to())
+                  && (cause.step() == Step.OBJECT_LOCK
+                      ? isOutage(cause(copy))
+                      : disk.equals(on) || cause.equals(cause(copy))));
     }
     if (!isBehind(copy)) {
       return null;
@@ -144,6 +168,7 @@ record DestinationChecks(
             "the replica in %s %s".formatted(copy.to(), lack),
             send(copy).to("Update it"))
         .or(forget(copy))
+        .from(cause(copy))
         .urgentIf(isAutomatic(copy));
   }
 
@@ -195,7 +220,8 @@ record DestinationChecks(
         .filter(each ->
             !context.caller().isLimitedToPools()
                 && !each.cure().isEmpty()
-                && each.message().contains(String.valueOf(copy.problem())))
+                && each.cause().equals(cause(copy))
+                && (copy.problemCode() != null || each.subject().equals(copy.disk())))
         .map(each -> each.cure().replaceFirst("[.]?$", ". Then try again"))
         .findFirst()
         .orElse("Try again; a failure prints its own fix");
@@ -243,7 +269,8 @@ record DestinationChecks(
     for (RepositoryLock lock : RepositoryLocks.states(context)) {
       String problem = lock.problem();
       if (problem != null) {
-        boolean known = found.explains(null, problem);
+        String to = RepositoryAccess.PREFIX + lock.repository();
+        boolean known = found.covers(null, FailureCause.of(Step.OBJECT_LOCK).at(to));
         found
                 .add(
                     FindingCode.LOCK_NOT_EXTENDED,
@@ -254,7 +281,8 @@ record DestinationChecks(
                         .operand("repository", lock.repository())
                         .to("Try again; a failure prints its own fix"))
                 .affecting(sourcesOf(lock.repository()))
-                .explaining(problem)
+                .covering(
+                    (_, cause) -> cause.step() == Step.OBJECT_LOCK && cause.target().equals(to))
                 .folded =
             known;
       }

@@ -5,8 +5,11 @@ import io.varve.api.relocate.RelocateOperations;
 import io.varve.api.system.FindingCode;
 import io.varve.api.system.Fix;
 import io.varve.api.vm.VmOperations;
+import io.varve.engine.ProblemCode;
+import io.varve.engine.model.FailureCause.Step;
 import io.varve.engine.model.ScheduleSubject;
 import io.varve.engine.view.Inspection.VmFault;
+import io.varve.ops.Addresses;
 import java.util.Collections;
 import java.util.List;
 import java.util.Set;
@@ -37,7 +40,7 @@ record DriftChecks(Inventory inventory, Findings found) {
                   takeIn.to(
                       "If a backup script made it, wait for that. Otherwise merge it into the"
                           + " disk"))
-              .explaining(fault.problem())
+              .coveringCodes(ProblemCode.CONFLICT)
               .advice();
       case DISPLACED ->
           displaced(
@@ -63,9 +66,14 @@ record DriftChecks(Inventory inventory, Findings found) {
                             .anyMatch(disk ->
                                 each.affects.contains(ScheduleSubject.disk(disk).argument())))
                 .toList();
-        finding
-            .replacing(damage)
-            .explaining(fault.target().isEmpty() ? List.of() : List.of(fault.target()));
+        finding.replacing(damage);
+        if (!fault.target().isEmpty()) {
+          // The guest writes to a frozen layer, which a scrub cannot verify.
+          finding.covering((on, cause) ->
+              Set.of(Step.SCRUB, Step.DAMAGE).contains(cause.step())
+                  && inventory.disksOf(fault.vm()).stream()
+                      .anyMatch(disk -> ScheduleSubject.pool(Addresses.pool(disk)).equals(on)));
+        }
         damage.stream()
             .filter(each -> each.code == FindingCode.DISK_DAMAGED && !running)
             .forEach(each -> each.fixes.forEach(finding::or));
@@ -115,7 +123,7 @@ record DriftChecks(Inventory inventory, Findings found) {
                         && late.contains(each.code)
                         && !Collections.disjoint(each.affects, overlay.affects)
                         && (each.code != FindingCode.REPLICATION_FAILED
-                            || each.message.contains(overlay.message))));
+                            || each.origin.is(ProblemCode.CONFLICT))));
       }
     }
   }

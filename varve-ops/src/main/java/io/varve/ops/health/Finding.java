@@ -5,21 +5,37 @@ import io.varve.api.system.AttentionItem;
 import io.varve.api.system.FindingCode;
 import io.varve.api.system.Fix;
 import io.varve.api.system.SubjectKind;
+import io.varve.engine.ProblemCode;
+import io.varve.engine.model.FailureCause;
+import io.varve.engine.model.FailureCause.Step;
+import io.varve.engine.model.ScheduleSubject;
+import io.varve.ops.hook.Failure;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.List;
 import java.util.Set;
 import java.util.TreeSet;
+import org.jspecify.annotations.Nullable;
 
 /// A result of a check, and how it relates to the others.
 final class Finding {
+  /// Recognizes the failures that a finding reports.
+  interface Symptom {
+    /// @param subject null if it is no VM, disk or pool
+    boolean matches(@Nullable ScheduleSubject subject, FailureCause cause);
+  }
+
   final FindingCode code;
   final SubjectKind subjectKind;
   final String subject;
   final String message;
   final List<Fix> fixes;
   final Set<String> affects = new TreeSet<>();
-  final List<String> evidence = new ArrayList<>();
+  private final List<Symptom> symptoms = new ArrayList<>();
+
+  /// Distinguishes it from the other findings with its code and subject.
+  FailureCause origin = FailureCause.UNKNOWN;
+
   boolean urgent = true;
   boolean cause;
   boolean consequence;
@@ -69,15 +85,33 @@ final class Finding {
     return this;
   }
 
-  /// It reports the failures of upkeep and of other checks that contain this text.
-  Finding explaining(String text) {
-    evidence.add(text);
+  Finding from(FailureCause failure) {
+    origin = failure;
     return this;
   }
 
-  Finding explaining(List<String> texts) {
-    evidence.addAll(texts);
+  /// It reports these failures of upkeep and of other checks.
+  Finding covering(Symptom symptom) {
+    symptoms.add(symptom);
     return this;
+  }
+
+  /// It reports the failures of a step on whatever it affects.
+  Finding covering(Step step) {
+    return covering((on, failure) -> failure.step() == step && concerns(on));
+  }
+
+  /// It reports the failures with these codes on whatever it affects.
+  Finding coveringCodes(ProblemCode... codes) {
+    return covering((on, failure) -> failure.is(codes) && concerns(on));
+  }
+
+  boolean concerns(@Nullable ScheduleSubject other) {
+    return other != null && affects.contains(other.argument());
+  }
+
+  boolean covers(@Nullable ScheduleSubject on, FailureCause failure) {
+    return symptoms.stream().anyMatch(each -> each.matches(on, failure));
   }
 
   /// It is reported in place of these.
@@ -87,6 +121,17 @@ final class Finding {
       affects.addAll(each.affects);
     }
     return this;
+  }
+
+  /// A finding that prints the same, and affects nothing yet.
+  Finding copy() {
+    Finding copy = new Finding(code, subjectKind, subject, message, fixes.getFirst());
+    fixes.stream().skip(1).forEach(copy::or);
+    return copy.from(origin).urgentIf(urgent);
+  }
+
+  Failure failure() {
+    return Failure.of(item(), origin);
   }
 
   AttentionItem item() {

@@ -5,6 +5,7 @@ import io.varve.api.system.AttentionItem;
 import io.varve.api.system.FindingCode;
 import io.varve.api.system.Fix;
 import io.varve.api.system.SubjectKind;
+import io.varve.engine.model.FailureCause;
 import io.varve.engine.model.ScheduleSubject;
 import io.varve.ops.Enums;
 import io.varve.ops.hook.Failure;
@@ -13,7 +14,9 @@ import java.util.Collection;
 import java.util.Collections;
 import java.util.Comparator;
 import java.util.HashSet;
+import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
@@ -68,27 +71,42 @@ public final class Findings {
     return all.stream().filter(each -> !each.folded).toList();
   }
 
-  /// True if an urgent finding reports the cause of this failure.
-  boolean explains(@Nullable ScheduleSubject subject, String text) {
+  /// True if all work on a subject fails for a cause that has been reported.
+  boolean isBlocked(@Nullable ScheduleSubject subject) {
+    return all.stream().anyMatch(each -> each.cause && each.urgent && each.concerns(subject));
+  }
+
+  /// True if a finding reports this very failure. An overlay does so while it is still advice.
+  boolean covers(@Nullable ScheduleSubject subject, FailureCause cause) {
     return all.stream()
         .filter(each -> each.urgent || each.code == FindingCode.FOREIGN_OVERLAY)
-        .anyMatch(each ->
-            (each.cause
-                    && each.urgent
-                    && subject != null
-                    && each.affects.contains(subject.argument()))
-                || each.evidence.stream().anyMatch(text::contains));
+        .anyMatch(each -> each.covers(subject, cause));
+  }
+
+  /// True if a finding reports this failure or its cause.
+  boolean explains(@Nullable ScheduleSubject subject, FailureCause cause) {
+    return isBlocked(subject) || covers(subject, cause);
+  }
+
+  /// One for each cause, most urgent first. The first of several VMs stands for their equal
+  /// findings, which would print the same lines.
+  private List<Finding> reported() {
+    Map<Object, Finding> distinct = new LinkedHashMap<>();
+    for (Finding each : fold()) {
+      boolean shared = each.subjectKind == SubjectKind.VM || each.code == FindingCode.UPKEEP_FAILED;
+      Object key = shared ? List.of(each.code, each.urgent, each.message, each.fixes) : each.item();
+      distinct.computeIfAbsent(key, _ -> each.copy()).affecting(each.affects);
+    }
+    return distinct.values().stream()
+        .sorted(
+            Comparator.comparing((Finding each) -> !each.urgent)
+                .thenComparing(each -> each.code.kind()))
+        .toList();
   }
 
   /// One item for each cause, most urgent first.
   public List<AttentionItem> items() {
-    return fold().stream()
-        .map(Finding::item)
-        .distinct()
-        .sorted(
-            Comparator.comparing((AttentionItem item) -> !item.urgent())
-                .thenComparing(AttentionItem::kind))
-        .toList();
+    return reported().stream().map(Finding::item).toList();
   }
 
   /// The same without those that concern only other pools.
@@ -113,7 +131,7 @@ public final class Findings {
 
   /// The urgent items, as hooks get them.
   public List<Failure> failures() {
-    return items().stream().filter(AttentionItem::urgent).map(Failure::of).toList();
+    return reported().stream().filter(each -> each.urgent).map(Finding::failure).toList();
   }
 
   /// True if an earlier finding is still there, or if another problem may hide it.
@@ -123,7 +141,7 @@ public final class Findings {
         .anyMatch(each ->
             each.code == FindingCode.NOT_CHECKED
                 || (each.code == earlier.code()
-                    && Failure.of(each.item()).subject().equals(earlier.subject()))
+                    && each.failure().subject().equals(earlier.subject()))
                 || ((each.cause || each.code == earlier.code())
                     && !Collections.disjoint(each.affects, earlier.affects())));
   }

@@ -18,7 +18,8 @@ import org.jspecify.annotations.Nullable;
 public final class Gaps {
   /// @param part such as `disks`; the metrics use it as the name of a collector
   /// @param pool null if it is not a part of one pool
-  public record Gap(String part, @Nullable String pool, String reason, String cure) {}
+  /// @param code see [io.varve.engine.model.FailureCause#problem]
+  public record Gap(String part, @Nullable String pool, String code, String reason, String cure) {}
 
   private final List<Gap> all = new ArrayList<>();
 
@@ -30,7 +31,12 @@ public final class Gaps {
       throw e;
     } catch (VarveException | ApiException | UncheckedIOException e) {
       Problem problem = Problems.of(e);
-      add(part, pool, problem.detail(), Objects.requireNonNullElse(problem.cure(), ""));
+      add(
+          part,
+          pool,
+          problem.code(),
+          problem.detail(),
+          Objects.requireNonNullElse(problem.cure(), ""));
       return otherwise;
     }
   }
@@ -39,8 +45,8 @@ public final class Gaps {
     return attempt(part, null, query, List.of());
   }
 
-  void add(String part, @Nullable String pool, String reason, String cure) {
-    all.add(new Gap(part, pool, reason, cure));
+  void add(String part, @Nullable String pool, String code, String reason, String cure) {
+    all.add(new Gap(part, pool, code, reason, cure));
   }
 
   public List<Gap> all() {

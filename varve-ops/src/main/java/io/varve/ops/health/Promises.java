@@ -15,6 +15,7 @@ import io.varve.engine.model.VmView;
 import io.varve.engine.view.VmDirectory;
 import io.varve.engine.view.VmSchedules;
 import io.varve.ops.Addresses;
+import io.varve.ops.Enums;
 import io.varve.ops.OperationContext;
 import io.varve.ops.recovery.VerificationHandlers;
 import java.util.List;
@@ -49,7 +50,7 @@ public record Promises(
     VmSchedules.Survey survey =
         gaps.attempt(
             "schedules", null, () -> VmSchedules.of(varve).survey(vms), VmSchedules.Survey.NONE);
-    survey.unreadable().forEach(why -> gaps.add("schedules", null, why, ""));
+    survey.unreadable().forEach(why -> gaps.add("schedules", null, why.code(), why.text(), ""));
     List<VmDirectory.Suspended> suspended =
         gaps.list("schedules", VmDirectory.of(varve)::suspended);
     return new Promises(
@@ -59,7 +60,9 @@ public record Promises(
             () ->
                 varve
                     .copies()
-                    .list((pool, why) -> gaps.add("replicas", pool, why.reason(), why.cure()))),
+                    .list((pool, why) ->
+                        gaps.add(
+                            "replicas", pool, Enums.word(why.code()), why.reason(), why.cure()))),
         checksums,
         activeBootTests(
             gaps.list("recovery", () -> VerificationHandlers.schedules(context)), suspended),

@@ -13,6 +13,8 @@ import io.varve.api.system.SubjectKind;
 import io.varve.engine.integrity.IntegrityStatus;
 import io.varve.engine.integrity.ScrubSchedule;
 import io.varve.engine.model.Cadence;
+import io.varve.engine.model.FailureCause;
+import io.varve.engine.model.FailureCause.Step;
 import io.varve.engine.model.ScheduleSubject;
 import io.varve.engine.model.ScheduleView;
 import io.varve.engine.recovery.Verifications;
@@ -111,10 +113,10 @@ record ScheduleChecks(OperationContext context, Inventory inventory, Findings fo
                 "its schedule is not working: " + problem,
                 first)
             .asConsequence()
-            .explaining(problem);
+            .covering(Step.SCHEDULE);
     if (isFull(view)) {
       finding
-          .explaining("% full")
+          .covering(Step.POOL_FULL)
           .or(set.option("stopAt", Math.min(100, view.used() + 5) + "%").to("Raise its limit"));
     }
     return finding;
@@ -241,6 +243,7 @@ record ScheduleChecks(OperationContext context, Inventory inventory, Findings fo
             prefix + detail,
             verify.to("Remove the cause, then test it again" + hint))
         .asConsequence()
-        .explaining(detail);
+        .from(FailureCause.of(Step.BOOT_TEST).at(Objects.requireNonNullElse(repository, "")))
+        .covering((_, cause) -> cause.step() == Step.BOOT_TEST && cause.target().equals(vm));
   }
 }

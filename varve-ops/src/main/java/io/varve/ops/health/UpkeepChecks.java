@@ -8,6 +8,9 @@ import io.varve.api.hook.HookOperations;
 import io.varve.api.system.FindingCode;
 import io.varve.api.system.Fix;
 import io.varve.api.system.SubjectKind;
+import io.varve.engine.ProblemCode;
+import io.varve.engine.model.FailureCause;
+import io.varve.engine.model.FailureCause.Step;
 import io.varve.engine.model.ScheduleSubject;
 import io.varve.ops.OperationContext;
 import io.varve.ops.hook.Failure;
@@ -24,6 +27,8 @@ import org.jspecify.annotations.Nullable;
 
 /// Whether upkeep runs and succeeds, and whether somebody would learn of a problem.
 record UpkeepChecks(OperationContext context, Inventory inventory, Findings found) {
+  static final String UNREADABLE_HOOK = "unreadable-hook";
+
   /// An hourly cron job, with some slack.
   private static final Duration SILENCE = Duration.ofHours(2);
 
@@ -48,7 +53,12 @@ record UpkeepChecks(OperationContext context, Inventory inventory, Findings foun
         coverage.all(why ->
             inventory
                 .gaps()
-                .add("hooks", null, why, "Correct the file, or delete it and set the hook again."));
+                .add(
+                    "hooks",
+                    null,
+                    UNREADABLE_HOOK,
+                    why,
+                    "Correct the file, or delete it and set the hook again."));
     List<Hook> unmatched = coverage.unmatchedOf(hooks);
     for (Hook hook : hooks) {
       Optional<String> problem =
@@ -67,7 +77,11 @@ record UpkeepChecks(OperationContext context, Inventory inventory, Findings foun
                   FixCommand.of(HookOperations.REMOVE, "hook remove")
                       .operand("name", hook.name())
                       .to("Set it again correctly, or remove it"))
-              .explaining("hook '" + hook.name() + "'"));
+              .from(FailureCause.of(Step.HOOK).at(hook.name()))
+              // A required hook refuses the snapshot with that code.
+              .covering((_, cause) ->
+                  cause.step() == Step.HOOK
+                      || (hook.required() && cause.is(ProblemCode.NOT_ALLOWED_HERE))));
     }
     if (inventory.promises().any()
         && hooks.stream().noneMatch(hook -> notifies(hook) && !unmatched.contains(hook))
@@ -99,7 +113,7 @@ record UpkeepChecks(OperationContext context, Inventory inventory, Findings foun
   }
 
   void failures(List<UpkeepFailure> failures) {
-    Map<String, Finding> byMessage = new HashMap<>();
+    Map<List<Object>, Finding> byCause = new HashMap<>();
     List<Finding> overdue = overdue();
     for (UpkeepFailure each : failures) {
       ScheduleSubject subject = each.subject(inventory);
@@ -107,7 +121,9 @@ record UpkeepChecks(OperationContext context, Inventory inventory, Findings foun
         continue;
       }
       Finding finding =
-          byMessage.computeIfAbsent(each.failure().message(), _ -> failed(each, subject));
+          byCause.computeIfAbsent(
+              List.of(each.failure().subject(), each.failure().cause()),
+              _ -> failed(each, subject).from(each.failure().cause()));
       if (subject != null) {
         finding
             .affecting(inventory.withDependents(subject))

@@ -38,7 +38,7 @@ public record UpkeepFailure(@Nullable String pool, Failure failure, boolean expl
 
   UpkeepFailure judgedBy(Findings found) {
     return new UpkeepFailure(
-        pool, failure, explained || found.explains(subject(found.inventory()), failure.message()));
+        pool, failure, explained || found.explains(subject(found.inventory()), failure.cause()));
   }
 
   static List<UpkeepFailure> read(OperationContext context) {

@@ -9,7 +9,9 @@ import io.varve.api.system.FindingCode;
 import io.varve.api.system.Fix;
 import io.varve.api.system.SubjectKind;
 import io.varve.api.vm.VmOperations;
+import io.varve.engine.ProblemCode;
 import io.varve.engine.model.ExcludedDisk;
+import io.varve.engine.model.FailureCause.Step;
 import io.varve.engine.model.PoolView;
 import io.varve.engine.model.ScheduleSubject;
 import io.varve.engine.model.VmView;
@@ -222,7 +224,7 @@ final class VmChecks {
             FixCommand.manual(
                 fault.cure().isEmpty() ? "Start libvirtd or virtqemud." : fault.cure()))
         .asCause()
-        .explaining(fault.problem());
+        .covering((on, cause) -> on == null && cause.is(ProblemCode.VM_REFUSED));
   }
 
   private Fix startServer(String folder) {
@@ -269,8 +271,7 @@ final class VmChecks {
 
   /// Empty if it would not help.
   private Optional<FixCommand> define(String vm) {
-    return !found.explains(ScheduleSubject.vm(vm), "")
-            && VmRollbacks.of(context.varve()).canDefine(vm)
+    return !found.isBlocked(ScheduleSubject.vm(vm)) && VmRollbacks.of(context.varve()).canDefine(vm)
         ? Optional.of(FixCommand.of(VmOperations.DEFINE, "vm define").operand("vm", vm))
         : Optional.empty();
   }
@@ -409,7 +410,7 @@ final class VmChecks {
                         one ? "is" : "are"),
                 fixes.getFirst())
             .asConsequence();
-    devices.forEach(device -> finding.explaining(UncoveredDisks.problem(device)));
+    finding.covering(Step.UNCOVERED_DISK);
     fixes.stream().skip(1).forEach(finding::or);
   }
 

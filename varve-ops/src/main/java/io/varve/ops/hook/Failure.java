@@ -3,23 +3,37 @@ package io.varve.ops.hook;
 
 import io.varve.api.system.AttentionItem;
 import io.varve.api.system.FindingCode;
+import io.varve.engine.model.FailureCause;
+import io.varve.engine.model.ScheduleSubject;
 import io.varve.ops.repository.RepositoryAccess;
 import java.util.List;
+import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
-/// Something that an administrator should be told about.
+/// Something that an administrator should be told about. Its subject, code and cause identify it,
+/// and its message does not.
 ///
 /// @param subject a pool, a disk's address, `VM NAME` or `host NAME`
 /// @param cure empty if none is known
 /// @param code null for an event that is no finding
 /// @param affects see [AttentionItem#affects]
 public record Failure(
-    String subject, String message, String cure, @Nullable FindingCode code, List<String> affects) {
-  public Failure(String subject, String message, String cure) {
-    this(subject, message, cure, null, List.of());
+    String subject,
+    String message,
+    String cure,
+    @Nullable FindingCode code,
+    List<String> affects,
+    FailureCause cause) {
+  public Failure {
+    // An earlier release has stored none.
+    cause = Objects.requireNonNullElse(cause, FailureCause.UNKNOWN);
   }
 
-  public static Failure of(AttentionItem item) {
+  public Failure(String subject, FailureCause cause, String message, String cure) {
+    this(subject, message, cure, null, List.of(), cause);
+  }
+
+  public static Failure of(AttentionItem item, FailureCause cause) {
     String subject =
         switch (item.subjectKind()) {
           case VM -> "VM " + item.subject();
@@ -29,6 +43,22 @@ public record Failure(
           default -> item.subject();
         };
     return new Failure(
-        subject, item.message(), item.fix().description(), item.code(), item.affects());
+        subject, item.message(), item.fix().description(), item.code(), item.affects(), cause);
+  }
+
+  /// Equal for two reports of one failure. A failure that spreads to another VM is a new one.
+  String identity() {
+    List<String> vms =
+        affects.stream()
+            .flatMap(each -> ScheduleSubject.nameOf(ScheduleSubject.Kind.VM, each).stream())
+            .toList();
+    return String.join(
+        "\n",
+        subject,
+        String.valueOf(code),
+        cause.step().name(),
+        cause.problem(),
+        cause.target(),
+        String.join(" ", vms));
   }
 }

@@ -50,7 +50,7 @@ public final class FindingHooks {
       ended.addAll(gone);
       String problem =
           hook.on() == HookEvent.RESOLVED && !gone.isEmpty()
-              ? resolved(context, gone).run(hook)
+              ? resolved(context, latest(gone)).run(hook)
               : null;
       if (problem == null) {
         open.removeAll(gone);
@@ -58,10 +58,8 @@ public final class FindingHooks {
         problems.add(problem);
       }
       current.stream().filter(each -> Notifier.matches(hook, each, List.of())).forEach(open::add);
-      open.forEach(each ->
-          after.put(
-              List.of(hook.name(), each.subject(), String.valueOf(each.code())),
-              new Open(hook.name(), each)));
+      open.forEach(
+          each -> after.put(List.of(hook.name(), each.identity()), new Open(hook.name(), each)));
     }
     problems.addAll(Notifier.send(context, current, ended));
     if (!before.equals(List.copyOf(after.values())) || (before.isEmpty() && Files.exists(file))) {
@@ -82,6 +80,14 @@ public final class FindingHooks {
       }
     }
     return problems;
+  }
+
+  /// A finding that has changed its cause ends only once.
+  private static List<Failure> latest(List<Failure> failures) {
+    Map<List<String>, Failure> latest = new LinkedHashMap<>();
+    failures.forEach(
+        each -> latest.put(List.of(each.subject(), String.valueOf(each.code())), each));
+    return List.copyOf(latest.values());
   }
 
   private static HookCall resolved(OperationContext context, List<Failure> gone) {

@@ -96,10 +96,8 @@ public final class Notifier {
         .with("failures", failures);
   }
 
-  /// Numbers are left out, because times and percentages change while a failure persists.
   private static String key(Hook hook, Failure failure) {
-    return Sha256.hex(
-        hook + "\n" + failure.subject() + "\n" + failure.message().replaceAll("\\d+", ""));
+    return Sha256.hex(hook + "\n" + failure.identity());
   }
 
   private static Map<String, Long> read(Path file, long now, List<String> problems) {

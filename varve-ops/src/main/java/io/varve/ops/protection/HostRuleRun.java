@@ -16,6 +16,7 @@ import io.varve.engine.CancelledException;
 import io.varve.engine.RefusedException;
 import io.varve.engine.VarveException;
 import io.varve.engine.model.Cadence;
+import io.varve.engine.model.FailureCause;
 import io.varve.engine.model.PoolKind;
 import io.varve.engine.model.ScheduleSubject;
 import io.varve.engine.model.UpkeepEvent;
@@ -23,6 +24,7 @@ import io.varve.engine.view.EngineViews;
 import io.varve.engine.view.Mirrors;
 import io.varve.engine.view.VmDirectory;
 import io.varve.engine.vm.VmRollbacks;
+import io.varve.ops.Enums;
 import io.varve.ops.Glob;
 import io.varve.ops.OperationContext;
 import io.varve.ops.Problems;
@@ -128,8 +130,11 @@ public final class HostRuleRun {
         result.ended().forEach(vm -> events.accept(event(vm, "no longer protected")));
       } catch (RefusedException e) {
         events.accept(
-            new UpkeepEvent(
-                UpkeepEvent.Kind.FAILED, "domains", List.of(), e.reason(), e.cure(), 0, List.of()));
+            UpkeepEvent.failed(
+                "domains",
+                FailureCause.of(FailureCause.Step.OTHER, e.code()),
+                e.reason(),
+                e.cure()));
       }
     }
   }
@@ -138,14 +143,11 @@ public final class HostRuleRun {
   private static UpkeepEvent event(ProtectionReport vm, String outcome) {
     for (ProtectionStep step : vm.steps()) {
       if (step.problem() != null && step.part() != ProtectionPart.RETENTION) {
-        return new UpkeepEvent(
-            UpkeepEvent.Kind.FAILED,
+        return UpkeepEvent.failed(
             "domain " + vm.vm(),
-            List.of(),
+            FailureCause.of(FailureCause.Step.RULE, Enums.word(step.part())),
             "the rule for all domains failed: " + step.problem(),
-            Objects.requireNonNullElse(step.cure(), ""),
-            0,
-            List.of());
+            Objects.requireNonNullElse(step.cure(), ""));
       }
     }
     return new UpkeepEvent(

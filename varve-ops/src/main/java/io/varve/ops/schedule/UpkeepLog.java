@@ -5,6 +5,8 @@ import io.varve.api.Problem;
 import io.varve.api.system.AttentionItem;
 import io.varve.engine.CancelledException;
 import io.varve.engine.VarveException;
+import io.varve.engine.model.FailureCause;
+import io.varve.engine.model.FailureCause.Step;
 import io.varve.engine.model.UpkeepEvent;
 import io.varve.ops.OperationContext;
 import io.varve.ops.Problems;
@@ -52,7 +54,8 @@ final class UpkeepLog {
   /// Returns false if an earlier round has reported the same.
   synchronized boolean report(UpkeepEvent event) {
     if (event.kind() == UpkeepEvent.Kind.FAILED || event.kind() == UpkeepEvent.Kind.FULL) {
-      notifyLater(event.subject(), event.text(), event.cure());
+      FailureCause cause = Objects.requireNonNullElse(event.cause(), FailureCause.UNKNOWN);
+      notifyLater(new Failure(event.subject(), cause, event.text(), event.cure()));
     }
     if (earlier.contains(event)) {
       return false;
@@ -75,8 +78,8 @@ final class UpkeepLog {
     }
   }
 
-  synchronized void notifyLater(String subject, String text, String cure) {
-    unsent |= failures.add(new Failure(subject, text, cure));
+  synchronized void notifyLater(Failure failure) {
+    unsent |= failures.add(failure);
   }
 
   synchronized boolean hasNewFailures() {
@@ -108,7 +111,12 @@ final class UpkeepLog {
   /// For an upkeep that could not finish, in which the checks may fail too.
   void aborted(@Nullable String pool, Exception cause) {
     Problem problem = Problems.of(cause);
-    notifyLater("upkeep", problem.detail(), Objects.requireNonNullElse(problem.cure(), ""));
+    notifyLater(
+        new Failure(
+            "upkeep",
+            FailureCause.of(Step.OTHER, problem.code()),
+            problem.detail(),
+            Objects.requireNonNullElse(problem.cure(), "")));
     try {
       check(pool, false);
     } catch (RuntimeException e) {
@@ -124,9 +132,9 @@ final class UpkeepLog {
 
   /// Is reported once.
   synchronized void hookFailed(String text) {
-    notifyLater("hooks", text, "");
-    UpkeepEvent event =
-        new UpkeepEvent(UpkeepEvent.Kind.FAILED, "hooks", List.of(), text, "", 0, List.of());
+    FailureCause cause = FailureCause.of(Step.HOOK);
+    notifyLater(new Failure("hooks", cause, text, ""));
+    UpkeepEvent event = UpkeepEvent.failed("hooks", cause, text, "");
     if (!events.contains(event)) {
       events.add(event);
       context.event(ScheduleResults.of(event));
@@ -139,21 +147,12 @@ final class UpkeepLog {
     } catch (CancelledException e) {
       throw e;
     } catch (VarveException e) {
-      failed(subject, "", e);
+      failed(subject, FailureCause.of(Step.OTHER, e.code()), "", e);
     }
   }
 
-  void failed(String subject, String prefix, VarveException cause) {
-    UpkeepEvent event =
-        new UpkeepEvent(
-            UpkeepEvent.Kind.FAILED,
-            subject,
-            List.of(),
-            prefix + cause.reason(),
-            cause.cure(),
-            0,
-            List.of());
-    scheduled(event);
+  void failed(String subject, FailureCause cause, String prefix, VarveException why) {
+    scheduled(UpkeepEvent.failed(subject, cause, prefix + why.reason(), why.cure()));
   }
 
   synchronized boolean happened(UpkeepEvent.Kind kind) {

@@ -9,11 +9,13 @@ import io.varve.api.schedule.UpkeepReport;
 import io.varve.api.system.AttentionItem;
 import io.varve.engine.CancelledException;
 import io.varve.engine.Varve;
+import io.varve.engine.model.FailureCause;
 import io.varve.engine.model.JobView;
 import io.varve.engine.model.UpkeepEvent;
 import io.varve.engine.view.EngineViews;
 import io.varve.engine.view.VmDirectory;
 import io.varve.ops.OperationContext;
+import io.varve.ops.health.TakeoverReadiness;
 import io.varve.ops.health.UpkeepRecord;
 import io.varve.ops.hook.HookCoverage;
 import io.varve.ops.job.FreedSpace;
@@ -94,6 +96,7 @@ final class UpkeepTask {
       }
       if (!dryRun && pool == null) {
         log.attempt("space", () -> SpaceHistory.sample(context));
+        log.attempt("cluster", () -> TakeoverReadiness.refreshIfDue(context));
       }
       List<JobView> run = work.jobs();
       warnings.addAll(StalledJobs.warnings(run, context.clock().instant()));
@@ -149,8 +152,11 @@ final class UpkeepTask {
     for (Problem each : ClusterSettings.refresh(context)) {
       String cure = Objects.requireNonNullElse(each.cure(), "");
       log.report(
-          new UpkeepEvent(
-              UpkeepEvent.Kind.FAILED, "settings", List.of(), each.detail(), cure, 0, List.of()));
+          UpkeepEvent.failed(
+              "settings",
+              FailureCause.of(FailureCause.Step.CLUSTER, each.code()),
+              each.detail(),
+              cure));
     }
   }
 
@@ -165,15 +171,13 @@ final class UpkeepTask {
 
   private void reportUnmatchedHooks() {
     for (Hook hook : new HookCoverage(context).unmatched(log::hookFailed)) {
+      String text = HookCoverage.describe(hook);
+      String cure = "Correct its pattern, or run: varve hook remove " + hook.name();
       log.report(
-          new UpkeepEvent(
-              hook.required() ? UpkeepEvent.Kind.FAILED : UpkeepEvent.Kind.NOTE,
-              "hooks",
-              List.of(),
-              HookCoverage.describe(hook),
-              "Correct its pattern, or run: varve hook remove " + hook.name(),
-              0,
-              List.of()));
+          hook.required()
+              ? UpkeepEvent.failed("hooks", FailureCause.of(FailureCause.Step.HOOK), text, cure)
+              : new UpkeepEvent(
+                  UpkeepEvent.Kind.NOTE, "hooks", List.of(), text, cure, 0, List.of()));
     }
   }
 

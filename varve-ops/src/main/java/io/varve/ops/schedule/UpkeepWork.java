@@ -5,6 +5,7 @@ import io.varve.backup.Repositories;
 import io.varve.engine.CancelledException;
 import io.varve.engine.Varve;
 import io.varve.engine.VarveException;
+import io.varve.engine.model.FailureCause;
 import io.varve.engine.model.HeldOpen;
 import io.varve.engine.model.JobView;
 import io.varve.engine.model.PoolView;
@@ -14,7 +15,9 @@ import io.varve.engine.replica.Replicas;
 import io.varve.engine.view.EngineViews;
 import io.varve.engine.view.VmDirectory;
 import io.varve.ops.OperationContext;
+import io.varve.ops.Problems;
 import io.varve.ops.copy.FollowedReplication;
+import io.varve.ops.hook.Failure;
 import io.varve.ops.job.FreedSpace;
 import io.varve.ops.peer.Destination;
 import io.varve.ops.recovery.BackupVerification;
@@ -148,7 +151,12 @@ final class UpkeepWork implements AutoCloseable {
         || failure instanceof Error) {
       queue.cancel();
     } else if (!queue.isCancelled()) {
-      log.notifyLater("upkeep", Objects.toString(failure.getMessage(), failure.toString()), "");
+      log.notifyLater(
+          new Failure(
+              "upkeep",
+              FailureCause.of(FailureCause.Step.OTHER, Problems.of(failure).code()),
+              Objects.toString(failure.getMessage(), failure.toString()),
+              ""));
     }
   }
 
@@ -219,7 +227,12 @@ final class UpkeepWork implements AutoCloseable {
     } catch (CancelledException e) {
       throw e;
     } catch (VarveException e) {
-      log.failed(RepositoryAccess.PREFIX + repository, "Object Lock was not extended: ", e);
+      String to = RepositoryAccess.PREFIX + repository;
+      log.failed(
+          to,
+          FailureCause.of(FailureCause.Step.OBJECT_LOCK, e.code()).at(to),
+          "Object Lock was not extended: ",
+          e);
     }
   }
 
@@ -238,7 +251,14 @@ final class UpkeepWork implements AutoCloseable {
       overtaken.set(true);
     }
     HeldOpen before = varve.space().heldOpen(name);
-    List<JobView> run = varve.jobs().runAll(name, (what, e) -> log.failed(name, what + ": ", e));
+    List<JobView> run =
+        varve
+            .jobs()
+            .runAll(
+                name,
+                (what, e) ->
+                    log.failed(
+                        name, FailureCause.of(FailureCause.Step.JOB, e.code()), what + ": ", e));
     long deleted = run.stream().mapToLong(JobView::deletedBytes).sum();
     // Each measurement scans all processes of the host.
     HeldOpen after = run.isEmpty() && before.bytes() == 0 ? before : varve.space().heldOpen(name);

@@ -2,7 +2,6 @@
 package io.varve.ops.scrub;
 
 import io.varve.engine.Varve;
-import io.varve.engine.integrity.Damage;
 import io.varve.engine.integrity.Integrity;
 import io.varve.engine.integrity.ScrubResult;
 import io.varve.engine.integrity.ScrubSchedule;
@@ -53,13 +52,8 @@ public final class BackgroundChecksums {
     ScrubSchedule schedule = Integrity.of(context.varve()).status(pool).schedule();
     if (schedule == null) {
       ScrubResult result = Integrity.of(context.varve()).update(spec(pool, null));
-      result
-          .failed()
-          .forEach(text -> events.accept(event(UpkeepEvent.Kind.FAILED, pool, text, "")));
-      for (Damage damage : result.damage()) {
-        String text = damage.describe(damage.file().toString());
-        events.accept(event(UpkeepEvent.Kind.FAILED, pool, text, damage.fix(pool)));
-      }
+      result.failed().forEach(text -> events.accept(event(PoolScrubber.failure(pool, text))));
+      result.damage().forEach(damage -> events.accept(event(PoolScrubber.failure(pool, damage))));
       return;
     }
     PoolScrubber.Outcome outcome =
@@ -72,14 +66,15 @@ public final class BackgroundChecksums {
     outcome
         .repaired()
         .forEach(each -> notes.add("repaired %s: %s".formatted(each.file(), each.summary())));
-    notes.forEach(text -> events.accept(event(UpkeepEvent.Kind.NOTE, pool, text, "")));
-    for (Failure failure : outcome.failures()) {
-      events.accept(event(UpkeepEvent.Kind.FAILED, pool, failure.message(), failure.cure()));
-    }
+    notes.forEach(text ->
+        events.accept(
+            new UpkeepEvent(UpkeepEvent.Kind.NOTE, pool, List.of(), text, "", 0, List.of())
+                .withPools(List.of(pool))));
+    outcome.failures().forEach(failure -> events.accept(event(failure)));
   }
 
-  private static UpkeepEvent event(UpkeepEvent.Kind kind, String pool, String text, String cure) {
-    return new UpkeepEvent(
-        kind, pool, List.of(), text, cure, 0, List.of(), List.of(), List.of(pool));
+  private static UpkeepEvent event(Failure ofPool) {
+    return UpkeepEvent.failed(ofPool.subject(), ofPool.cause(), ofPool.message(), ofPool.cure())
+        .withPools(List.of(ofPool.subject()));
   }
 }

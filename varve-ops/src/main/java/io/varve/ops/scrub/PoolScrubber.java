@@ -8,6 +8,7 @@ import io.varve.engine.integrity.Integrity;
 import io.varve.engine.integrity.RepairResult;
 import io.varve.engine.integrity.ScrubResult;
 import io.varve.engine.integrity.ScrubSpec;
+import io.varve.engine.model.FailureCause;
 import io.varve.ops.Addresses;
 import io.varve.ops.OperationContext;
 import io.varve.ops.hook.Failure;
@@ -59,12 +60,8 @@ final class PoolScrubber {
     List<String> failed =
         Stream.concat(found.failed().stream(), after.obstacles().stream()).toList();
     List<Failure> failures = new ArrayList<>();
-    for (Damage damage : after.remaining()) {
-      failures.add(
-          new Failure(
-              spec.pool(), damage.describe(damage.file().toString()), damage.fix(spec.pool())));
-    }
-    failed.forEach(text -> failures.add(new Failure(spec.pool(), text, "")));
+    after.remaining().forEach(damage -> failures.add(failure(spec.pool(), damage)));
+    failed.forEach(text -> failures.add(failure(spec.pool(), text)));
     return new Outcome(
         new PoolScrub(
             spec.pool(),
@@ -77,6 +74,20 @@ final class PoolScrubber {
         after.repaired(),
         postponed,
         failures);
+  }
+
+  static Failure failure(String pool, Damage damage) {
+    String file = damage.file().toString();
+    return new Failure(
+        pool,
+        FailureCause.of(FailureCause.Step.DAMAGE).at(file),
+        damage.describe(file),
+        damage.fix(pool));
+  }
+
+  /// For a file that could not be read or repaired.
+  static Failure failure(String pool, String text) {
+    return new Failure(pool, FailureCause.of(FailureCause.Step.SCRUB), text, "");
   }
 
   /// A named pool may have replicas of this one, or its originals.

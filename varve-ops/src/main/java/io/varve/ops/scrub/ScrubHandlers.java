@@ -17,6 +17,7 @@ import io.varve.engine.integrity.IntegrityStatus;
 import io.varve.engine.integrity.RepairResult;
 import io.varve.engine.integrity.ScrubSchedule;
 import io.varve.engine.integrity.ScrubSpec;
+import io.varve.engine.model.FailureCause;
 import io.varve.engine.model.PoolKind;
 import io.varve.engine.model.PoolView;
 import io.varve.engine.model.TimeSpan;
@@ -98,7 +99,12 @@ public final class ScrubHandlers {
           throw e;
         }
         results.add(new PoolScrub(pool, 0, 0, 0, List.of(e.reason()), List.of(), List.of()));
-        failures.add(new Failure(pool, "not scrubbed: " + e.reason(), e.cure()));
+        failures.add(
+            new Failure(
+                pool,
+                FailureCause.of(FailureCause.Step.SCRUB, e.code()),
+                "not scrubbed: " + e.reason(),
+                e.cure()));
       }
     }
     Notifier.send(context, failures).forEach(context::warn);

@@ -211,23 +211,37 @@ public final class ClusterSettings {
     return result;
   }
 
-  /// For `doctor`: what each live host lacks. Empty without a quorum.
+  /// What each live host lacks. Empty without a quorum.
   public static List<Problem> problems(OperationContext context) {
-    Cluster cluster = context.cluster().orElse(null);
-    if (cluster == null
-        || !context.caller().has(Permission.ADMINISTER)
-        || !ClusterHealth.isHostWithQuorum(cluster, cluster.recentView())) {
-      return List.of();
-    }
-    hosts(cluster)
+    return checkable(context).map(cluster -> askAll(cluster, true)).orElse(List.of());
+  }
+
+  /// The replications that end if their host fails. Empty without a quorum.
+  public static List<Problem> soleReplications(OperationContext context) {
+    List<Problem> problems = new ArrayList<>();
+    checkable(context)
+        .map(ClusterSettings::hosts)
+        .orElse(Map.of())
         .forEach((host, own) -> {
           for (String each : own.replications()) {
-            context.warn(
-                "only %s can replicate %s, so that ends if it fails"
-                    .formatted(host.name(), each.replaceFirst(" ", " to ")));
+            problems.add(
+                Problem.of(
+                    409,
+                    UNUSABLE,
+                    "only %s can replicate %s, so that ends if it fails"
+                        .formatted(host.name(), each.replaceFirst(" ", " to ")),
+                    "Replicate to a destination that all hosts reach."));
           }
         });
-    return askAll(cluster, true);
+    return problems;
+  }
+
+  private static Optional<Cluster> checkable(OperationContext context) {
+    return context
+        .cluster()
+        .filter(cluster ->
+            context.caller().has(Permission.ADMINISTER)
+                && ClusterHealth.isHostWithQuorum(cluster, cluster.recentView()));
   }
 
   /// This host comes first, so that the others get its changes.

@@ -4,6 +4,7 @@ package io.varve.ops.sharing;
 import io.varve.api.Problem;
 import io.varve.engine.Copies;
 import io.varve.engine.DiskAddress;
+import io.varve.engine.ProblemCode;
 import io.varve.engine.model.CopyView;
 import io.varve.ops.Addresses;
 import io.varve.ops.OperationContext;
@@ -52,7 +53,11 @@ public final class ReplicationClaims implements AutoCloseable {
         context
             .varve()
             .copies()
-            .failed(DiskAddress.parseDisk(disk), followed.to(), obstacle.get().detail());
+            .failed(
+                DiskAddress.parseDisk(disk),
+                followed.to(),
+                obstacle.get().detail(),
+                ProblemCode.NOT_ALLOWED_HERE);
       }
     }
     return obstacle;

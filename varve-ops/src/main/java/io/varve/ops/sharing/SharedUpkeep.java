@@ -42,7 +42,7 @@ public final class SharedUpkeep {
         : Optional.ofNullable(cluster.view().noQuorum()).map(why -> new Blocked(shared, why));
   }
 
-  static Set<String> sharedPools(OperationContext context) {
+  public static Set<String> sharedPools(OperationContext context) {
     return SharedPools.of(context.varve()).list().stream()
         .map(SharedPools.SharedPool::name)
         .collect(Collectors.toSet());

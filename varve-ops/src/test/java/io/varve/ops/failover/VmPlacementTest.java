@@ -114,6 +114,7 @@ class VmPlacementTest {
 
     List<VmRecord> vms = List.of(running("a", 9, h1), running("b", 6, h1), running("c", 3, h2));
     assertThat(ClusterHealth.shortages(view, statuses, vms))
+        .extracting(ClusterHealth.Shortage::message)
         .containsExactly("if h1 fails, no other host has enough free memory for: b");
   }
 }

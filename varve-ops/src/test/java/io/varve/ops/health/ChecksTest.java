@@ -19,6 +19,7 @@ import io.varve.backup.RepositorySettings;
 import io.varve.engine.Copies;
 import io.varve.engine.DiskAddress;
 import io.varve.engine.EngineConfig;
+import io.varve.engine.ProblemCode;
 import io.varve.engine.Varve;
 import io.varve.engine.catalog.MemoryCatalog;
 import io.varve.engine.integrity.IntegrityStatus;
@@ -27,6 +28,8 @@ import io.varve.engine.model.Cadence;
 import io.varve.engine.model.CopyView;
 import io.varve.engine.model.DiskSpec;
 import io.varve.engine.model.DiskView;
+import io.varve.engine.model.FailureCause;
+import io.varve.engine.model.FailureCause.Step;
 import io.varve.engine.model.HistoryPolicy;
 import io.varve.engine.model.Keep;
 import io.varve.engine.model.PoolSpec;
@@ -150,7 +153,14 @@ class ChecksTest {
   }
 
   private void replica(String disk, String to, boolean followed, String problem) {
-    replicas.add(new CopyView(disk, to, "base", ago(27), 1, problem, followed));
+    ProblemCode code =
+        problem == null
+            ? null
+            : problem.equals("no space") ? ProblemCode.NO_SPACE : ProblemCode.IO_ERROR;
+    // Each has its own wording.
+    String text = problem == null ? null : problem + " for " + disk;
+    replicas.add(
+        new CopyView(disk, to, "base", ago(27), 1, text, followed, List.of(), false, null, code));
   }
 
   private void upkeepRan(int hours) {
@@ -160,9 +170,14 @@ class ChecksTest {
   }
 
   private void upkeepFailed(String subject, String message) {
+    upkeepFailed(subject, FailureCause.of(Step.SNAPSHOT, ProblemCode.NO_SPACE), message);
+  }
+
+  private void upkeepFailed(String subject, FailureCause cause, String message) {
     UpkeepFailure.write(
         context,
-        List.of(new UpkeepFailure(null, new Failure(subject, message, "Free space."), false)));
+        List.of(
+            new UpkeepFailure(null, new Failure(subject, cause, message, "Free space."), false)));
   }
 
   private void createDisk() {
@@ -305,7 +320,8 @@ class ChecksTest {
     replica("p/b", "usb", true, "unplugged");
     assertThat(command()).isEqualTo("varve replica send disk:p/a vault");
     replica("p/b", "vault", true, "no space");
-    upkeepFailed("p/a", "not sent: no space");
+    upkeepFailed(
+        "p/a", FailureCause.of(Step.REPLICATION, ProblemCode.NO_SPACE).at("vault"), "other words");
     assertFinds("REPLICATION_FAILED p/a, REPLICATION_FAILED p/b");
     assertThat(run().items().getFirst().fix().description())
         .startsWith("Free space.")
@@ -371,10 +387,10 @@ class ChecksTest {
         () -> {
           throw new UncheckedIOException(new IOException("bad sector"));
         });
-    gaps.add("jobs", "p", "stale handle", "");
-    gaps.add("holds", "p", "stale handle", "");
+    gaps.add("jobs", "p", "stale", "stale handle", "");
+    gaps.add("holds", "p", "stale", "stale handle", "");
     assertFinds("NOT_CHECKED checks, NOT_CHECKED p");
-    assertThat(run().mayPersist(new Failure("q", "earlier", ""))).isTrue();
+    assertThat(run().mayPersist(new Failure("q", FailureCause.UNKNOWN, "earlier", ""))).isTrue();
   }
 
   @Test
@@ -419,8 +435,8 @@ class ChecksTest {
 
   @Test
   void anUpkeepOfOnePoolClearsOnlyItsOwnFailures() {
-    Checks.afterUpkeep(context, "p", List.of(new Failure("p", "first", "")));
-    Checks.afterUpkeep(context, "q", List.of(new Failure("q", "second", "")));
+    Checks.afterUpkeep(context, "p", List.of(new Failure("p", FailureCause.UNKNOWN, "first", "")));
+    Checks.afterUpkeep(context, "q", List.of(new Failure("q", FailureCause.UNKNOWN, "second", "")));
     assertThat(text(Checks.afterUpkeep(context, "q", List.of()).items()))
         .isEqualTo("UPKEEP_FAILED p");
     assertThat(text(Checks.run(context).items())).isEqualTo("UPKEEP_FAILED p");
@@ -463,23 +479,52 @@ class ChecksTest {
         found
             .add(FindingCode.POOL_UNAVAILABLE, ScheduleSubject.pool("p"), "gone", fix)
             .asCause()
-            .explaining("gone")
+            .coveringCodes(ProblemCode.POOL_GONE)
             .advice();
     found.add(FindingCode.SNAPSHOT_OVERDUE, SHOP, "late", fix).asConsequence();
     found.add(FindingCode.SCRUB_OVERDUE, ScheduleSubject.pool("q"), "late", fix).asConsequence();
     assertThat(text(found.items(List.of("p"))))
         .isEqualTo("SNAPSHOT_OVERDUE shop, (POOL_UNAVAILABLE p)");
-    assertThat(found.explains(SHOP, "gone")).isFalse();
-    Failure earlier = new Failure("p/a", "", "", FindingCode.REPLICA_BEHIND, List.of("vm:shop"));
+    assertThat(found.explains(SHOP, FailureCause.of(Step.SNAPSHOT, ProblemCode.POOL_GONE)))
+        .isFalse();
+    Failure earlier =
+        new Failure("p/a", "", "", FindingCode.REPLICA_BEHIND, List.of("vm:shop"), null);
     assertThat(found.mayPersist(earlier)).isFalse();
-    assertThat(found.mayPersist(new Failure("q", "", "", FindingCode.SCRUB_OVERDUE, List.of())))
+    assertThat(
+            found.mayPersist(new Failure("q", "", "", FindingCode.SCRUB_OVERDUE, List.of(), null)))
         .isTrue();
 
     cause.urgentIf(true);
     assertThat(text(found.items())).isEqualTo("POOL_UNAVAILABLE p, SCRUB_OVERDUE q");
-    assertThat(found.explains(SHOP, "other")).isTrue();
-    assertThat(found.explains(ScheduleSubject.pool("q"), "other")).isFalse();
+    assertThat(found.explains(SHOP, FailureCause.UNKNOWN)).isTrue();
+    assertThat(found.explains(ScheduleSubject.pool("q"), FailureCause.UNKNOWN)).isFalse();
     assertThat(found.mayPersist(earlier)).isTrue();
+  }
+
+  @Test
+  void aFailureIsNotHiddenByTheWordsOfAnother() {
+    replica("p/a", "vault", true, "no space");
+    upkeepFailed("VM shop", "no snapshot: no space for p/a");
+
+    assertFinds("UPKEEP_FAILED shop, REPLICATION_FAILED p/a");
+  }
+
+  @Test
+  void equalFindingsOfSeveralVmsAreOne() {
+    schedule("vm:shop", "7d", 3, 2);
+    schedule("vm:web", "7d", 3, 2);
+
+    assertFinds("SNAPSHOT_OVERDUE shop");
+    assertThat(run().items().getFirst().affects()).contains("vm:shop", "vm:web");
+  }
+
+  @Test
+  void aFailureThatAnEarlierReleaseHasStoredIsReported() throws IOException {
+    Files.writeString(
+        context.home().resolve("upkeep-failures.json"),
+        "[{\"failure\":{\"subject\":\"VM shop\",\"message\":\"m\",\"cure\":\"\"}}]");
+
+    assertFinds("UPKEEP_FAILED shop");
   }
 
   @Test

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.varve.api.cluster.ClusterOperations;
+import io.varve.api.doctor.DoctorOperations;
 import io.varve.api.hook.HookEvent;
 import io.varve.api.hook.HookOperations;
 import io.varve.api.hook.SetHook;
@@ -16,6 +17,7 @@ import io.varve.engine.model.DiskSpec;
 import io.varve.engine.model.PoolSpec;
 import io.varve.engine.shared.SharedPools;
 import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import org.junit.jupiter.api.AfterAll;
@@ -60,6 +62,23 @@ class ClusterFindingsIT {
     if (bed != null) {
       bed.close();
     }
+  }
+
+  @Test
+  @Order(0)
+  void aHostThatCouldNotRunAHookPutsATakeoverAtRisk() throws IOException {
+    Path program = hookLog.resolveSibling("flush");
+    h1.call(
+        HookOperations.SET,
+        new SetHook(
+            "flush", HookEvent.BEFORE_SNAPSHOT, null, program.toString(), null, null, false));
+
+    h1.command(ScheduleOperations.UPKEEP, new RunUpkeep(null, false));
+
+    ClusterBed.await("the stored result", () -> findings.has(FindingCode.TAKEOVER_AT_RISK));
+    AttentionItem risk = findings.only(FindingCode.TAKEOVER_AT_RISK);
+    Files.copy(Path.of("/bin/true"), program);
+    findings.follow(risk.fix(), DoctorOperations.EXAMINE);
   }
 
   @Test

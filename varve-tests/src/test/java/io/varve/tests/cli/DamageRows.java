@@ -110,6 +110,7 @@ final class DamageRows {
               FindingCode.DISK_DAMAGED,
               "a replica",
               DamageRows::damageReplica,
+              RUN.then(FindingBed::upkeep),
               after(FindingBed::unhide).then(FindingBed::upkeep),
               RUN.discarding(bed -> {
                 bed.upkeep();
@@ -146,6 +147,18 @@ final class DamageRows {
               bed -> corrupt(bed, false),
               RUN.then(bed -> assertChangedByte(bed, 9)).then(FindingBed::followNext),
               RUN.discarding(bed -> assertChangedByte(bed, 1))),
+          row(
+              FindingCode.SNAPSHOT_WRITTEN,
+              "a commit before the first checksums",
+              bed -> {
+                bed.disk();
+                FindingBed.shell(
+                    "chmod u+w %s && qemu-img commit %s && chmod u-w %1$s"
+                        .formatted(bed.snapshotFile("p/lab@first"), bed.libvirt.file("p/lab")));
+              },
+              RUN.then(bed -> bed.contents.put("p/lab@first", 2)),
+              RUN.discarding(
+                  bed -> assertThat(bed.ok("snapshot list p/lab")).doesNotContain("first"))),
           row(
               FindingCode.JOB_FAILED,
               "on a layer that was since restored",

@@ -82,6 +82,9 @@ record FindingReporters(FindingBed bed, FindingCode expected) {
     assertThat(status()).as("status").containsExactly(item);
     assertThat(bed.cli.run("status").out())
         .contains(Objects.requireNonNullElse(item.fix().command(), item.subject()));
+    if (item.urgent()) {
+      assertThat(bed.cli.run("doctor").out()).doesNotContain("no problems found");
+    }
     assertThat(items(bed.cli.run("doctor", "--json"), "findings"))
         .as("doctor")
         .containsExactly(item);

@@ -38,6 +38,8 @@ class FindingTableIT {
               "cluster/ClusterFindingsIT#aMemberIsDownUntilItStartsOrIsRemoved",
           FindingCode.MEMBER_DEGRADED,
               "takeover/VmRecordsIT#aVoterWithADamagedLogIsReportedAndRebuilt",
+          FindingCode.TAKEOVER_AT_RISK,
+              "cluster/ClusterFindingsIT#aHostThatCouldNotRunAHookPutsATakeoverAtRisk",
           FindingCode.VM_NOT_RUNNING,
               "takeover/VmRecordsIT#aCrashIsReportedOrRepairedAndARequestedStopIsNot");
 

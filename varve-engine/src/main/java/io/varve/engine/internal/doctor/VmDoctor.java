@@ -20,6 +20,7 @@ import io.varve.engine.internal.tree.Layers;
 import io.varve.engine.internal.tree.OwnFiles;
 import io.varve.engine.internal.tree.ResolvedDisk;
 import io.varve.engine.internal.tree.Resolver;
+import io.varve.engine.model.DoctorReport;
 import io.varve.engine.model.DoctorReport.Kind;
 import io.varve.engine.serve.ExportConfig;
 import io.varve.engine.view.VmDirectory;
@@ -38,8 +39,10 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
 import java.util.UUID;
 import org.jspecify.annotations.Nullable;
@@ -52,6 +55,9 @@ final class VmDoctor {
   private final PoolDirectory poolDir;
   private final Findings found;
   private final OwnFiles files;
+
+  /// The served disks that were reported as not attached.
+  final Map<DoctorReport.Ailment, ServedDisk> unattached = new HashMap<>();
 
   VmDoctor(
       Context context,
@@ -204,27 +210,25 @@ final class VmDoctor {
     }
     ExportConfig exports = ExportConfig.read(context.config().home());
     DiskAddress address = DiskAddress.parse(disk.name());
-    String problem;
-    String cure;
-    if (resolver.idOf(address.diskOnly().toString()).isEmpty()) {
-      problem = "does not exist";
-      cure = "With virsh edit, remove the device or correct its source.";
-    } else if (disk.isVhost() ? !exports.words().contains(disk.name()) : !exports.has(address)) {
-      problem = "is not attached";
-      cure = attachCure(disk);
-    } else {
+    boolean exists = resolver.idOf(address.diskOnly().toString()).isPresent();
+    if (exists && (disk.isVhost() ? exports.words().contains(disk.name()) : exports.has(address))) {
       return;
     }
     found.report(
         Kind.VM_DEFINITION,
         null,
         "%s of VM '%s' is the served disk %s, which %s"
-            .formatted(disk.device(), entry.name(), disk.name(), problem),
-        cure);
-  }
-
-  static String attachCure(ServedDisk disk) {
-    return "Attach it: varve attach " + ShellWord.of(disk.name());
+            .formatted(
+                disk.device(),
+                entry.name(),
+                disk.name(),
+                exists ? "is not attached" : "does not exist"),
+        exists
+            ? "Attach it: varve attach " + ShellWord.of(disk.name())
+            : "With virsh edit, remove the device or correct its source.");
+    if (exists) {
+      unattached.put(found.all().getLast(), disk);
+    }
   }
 
   private boolean hadDiskHere(RegisteredVm entry) {

@@ -265,12 +265,9 @@ final class VmInspector {
       }
     }
     for (DoctorReport.Ailment each : found.all()) {
-      Optional<ServedDisk> detached =
-          description.served().stream()
-              .filter(disk -> VmDoctor.attachCure(disk).equals(each.cure()))
-              .findFirst();
-      if (detached.isPresent()) {
-        add(vm, Kind.NOT_ATTACHED, each.problem(), "", detached.get().name());
+      ServedDisk unattached = doctor.unattached.get(each);
+      if (unattached != null) {
+        add(vm, Kind.NOT_ATTACHED, each.problem(), "", unattached.name());
       } else if (each.repair() != null) {
         add(vm, Kind.OUTDATED_DEFINITION, each.problem(), "", poolDir.row().name());
       } else {

@@ -5,6 +5,7 @@ import io.varve.engine.catalog.CatalogTx;
 import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.internal.drift.Drift.Kind;
 import io.varve.engine.internal.journal.FileStamps;
+import io.varve.engine.internal.journal.SnapshotWatches;
 import io.varve.engine.internal.lifecycle.RestoreRow;
 import io.varve.engine.internal.pool.BackingName;
 import io.varve.engine.internal.pool.Context;
@@ -232,11 +233,7 @@ public record Drifts(Context context, List<UUID> recorded) {
       return true;
     }
     List<LayerRow> chain = chain(disk);
-    FileStamps stamps = new FileStamps(context, disk.poolDir());
-    FileStamps.Stamp actual = stamps.actual(frozen.id());
-    if (!chain.contains(frozen)
-        || stamps.recorded(frozen.id()).filter(actual::equals).isPresent()
-        || actual.modifiedNanos() <= stamps.actual(disk.disk().activeLayer()).modifiedNanos()) {
+    if (!chain.contains(frozen) || !hasChanged(frozen, disk)) {
       return false;
     }
     for (LayerRow above : chain.subList(0, chain.indexOf(frozen))) {
@@ -251,5 +248,20 @@ public record Drifts(Context context, List<UUID> recorded) {
     }
     // The active layer reads the same as this one.
     return false;
+  }
+
+  /// True if a file differs from what Varve last saw. Only a file without such a record is compared
+  /// with the active layer, whose time would otherwise cancel a suspicion.
+  private boolean hasChanged(LayerRow frozen, ResolvedDisk disk) throws IOException {
+    SnapshotWatches.State watch = new SnapshotWatches(context, disk.poolDir()).state(frozen.id());
+    if (watch != SnapshotWatches.State.UNWATCHED) {
+      return watch == SnapshotWatches.State.WRITTEN;
+    }
+    FileStamps stamps = new FileStamps(context, disk.poolDir());
+    FileStamps.Stamp actual = stamps.actual(frozen.id());
+    FileStamps.Stamp recorded = stamps.recorded(frozen.id()).orElse(null);
+    return recorded == null
+        ? actual.modifiedNanos() > stamps.actual(disk.disk().activeLayer()).modifiedNanos()
+        : !recorded.equals(actual);
   }
 }

@@ -5,6 +5,7 @@ import io.varve.engine.catalog.CatalogTx;
 import io.varve.engine.catalog.JobRow;
 import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.internal.journal.FileStamps;
+import io.varve.engine.internal.journal.SnapshotWatches;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.LayerFiles;
 import io.varve.engine.internal.pool.PoolDirectory;
@@ -26,6 +27,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
 import java.util.UUID;
+import java.util.function.Consumer;
 import java.util.function.Predicate;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
@@ -197,7 +199,9 @@ record ChecksumBuilder(Context context, PoolDirectory poolDir) {
           checksums == null
               ? new ChecksumRow(now.id(), now.role() == NodeRole.RETIRED, 0)
               : new ChecksumRow(now.id(), false, context.now());
+      Consumer<CatalogTx> endWatch = new SnapshotWatches(context, poolDir).end(List.of(now.id()));
       context.write(tx -> {
+        endWatch.accept(tx);
         ChecksumRow.ROWS.in(tx, now.pool()).put(row);
         if (stamp != null) {
           new FileStamps(context, poolDir).put(tx, stamp);

@@ -5,6 +5,7 @@ import io.varve.engine.DiskAddress;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
 import io.varve.engine.catalog.SnapshotRow;
+import io.varve.engine.integrity.Damage;
 import io.varve.engine.integrity.Integrity;
 import io.varve.engine.integrity.IntegrityStatus;
 import io.varve.engine.integrity.RepairResult;
@@ -14,6 +15,7 @@ import io.varve.engine.integrity.ScrubSchedule;
 import io.varve.engine.integrity.ScrubSpec;
 import io.varve.engine.internal.job.OperationRunner;
 import io.varve.engine.internal.journal.Journal;
+import io.varve.engine.internal.journal.SnapshotWatches;
 import io.varve.engine.internal.machine.VmConnector;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.Fence;
@@ -23,6 +25,7 @@ import io.varve.engine.internal.tree.ResolvedDisk;
 import io.varve.engine.internal.tree.Resolver;
 import io.varve.engine.replica.SnapshotContent;
 import java.io.IOException;
+import java.util.List;
 import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 
@@ -88,6 +91,15 @@ public record IntegrityImpl(
   @Override
   public boolean hasAcceptedChange(String pool, UUID snapshot) {
     return AcceptedChange.of(context, resolver.pool(pool), snapshot).isPresent();
+  }
+
+  @Override
+  public List<Damage> earlyWrites(String pool) {
+    return Problems.guard(() -> {
+      PoolDirectory poolDir = poolDir(pool);
+      return new SnapshotWatches(context, poolDir)
+          .written().stream().map(row -> ScrubPass.describeWrite(context, poolDir, row)).toList();
+    });
   }
 
   @Override

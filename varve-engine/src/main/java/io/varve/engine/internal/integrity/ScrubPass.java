@@ -8,6 +8,7 @@ import io.varve.engine.ProblemCode;
 import io.varve.engine.VarveException;
 import io.varve.engine.catalog.DiskRow;
 import io.varve.engine.catalog.LayerRow;
+import io.varve.engine.catalog.SnapshotRow;
 import io.varve.engine.integrity.Damage;
 import io.varve.engine.integrity.IntegrityStatus;
 import io.varve.engine.integrity.RepairResult;
@@ -16,6 +17,7 @@ import io.varve.engine.integrity.ScrubSchedule;
 import io.varve.engine.integrity.ScrubSpec;
 import io.varve.engine.internal.job.GuestYield;
 import io.varve.engine.internal.job.JobRate;
+import io.varve.engine.internal.journal.SnapshotWatches;
 import io.varve.engine.internal.machine.DiskWriters;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.Fence;
@@ -26,6 +28,7 @@ import io.varve.engine.internal.pool.Waits;
 import io.varve.engine.internal.row.RowTable;
 import io.varve.engine.internal.space.RangeSet;
 import io.varve.engine.internal.tree.Family;
+import io.varve.engine.internal.tree.Layers;
 import io.varve.engine.internal.tree.Resolver;
 import io.varve.image.ImageInUseException;
 import io.varve.image.storage.ImageUse;
@@ -287,7 +290,36 @@ public final class ScrubPass {
     }
     new WrittenSnapshots(context, poolDir).accept(Set.copyOf(layers())::contains);
     List<Damage> remaining = damage();
-    return new RepairResult(without(before, remaining), remaining, List.copyOf(failed));
+    return new RepairResult(
+        Stream.concat(without(before, remaining).stream(), acceptWrites().stream()).toList(),
+        remaining,
+        List.copyOf(failed));
+  }
+
+  /// Accepts the writes that preceded the first checksums of the selected snapshots.
+  private List<Damage> acceptWrites() throws IOException {
+    SnapshotWatches watches = new SnapshotWatches(context, poolDir);
+    Set<UUID> selected = layers().stream().map(LayerRow::id).collect(Collectors.toSet());
+    Set<UUID> covered = context.read(tx -> ChecksumRow.all(tx, poolDir)).keySet();
+    List<Damage> accepted = new ArrayList<>();
+    for (SnapshotRow snapshot : watches.written()) {
+      if (selected.contains(snapshot.layer())) {
+        watches.accept(snapshot, !covered.contains(snapshot.layer()));
+        accepted.add(describeWrite(context, poolDir, snapshot));
+      }
+    }
+    return accepted;
+  }
+
+  static Damage describeWrite(Context context, PoolDirectory poolDir, SnapshotRow snapshot) {
+    String disk = context.read(tx -> Layers.requireDisk(tx, snapshot.disk())).name();
+    String address = poolDir.row().name() + "/" + disk + "@" + snapshot.name();
+    return new Damage(
+        poolDir.file(PoolDirectory.fileName(snapshot.layer())),
+        "it was written before it had checksums",
+        List.of(new Damage.Affected(address, List.of())),
+        true,
+        disk);
   }
 
   static List<Damage> without(List<Damage> before, List<Damage> remaining) {

@@ -82,27 +82,34 @@ public record FileStamps(Context context, PoolDirectory poolDir) {
   /// Begins a change that keeps the content of layers. Checks their stamps first, because renewing
   /// them afterwards would hide an earlier change by another program.
   public Change before(Collection<UUID> layers) throws IOException {
+    return new Change(current(layers), new SnapshotWatches(context, poolDir).check(layers));
+  }
+
+  private List<UUID> current(Collection<UUID> layers) throws IOException {
     List<UUID> current = new ArrayList<>();
     for (Stamp stamp : recorded(layers).values()) {
       if (stamp.equals(actual(stamp.layer))) {
         current.add(stamp.layer);
       }
     }
-    return new Change(current);
+    return current;
   }
 
   /// Like [#before], for layers that exchange data: one outdated stamp outdates them all.
   ///
   /// @param covered those of the layers that have checksums; the merge may add the others'
   public Change beforeMerge(List<UUID> layers, List<UUID> covered) throws IOException {
-    return new Change(before(covered).current.size() == covered.size() ? layers : List.of());
+    new SnapshotWatches(context, poolDir).stop(layers);
+    return new Change(current(covered).size() == covered.size() ? layers : List.of(), List.of());
   }
 
   /// A change by Varve itself.
   public final class Change {
     private final List<UUID> current;
+    private final List<UUID> watched;
 
-    private Change(List<UUID> current) {
+    private Change(List<UUID> current, List<UUID> watched) {
+      this.watched = watched;
       this.current = current;
     }
 
@@ -119,6 +126,7 @@ public record FileStamps(Context context, PoolDirectory poolDir) {
         if (!changed.isEmpty()) {
           context.write(tx -> changed.forEach(stamp -> put(tx, stamp)));
         }
+        new SnapshotWatches(context, poolDir).renew(watched);
       } catch (CancelledException e) {
         throw e;
       } catch (IOException | VarveException e) {

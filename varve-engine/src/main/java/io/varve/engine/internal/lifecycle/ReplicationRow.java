@@ -1,11 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.lifecycle;
 
+import io.varve.engine.ProblemCode;
 import io.varve.engine.catalog.CatalogTx;
 import io.varve.engine.internal.row.RowType;
 import java.time.Instant;
 import java.util.List;
+import java.util.Objects;
 import java.util.UUID;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /// The sender's state of one replica.
@@ -16,6 +19,7 @@ import org.jspecify.annotations.Nullable;
 /// @param name the replica's name; empty if unknown
 /// @param problem why the last attempt failed; empty if it succeeded
 /// @param memory the guest's memory is sent with the snapshots that have it
+/// @param code the name of the problem's [ProblemCode]; empty if it has none
 public record ReplicationRow(
     UUID disk,
     String destination,
@@ -23,7 +27,8 @@ public record ReplicationRow(
     String name,
     Position position,
     String problem,
-    boolean memory) {
+    boolean memory,
+    String code) {
   public static final RowType<ReplicationRow> ROWS =
       RowType.<ReplicationRow>of(
               "replication",
@@ -38,7 +43,8 @@ public record ReplicationRow(
                       .texts(row.position.others.stream().map(UUID::toString).toList())
                       .number(StoredValues.millis(row.position.time))
                       .text(row.problem)
-                      .flag(row.memory),
+                      .flag(row.memory)
+                      .text(row.code),
               in ->
                   new ReplicationRow(
                       in.id(),
@@ -51,7 +57,8 @@ public record ReplicationRow(
                           in.texts().stream().map(UUID::fromString).toList(),
                           StoredValues.time(in.numberOrNull())),
                       StoredValues.printable(in.text()),
-                      Boolean.parseBoolean(in.textOrNull())))
+                      Boolean.parseBoolean(in.textOrNull()),
+                      Objects.requireNonNullElse(in.textOrNull(), "")))
           .ownedBy(ReplicationRow::disk);
 
   /// The replica's recorded position on the receiver.
@@ -70,7 +77,7 @@ public record ReplicationRow(
   /// The state before anything was sent.
   public static ReplicationRow empty(UUID disk, String destination) {
     return new ReplicationRow(
-        disk, destination, false, "", new Position(null, false, List.of(), null), "", false);
+        disk, destination, false, "", new Position(null, false, List.of(), null), "", false, "");
   }
 
   /// The rows of a pool, without those of disks in the trash.
@@ -85,22 +92,32 @@ public record ReplicationRow(
   }
 
   public ReplicationRow withFollowed(boolean changed) {
-    return new ReplicationRow(disk, destination, changed, name, position, problem, memory);
+    return new ReplicationRow(disk, destination, changed, name, position, problem, memory, code);
   }
 
   public ReplicationRow withName(String changed) {
-    return new ReplicationRow(disk, destination, followed, changed, position, problem, memory);
+    return new ReplicationRow(
+        disk, destination, followed, changed, position, problem, memory, code);
   }
 
   public ReplicationRow withPosition(Position changed) {
-    return new ReplicationRow(disk, destination, followed, name, changed, problem, memory);
+    return new ReplicationRow(disk, destination, followed, name, changed, problem, memory, code);
   }
 
-  public ReplicationRow withProblem(String changed) {
-    return new ReplicationRow(disk, destination, followed, name, position, changed, memory);
+  public ReplicationRow withProblem(String changed, @Nullable ProblemCode cause) {
+    return new ReplicationRow(
+        disk, destination, followed, name, position, changed, memory, Objects.toString(cause, ""));
+  }
+
+  /// Null also for a code of a later release.
+  public @Nullable ProblemCode problemCode() {
+    return Stream.of(ProblemCode.values())
+        .filter(each -> each.name().equals(code))
+        .findFirst()
+        .orElse(null);
   }
 
   public ReplicationRow withMemory(boolean changed) {
-    return new ReplicationRow(disk, destination, followed, name, position, problem, changed);
+    return new ReplicationRow(disk, destination, followed, name, position, problem, changed, code);
   }
 }

@@ -4,6 +4,7 @@ package io.varve.engine.internal.replication;
 import io.varve.engine.Copies;
 import io.varve.engine.DiskAddress;
 import io.varve.engine.Names;
+import io.varve.engine.ProblemCode;
 import io.varve.engine.Schedules;
 import io.varve.engine.VarveException;
 import io.varve.engine.catalog.CatalogTx;
@@ -277,7 +278,8 @@ public final class CopiesImpl implements Copies, Replicas {
         following,
         replication.omitted(found, history, ReplicationState.received(row, history)),
         notHere && !lapsed,
-        base == null ? null : base.created());
+        base == null ? null : base.created(),
+        lapsed || suspended ? null : row.problemCode());
   }
 
   /// A replica without the VM's UEFI variables or TPM state is outdated, whatever its age.
@@ -308,10 +310,19 @@ public final class CopiesImpl implements Copies, Replicas {
 
   @Override
   public void failed(DiskAddress disk, String to, String why) {
+    failed(disk, to, why, null);
+  }
+
+  @Override
+  public void failed(DiskAddress disk, String to, String why, @Nullable ProblemCode code) {
     Problems.guard(() -> {
       ResolvedDisk found = dependencies.resolver().disk(disk);
       replication.failed(
-          found, to, why, replication.isFollowed(found, to) || follows.followed().test(found, to));
+          found,
+          to,
+          why,
+          code,
+          replication.isFollowed(found, to) || follows.followed().test(found, to));
       return true;
     });
   }

@@ -16,6 +16,7 @@ import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.Problems;
 import io.varve.engine.internal.tree.Resolver;
 import io.varve.engine.model.Cadence;
+import io.varve.engine.model.FailureCause;
 import io.varve.engine.model.UpkeepEvent;
 import io.varve.engine.model.VmDiskView;
 import io.varve.engine.recovery.Verifications;
@@ -259,14 +260,11 @@ public final class VerificationsImpl implements Verifications {
           pool,
           (vm, e) ->
               events.accept(
-                  new UpkeepEvent(
-                      UpkeepEvent.Kind.FAILED,
+                  UpkeepEvent.failed(
                       "VM " + vm,
-                      List.of(),
+                      FailureCause.of(FailureCause.Step.OTHER, e.code()),
                       "the disks of this boot test were not deleted: " + e.reason(),
-                      e.cure(),
-                      0,
-                      List.of())));
+                      e.cure())));
       return true;
     });
     for (Schedule schedule : schedules()) {
@@ -318,15 +316,12 @@ public final class VerificationsImpl implements Verifications {
       text = "not verified: " + Problems.of(e).reason();
       cure = Problems.of(e).cure();
     }
+    String subject = "VM " + spec.subject();
     events.accept(
-        new UpkeepEvent(
-            passed ? UpkeepEvent.Kind.NOTE : UpkeepEvent.Kind.FAILED,
-            "VM " + spec.subject(),
-            List.of(),
-            text,
-            passed ? "" : cure,
-            0,
-            List.of()));
+        passed
+            ? new UpkeepEvent(UpkeepEvent.Kind.NOTE, subject, List.of(), text, "", 0, List.of())
+            : UpkeepEvent.failed(
+                subject, FailureCause.of(FailureCause.Step.BOOT_TEST).at(spec.vm()), text, cure));
     // The schedule may have been changed or removed during the test.
     if (schedules().contains(schedule)) {
       store(

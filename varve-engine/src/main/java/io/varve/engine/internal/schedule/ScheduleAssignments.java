@@ -17,12 +17,14 @@ import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.pool.Problems;
 import io.varve.engine.internal.tree.ResolvedDisk;
+import io.varve.engine.model.FailureCause;
 import io.varve.engine.model.Keep;
 import io.varve.engine.model.Schedule;
 import io.varve.engine.model.ScheduleSubject;
 import io.varve.engine.model.ScheduleSubject.Kind;
 import io.varve.engine.model.VmView;
 import io.varve.engine.shared.DiskOwner;
+import io.varve.engine.view.VmSchedules;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -46,7 +48,11 @@ final class ScheduleAssignments {
   /// Something that keeps a schedule from running.
   ///
   /// @param pools the names of the pools that it affects; empty if that is not known
-  record Problem(String subject, String text, String cure, Set<String> pools) {}
+  record Problem(String subject, FailureCause cause, String text, String cure, Set<String> pools) {
+    Problem(String subject, String code, String text, String cure, Set<String> pools) {
+      this(subject, FailureCause.of(FailureCause.Step.SCHEDULE, code), text, cure, pools);
+    }
+  }
 
   private final Context context;
 
@@ -116,13 +122,14 @@ final class ScheduleAssignments {
     return problems;
   }
 
-  /// The problems that belong to none of the [#schedules], as text.
-  List<String> unreadable() {
+  /// The problems that belong to none of the [#schedules].
+  List<VmSchedules.Unreadable> unreadable() {
     Set<String> listed = new HashSet<>();
     schedules.forEach(each -> listed.add(each.subject().toString()));
     return problems.stream()
         .filter(each -> !listed.contains(each.subject()))
-        .map(each -> each.subject() + ": " + each.text())
+        .map(each ->
+            new VmSchedules.Unreadable(each.cause().problem(), each.subject() + ": " + each.text()))
         .toList();
   }
 
@@ -196,6 +203,7 @@ final class ScheduleAssignments {
       problems.add(
           new Problem(
               subject.toString(),
+              "unreadable",
               "its schedule cannot be read: " + e.getMessage(),
               "Set it again: varve schedule set %s --keep 24h,7d,4w".formatted(subject.argument()),
               pools));
@@ -256,6 +264,7 @@ final class ScheduleAssignments {
       problems.add(
           new Problem(
               "VM " + vm.name(),
+              "pool-gone",
               "no snapshot: the pool of %s is not available".formatted(String.join(", ", missing)),
               "Check the pool: varve doctor " + poolOf(missing.getFirst()),
               Set.copyOf(disks.stream().map(ScheduleAssignments::poolOf).toList())));
@@ -324,6 +333,7 @@ final class ScheduleAssignments {
     Problem problem =
         new Problem(
             subject.toString(),
+            "forbidden",
             effect + " outside the pools of the token that set this schedule",
             "Set it again with access to all of its pools: varve schedule set "
                 + subject.argument(),
@@ -355,6 +365,7 @@ final class ScheduleAssignments {
     problems.add(
         new Problem(
             "VM " + name,
+            "no-disks",
             "no snapshot: " + why,
             cure + "To end its schedule: varve schedule remove vm:" + name,
             Set.of()));
@@ -368,7 +379,13 @@ final class ScheduleAssignments {
 
   private void failed(String subject, Exception e, Set<String> pools) {
     VarveException why = Problems.of(e);
-    problems.add(new Problem(subject, why.reason(), why.cure(), pools));
+    problems.add(
+        new Problem(
+            subject,
+            FailureCause.of(FailureCause.Step.SCHEDULE, why.code()),
+            why.reason(),
+            why.cure(),
+            pools));
   }
 
   private static String poolOf(String disk) {

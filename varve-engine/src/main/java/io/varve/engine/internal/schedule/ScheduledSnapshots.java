@@ -148,7 +148,8 @@ final class ScheduledSnapshots {
       services
           .edits()
           .incomplete(vm.name(), batch.disks.getFirst())
-          .ifPresent(why -> events.failed(batch.label(), why.reason(), why.cure()));
+          .ifPresent(
+              why -> events.failed(batch.label(), "incomplete-state", why.reason(), why.cure()));
     }
   }
 
@@ -226,6 +227,7 @@ final class ScheduledSnapshots {
           && (batch.disks.size() > 1 || wantsQuiesce(batch))) {
         events.failed(
             batch.label(),
+            "not-atomic",
             "@%s is neither atomic nor quiesced: on external storage that needs all disks of the VM"
                 .formatted(batch.name),
             "Give all its disks the same schedule: varve schedule list");
@@ -263,6 +265,7 @@ final class ScheduledSnapshots {
       if (quiesce && outcome.reached() == Consistency.CRASH) {
         events.failed(
             batch.label(),
+            "not-quiesced",
             "@%s is only crash-consistent, the guest's file systems were not frozen when it was taken"
                 .formatted(batch.name),
             ("Windows ends a freeze after ten seconds. Check the guest agent, and retry when the"
@@ -282,6 +285,7 @@ final class ScheduledSnapshots {
               .take(vm.name(), batch.name, VmSnapshotSpec.PLAIN, excluded, remark);
       events.failed(
           batch.label(),
+          "not-quiesced",
           "@%s is only crash-consistent, the guest was not quiesced: %s"
               .formatted(batch.name, e.reason()),
           e.cure());

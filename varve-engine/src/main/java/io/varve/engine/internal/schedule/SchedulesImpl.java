@@ -200,7 +200,7 @@ public final class SchedulesImpl implements Schedules, VmSchedules {
 
   @Override
   public List<String> unreadable() {
-    return Problems.guard(() -> assignments().unreadable());
+    return Problems.guard(() -> assignments().unreadable().stream().map(Unreadable::text).toList());
   }
 
   @Override

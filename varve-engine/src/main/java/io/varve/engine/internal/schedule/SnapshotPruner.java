@@ -212,6 +212,7 @@ final class SnapshotPruner {
       } else if (expires == null && row.expires() != null) {
         events.failed(
             poolDir.row().name(),
+            "invalid-expiry",
             "snapshot %s has an invalid expiry time: %s"
                 .formatted(row.snapshot(), StoredValues.printable(row.expires())),
             "Set it again: varve snapshot set DISK@NAME --expires TIME");

@@ -7,6 +7,7 @@ import io.varve.engine.VarveException;
 import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.pool.Problems;
 import io.varve.engine.model.DeleteOutcome;
+import io.varve.engine.model.FailureCause;
 import io.varve.engine.model.ScheduleSubject;
 import io.varve.engine.model.UpkeepEvent;
 import io.varve.engine.model.UpkeepEvent.Kind;
@@ -26,14 +27,22 @@ final class UpkeepReporter {
 
   private List<String> pools = List.of();
 
+  private FailureCause.Step phase = FailureCause.Step.OTHER;
+
   UpkeepReporter(Consumer<UpkeepEvent> listener, Schedules.Hooks hooks) {
     this.listener = listener;
     this.hooks = hooks;
   }
 
+  /// Sets the step that the failures of later attempts belong to.
+  void enter(FailureCause.Step step) {
+    phase = step;
+  }
+
   /// Takes a snapshot between its hooks.
   void withHooks(String subject, Schedules.Target target, Runnable snapshot) {
-    new HookRunner(hooks, text -> failed(subject, text, ""))
+    new HookRunner(
+            hooks, text -> failed(subject, FailureCause.of(FailureCause.Step.HOOK), text, ""))
         .around(
             target,
             () -> {
@@ -43,19 +52,19 @@ final class UpkeepReporter {
   }
 
   private void report(
-      Kind kind,
-      String subject,
-      List<String> snapshots,
-      String text,
-      String cure,
-      long freed,
-      List<UUID> jobs) {
+      Kind kind, String subject, List<String> snapshots, String text, long freed, List<UUID> jobs) {
     listener.accept(
-        new UpkeepEvent(kind, subject, snapshots, text, cure, freed, jobs, schedules, pools));
+        new UpkeepEvent(kind, subject, snapshots, text, "", freed, jobs, schedules, pools));
+  }
+
+  private void report(Kind kind, String subject, FailureCause cause, String text, String cure) {
+    listener.accept(
+        new UpkeepEvent(
+            kind, subject, List.of(), text, cure, 0, List.of(), schedules, pools, cause));
   }
 
   void add(Kind kind, String subject, List<String> snapshots, String text) {
-    report(kind, subject, snapshots, text, "", 0, List.of());
+    report(kind, subject, snapshots, text, 0, List.of());
   }
 
   /// @param outcomes of all disks that the snapshots were of
@@ -67,7 +76,7 @@ final class UpkeepReporter {
       Collection<DeleteOutcome> outcomes) {
     long freed = outcomes.stream().mapToLong(DeleteOutcome::freedBytes).sum();
     List<UUID> jobs = outcomes.stream().flatMap(each -> each.jobs().stream()).toList();
-    report(kind, subject, snapshots, text, "", freed, jobs);
+    report(kind, subject, snapshots, text, freed, jobs);
   }
 
   /// A step of upkeep.
@@ -87,7 +96,11 @@ final class UpkeepReporter {
       if (why instanceof CancelledException) {
         throw why;
       }
-      failed(subject, consequence + ": " + why.reason(), why.cure());
+      failed(
+          subject,
+          FailureCause.of(phase, why.code()),
+          consequence + ": " + why.reason(),
+          why.cure());
       return false;
     }
   }
@@ -120,10 +133,15 @@ final class UpkeepReporter {
   }
 
   void full(String subject, String text, String cure) {
-    report(Kind.FULL, subject, List.of(), text, cure, 0, List.of());
+    report(Kind.FULL, subject, FailureCause.of(FailureCause.Step.POOL_FULL), text, cure);
   }
 
-  void failed(String subject, String text, String cure) {
-    report(Kind.FAILED, subject, List.of(), text, cure, 0, List.of());
+  /// A failure in the current step that no exception reports.
+  void failed(String subject, String code, String text, String cure) {
+    failed(subject, FailureCause.of(phase, code), text, cure);
+  }
+
+  void failed(String subject, FailureCause cause, String text, String cure) {
+    report(Kind.FAILED, subject, cause, text, cure);
   }
 }

@@ -18,6 +18,7 @@ import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.pool.PoolLocks;
 import io.varve.engine.internal.pool.Waits;
 import io.varve.engine.internal.tree.ResolvedDisk;
+import io.varve.engine.model.FailureCause;
 import io.varve.engine.model.ScheduleSubject;
 import io.varve.engine.model.UpkeepEvent.Kind;
 import io.varve.engine.model.VmStatus;
@@ -87,7 +88,7 @@ final class UpkeepRun {
       if (only == null
           || problem.pools().isEmpty()
           || problem.pools().contains(only.row().name())) {
-        events.failed(problem.subject(), problem.text(), problem.cure());
+        events.failed(problem.subject(), problem.cause(), problem.text(), problem.cure());
       }
     }
     if (!dryRun) {
@@ -106,7 +107,8 @@ final class UpkeepRun {
     String subject = new ScheduleSubject(ScheduleSubject.Kind.VM, vm).toString();
     units.problems().stream()
         .filter(problem -> problem.subject().equals(subject))
-        .forEach(problem -> events.failed(subject, problem.text(), problem.cure()));
+        .forEach(
+            problem -> events.failed(subject, problem.cause(), problem.text(), problem.cure()));
     run(
         units,
         units.all().stream()
@@ -157,6 +159,7 @@ final class UpkeepRun {
       }
       events.failed(
           poolDir.row().name(),
+          "busy",
           "upkeep did not run: another upkeep has held the pool for %d seconds"
               .formatted(LOCK_POLL.multipliedBy(LOCK_ATTEMPTS).toSeconds()),
           "Wait for it, or stop it if it hangs. Then run: varve upkeep");
@@ -193,7 +196,8 @@ final class UpkeepRun {
       String vm = Args.decode(row.args()).textOrNull("vm");
       String why = vm == null ? null : EngineCall.unfinished(vm);
       if (vm != null && why != null && vms.find(vm).isPresent() && reported.add(vm)) {
-        events.failed("vm " + vm, why, Objects.requireNonNullElse(EngineCall.cure(vm), ""));
+        events.failed(
+            "vm " + vm, "unfinished", why, Objects.requireNonNullElse(EngineCall.cure(vm), ""));
       }
     }
   }
@@ -242,7 +246,8 @@ final class UpkeepRun {
       } else if (unit.isVm()
           && unit.disks().stream()
               .noneMatch(disk -> leftToOthers.contains(disk.poolDir().row().id()))) {
-        events.failed(unit.label(), "skipped: upkeep did not run in one of its pools", "");
+        events.failed(
+            unit.label(), "skipped", "skipped: upkeep did not run in one of its pools", "");
       }
     }
     return open;
@@ -306,7 +311,9 @@ final class UpkeepRun {
 
   private void runIn(
       List<PoolDirectory> poolDirs, List<ScheduleTarget> units, Retention retention) {
+    events.enter(FailureCause.Step.SNAPSHOT);
     takeDue(units, Instant.ofEpochMilli(context.now()));
+    events.enter(FailureCause.Step.RETENTION);
     // The snapshots of this run count too.
     Instant after = context.config().clock().instant();
     for (ScheduleTarget unit : units) {

@@ -164,7 +164,8 @@ final class UpkeepRows {
                 new ReplicationRow.Position(
                     line.uuid("base"), line.flag("pending"), others, line.time("last")),
                 line.text("problem"),
-                false));
+                false,
+                ""));
   }
 
   private void replica(UpkeepFile.Line line) {

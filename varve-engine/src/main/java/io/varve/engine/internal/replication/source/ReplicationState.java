@@ -2,6 +2,7 @@
 package io.varve.engine.internal.replication.source;
 
 import io.varve.engine.Names;
+import io.varve.engine.ProblemCode;
 import io.varve.engine.catalog.CatalogTx;
 import io.varve.engine.catalog.DiskRow;
 import io.varve.engine.catalog.LayerRow;
@@ -105,7 +106,9 @@ public record ReplicationState(Context context) {
         to,
         true,
         row ->
-            row.withName(name).withPosition(position).withProblem(problem == null ? "" : problem));
+            row.withName(name)
+                .withPosition(position)
+                .withProblem(problem == null ? "" : problem, null));
   }
 
   /// The snapshots that the receiver is known to have.
@@ -129,9 +132,13 @@ public record ReplicationState(Context context) {
   }
 
   /// @param followed record it even if the disk was never sent to this destination
-  public void failed(ResolvedDisk disk, String to, String why, boolean followed) {
+  public void failed(
+      ResolvedDisk disk, String to, String why, @Nullable ProblemCode code, boolean followed) {
     change(
-        disk, to, followed, row -> row.withProblem(why).withFollowed(followed || row.followed()));
+        disk,
+        to,
+        followed,
+        row -> row.withProblem(why, code).withFollowed(followed || row.followed()));
   }
 
   void setFollowed(ResolvedDisk disk, String to, boolean followed) {

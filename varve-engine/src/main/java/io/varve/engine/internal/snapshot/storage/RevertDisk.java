@@ -11,6 +11,7 @@ import io.varve.engine.internal.journal.Args;
 import io.varve.engine.internal.journal.IntentGroup;
 import io.varve.engine.internal.journal.Journal;
 import io.varve.engine.internal.journal.PartialRevert;
+import io.varve.engine.internal.journal.SnapshotWatches;
 import io.varve.engine.internal.journal.StepListOperation;
 import io.varve.engine.internal.journal.Steps;
 import io.varve.engine.internal.open.LayerUse;
@@ -44,6 +45,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
 import java.util.UUID;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /// Reverts a disk to a storage snapshot: it gets an empty overlay on the snapshot's layer. The old
@@ -286,7 +288,14 @@ public final class RevertDisk extends StepListOperation<RevertDisk.Reverted> {
     steps.step(null, beforeCommit);
     steps.commit(() -> {
       long size = NewImage.of(steps.file(it.next)).size();
-      return tx -> commit(tx, it, size);
+      Consumer<CatalogTx> watch =
+          old == null || it.keep == null
+              ? _ -> {}
+              : new SnapshotWatches(context, steps.poolDir()).start(id(it), old);
+      return tx -> {
+        commit(tx, it, size);
+        watch.accept(tx);
+      };
     });
     return old != null && it.keep != null ? steps.frozen(old) : steps;
   }

@@ -9,6 +9,7 @@ import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.internal.guard.Definitions;
 import io.varve.engine.internal.journal.IntentGroup;
 import io.varve.engine.internal.journal.Journal;
+import io.varve.engine.internal.journal.SnapshotWatches;
 import io.varve.engine.internal.journal.StepListOperation;
 import io.varve.engine.internal.journal.Steps;
 import io.varve.engine.internal.lifecycle.PendingRemark;
@@ -40,6 +41,7 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.UUID;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /// Takes a storage snapshot. The overlay is created first. One sector write then records the
@@ -243,7 +245,12 @@ public final class TakeSnapshot extends StepListOperation<TakeSnapshot.Taken> {
         .step("protect", () -> LayerFiles.protect(steps.file(it.layer)))
         .commit(() -> {
           long size = ofDisk.get();
-          return tx -> commit(tx, it, size);
+          Consumer<CatalogTx> watch =
+              new SnapshotWatches(context, steps.poolDir()).start(it.snapshot, it.layer);
+          return tx -> {
+            commit(tx, it, size);
+            watch.accept(tx);
+          };
         })
         .frozen(it.layer);
   }
