@@ -16,6 +16,10 @@ type Item = Schemas["AttentionItem"];
 
 const FIRST = 5;
 
+/** Equal findings of several VMs are one item. */
+const vmsOf = ({ affects }: Item) =>
+  affects.filter((each) => each.startsWith("vm:")).map((each) => each.slice("vm:".length));
+
 function subjectUrl({ subjectKind, subject }: Item): string {
   if (subjectKind === "vm") return vmUrl(subject);
   if (subjectKind === "disk") return diskUrl(subject);
@@ -52,6 +56,9 @@ export function Attention({ items }: { items: Item[] }) {
                 </Link>{" "}
                 <Tag tone={tone}>{findingTitle(item.code)}</Tag>
                 <div>{problemText(item.message)}</div>
+                {item.subjectKind === "vm" && vmsOf(item).length > 1 && (
+                  <div className="small">VMs: {vmsOf(item).join(", ")}</div>
+                )}
                 <div className="muted small">{fixText(item.fix)}</div>
                 {LAYER_PATH.test(item.message) && (
                   <details className="small">

@@ -59,10 +59,10 @@ type Props = { rows: Row[]; attention: Schemas["AttentionItem"][] };
 
 function trouble(row: Row, attention: Props["attention"]): string | undefined {
   const item = attention.find(
-    ({ urgent, subjectKind, subject }) =>
+    ({ urgent, subjectKind, subject, affects }) =>
       urgent &&
       (subjectKind === "vm"
-        ? row.kind === "vm" && subject === row.name
+        ? row.kind === "vm" && (subject === row.name || affects.includes(`vm:${row.name}`))
         : row.disks.includes(subject)),
   );
   return item ? findingTitle(item.code) : row.problem ? "Unavailable" : undefined;

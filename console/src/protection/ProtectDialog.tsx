@@ -91,7 +91,8 @@ export function ProtectDialog({ vm, current }: Props) {
   // Settings that are left out stay as they are, and a boot test that is given runs at once.
   const body = {
     vm: vm?.name ?? domain,
-    keep,
+    // A retention that is sent overrides the rule for all VMs.
+    keep: keep === schedule?.keep ? undefined : keep,
     at: at === oldAt ? undefined : at || "00:00",
     quiesce: quiesce === oldQuiesce ? undefined : quiesce,
     to: to.join() === oldTo.join() ? [] : to.length > 0 ? to : ["none"],
@@ -129,7 +130,7 @@ export function ProtectDialog({ vm, current }: Props) {
       command={command(
         "vm protect",
         body.vm || "DOMAIN",
-        option("--keep", keep),
+        option("--keep", body.keep),
         option("--at", body.at),
         negatable("quiesce", body.quiesce),
         body.to.flatMap((each) => option("--to", each)),

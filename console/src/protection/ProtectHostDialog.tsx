@@ -13,6 +13,7 @@ import { usePlan } from "../ui/plan";
 import { useFlag, useText } from "../ui/state";
 import { Note, Warnings } from "../ui/states";
 import { INTERVALS, usePattern } from "./choices";
+import { unmatched, unsetOptions, useStoredRule } from "./policy";
 import { ProtectionPlan, protectionNotice } from "./report";
 import {
   BITMAPS,
@@ -31,7 +32,7 @@ const CONNECTION = { label: "libvirt connection", name: "libvirt", placeholder: 
 const UNCHANGED = { value: "", label: "Unchanged" };
 
 function HostPlan({ report, summary }: { report: Report; summary: string }) {
-  const { vms, ended, skipped, warnings } = report;
+  const { vms, ended, skipped, warnings = [] } = report;
   const failing = [...vms, ...ended].filter(({ ok }) => !ok);
   return (
     <Stack gap="xs">
@@ -41,7 +42,7 @@ function HostPlan({ report, summary }: { report: Report; summary: string }) {
           <div key={each}>Skips {each}</div>
         ))}
       </Note>
-      <Warnings of={warnings} />
+      <Warnings of={[...unmatched(report.unmatched), ...warnings]} />
       {failing.map((each) => (
         <div key={each.vm}>
           <strong>This fails for {each.vm}</strong>
@@ -132,7 +133,9 @@ export function ProtectHostDialog() {
   const [bitmaps, bitmapsField] = useOptionalFlag(BITMAPS);
   const [plainMirror, plainMirrorInput] = useFlag();
   const [libvirt, libvirtInput] = useText();
+  const [unset, storedRule] = useStoredRule(libvirt || CONNECTION.placeholder);
   const body = {
+    unset,
     pool: pool || undefined,
     keep: keep || undefined,
     at: at || undefined,
@@ -179,6 +182,7 @@ export function ProtectHostDialog() {
         negatable("quiesce", quiesce),
         negatable("bitmaps", bitmaps),
         plainMirror && "--plain-mirror",
+        unsetOptions(unset),
         option("--libvirt", libvirt),
       )}
       plan={plan}
@@ -197,6 +201,7 @@ export function ProtectHostDialog() {
           Remove the rule…
         </Button>
       </div>
+      {storedRule}
       {poolField}
       <div className="pair">
         <TextInput

@@ -12,6 +12,7 @@ import { ActionButton } from "../ui/ActionButton";
 import { Card } from "../ui/page";
 import { Empty, ErrorNote, Loaded } from "../ui/states";
 import { BootTests } from "./BootTests";
+import { PolicyDialog } from "./policy";
 import { copiesQuery, isRemote, restorableQuery } from "./queries";
 import { ReplicaButtons, ReplicaRow } from "./Replicas";
 import { RestoreDialog } from "./RestoreDialog";
@@ -29,8 +30,16 @@ function VmSchedules({ vm }: Props) {
   const add = query.data?.every(({ kind }) => kind !== "vm") && (
     <ActionButton dialog={<ScheduleDialog what={`vm:${vm.name}`} />}>Add schedule</ActionButton>
   );
+  const actions = (
+    <>
+      {add}
+      <ActionButton needs="admin" dialog={<PolicyDialog vm={vm.name} />}>
+        Policy
+      </ActionButton>
+    </>
+  );
   return (
-    <Card title="Schedule" actions={add}>
+    <Card title="Schedule" actions={actions}>
       <Loaded query={query}>
         {(schedules) =>
           schedules.length === 0 ? (

@@ -21,7 +21,8 @@ const PARTS: Record<Schemas["ProtectionPart"], string> = {
 };
 
 export function ProtectionPlan({ report }: { report: Report }) {
-  const { steps, notes, authorizedKeys, warnings = [] } = report;
+  const { steps, notes, authorizedKeys, retention, warnings = [] } = report;
+  const deletes = retention.some(({ deleted }) => deleted !== 0);
   return (
     <Stack gap="xs">
       <Note tone="info" title={steps.length > 0 ? "Plan" : "There is nothing to do"}>
@@ -33,6 +34,7 @@ export function ProtectionPlan({ report }: { report: Report }) {
           ))}
         </ol>
       </Note>
+      {deletes && <Note tone="warn">This plan deletes history, which cannot be undone.</Note>}
       <Warnings of={[...notes, ...warnings]} />
       {authorizedKeys.length > 0 && (
         <>

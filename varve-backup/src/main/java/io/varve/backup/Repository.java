@@ -58,6 +58,11 @@ public final class Repository implements AutoCloseable {
     /// @param current that of the source's newest backup; null if it never had one
     /// @return null to keep all
     @Nullable Keep choose(Inventory.@Nullable Rule current);
+
+    /// See [BackupExpiry#detached].
+    default Set<UUID> detachedDisks() {
+      return Set.of();
+    }
   }
 
   private final Repositories home;
@@ -377,7 +382,7 @@ public final class Repository implements AutoCloseable {
       }
       requireNotArchived();
       if (keep != null) {
-        expired.addAll(expire(history, keep, backup, zone));
+        expired.addAll(expire(history, new BackupExpiry(keep, rule.detachedDisks(), zone)));
       }
       // A measurement counts the packs of an unfinished first backup as unused.
       UnusedSpace space = home.unusedSpace(entry);
@@ -432,19 +437,8 @@ public final class Repository implements AutoCloseable {
   }
 
   /// Deletes the backups that the rule does not keep, and returns them.
-  private List<Backup> expire(List<Backup> history, Keep keep, Backup newest, ZoneId zone)
-      throws IOException {
-    Map<Backup, Instant> dates = new HashMap<>();
-    history.forEach(each -> dates.put(each, each.date(history)));
-    List<Backup> expired =
-        new ArrayList<>(
-            keep.past(
-                history.reversed(),
-                each -> each.manifest().scheduled(),
-                each -> Objects.requireNonNull(dates.get(each)),
-                environment.clock.instant(),
-                zone));
-    expired.remove(newest);
+  private List<Backup> expire(List<Backup> history, BackupExpiry expiry) throws IOException {
+    List<Backup> expired = expiry.expired(history, environment.clock.instant());
     for (Backup each : expired) {
       losses.delete(each);
     }

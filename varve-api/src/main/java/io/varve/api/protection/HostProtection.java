@@ -11,4 +11,5 @@ public record HostProtection(
     @Doc("False if a step has failed for some VM.") boolean ok,
     @Doc("The VMs that the rule covers.") List<ProtectionReport> vms,
     @Doc("The VMs that it no longer covers.") List<ProtectionReport> ended,
-    @Doc("The other domains, each with the reason.") List<String> skipped) {}
+    @Doc("The other domains, each with the reason.") List<String> skipped,
+    @Doc("The patterns of `except` that match no domain.") List<String> unmatched) {}

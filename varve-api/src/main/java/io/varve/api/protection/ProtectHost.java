@@ -31,4 +31,6 @@ public record ProtectHost(
                 + " of an internal snapshot.")
         @Nullable Boolean bitmaps,
     @Doc("Accept unencrypted mirrors of encrypted disks.") boolean plainMirror,
-    @Doc("Only check the request, and return its plan.") boolean dryRun) {}
+    @Doc("Only check the request, and return its plan.") boolean dryRun,
+    @Doc("Settings to remove from the rule, such as `at`, `dest-keep` or `except`.")
+        List<String> unset) {}

@@ -24,7 +24,10 @@ public record ProtectVm(
             "The pool for its disks that are in none; may be left out for a new VM if there is only"
                 + " one.")
         @Nullable String pool,
-    @Doc("Devices to leave out of the pool and of boot tests, such as `vdb`.") List<String> exclude,
+    @Doc(
+            "Devices whose present disks are left out from now on, such as `vdb`; `none` ends the"
+                + " earlier exclusions.")
+        List<String> exclude,
     @Doc("Only check the request, and return its plan.") boolean dryRun,
     @Doc(
             "The retention at its destinations, such as `24h,30d,12m`; `all` deletes nothing there,"
@@ -41,7 +44,13 @@ public record ProtectVm(
             "Read only the changes of qcow2 disks that stay in place. A bitmap can break the revert"
                 + " of an internal snapshot.")
         @Nullable Boolean bitmaps,
-    @Doc("Accept unencrypted mirrors of encrypted disks.") boolean plainMirror) {
+    @Doc("Accept unencrypted mirrors of encrypted disks.") boolean plainMirror,
+    @Doc(
+            "Settings that return to the rule for all domains, or else to their default, such as"
+                + " `at` or `dest-keep`. `all` stands for those that a rule can have.")
+        List<String> unset,
+    @Doc("The addresses of disks whose removal from the VM is intended. Takes no other setting.")
+        List<String> forgetDisk) {
   public ProtectVm(
       String vm,
       @Nullable String keep,
@@ -54,7 +63,7 @@ public record ProtectVm(
       @Nullable String destKeep) {
     this(
         vm, keep, to, testBoot, pattern, pool, exclude, dryRun, destKeep, null, false, null, null,
-        null, false);
+        null, false, List.of(), List.of());
   }
 
   public ProtectVm(
@@ -67,5 +76,156 @@ public record ProtectVm(
       List<String> exclude,
       boolean dryRun) {
     this(vm, keep, to, testBoot, pattern, pool, exclude, dryRun, null);
+  }
+
+  /// Starts a request that changes no setting.
+  public static Builder of(String vm) {
+    return new Builder(new ProtectVm(vm, null, List.of(), null, null, null, List.of(), false));
+  }
+
+  public Builder toBuilder() {
+    return new Builder(this);
+  }
+
+  /// Sets the fields of a request by their names.
+  public static final class Builder {
+    private final String vm;
+    private @Nullable String keep;
+    private List<String> to;
+    private @Nullable String testBoot;
+    private @Nullable String pattern;
+    private @Nullable String pool;
+    private List<String> exclude;
+    private boolean dryRun;
+    private @Nullable String destKeep;
+    private @Nullable String takeIn;
+    private boolean leaveDisks;
+    private @Nullable String at;
+    private @Nullable Boolean quiesce;
+    private @Nullable Boolean bitmaps;
+    private boolean plainMirror;
+    private List<String> unset;
+    private List<String> forgetDisk;
+
+    private Builder(ProtectVm from) {
+      vm = from.vm;
+      keep = from.keep;
+      to = from.to;
+      testBoot = from.testBoot;
+      pattern = from.pattern;
+      pool = from.pool;
+      exclude = from.exclude;
+      dryRun = from.dryRun;
+      destKeep = from.destKeep;
+      takeIn = from.takeIn;
+      leaveDisks = from.leaveDisks;
+      at = from.at;
+      quiesce = from.quiesce;
+      bitmaps = from.bitmaps;
+      plainMirror = from.plainMirror;
+      unset = from.unset;
+      forgetDisk = from.forgetDisk;
+    }
+
+    public Builder keep(@Nullable String value) {
+      keep = value;
+      return this;
+    }
+
+    public Builder to(List<String> value) {
+      to = value;
+      return this;
+    }
+
+    public Builder testBoot(@Nullable String value) {
+      testBoot = value;
+      return this;
+    }
+
+    public Builder pattern(@Nullable String value) {
+      pattern = value;
+      return this;
+    }
+
+    public Builder pool(@Nullable String value) {
+      pool = value;
+      return this;
+    }
+
+    public Builder exclude(List<String> value) {
+      exclude = value;
+      return this;
+    }
+
+    public Builder dryRun(boolean value) {
+      dryRun = value;
+      return this;
+    }
+
+    public Builder destKeep(@Nullable String value) {
+      destKeep = value;
+      return this;
+    }
+
+    public Builder takeIn(@Nullable String value) {
+      takeIn = value;
+      return this;
+    }
+
+    public Builder leaveDisks(boolean value) {
+      leaveDisks = value;
+      return this;
+    }
+
+    public Builder at(@Nullable String value) {
+      at = value;
+      return this;
+    }
+
+    public Builder quiesce(@Nullable Boolean value) {
+      quiesce = value;
+      return this;
+    }
+
+    public Builder bitmaps(@Nullable Boolean value) {
+      bitmaps = value;
+      return this;
+    }
+
+    public Builder plainMirror(boolean value) {
+      plainMirror = value;
+      return this;
+    }
+
+    public Builder unset(List<String> value) {
+      unset = value;
+      return this;
+    }
+
+    public Builder forgetDisk(List<String> value) {
+      forgetDisk = value;
+      return this;
+    }
+
+    public ProtectVm build() {
+      return new ProtectVm(
+          vm,
+          keep,
+          to,
+          testBoot,
+          pattern,
+          pool,
+          exclude,
+          dryRun,
+          destKeep,
+          takeIn,
+          leaveDisks,
+          at,
+          quiesce,
+          bitmaps,
+          plainMirror,
+          unset,
+          forgetDisk);
+    }
   }
 }

@@ -35,6 +35,18 @@ public final class ProtectionOperations {
           .runs(Placement.LOCAL)
           .returns(HostProtection.class);
 
+  public static final Operation<ShowPolicy, VmPolicy> SHOW_POLICY =
+      Operation.get("showPolicy", "/protections/{vm}", ShowPolicy.class)
+          .requires(Permission.ADMINISTER, "Shows the settings of a VM's protection")
+          .runs(Placement.LOCAL)
+          .returns(VmPolicy.class);
+
+  public static final Operation<ListHostRules, List<HostRule>> LIST_RULES =
+      Operation.get("listHostRules", "/host-protection", ListHostRules.class)
+          .requires(Permission.ADMINISTER, "Lists the rules for all domains, with their VMs")
+          .runs(Placement.LOCAL)
+          .returnsList(HostRule.class);
+
   public static final Operation<SystemRequest, Status> STATUS =
       Operation.get("showStatus", "/status", SystemRequest.class)
           .requires(Permission.VIEW, "Reports whether everything that was set up is happening")

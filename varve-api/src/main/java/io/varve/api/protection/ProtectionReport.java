@@ -12,4 +12,6 @@ public record ProtectionReport(
     @Doc("In the order in which they run.") List<ProtectionStep> steps,
     @Doc("What the protection does not cover.") List<String> notes,
     @Doc("For a new ssh destination: the lines for `~/.ssh/authorized_keys` there.")
-        List<String> authorizedKeys) {}
+        List<String> authorizedKeys,
+    @Doc("The settings that change, if the VM was already protected.") List<SettingChange> changes,
+    @Doc("What each new retention deletes.") List<RetentionEffect> retention) {}

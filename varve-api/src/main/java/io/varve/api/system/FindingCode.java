@@ -60,8 +60,8 @@ public enum FindingCode {
   DESTINATION_LOSS(AttentionKind.REPLICA_STALE),
   /// Retained snapshots were deleted from a full chain although no destination keeps them.
   HISTORY_THINNED(AttentionKind.REPLICA_STALE),
-  /// Advice: no retention is set for the replica of a VM. A failure if a replica on this host keeps
-  /// less than its VM relies on.
+  /// Advice: replicas without a retention are in a pool that is forecast to fill within 90 days. A
+  /// failure if a replica on this host keeps less than its VM relies on.
   REPLICA_RETENTION(AttentionKind.REPLICA_STALE),
   /// The last check of a repository failed.
   BACKUP_DAMAGED(AttentionKind.REPLICA_STALE),
@@ -82,7 +82,7 @@ public enum FindingCode {
   /// A definition names a frozen or merged layer, which `doctor` can repair.
   DEFINITION_OUTDATED(AttentionKind.VM_PROBLEM),
   /// A live or stored definition does not name the VM's disks, or has a wrong format or a missing
-  /// medium.
+  /// medium. A disk that has left the VM is reported until it returns or you accept that.
   DEFINITION_WRONG(AttentionKind.VM_PROBLEM),
   /// The UEFI variables or the TPM state of a protected VM are gone.
   FIRMWARE_LOST(AttentionKind.VM_PROBLEM),

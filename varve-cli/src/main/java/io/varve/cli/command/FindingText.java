@@ -24,7 +24,8 @@ final class FindingText {
         item.affects().stream()
             .flatMap(each -> ScheduleSubject.nameOf(ScheduleSubject.Kind.VM, each).stream())
             .toList();
-    if (item.urgent() && vms.size() > (kind.isEmpty() ? 0 : 1)) {
+    boolean ofVm = item.subjectKind() == SubjectKind.VM;
+    if ((item.urgent() || ofVm) && vms.size() > (kind.isEmpty() ? 0 : 1)) {
       lines.add("  VMs: " + String.join(", ", vms));
     }
     lines.add("  cure: " + Problems.cure(item.fix().description()));

@@ -2,20 +2,22 @@
 package io.varve.cli.command;
 
 import io.varve.api.protection.HostProtection;
+import io.varve.api.protection.ListHostRules;
 import io.varve.api.protection.ProtectHost;
 import io.varve.api.protection.ProtectVm;
 import io.varve.api.protection.ProtectionOperations;
 import io.varve.api.protection.ProtectionReport;
 import io.varve.api.protection.ProtectionStep;
+import io.varve.api.protection.ShowPolicy;
 import io.varve.api.protection.UnprotectHost;
 import io.varve.api.protection.UnprotectVm;
 import io.varve.cli.ExitCode;
+import io.varve.cli.Terminal;
 import io.varve.cli.UsageException;
 import io.varve.ops.Enums;
+import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Objects;
-import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
@@ -37,10 +39,15 @@ import picocli.CommandLine.Parameters;
       "With --leave-disks, the disks and the definition stay as they are. Each snapshot reads the"
           + " disks, and stores their changes in mirrors in the pool. Such a VM can be cloned and"
           + " restored, but not reverted. --all protects every domain without moving a disk, and"
-          + " upkeep adds new ones; a VM's own settings win.",
+          + " upkeep adds new ones. A VM inherits each setting that you do not give it.",
       "",
       "Repeat the command to change a setting, or to retry a step that failed. Settings that are"
-          + " left out stay as they are. 'varve status' shows whether the protection works.",
+          + " left out stay as they are, and --unset removes one. --show prints them, and"
+          + " 'varve status' shows whether the protection works.",
+      "",
+      "A retention counts snapshots, and is not a period: 1y keeps one, and 12m one for each of"
+          + " twelve months. The plan counts what a new retention deletes, and a terminal asks"
+          + " first.",
     },
     footerHeading = "%nExamples:%n",
     footer = {
@@ -49,6 +56,8 @@ import picocli.CommandLine.Parameters;
       "  varve vm protect shop --keep 24h --to varve@nas:vault --dest-keep 24h,30d",
       "  varve vm protect shop --keep 7d --leave-disks --at 02:00",
       "  varve vm protect --all --except 'test-*' --keep 7d",
+      "  varve vm protect shop --show",
+      "  varve vm protect shop --keep 24h --unset at",
       "  varve vm protect shop --off",
     })
 final class VmProtect extends Action {
@@ -104,8 +113,8 @@ final class VmProtect extends Action {
       names = "--exclude",
       paramLabel = "DEVICE",
       description =
-          "leave out this disk, such as vdb; may be repeated. With --leave-disks, 'none'"
-              + " includes all disks again")
+          "leave out the disk that is on this device now, such as vdb; may be repeated; none ends"
+              + " the earlier exclusions")
   List<String> exclude = new ArrayList<>();
 
   @Option(
@@ -158,6 +167,25 @@ final class VmProtect extends Action {
       description = "with --all: the connection (default: qemu:///system)")
   @Nullable String libvirt;
 
+  @Option(
+      names = "--unset",
+      paramLabel = "SETTING",
+      description =
+          "remove a setting, such as at or dest-keep, so that the rule or the default applies; may"
+              + " be repeated; all returns a VM to the rule")
+  List<String> unset = new ArrayList<>();
+
+  @Option(
+      names = "--forget-disk",
+      paramLabel = "DISK",
+      description = "accept that this disk, such as main/shop-vdb, has left the VM")
+  List<String> forgetDisk = new ArrayList<>();
+
+  @Option(
+      names = "--show",
+      description = "print each setting and its origin; with --all, the rule and its domains")
+  boolean show;
+
   @Option(names = "--off", description = "end the protection; snapshots and replicas stay")
   boolean off;
 
@@ -167,34 +195,48 @@ final class VmProtect extends Action {
   boolean dryRun;
 
   @Override
-  void run(Session session) {
+  void run(Session session) throws IOException {
     if (all != vm.isEmpty()) {
       throw new UsageException("name one VM, or use --all", "see: varve vm protect --help");
     }
-    if (all ? (takeIn != null || !exclude.isEmpty()) : (libvirt != null || !except.isEmpty())) {
+    if (all
+        ? (takeIn != null || !exclude.isEmpty() || !forgetDisk.isEmpty())
+        : (libvirt != null || !except.isEmpty())) {
       throw new UsageException(
-          "--except and --libvirt need --all, and --exclude and --take-in need one VM",
+          "--except and --libvirt need --all, and --exclude, --forget-disk and --take-in need one"
+              + " VM",
           "see: varve vm protect --help");
     }
-    if (off
-        && (Stream.of(keep, destKeep, takeIn, testBoot, pattern, pool, at, quiesce, bitmaps)
-                .anyMatch(Objects::nonNull)
-            || leaveDisks
-            || plainMirror
-            || !except.isEmpty()
-            || !to.isEmpty()
-            || !exclude.isEmpty())) {
+    boolean hasSettings = !except.isEmpty() || !request(false).equals(ProtectVm.of(vm).build());
+    if (off && hasSettings) {
       throw new UsageException(
-          "--off ends all protection, and takes no settings",
-          "to end one part, use --to none or --test-boot never");
+          "--off ends all protection, and takes no settings", "to end one part, use --unset");
+    }
+    if (show) {
+      if (off || hasSettings) {
+        throw new UsageException("--show changes nothing, and takes no settings", "omit --show");
+      }
+      if (all) {
+        PolicyText.rules(
+            session, session.call(ProtectionOperations.LIST_RULES, new ListHostRules(libvirt)));
+      } else {
+        PolicyText.policy(
+            session, session.call(ProtectionOperations.SHOW_POLICY, new ShowPolicy(vm)));
+      }
+      return;
     }
     if (all) {
       runForAll(session);
       return;
     }
+
     if (!dryRun && !off && !session.json()) {
-      session.also(steps(call(session, true), false));
+      ProtectionReport plan = call(session, true);
+      session.also(steps(plan, false));
       session.terminal().flush();
+      if (asks(session) && !confirmed(session, List.of(plan))) {
+        return;
+      }
     }
     ProtectionReport report = call(session, dryRun);
     List<String> lines = describe(report, off);
@@ -218,30 +260,56 @@ final class VmProtect extends Action {
     return lines;
   }
 
-  private void runForAll(Session session) {
-    HostProtection host =
-        off
-            ? session.call(ProtectionOperations.UNPROTECT_HOST, new UnprotectHost(libvirt, dryRun))
-            : session.call(
-                ProtectionOperations.PROTECT_HOST,
-                new ProtectHost(
-                    libvirt,
-                    except,
-                    keep,
-                    to,
-                    destKeep,
-                    testBoot,
-                    pattern,
-                    pool,
-                    at,
-                    quiesce,
-                    bitmaps,
-                    plainMirror,
-                    dryRun));
+  /// Scripts were never asked, so only a terminal is.
+  private boolean asks(Session session) {
+    Terminal.Tty tty = session.terminal().tty();
+    return !dryRun && !off && !session.json() && session.asks() && tty.in() && tty.err();
+  }
+
+  private static boolean confirmed(Session session, List<ProtectionReport> plans)
+      throws IOException {
+    List<String> deletions = new ArrayList<>();
+    for (ProtectionReport plan : plans) {
+      plan.retention().stream()
+          .filter(each -> !Integer.valueOf(0).equals(each.deleted()))
+          .forEach(each -> deletions.add("  vm %s, %s".formatted(plan.vm(), each.text())));
+    }
+    return deletions.isEmpty()
+        || session.confirmed("The new retention deletes history:\n" + String.join("\n", deletions));
+  }
+
+  private HostProtection callForAll(Session session, boolean planOnly) {
+    return off
+        ? session.call(ProtectionOperations.UNPROTECT_HOST, new UnprotectHost(libvirt, planOnly))
+        : session.call(
+            ProtectionOperations.PROTECT_HOST,
+            new ProtectHost(
+                libvirt,
+                except,
+                keep,
+                to,
+                destKeep,
+                testBoot,
+                pattern,
+                pool,
+                at,
+                quiesce,
+                bitmaps,
+                plainMirror,
+                planOnly,
+                unset));
+  }
+
+  private void runForAll(Session session) throws IOException {
+    if (asks(session) && !confirmed(session, callForAll(session, true).vms())) {
+      return;
+    }
+    HostProtection host = callForAll(session, dryRun);
     List<String> lines = new ArrayList<>();
     host.vms().forEach(each -> lines.addAll(describe(each, false)));
     host.ended().forEach(each -> lines.addAll(describe(each, true)));
     host.skipped().forEach(each -> lines.add("skipped " + each));
+    host.unmatched().forEach(each -> lines.add(PolicyText.unmatched(each)));
     if (dryRun) {
       lines.add("nothing was changed");
     } else if (off) {
@@ -259,29 +327,36 @@ final class VmProtect extends Action {
   private ProtectionReport call(Session session, boolean planOnly) {
     return off
         ? session.call(ProtectionOperations.UNPROTECT, new UnprotectVm(vm, planOnly))
-        : session.call(
-            ProtectionOperations.PROTECT,
-            new ProtectVm(
-                vm,
-                keep,
-                to,
-                testBoot,
-                pattern,
-                pool,
-                exclude,
-                planOnly,
-                destKeep,
-                takeIn,
-                leaveDisks,
-                at,
-                quiesce,
-                bitmaps,
-                plainMirror));
+        : session.call(ProtectionOperations.PROTECT, request(planOnly));
+  }
+
+  private ProtectVm request(boolean planOnly) {
+    return ProtectVm.of(vm)
+        .keep(keep)
+        .to(to)
+        .testBoot(testBoot)
+        .pattern(pattern)
+        .pool(pool)
+        .exclude(exclude)
+        .dryRun(planOnly)
+        .destKeep(destKeep)
+        .takeIn(takeIn)
+        .leaveDisks(leaveDisks)
+        .at(at)
+        .quiesce(quiesce)
+        .bitmaps(bitmaps)
+        .plainMirror(plainMirror)
+        .unset(unset)
+        .forgetDisk(forgetDisk)
+        .build();
   }
 
   private List<String> steps(ProtectionReport report, boolean ended) {
     List<String> lines =
         new ArrayList<>(List.of("vm %s: %s".formatted(report.vm(), outcome(report, ended))));
+    report
+        .changes()
+        .forEach(each -> lines.add("  %-9s  %s".formatted("change", PolicyText.change(each))));
     for (ProtectionStep step : report.steps()) {
       String part = Enums.word(step.part()).replace('-', ' ');
       if (step.problem() == null) {

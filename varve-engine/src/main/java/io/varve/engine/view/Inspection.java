@@ -46,6 +46,9 @@ public interface Inspection {
       /// It runs with a disk that it would lack after a restart. The target is the device if the
       /// stored definition lacks that too, and otherwise empty.
       DEFINITIONS_DIFFER,
+      /// A protected disk has left its definition. The target is the disk's address.
+      DISK_DETACHED,
+
       /// A read-only drive names a missing file. The target is its device.
       MEDIUM_MISSING,
       FIRMWARE_LOST,

@@ -1,6 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.view;
 
+import io.varve.engine.vm.VmBackup.Source;
+import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -10,11 +13,53 @@ import org.jspecify.annotations.Nullable;
 /// disks into *mirrors*, which are read-only disks in a pool (ADR 62). Every method may be called
 /// from any thread and throws [io.varve.engine.VarveException].
 public interface Mirrors {
+  /// The [io.varve.engine.model.ExcludedDisk#source] of a disk that its VM's [Settings] exclude.
+  String EXCLUDED = "excluded";
+
+  /// A disk that gets no mirror, under whichever device name it appears.
+  ///
+  /// @param device its name when it was excluded
+  /// @param source see [Source#description]; null if an earlier release has stored only the device
+  record Exclusion(String device, @Nullable String source) {
+    /// Two network disks may have the same description, so those need the device too.
+    public boolean matches(String otherDevice, String otherSource) {
+      return source == null
+          ? device.equals(otherDevice)
+          : source.equals(otherSource) && (source.startsWith("/") || device.equals(otherDevice));
+    }
+  }
+
   /// @param pool of the first mirrors; later ones join the others
-  /// @param exclude the devices that get no mirror
   /// @param bitmaps read only the changes of qcow2 disks, if possible
   /// @param plain encrypted disks may have unencrypted mirrors
-  record Settings(String pool, List<String> exclude, boolean bitmaps, boolean plain) {}
+  record Settings(String pool, List<Exclusion> exclude, boolean bitmaps, boolean plain) {
+    public boolean excludes(String device, String source) {
+      return exclude.stream().anyMatch(each -> each.matches(device, source));
+    }
+
+    public boolean excludes(Source source) {
+      return excludes(source.device(), source.description());
+    }
+
+    /// Why a disk that is not excluded gets no mirror, as a predicate; null if it gets one.
+    public @Nullable String obstacle(Source source) {
+      return source.obstacle() == null && source.encrypted() && !plain
+          ? "is encrypted, and its mirror would not be"
+          : source.obstacle();
+    }
+
+    /// Gives each exclusion without a source that of the disk on its device.
+    public Settings boundTo(List<Source> sources) {
+      List<Exclusion> bound = new ArrayList<>(exclude);
+      for (Source source : sources) {
+        Collections.replaceAll(
+            bound,
+            new Exclusion(source.device(), null),
+            new Exclusion(source.device(), source.description()));
+      }
+      return new Settings(pool, List.copyOf(bound), bitmaps, plain);
+    }
+  }
 
   /// A libvirt domain.
   ///
@@ -43,6 +88,9 @@ public interface Mirrors {
 
   /// Empty if there is no such domain.
   Optional<Domain> domain(String address);
+
+  /// The writable disks of a domain; empty if there is no such domain.
+  List<Source> sources(String address);
 
   /// The addresses of all domains of a hypervisor, by UUID.
   ///

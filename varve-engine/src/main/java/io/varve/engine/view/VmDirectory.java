@@ -4,6 +4,7 @@ package io.varve.engine.view;
 import io.varve.engine.DiskAddress;
 import io.varve.engine.Varve;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.UUID;
 import org.jspecify.annotations.Nullable;
@@ -30,6 +31,20 @@ public interface VmDirectory {
 
   /// The permanent id of a VM; empty until it has a disk in a pool.
   Optional<UUID> id(String vm);
+
+  /// A libvirt domain, as it was when it was last reached.
+  ///
+  /// @param uuid null if it has not been recorded yet
+  record Guest(String address, @Nullable String uuid) {}
+
+  /// Empty unless this home has registered the VM as a libvirt domain.
+  Optional<Guest> guest(String vm);
+
+  /// The protected disks that have left a VM without the user's acceptance: their addresses by id.
+  Map<UUID, String> detachedDisks(String vm);
+
+  /// Accepts that a disk has left a VM. The disk, its replicas and its backups stay.
+  void forgetDisk(String vm, String disk);
 
   /// The names of the VMs that had this disk when they were last reached.
   List<String> vmsOf(UUID disk);

@@ -4,14 +4,17 @@ package io.varve.engine.view;
 import io.varve.engine.Schedules;
 import io.varve.engine.Varve;
 import io.varve.engine.model.FailureCause;
+import io.varve.engine.model.Keep;
 import io.varve.engine.model.Schedule;
 import io.varve.engine.model.ScheduleView;
 import io.varve.engine.model.UpkeepEvent;
 import io.varve.engine.model.VmView;
+import java.time.Instant;
 import java.util.List;
 import java.util.Set;
 import java.util.function.Consumer;
 import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
 
 /// The operations on schedules that depend on VMs.
 public interface VmSchedules {
@@ -45,6 +48,16 @@ public interface VmSchedules {
         .map(each -> each.subject().name())
         .collect(Collectors.toSet());
   }
+
+  /// What a retention does to the scheduled snapshots that exist now.
+  ///
+  /// @param oldestKept null if none stays
+  record Expiry(int stored, int deleted, @Nullable Instant oldestKept) {}
+
+  /// Changes nothing. The snapshots of one name count once.
+  ///
+  /// @param disks their addresses; those that do not exist are ignored
+  Expiry expiry(List<String> disks, Keep keep);
 
   /// Like [Schedules#run], for the disks of one VM. Snapshots do not expire in this run.
   void runFor(String vm, Consumer<UpkeepEvent> events, Schedules.Hooks hooks);

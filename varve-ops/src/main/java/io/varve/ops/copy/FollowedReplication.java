@@ -288,7 +288,7 @@ public final class FollowedReplication {
                 "VM " + vm,
                 FailureCause.of(Step.UNCOVERED_DISK).at(device),
                 UncoveredDisks.problem(device),
-                UncoveredDisks.cure(vm, device)));
+                UncoveredDisks.cure("varve vm protect " + vm, view, List.of(device))));
       }
     }
   }

@@ -11,6 +11,7 @@ import io.varve.ops.Addresses;
 import io.varve.ops.peer.Destination;
 import java.util.List;
 import java.util.Objects;
+import java.util.Optional;
 import java.util.stream.Stream;
 
 /// The retention of replicas in pools, which is the schedule of the replica or else of its pool.
@@ -28,10 +29,13 @@ public record ReplicaRetention(Varve varve, List<Schedule> schedules) {
 
   /// The rule of a replica on this host; [Keep#NONE] if it keeps everything.
   public Keep rule(String replica) {
+    return schedule(replica).map(Schedule::keep).orElse(Keep.NONE);
+  }
+
+  /// The schedule that has that rule.
+  public Optional<Schedule> schedule(String replica) {
     return Stream.of(ScheduleSubject.disk(replica), ScheduleSubject.pool(Addresses.pool(replica)))
         .flatMap(subject -> schedules.stream().filter(each -> each.subject().equals(subject)))
-        .map(Schedule::keep)
-        .findFirst()
-        .orElse(Keep.NONE);
+        .findFirst();
   }
 }

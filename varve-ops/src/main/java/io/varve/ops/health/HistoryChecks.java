@@ -3,11 +3,11 @@ package io.varve.ops.health;
 
 import io.varve.api.copy.CopyOperations;
 import io.varve.api.protection.ProtectionOperations;
+import io.varve.api.schedule.ScheduleOperations;
 import io.varve.api.system.FindingCode;
 import io.varve.engine.Copies;
 import io.varve.engine.model.CopyView;
 import io.varve.engine.model.Count;
-import io.varve.engine.model.HistoryPolicy;
 import io.varve.engine.model.Keep;
 import io.varve.engine.model.Schedule;
 import io.varve.engine.model.ScheduleSubject;
@@ -17,20 +17,25 @@ import io.varve.engine.replica.Replicas;
 import io.varve.ops.OperationContext;
 import io.varve.ops.copy.ReplicaRetention;
 import io.varve.ops.peer.Destination;
+import io.varve.ops.pool.SpaceHistory;
 import io.varve.ops.repository.RepositoryAccess;
 import io.varve.ops.repository.RepositoryTarget;
+import java.io.IOException;
 import java.util.LinkedHashMap;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Set;
 import java.util.SortedSet;
+import java.util.TreeMap;
 import java.util.TreeSet;
-import java.util.function.Predicate;
 import java.util.stream.Collectors;
 
 /// The history that VMs keep at their destinations.
 record HistoryChecks(OperationContext context, Inventory inventory, Findings found) {
   private static final int NAMED = 8;
+  private static final int HORIZON_DAYS = 90;
   private static final Keep SUGGESTED = Keep.parse("30d,12m");
 
   private record Source(ScheduleSubject subject, String to) {}
@@ -60,95 +65,134 @@ record HistoryChecks(OperationContext context, Inventory inventory, Findings fou
                         + " the losses")));
   }
 
-  void retention() {
+  /// The replicas on this host. The sender cannot read the retention or the space of another.
+  void retention() throws IOException {
     List<Schedule> schedules =
         inventory.promises().schedules().stream().map(ScheduleView::schedule).toList();
     ReplicaRetention replicas = new ReplicaRetention(context.varve(), schedules);
+    Map<String, Set<Schedule>> unbounded = new TreeMap<>();
     for (Schedule schedule : schedules) {
-      if (schedule.subject().kind() == ScheduleSubject.Kind.VM && !schedule.keep().isNone()) {
-        retention(schedule, replicas);
+      if (schedule.subject().kind() != ScheduleSubject.Kind.VM || schedule.keep().isNone()) {
+        continue;
       }
+      Set<Schedule> tooShort = new LinkedHashSet<>();
+      for (CopyView copy : localReplicas(schedule.subject())) {
+        Destination to = Destination.parse(copy.to());
+        Schedule there = replicas.schedule(replicas.address(copy.disk(), to)).orElse(null);
+        if (there == null) {
+          // With `--dest-keep all`, the user has accepted it.
+          if (!Keep.NONE.equals(schedule.history().destKeep())) {
+            unbounded.computeIfAbsent(to.pool(), _ -> new LinkedHashSet<>()).add(schedule);
+          }
+        } else if (!there.keep().isNone()
+            && schedule.history().offload()
+            && !there.keep().covers(needed(schedule))) {
+          tooShort.add(there);
+        }
+      }
+      tooShort.stream().findFirst().ifPresent(there -> tooShort(schedule, there));
     }
+    Map<String, Double> days = unbounded.isEmpty() ? Map.of() : SpaceHistory.daysLeft(context);
+    unbounded.forEach((pool, vms) -> {
+      double left = days.getOrDefault(pool, Double.POSITIVE_INFINITY);
+      if (left <= HORIZON_DAYS) {
+        filling(pool, vms, Math.round(left));
+      }
+    });
   }
 
-  private void retention(Schedule schedule, ReplicaRetention replicas) {
-    String vm = schedule.subject().name();
-    HistoryPolicy history = schedule.history();
-    Keep needed = Objects.requireNonNullElse(history.limit(), schedule.keep());
-    SortedSet<String> unbounded = new TreeSet<>();
-    SortedSet<String> tooShort = new TreeSet<>();
-    for (CopyView copy :
-        inventory.disksOf(vm).stream()
-            .flatMap(disk -> inventory.replicasOf(disk).stream())
-            .filter(this::isWorkingReplica)
-            .toList()) {
-      Destination to = Destination.parse(copy.to());
-      boolean local = to.host() == null;
-      Keep rule = local ? replicas.rule(replicas.address(copy.disk(), to)) : Keep.NONE;
-      if (rule.isNone() && (history.destKeep() == null || (local && history.limit() != null))) {
-        unbounded.add(copy.to());
-      } else if (!rule.isNone() && history.offload() && !rule.covers(needed)) {
-        tooShort.add(copy.to());
-      }
-    }
-
-    // The replication of a pool or of a single disk is not part of the VM's protection.
-    Predicate<String> foreign =
-        to ->
-            !Replicas.of(context.varve())
-                .isFollowed(new Copies.Followed(schedule.subject().argument(), to, List.of()));
-    unbounded.removeIf(foreign);
-    tooShort.removeIf(foreign);
-    if (!tooShort.isEmpty()) {
-      found
-          .add(
-              FindingCode.REPLICA_RETENTION,
-              schedule.subject(),
-              "it relies on %s to keep %s, and a shorter retention applies there"
-                  .formatted(Findings.some(tooShort), needed),
-              protect(vm, Objects.toString(history.limit(), RepositoryTarget.KEEP_ALL))
-                  .to("Set the retention there"))
-          .asConsequence();
-    } else if (!unbounded.isEmpty()) {
-      Keep suggested = Objects.requireNonNullElse(history.limit(), needed.union(SUGGESTED));
-      found
-          .add(
-              FindingCode.REPLICA_RETENTION,
-              schedule.subject(),
-              "no retention is set for its replica in %s, which may grow without limit"
-                  .formatted(Findings.some(unbounded)),
-              protect(vm, RepositoryTarget.KEEP_ALL).to("Keep everything at its destinations"))
-          .or(
-              protect(vm, suggested.toString())
-                  .discarding(
-                      "the other snapshots in " + destinations(vm),
-                      "Replace the retention at its destinations"))
-          .advice()
-          .asConsequence();
-    }
+  private static Keep needed(Schedule ofVm) {
+    return Objects.requireNonNullElse(ofVm.history().limit(), ofVm.keep());
   }
 
-  /// `--dest-keep` applies to all of these, including those that have a longer rule of their own.
-  private String destinations(String vm) {
-    return inventory.disksOf(vm).stream()
+  /// The replication of a pool or of a single disk is not part of the VM's protection.
+  private List<CopyView> localReplicas(ScheduleSubject vm) {
+    return inventory.disksOf(vm.name()).stream()
         .flatMap(disk -> inventory.replicasOf(disk).stream())
-        .filter(CopyView::following)
-        .map(CopyView::to)
-        .distinct()
-        .sorted()
-        .collect(Collectors.joining(" and "));
+        .filter(copy ->
+            copy.following()
+                && copy.problem() == null
+                && !copy.to().startsWith(RepositoryAccess.PREFIX)
+                && Destination.parse(copy.to()).host() == null
+                && !found.isUnreadable(Inventory.localReplica(copy))
+                && Replicas.of(context.varve())
+                    .isFollowed(new Copies.Followed(vm.argument(), copy.to(), List.of())))
+        .toList();
   }
 
-  private boolean isWorkingReplica(CopyView copy) {
-    return copy.following()
-        && copy.problem() == null
-        && !copy.to().startsWith(RepositoryAccess.PREFIX)
-        && !found.isUnreadable(Inventory.localReplica(copy));
+  /// The fix changes that one schedule, because `--dest-keep` would change every destination.
+  private void tooShort(Schedule ofVm, Schedule there) {
+    Keep needed = needed(ofVm);
+    found
+        .add(
+            FindingCode.REPLICA_RETENTION,
+            ofVm.subject(),
+            "it relies on its replica to keep %s, and the schedule of %s keeps only %s"
+                .formatted(needed, there.subject(), there.keep()),
+            set(there.subject(), there.keep().union(needed)).to("Extend that retention"))
+        .asConsequence();
   }
 
-  private static FixCommand protect(String vm, String rule) {
+  private void filling(String pool, Set<Schedule> vms, long days) {
+    Keep suggested = vms.stream().map(HistoryChecks::needed).reduce(SUGGESTED, Keep::union);
+    ScheduleSubject first = vms.iterator().next().subject();
+    if (vms.size() == 1 && hasOneDestination(first.name())) {
+      filling(pool, first, suggested, days);
+      return;
+    }
+    found
+        .add(
+            FindingCode.REPLICA_RETENTION,
+            ScheduleSubject.pool(pool),
+            "it will be full in about %s, and keeps every snapshot of %s"
+                .formatted(
+                    Count.of(days, "day"),
+                    Findings.some(vms.stream().map(each -> each.subject().name()).toList())),
+            CapacityChecks.freeSpace())
+        .or(
+            set(ScheduleSubject.pool(pool), suggested)
+                .option("stopAt", "100%")
+                .discarding(
+                    "the other scheduled snapshots there", "Give all disks of the pool a schedule"))
+        .advice()
+        .asConsequence();
+  }
+
+  /// `--dest-keep` changes nothing but this replica.
+  private void filling(String pool, ScheduleSubject vm, Keep suggested, long days) {
+    found
+        .add(
+            FindingCode.REPLICA_RETENTION,
+            vm,
+            "pool %s keeps every snapshot of it, and will be full in about %s"
+                .formatted(pool, Count.of(days, "day")),
+            protect(vm, RepositoryTarget.KEEP_ALL).to("Keep everything there"))
+        .or(
+            protect(vm, suggested.toString())
+                .discarding("its other snapshots in " + pool, "Set a retention there"))
+        .advice()
+        .asConsequence();
+  }
+
+  private boolean hasOneDestination(String vm) {
+    return inventory.disksOf(vm).stream()
+            .flatMap(disk -> inventory.replicasOf(disk).stream())
+            .filter(CopyView::following)
+            .map(CopyView::to)
+            .distinct()
+            .count()
+        == 1;
+  }
+
+  private static FixCommand protect(ScheduleSubject vm, String rule) {
     return FixCommand.of(ProtectionOperations.PROTECT, "vm protect")
-        .operand("vm", vm)
+        .operand("vm", vm.name())
         .option("destKeep", rule);
+  }
+
+  private static FixCommand set(ScheduleSubject subject, Keep rule) {
+    return FixCommand.of(ScheduleOperations.SET, "schedule set")
+        .operand("what", subject.argument())
+        .option("keep", rule.toString());
   }
 }

@@ -169,6 +169,7 @@ final class VmChecks {
                 .add(FindingCode.DEFINITION_WRONG, vm, fault.problem(), correction(fault))
                 .asCause()
                 .asConsequence();
+        case DISK_DETACHED -> detached(fault);
         case START_HAZARD ->
             found
                 .add(
@@ -179,6 +180,31 @@ final class VmChecks {
                     FixCommand.manual(fault.cure()))
                 .advice();
       }
+    }
+  }
+
+  /// It can stay for long, so it hides the VM's other problems only while it causes them: until a
+  /// snapshot lacks the disk, and if no disk is left.
+  private void detached(VmFault fault) {
+    ScheduleSubject disk = ScheduleSubject.disk(fault.target());
+    Finding finding =
+        found
+            .add(
+                FindingCode.DEFINITION_WRONG,
+                ScheduleSubject.vm(fault.vm()),
+                fault.problem(),
+                correction(fault))
+            .or(
+                protect(fault.vm())
+                    .option("forgetDisk", fault.target())
+                    .to("Accept its removal; the disk stays, and its backups can expire"))
+            .affecting(List.of(disk.argument()))
+            .covering((on, cause) -> cause.step() == Step.REPLICATION && disk.equals(on))
+            .asConsequence();
+    if (inventory.disksOf(fault.vm()).contains(fault.target())
+        || inventory.vms().stream()
+            .anyMatch(vm -> vm.name().equals(fault.vm()) && VmResults.disksInPools(vm).isEmpty())) {
+      finding.asCause();
     }
   }
 
@@ -193,7 +219,7 @@ final class VmChecks {
     return switch (fault.kind()) {
       case HYPERVISOR_UNREACHABLE, OUTDATED_DEFINITION, WRONG_DEFINITION, NOT_ATTACHED -> true;
       case SERVER_DOWN -> active.contains(fault.vm()) || isProtected(fault.vm());
-      case NO_DEFINITION, DEFINITIONS_DIFFER, MEDIUM_MISSING, FIRMWARE_LOST ->
+      case NO_DEFINITION, DEFINITIONS_DIFFER, DISK_DETACHED, MEDIUM_MISSING, FIRMWARE_LOST ->
           isProtected(fault.vm());
       case FOREIGN_SNAPSHOT, FOREIGN_OVERLAY, DISPLACED, CHAIN_CHANGED -> true;
       case START_HAZARD, STORAGE_POOL -> !context.caller().isLimitedToPools();
@@ -391,13 +417,14 @@ final class VmChecks {
         && vm.disks().stream().anyMatch(each -> devices.contains(each.device()))) {
       String pool =
           inventory.disksOf(vm.name()).stream().findFirst().map(Addresses::pool).orElse(null);
-      fixes.add(
-          protect(vm)
-              .option("pool", pool)
-              .list("exclude", UncoveredDisks.excluded(context, vm))
-              .to(one ? "Add it" : "Add them"));
+      String purpose =
+          EngineViews.of(context.varve()).mirrors().settings(vm.name()).isPresent()
+              ? "Mirror %s"
+              : "Move %s into the pool";
+      fixes.add(protect(vm.name()).option("pool", pool).to(purpose.formatted(one ? "it" : "them")));
     }
-    fixes.add(protect(vm).list("exclude", devices).to(one ? "Leave it out" : "Leave them out"));
+    fixes.add(
+        protect(vm.name()).list("exclude", devices).to(one ? "Leave it out" : "Leave them out"));
     Finding finding =
         found
             .add(
@@ -414,8 +441,8 @@ final class VmChecks {
     fixes.stream().skip(1).forEach(finding::or);
   }
 
-  private static FixCommand protect(VmView vm) {
-    return FixCommand.of(ProtectionOperations.PROTECT, "vm protect").operand("vm", vm.name());
+  private static FixCommand protect(String vm) {
+    return FixCommand.of(ProtectionOperations.PROTECT, "vm protect").operand("vm", vm);
   }
 
   private static Fix unprotect(String vm) {

@@ -5,6 +5,8 @@ import io.varve.engine.file.AtomicFile;
 import io.varve.engine.model.ExcludedDisk;
 import io.varve.engine.model.VmDiskView;
 import io.varve.engine.model.VmView;
+import io.varve.engine.view.EngineViews;
+import io.varve.engine.view.Mirrors;
 import io.varve.engine.view.VmDirectory;
 import io.varve.engine.vm.VmRollbacks;
 import io.varve.ops.OperationContext;
@@ -16,9 +18,11 @@ import java.util.List;
 import java.util.Optional;
 import java.util.Set;
 import java.util.TreeSet;
+import java.util.function.Predicate;
 
-/// The disks of a VM that are in no pool, so that a restore would lack them. The home records the
-/// devices that the administrator has left out on purpose, by the VM's id.
+/// The disks of a VM that are in no pool, so that a restore would lack them. The home records those
+/// that the administrator has left out on purpose, by the VM's id. A VM with mirrors has them in
+/// its [Mirrors.Settings] instead.
 public final class UncoveredDisks {
   private UncoveredDisks() {}
 
@@ -28,35 +32,63 @@ public final class UncoveredDisks {
         .map(id -> context.home().resolve("excluded").resolve(id.toString()));
   }
 
-  private static Set<String> lines(Path file) throws IOException {
-    return Files.exists(file) ? new TreeSet<>(Files.readAllLines(file)) : new TreeSet<>();
+  /// A line has a device and its source.
+  private static List<Mirrors.Exclusion> read(OperationContext context, String vm) {
+    Path file = file(context, vm).filter(Files::exists).orElse(null);
+    try {
+      return file == null
+          ? List.of()
+          : Files.readAllLines(file).stream()
+              .map(line -> line.split(" ", 2))
+              // An earlier release wrote the second kind for mirrors.
+              .filter(words -> words.length == 2 && !words[1].equals(Mirrors.EXCLUDED))
+              .map(words -> new Mirrors.Exclusion(words[0], words[1]))
+              .toList();
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
+    }
   }
 
-  /// It includes the source, so that a later disk on the same device is not excluded too.
-  private static String line(VmView vm, ExcludedDisk disk) {
-    return disk.device() + " " + path(vm, disk).map(Path::toString).orElse(disk.source());
+  private static String source(VmView vm, ExcludedDisk disk) {
+    return path(vm, disk.device()).map(Path::toString).orElse(disk.source());
   }
 
-  private static Optional<Path> path(VmView vm, ExcludedDisk disk) {
+  private static Optional<Path> path(VmView vm, String device) {
     return vm.disks().stream()
-        .filter(each -> each.disk() == null && each.device().equals(disk.device()))
+        .filter(each -> each.disk() == null && each.device().equals(device))
         .map(VmDiskView::file)
         .findFirst();
   }
 
-  /// Records that these devices are left out on purpose.
-  public static void exclude(OperationContext context, String vm, List<String> devices)
+  /// The exclusions of a VM, including those of disks that it does not have now.
+  public static List<Mirrors.Exclusion> exclusions(OperationContext context, String vm) {
+    return EngineViews.of(context.varve())
+        .mirrors()
+        .settings(vm)
+        .map(Mirrors.Settings::exclude)
+        .orElseGet(() -> read(context, vm));
+  }
+
+  /// Records that the disks on these devices are left out on purpose.
+  ///
+  /// @param replace end the earlier exclusions
+  public static void exclude(
+      OperationContext context, String vm, List<String> devices, boolean replace)
       throws IOException {
-    Path file = devices.isEmpty() ? null : file(context, vm).orElse(null);
-    if (file != null) {
-      Set<String> all = lines(file);
-      VmView view = VmRollbacks.of(context.varve()).inspect(vm);
-      view.excluded().stream()
-          .filter(disk -> devices.contains(disk.device()))
-          .forEach(disk -> all.add(line(view, disk)));
-      Files.createDirectories(context.home().resolve("excluded"));
-      AtomicFile.of(file).write(String.join("\n", all) + "\n");
+    Path file = devices.isEmpty() && !replace ? null : file(context, vm).orElse(null);
+    if (file == null) {
+      return;
     }
+    Set<String> lines = new TreeSet<>();
+    if (!replace) {
+      read(context, vm).forEach(each -> lines.add(each.device() + " " + each.source() + "\n"));
+    }
+    VmView view = VmRollbacks.of(context.varve()).inspect(vm);
+    view.excluded().stream()
+        .filter(disk -> devices.contains(disk.device()))
+        .forEach(disk -> lines.add(disk.device() + " " + source(view, disk) + "\n"));
+    Files.createDirectories(context.home().resolve("excluded"));
+    AtomicFile.of(file).write(String.join("", lines));
   }
 
   /// The files, block devices and network disks that the guest writes, and that were not excluded.
@@ -64,17 +96,19 @@ public final class UncoveredDisks {
     return select(context, vm, false);
   }
 
-  /// The devices that were excluded.
+  /// The devices that have an excluded disk now.
   public static List<String> excluded(OperationContext context, VmView vm) {
     return select(context, vm, true).stream().map(ExcludedDisk::device).toList();
   }
 
   /// The devices of [#all] that have a path on this host. A restore fails without them.
   public static List<String> notExcluded(OperationContext context, VmView vm) {
-    return all(context, vm).stream()
-        .filter(disk -> path(vm, disk).isPresent())
-        .map(ExcludedDisk::device)
-        .toList();
+    return withPaths(vm, all(context, vm).stream().map(ExcludedDisk::device).toList());
+  }
+
+  /// Those of the devices that have a path on this host.
+  public static List<String> withPaths(VmView vm, List<String> devices) {
+    return devices.stream().filter(device -> path(vm, device).isPresent()).toList();
   }
 
   private static List<ExcludedDisk> select(OperationContext context, VmView vm, boolean excluded) {
@@ -83,26 +117,31 @@ public final class UncoveredDisks {
         vm.excluded().stream()
             .filter(disk -> disk.writable() && disk.attached())
             .filter(disk ->
-                path(vm, disk).isPresent() || disk.device().matches("(vd|sd|hd|xvd)[a-z]+|nvme.*"))
+                path(vm, disk.device()).isPresent()
+                    || disk.device().matches("(vd|sd|hd|xvd)[a-z]+|nvme.*"))
             .toList();
     if (disks.isEmpty()) {
       return disks;
     }
-    try {
-      Path file = file(context, vm.name()).orElse(null);
-      Set<String> lines = file == null ? Set.of() : lines(file);
-      return disks.stream().filter(disk -> lines.contains(line(vm, disk)) == excluded).toList();
-    } catch (IOException e) {
-      throw new UncheckedIOException(e);
-    }
+    List<Mirrors.Exclusion> exclusions = read(context, vm.name());
+    boolean mirrored = EngineViews.of(context.varve()).mirrors().settings(vm.name()).isPresent();
+    Predicate<ExcludedDisk> isExcluded =
+        disk ->
+            mirrored
+                ? disk.source().equals(Mirrors.EXCLUDED)
+                : exclusions.stream()
+                    .anyMatch(each -> each.matches(disk.device(), source(vm, disk)));
+    return disks.stream().filter(excluded ? isExcluded : isExcluded.negate()).toList();
   }
 
   public static String problem(String device) {
     return "its replica lacks the disk " + device + ", which is in no pool";
   }
 
-  public static String cure(String vm, String device) {
-    return "Add it: varve vm protect %s --pool POOL. Or leave it out: varve vm protect %1$s --exclude %s"
-        .formatted(vm, device);
+  /// @param command a `vm protect` of the VM, to which each fix adds its option
+  public static String cure(String command, VmView vm, List<String> devices) {
+    String pool = VmResults.pools(vm).stream().findFirst().orElse("POOL");
+    return "Add it to the pool: %s --pool %s. Or leave it out: %1$s --exclude %s"
+        .formatted(command, pool, String.join(" --exclude ", devices));
   }
 }

@@ -19,11 +19,12 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.function.ToDoubleFunction;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 
-/// The space of a home's pools over time. It is only displayed, and decides nothing.
+/// The space of a home's pools over time. It decides nothing about data.
 ///
 /// The file has a line for each sample: epoch seconds, pool ID, used bytes and free bytes. It is
 /// bounded by count instead of age, so that a wrong clock cannot erase it.
@@ -31,6 +32,7 @@ public final class SpaceHistory {
   private static final String FILE = "space-history";
   private static final long INTERVAL_SECONDS = Duration.ofHours(6).toSeconds();
   private static final int MAX_ROUNDS = 360;
+  private static final Duration FORECAST_BASIS = Duration.ofDays(7);
   private static final Pattern LINE = Pattern.compile("(\\d{1,12}) (\\S+) (\\d{1,18}) (\\d{1,18})");
 
   private record Sample(long time, String poolId, long used, long free) {
@@ -110,5 +112,41 @@ public final class SpaceHistory {
       context.warn(file + " has damaged lines; upkeep drops them with its next sample");
     }
     return samples;
+  }
+
+  /// The days until each pool's file system is full if the past week continues, by pool. A pool is
+  /// left out if it does not fill, or if its samples span less than a day.
+  public static Map<String, Double> daysLeft(OperationContext context) throws IOException {
+    Instant now = context.clock().instant();
+    Map<String, Double> days = new HashMap<>();
+    list(context).stream()
+        .filter(each -> !each.time().isAfter(now) && each.time().isAfter(now.minus(FORECAST_BASIS)))
+        .collect(Collectors.groupingBy(SpaceSample::pool))
+        .forEach((pool, week) -> {
+          if (Duration.between(week.getFirst().time(), week.getLast().time()).toDays() >= 1) {
+            // A file system that was enlarged once must not hide the pool's growth.
+            double perDay =
+                Math.max(slope(week, SpaceSample::usedBytes), -slope(week, SpaceSample::freeBytes));
+            if (perDay > 0) {
+              days.put(pool, week.getLast().freeBytes() / perDay);
+            }
+          }
+        });
+    return days;
+  }
+
+  /// In bytes per day, by least squares, because retention makes the curve a sawtooth.
+  private static double slope(List<SpaceSample> samples, ToDoubleFunction<SpaceSample> bytes) {
+    ToDoubleFunction<SpaceSample> day = each -> each.time().getEpochSecond() / 86_400.0;
+    double meanDay = samples.stream().mapToDouble(day).average().orElseThrow();
+    double meanBytes = samples.stream().mapToDouble(bytes).average().orElseThrow();
+    double covariance = 0;
+    double variance = 0;
+    for (SpaceSample each : samples) {
+      double offset = day.applyAsDouble(each) - meanDay;
+      covariance += offset * (bytes.applyAsDouble(each) - meanBytes);
+      variance += offset * offset;
+    }
+    return covariance / variance;
   }
 }

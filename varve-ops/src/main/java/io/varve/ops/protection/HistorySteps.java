@@ -32,7 +32,7 @@ import org.jspecify.annotations.Nullable;
 /// @param destinations all that the VM will have
 record HistorySteps(
     OperationContext context, ProtectionPlan plan, List<String> disks, List<String> destinations) {
-  private static final String UNSET = "unset";
+  static final String UNSET = "unset";
   private static final String SYNTAX = "write: `destKeep` 24h,30d,12m, or all, or unset";
 
   /// @param shortenedTo the number of snapshots that the VM keeps; null if its rule fits
@@ -98,18 +98,27 @@ record HistorySteps(
   /// The rules that a destination applies to this VM now. Those of another host are not known.
   private List<Keep> ownRules(Destination to) throws IOException {
     if (to.isRepository()) {
-      UUID id = VmDirectory.of(context.varve()).id(plan.vm()).orElse(null);
-      try (Repository repository = RepositoryAccess.open(context, to.repository(), null)) {
-        List<Backup> history = id == null ? List.of() : repository.list().of(id);
-        return history.isEmpty()
-            ? List.of()
-            : List.of(Objects.requireNonNullElse(history.getLast().manifest().keep(), Keep.NONE));
-      }
+      List<Backup> history = backups(context, plan.vm(), to);
+      return history.isEmpty()
+          ? List.of()
+          : List.of(Objects.requireNonNullElse(history.getLast().manifest().keep(), Keep.NONE));
     }
     ReplicaRetention replicas = replicas();
     return to.host() != null
         ? List.of()
         : disks.stream().map(disk -> replicas.rule(replicas.address(disk, to))).distinct().toList();
+  }
+
+  /// The backups of a VM in a repository, oldest first.
+  static List<Backup> backups(OperationContext context, String vm, Destination to)
+      throws IOException {
+    UUID id = VmDirectory.of(context.varve()).id(vm).orElse(null);
+    if (id == null) {
+      return List.of();
+    }
+    try (Repository repository = RepositoryAccess.open(context, to.repository(), null)) {
+      return repository.list().of(id);
+    }
   }
 
   /// Adds a step for each destination. They follow the transfers, which create the replicas.
@@ -134,17 +143,25 @@ record HistorySteps(
                 : "%s keeps %s"
                     .formatted(to, words(ownRules(to).stream().findFirst().orElse(keep)));
         plan.attempt(ProtectionPart.RETENTION, text, () -> text);
+      } else if (!to.isRepository()) {
+        Keep own = ownRules(to).stream().findFirst().orElse(Keep.NONE);
+        String text =
+            isBackupHost(to)
+                ? "%s keeps everything unless it has a schedule".formatted(to)
+                : "%s keeps %s%s"
+                    .formatted(to, words(own), own.isNone() ? "; --dest-keep sets a limit" : "");
+        plan.attempt(ProtectionPart.RETENTION, text, () -> text);
       }
     }
   }
 
   /// A new destination gets only the snapshots that the VM still has.
-  void noteFormerDestinations(CurrentProtection current) {
+  void noteFormerDestinations(ProtectionRecords current) {
     for (String to : current.to()) {
       if (current.history().offload() && !destinations.contains(to)) {
         plan.notes.add(
-            "the older states in %s are not moved, so keep it while you need them; revert with --fetch-from %s"
-                .formatted(to, to));
+            "the older states in %s are not moved, so keep it while you need them; to revert to one: varve vm revert %s@NAME --fetch-from %s"
+                .formatted(to, plan.vm(), to));
       }
     }
   }

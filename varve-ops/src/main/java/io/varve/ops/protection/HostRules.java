@@ -2,38 +2,76 @@
 package io.varve.ops.protection;
 
 import io.varve.api.protection.ProtectHost;
+import io.varve.api.protection.ProtectionSetting;
+import io.varve.api.protection.SettingOrigin;
 import io.varve.engine.DamagedException;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.file.RecordFolder;
+import io.varve.ops.Enums;
+import io.varve.ops.Glob;
 import io.varve.ops.json.ApiJson;
+import io.varve.ops.vm.VmAddresses;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.EnumMap;
+import java.util.EnumSet;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 import tools.jackson.core.JacksonException;
-import tools.jackson.databind.JsonNode;
 
 /// The home's rules for all domains, one for each libvirt connection, and what they have set up.
 final class HostRules {
-  /// What a rule has done to a domain.
+  /// What a rule knows about a domain.
   ///
   /// @param rule the [#version] that needs no more work for it, or null
-  /// @param settings describes the protection that the rule has left, which shows later changes by
-  ///   the administrator; null during a change
-  record Member(@Nullable String rule, @Nullable String settings) {}
+  /// @param vm the id of its VM, if it has one
+  /// @param ended the user has ended its protection
+  /// @param own the settings that the VM overrides
+  /// @param applied the settings that it had afterwards, which show a change by another command,
+  ///   such as `schedule set`; null during a change
+  /// @param summary only in a record of 0.2.0, in place of `own` and `applied`
+  record Member(
+      @Nullable String rule,
+      @Nullable UUID vm,
+      boolean ended,
+      Set<ProtectionSetting> own,
+      @Nullable Policy applied,
+      @Nullable String summary) {
+    /// The summary of a VM that the rule leaves alone.
+    static final String OWN = "own";
+  }
+
+  /// The file of a [Member].
+  ///
+  /// @param settings the summary; always `own` now, so that 0.2.0 changes no such VM
+  /// @param format 0 in a record of 0.2.0
+  record StoredMember(
+      @Nullable String rule,
+      @Nullable String settings,
+      int format,
+      @Nullable UUID vm,
+      boolean ended,
+      List<String> own,
+      @Nullable Map<String, List<String>> applied) {}
+
+  private static final String SYSTEM = "qemu:///system";
 
   private final RecordFolder rules;
   private final RecordFolder members;
   private final String libvirt;
 
   HostRules(Path home, @Nullable String uri) {
-    libvirt = Objects.requireNonNullElse(uri, "qemu:///system");
+    libvirt = Objects.requireNonNullElse(uri, SYSTEM);
     rules = folder(home);
     members = new RecordFolder(rules.path().resolve(RecordFolder.hashed(libvirt)), ".json");
   }
@@ -44,6 +82,28 @@ final class HostRules {
 
   String libvirt() {
     return libvirt;
+  }
+
+  /// The address of a domain of this connection.
+  String address(String domain) {
+    return VmAddresses.LIBVIRT + (libvirt.equals(SYSTEM) ? "" : libvirt + "#") + domain;
+  }
+
+  /// The name of the domain at an address.
+  static String name(String address) {
+    return address.substring(
+        address.contains("://") ? address.indexOf('#') + 1 : VmAddresses.LIBVIRT.length());
+  }
+
+  /// True if an address is that of a domain of this connection.
+  boolean has(String address) {
+    String name = name(address);
+    return address.equals(address(name))
+        || address.equals(VmAddresses.LIBVIRT + libvirt + "#" + name);
+  }
+
+  static boolean matches(String pattern, String address) {
+    return Glob.of(pattern).matcher(name(address)).matches();
   }
 
   static List<ProtectHost> all(Path home) throws IOException {
@@ -91,20 +151,59 @@ final class HostRules {
   }
 
   Optional<Member> member(String domain) throws IOException {
-    return read(members, domain, JsonNode.class)
-        .map(json ->
-            new Member(
-                json.path("rule").stringValue(null), json.path("settings").stringValue(null)));
+    return read(members, domain, StoredMember.class).map(HostRules::member);
   }
 
+  private static Member member(StoredMember stored) {
+    Set<ProtectionSetting> own = EnumSet.noneOf(ProtectionSetting.class);
+    Map<ProtectionSetting, List<String>> values = new EnumMap<>(ProtectionSetting.class);
+    Map<String, List<String>> applied = stored.applied;
+    for (ProtectionSetting name : Policy.INHERITABLE) {
+      if (stored.own.contains(Enums.word(name))) {
+        own.add(name);
+      }
+      if (applied != null) {
+        values.put(name, applied.getOrDefault(Enums.word(name), List.of()));
+      }
+    }
+    return new Member(
+        stored.rule,
+        stored.vm,
+        stored.ended,
+        own,
+        applied == null ? null : Policy.of(values, SettingOrigin.RULE),
+        stored.format == 0 ? stored.settings : null);
+  }
+
+  /// The UUID of the domain whose member has this VM.
+  Optional<String> domainOf(UUID vm) throws IOException {
+    for (String domain : members.names()) {
+      if (member(domain).filter(each -> vm.equals(each.vm)).isPresent()) {
+        return Optional.of(domain);
+      }
+    }
+    return Optional.empty();
+  }
+
+  /// Writes nothing if the record is unchanged.
   void record(String domain, Member member) throws IOException {
-    members.write(
-        domain,
-        ApiJson.mapper()
-            .createObjectNode()
-            .put("rule", member.rule)
-            .put("settings", member.settings)
-            .toString());
+    Policy policy = member.applied;
+    Map<String, List<String>> applied = new TreeMap<>();
+    if (policy != null) {
+      Policy.INHERITABLE.forEach(name -> applied.put(Enums.word(name), policy.values(name)));
+    }
+    StoredMember stored =
+        new StoredMember(
+            member.rule,
+            Member.OWN,
+            1,
+            member.vm,
+            member.ended,
+            member.own.stream().sorted().map(Enums::word).toList(),
+            policy == null ? null : applied);
+    if (read(members, domain, StoredMember.class).filter(stored::equals).isEmpty()) {
+      members.write(domain, ApiJson.compact(stored));
+    }
   }
 
   void forget(String domain) throws IOException {

@@ -4,36 +4,44 @@ package io.varve.ops.protection;
 import io.varve.api.ApiException;
 import io.varve.api.protection.ProtectVm;
 import io.varve.api.protection.ProtectionPart;
+import io.varve.api.protection.ProtectionSetting;
+import io.varve.engine.InvalidRequestException;
+import io.varve.engine.ProblemCode;
 import io.varve.engine.model.VmView;
 import io.varve.engine.view.EngineViews;
 import io.varve.engine.view.Mirrors;
 import io.varve.engine.view.VmDirectory;
+import io.varve.engine.vm.VmBackup;
 import io.varve.ops.Addresses;
 import io.varve.ops.ByteSize;
+import io.varve.ops.Enums;
 import io.varve.ops.OperationContext;
-import io.varve.ops.machine.UncoveredDisks;
 import io.varve.ops.relocate.RelocateHandlers;
 import io.varve.ops.vm.VmAddresses;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /// Plans the mirrors of a VM whose disks stay where they are.
 ///
 /// @param successorOf see [Mirrors#enable]
+/// @param excluded the devices that have an excluded disk
 record MirrorSteps(
     OperationContext context,
     String address,
     @Nullable String successorOf,
     Mirrors.Settings settings,
+    List<String> excluded,
     Mirrors.Plan preview) {
   /// From this size on, the plan recommends bitmaps.
   private static final long LARGE = 100L << 30;
 
   /// Null unless the request asks for mirrors, or the VM has them.
   static @Nullable MirrorSteps of(
-      ProtectVm request, @Nullable VmView known, OperationContext context) {
+      ProtectVm request, ProtectVm typed, @Nullable VmView known, OperationContext context) {
     Mirrors mirrors = EngineViews.of(context.varve()).mirrors();
     String address = known == null ? VmAddresses.LIBVIRT + request.vm() : known.address();
     String vm = known == null ? null : known.name();
@@ -81,7 +89,9 @@ record MirrorSteps(
         successorOf = vm;
       }
     }
-    Mirrors.Settings settings = settings(request, before, context);
+    List<VmBackup.Source> sources = mirrors.sources(address);
+    Mirrors.Settings settings = settings(request, before, sources, context);
+    requireReadable(typed, settings, sources);
     Mirrors.Plan preview = mirrors.enable(address, successorOf, settings, true);
     String pool = Addresses.pool(preview.disks().getFirst().mirror());
     if (request.pool() != null && !request.pool().equals(pool)) {
@@ -89,22 +99,84 @@ record MirrorSteps(
           "the mirrors of VM '%s' are in pool %s".formatted(vm, pool),
           "omit `pool`, or see: varve vm move --help");
     }
-    return new MirrorSteps(context, address, successorOf, settings, preview);
+    List<String> excluded =
+        sources.stream().filter(settings::excludes).map(VmBackup.Source::device).toList();
+    return new MirrorSteps(context, address, successorOf, settings, excluded, preview);
   }
 
   private static Mirrors.Settings settings(
-      ProtectVm request, Mirrors.@Nullable Settings stored, OperationContext context) {
+      ProtectVm request,
+      Mirrors.@Nullable Settings stored,
+      List<VmBackup.Source> sources,
+      OperationContext context) {
     Mirrors.Settings before =
         stored != null
             ? stored
             : new Mirrors.Settings(
                 RelocateHandlers.poolOrOnly(request.pool(), context), List.of(), false, false);
-    List<String> exclude = request.exclude().isEmpty() ? before.exclude() : request.exclude();
+    Exclusions requested = Exclusions.of(request.exclude());
+    List<Mirrors.Exclusion> exclude =
+        new ArrayList<>(requested.replace() ? List.of() : before.boundTo(sources).exclude());
+    List<String> devices = sources.stream().map(VmBackup.Source::device).toList();
+    // Without sources, the domain itself is refused next.
+    for (String device : sources.isEmpty() ? List.<String>of() : requested.devices()) {
+      if (!devices.contains(device)) {
+        throw new InvalidRequestException(
+            ProblemCode.INVALID_REQUEST,
+            "VM '%s' has no writable disk '%s'".formatted(request.vm(), device),
+            "Name one of: " + String.join(", ", devices));
+      }
+      String source = sources.get(devices.indexOf(device)).description();
+      exclude.removeIf(each -> each.matches(device, source));
+      exclude.add(new Mirrors.Exclusion(device, source));
+    }
+    boolean staysPlain =
+        before.plain() && !request.unset().contains(Enums.word(ProtectionSetting.PLAIN_MIRROR));
     return new Mirrors.Settings(
         before.pool(),
-        exclude.equals(ReplicaSteps.NONE) ? List.of() : exclude,
+        List.copyOf(exclude),
         Objects.requireNonNullElse(request.bitmaps(), before.bitmaps()),
-        request.plainMirror() || before.plain());
+        request.plainMirror() || staysPlain);
+  }
+
+  /// Refuses the disks that can have no mirror. Its fixes repeat the request, and move no disk.
+  private static void requireReadable(
+      ProtectVm typed, Mirrors.Settings settings, List<VmBackup.Source> sources) {
+    List<VmBackup.Source> refused =
+        sources.stream()
+            .filter(each -> !settings.excludes(each) && settings.obstacle(each) != null)
+            .toList();
+    if (refused.isEmpty()) {
+      return;
+    }
+    ProtectVm inPlace = typed.toBuilder().leaveDisks(true).build();
+    List<String> devices = refused.stream().map(VmBackup.Source::device).toList();
+    String cure =
+        "Leave out %s: %s"
+            .formatted(
+                String.join(", ", devices),
+                RequestSettings.command(
+                    inPlace.toBuilder()
+                        .exclude(Stream.concat(typed.exclude().stream(), devices.stream()).toList())
+                        .build()));
+    if (refused.stream().allMatch(each -> each.obstacle() == null)) {
+      List<String> unset = new ArrayList<>(typed.unset());
+      unset.remove(Enums.word(ProtectionSetting.PLAIN_MIRROR));
+      cure =
+          "Accept that: %s. %s"
+              .formatted(
+                  RequestSettings.command(
+                      inPlace.toBuilder().plainMirror(true).unset(unset).build()),
+                  cure);
+    }
+    throw ProtectionPlan.failure(
+        "VM '%s': %s"
+            .formatted(
+                HostRules.name(VmAddresses.LIBVIRT + typed.vm()),
+                refused.stream()
+                    .map(each -> "disk " + each.device() + " " + settings.obstacle(each))
+                    .collect(Collectors.joining("; "))),
+        cure);
   }
 
   /// For a domain that is about to be adopted.
@@ -136,7 +208,7 @@ record MirrorSteps(
         text,
         () -> {
           EngineViews.of(context.varve()).mirrors().enable(address, successorOf, settings, false);
-          UncoveredDisks.exclude(context, plan.vm(), settings.exclude());
+
           return text;
         });
     if (successorOf != null) {
@@ -145,9 +217,7 @@ record MirrorSteps(
               + " time");
     }
     plan.notes.add("if the VM is off, it cannot start while a snapshot reads its disks");
-    settings
-        .exclude()
-        .forEach(device -> plan.notes.add("not protected: %s (excluded)".formatted(device)));
+    excluded.forEach(device -> plan.notes.add("not protected: %s (excluded)".formatted(device)));
     long tracked =
         preview.disks().stream()
             .filter(Mirrors.Disk::supportsBitmap)

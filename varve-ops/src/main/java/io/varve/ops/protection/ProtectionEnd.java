@@ -3,6 +3,8 @@ package io.varve.ops.protection;
 
 import io.varve.api.copy.ForgetReplicas;
 import io.varve.api.protection.ProtectionPart;
+import io.varve.api.protection.ProtectionReport;
+import io.varve.api.protection.UnprotectVm;
 import io.varve.engine.Copies;
 import io.varve.engine.Varve;
 import io.varve.engine.model.Schedule;
@@ -19,12 +21,33 @@ import io.varve.ops.Addresses;
 import io.varve.ops.OperationContext;
 import io.varve.ops.copy.CopyHandlers;
 import io.varve.ops.machine.VmResults;
+import java.io.IOException;
 import java.util.Collections;
 import java.util.List;
+import java.util.UUID;
 
 /// Plans the end of a VM's protection. No snapshot or replica is deleted.
 final class ProtectionEnd {
   private ProtectionEnd() {}
+
+  /// The user's request, after which no rule protects the VM again.
+  static ProtectionReport unprotect(UnprotectVm request, OperationContext context)
+      throws IOException {
+    String vm = request.vm();
+    ProtectionPlan plan = plan(vm, context);
+    if (!request.dryRun()) {
+      VmDirectory directory = VmDirectory.of(context.varve());
+      UUID id =
+          directory.suspended().stream()
+              .filter(each -> each.name().equals(vm))
+              .findFirst()
+              .map(VmDirectory.Suspended::id)
+              .or(() -> directory.id(vm))
+              .orElse(null);
+      new PolicyResolver(context).recordEnd(vm, id);
+    }
+    return plan.run(request.dryRun());
+  }
 
   static ProtectionPlan plan(String vm, OperationContext context) {
     Varve varve = context.varve();
@@ -35,7 +58,7 @@ final class ProtectionEnd {
     }
     VmView view = VmRollbacks.of(varve).inspect(vm);
     VmResults.pools(view).forEach(context::concerns);
-    CurrentProtection current = CurrentProtection.of(varve, vm);
+    ProtectionRecords current = ProtectionRecords.of(varve, vm);
     ProtectionPlan plan = new ProtectionPlan(vm);
     if (current.bootTest() != null) {
       endBootTests(plan, context);
@@ -99,7 +122,7 @@ final class ProtectionEnd {
   }
 
   static String forget(String vm, String to, OperationContext context) {
-    CopyHandlers.forget(new ForgetReplicas(CurrentProtection.subject(vm), to), context);
+    CopyHandlers.forget(new ForgetReplicas(ProtectionRecords.subject(vm), to), context);
     return "no longer replicated to %s; the replica stays".formatted(to);
   }
 
@@ -118,7 +141,7 @@ final class ProtectionEnd {
       }
     }
     for (Copies.Followed each : varve.copies().followed()) {
-      if (!each.what().equals(CurrentProtection.subject(vm.name()))
+      if (!each.what().equals(ProtectionRecords.subject(vm.name()))
           && !Collections.disjoint(each.disks(), disks)) {
         plan.notes.add("%s is still replicated to %s".formatted(each.what(), each.to()));
       }

@@ -16,12 +16,12 @@ public final class ProtectionHandlers {
   private ProtectionHandlers() {}
 
   public static void register(Handlers handlers) {
+    handlers.add(ProtectionOperations.PROTECT, PolicyChange::protect);
+    handlers.add(ProtectionOperations.UNPROTECT, ProtectionEnd::unprotect);
     handlers.add(
-        ProtectionOperations.PROTECT,
-        (request, context) -> new ProtectionPlanner(request, context).plan().run(request.dryRun()));
-    handlers.add(
-        ProtectionOperations.UNPROTECT,
-        (request, context) -> ProtectionEnd.plan(request.vm(), context).run(request.dryRun()));
+        ProtectionOperations.SHOW_POLICY,
+        (request, context) -> new PolicyResolver(context).show(request.vm()));
+    handlers.add(ProtectionOperations.LIST_RULES, HostRuleRun::list);
     handlers.add(ProtectionOperations.PROTECT_HOST, HostRuleRun::protect);
     handlers.add(ProtectionOperations.UNPROTECT_HOST, HostRuleRun::unprotect);
     handlers.add(ProtectionOperations.LIST_DOMAINS, (_, context) -> domains(context));

@@ -6,6 +6,8 @@ import io.varve.api.Problem;
 import io.varve.api.protection.ProtectionPart;
 import io.varve.api.protection.ProtectionReport;
 import io.varve.api.protection.ProtectionStep;
+import io.varve.api.protection.RetentionEffect;
+import io.varve.api.protection.SettingChange;
 import io.varve.engine.CancelledException;
 import io.varve.engine.VarveException;
 import io.varve.ops.Problems;
@@ -28,6 +30,8 @@ final class ProtectionPlan {
   private final List<Step> steps = new ArrayList<>();
   final List<String> notes = new ArrayList<>();
   final List<String> authorizedKeys = new ArrayList<>();
+  final List<SettingChange> changes = new ArrayList<>();
+  final List<RetentionEffect> retention = new ArrayList<>();
 
   ProtectionPlan(String vm) {
     this.vm = vm;
@@ -54,7 +58,14 @@ final class ProtectionPlan {
     }
     boolean ok = results.stream().allMatch(each -> each.problem() == null);
     return new ProtectionReport(
-        vm, !dryRun, ok, results, notes.stream().distinct().toList(), authorizedKeys);
+        vm,
+        !dryRun,
+        ok,
+        results,
+        notes.stream().distinct().toList(),
+        authorizedKeys,
+        changes,
+        retention);
   }
 
   private static ProtectionStep run(Step step) throws IOException {

@@ -4,9 +4,7 @@ package io.varve.ops.protection;
 import io.varve.api.ApiException;
 import io.varve.api.protection.ProtectVm;
 import io.varve.api.protection.ProtectionPart;
-import io.varve.api.recovery.ScheduleVerification;
-import io.varve.api.recovery.Verification;
-import io.varve.api.recovery.VerifyVm;
+import io.varve.api.protection.ProtectionSetting;
 import io.varve.api.relocate.AdoptVm;
 import io.varve.api.relocate.RelocatedDisk;
 import io.varve.api.relocate.RelocationReport;
@@ -15,7 +13,6 @@ import io.varve.api.scrub.SetScrubSchedule;
 import io.varve.api.vm.ExcludedDisk;
 import io.varve.engine.Varve;
 import io.varve.engine.integrity.Integrity;
-import io.varve.engine.model.Cadence;
 import io.varve.engine.model.HistoryPolicy;
 import io.varve.engine.model.Keep;
 import io.varve.engine.model.PoolKind;
@@ -24,7 +21,6 @@ import io.varve.engine.model.Schedule;
 import io.varve.engine.model.ScheduleSubject;
 import io.varve.engine.model.UpkeepEvent;
 import io.varve.engine.model.VmView;
-import io.varve.engine.recovery.Verifications;
 import io.varve.engine.view.EngineViews;
 import io.varve.engine.view.Hypervisors;
 import io.varve.engine.view.VmDirectory;
@@ -32,12 +28,10 @@ import io.varve.engine.view.VmSchedules;
 import io.varve.engine.vm.VmRollbacks;
 import io.varve.ops.Addresses;
 import io.varve.ops.ByteSize;
+import io.varve.ops.Enums;
 import io.varve.ops.OperationContext;
 import io.varve.ops.io.SystemdUnit;
-import io.varve.ops.machine.UncoveredDisks;
 import io.varve.ops.machine.VmResults;
-import io.varve.ops.peer.Destination;
-import io.varve.ops.recovery.VerificationHandlers;
 import io.varve.ops.relocate.RelocateHandlers;
 import io.varve.ops.schedule.ScheduleHandlers;
 import io.varve.ops.scrub.ScrubHandlers;
@@ -49,18 +43,17 @@ import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Objects;
 import java.util.Set;
-import java.util.function.Function;
 import java.util.function.Supplier;
-import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /// Checks a request to protect a VM, and plans its steps. It changes nothing.
 final class ProtectionPlanner {
   private static final String SCRUB_INTERVAL = "30d";
-  private static final String NEVER = "never";
 
   private final ProtectVm request;
+  private final ProtectVm typed;
+  private final Exclusions exclusions;
   private final OperationContext context;
   private final Varve varve;
 
@@ -69,12 +62,13 @@ final class ProtectionPlanner {
 
   private final boolean inUpkeep;
 
-  ProtectionPlanner(ProtectVm request, OperationContext context) {
-    this(request, context, false);
-  }
-
+  /// @param request with every setting that changes; see [PolicyChange]
+  /// @param typed what the user has asked for, which a fix repeats
   /// @param inUpkeep only store the settings, because the running upkeep does the work
-  ProtectionPlanner(ProtectVm request, OperationContext context, boolean inUpkeep) {
+  ProtectionPlanner(
+      ProtectVm request, ProtectVm typed, OperationContext context, boolean inUpkeep) {
+    this.typed = typed;
+    this.exclusions = Exclusions.of(request.exclude());
     this.inUpkeep = inUpkeep;
     this.request = request;
     this.context = context;
@@ -83,7 +77,7 @@ final class ProtectionPlanner {
 
   ProtectionPlan plan() throws IOException {
     VmView known = registered(request.vm());
-    MirrorSteps mirrors = MirrorSteps.of(request, known, context);
+    MirrorSteps mirrors = MirrorSteps.of(request, typed, known, context);
     if (mirrors != null) {
       return plan(mirrors);
     }
@@ -102,28 +96,39 @@ final class ProtectionPlanner {
       if (target != null) {
         StorageAdvice.require(context, request.vm(), List.of(target), true);
       }
-      adopt = new AdoptVm(domain, pool(), null, request.exclude(), false, false);
+      List<String> alone = exclusions.notAdopted(context, known);
       adoption =
-          RelocateHandlers.adopt(
-              new AdoptVm(domain, pool(), null, request.exclude(), false, true), context);
-      // The domain may be registered under another name.
+          RelocateHandlers.adopt(new AdoptVm(domain, pool(), null, alone, false, true), context);
+      // The domain may be registered under another name, and have exclusions there.
       known = registered(Objects.requireNonNull(adoption.vm()));
+      List<String> all = exclusions.notAdopted(context, known);
+      if (!all.equals(alone)) {
+        adoption =
+            RelocateHandlers.adopt(new AdoptVm(domain, pool(), null, all, false, true), context);
+      }
+      adopt = new AdoptVm(domain, pool(), null, all, false, false);
     }
+
     ProtectionPlan plan =
         new ProtectionPlan(
             known != null
                 ? known.name()
                 : Objects.requireNonNull(Objects.requireNonNull(adoption).vm()));
-    CurrentProtection current =
-        known == null ? CurrentProtection.NONE : CurrentProtection.of(varve, known.name());
+    ProtectionRecords current =
+        known == null ? ProtectionRecords.NONE : ProtectionRecords.of(varve, known.name());
     if (known != null) {
       disks.addAll(VmResults.disksInPools(known));
     }
     if (adopt != null && adoption != null) {
       adopt(plan, adopt, adoption, known == null);
+      if (exclusions.replace()) {
+        exclusions.add(context, plan);
+      }
     } else if (known != null) {
       leftOut(plan, VmResults.excluded(known.excluded()));
-      exclude(plan, known, request.to().isEmpty() ? current.to() : request.to());
+      exclusions.check(
+          context, known, !ReplicaSteps.wanted(request.to(), current.to()).isEmpty(), typed);
+      exclusions.add(context, plan);
     }
     requireDisks(plan.vm(), known);
     IntakeStep.add(context, plan, request.takeIn(), domain != null, current.schedule() == null);
@@ -140,7 +145,7 @@ final class ProtectionPlanner {
         plan,
         current,
         () -> LayerBudget.of(varve, plan.vm(), vm, request.vm(), adopted),
-        request.exclude());
+        exclusions.after(context, known));
   }
 
   private ProtectionPlan plan(MirrorSteps mirrors) throws IOException {
@@ -148,30 +153,31 @@ final class ProtectionPlanner {
     disks.addAll(mirrors.disks());
     pools().forEach(context::concerns);
     mirrors.add(plan);
-    CurrentProtection current = CurrentProtection.of(varve, plan.vm());
+    ProtectionRecords current = ProtectionRecords.of(varve, plan.vm());
     return protect(
         plan,
         current,
         () -> LayerBudget.ofMirrors(varve, plan.vm(), mirrors.address()),
-        mirrors.settings().exclude());
+        mirrors.excluded());
   }
 
   /// Adds the steps that follow those for the disks.
   private ProtectionPlan protect(
       ProtectionPlan plan,
-      CurrentProtection current,
+      ProtectionRecords current,
       Supplier<LayerBudget> budget,
       List<String> excluded)
       throws IOException {
     Keep keep = keep(plan, current);
-    HistorySteps history =
-        new HistorySteps(
-            context, plan, List.copyOf(disks), ReplicaSteps.wanted(request.to(), current.to()));
+    List<String> destinations = ReplicaSteps.wanted(request.to(), current.to());
+    HistorySteps history = new HistorySteps(context, plan, List.copyOf(disks), destinations);
     HistorySteps.Division division =
         changesHistory(current, keep)
             ? history.divide(keep, request.destKeep(), current.history(), budget.get())
             : new HistorySteps.Division(current.history(), null);
-    schedule(plan, current, keep, division);
+    Schedule after = schedule(plan, current, keep, division);
+    new RetentionEffects(context, plan, List.copyOf(disks), after.every())
+        .add(current, keep, division.policy().destKeep(), destinations);
     scrub(plan, current);
     if (inUpkeep) {
       new ReplicaSteps(context, plan, pools(), disks.size()).follow(request.to());
@@ -182,12 +188,12 @@ final class ProtectionPlanner {
     }
     history.add(keep, division);
     history.noteFormerDestinations(current);
-    bootTest(plan, current, excluded);
+    new BootTestSteps(context, plan, request, inUpkeep).add(current.bootTest(), excluded);
     return plan;
   }
 
   /// A request for something else is not refused because of a rule that is already in force.
-  private boolean changesHistory(CurrentProtection current, Keep keep) {
+  private boolean changesHistory(ProtectionRecords current, Keep keep) {
     Schedule before = current.schedule();
     boolean namesRule = request.keep() != null || !request.to().isEmpty();
     return before == null
@@ -219,8 +225,8 @@ final class ProtectionPlanner {
   }
 
   /// True if it is protected, but not by a schedule of the whole VM.
-  private boolean isProtectedOtherwise(CurrentProtection current) {
-    if (!CurrentProtection.ofDisks(varve, List.copyOf(disks)).isEmpty()) {
+  private boolean isProtectedOtherwise(ProtectionRecords current) {
+    if (!ProtectionRecords.ofDisks(varve, List.copyOf(disks)).isEmpty()) {
       return true;
     }
     Schedule own = current.schedule();
@@ -276,36 +282,6 @@ final class ProtectionPlanner {
         });
   }
 
-  /// Without an adoption, each disk that the replica would lack needs a decision.
-  private void exclude(ProtectionPlan plan, VmView vm, List<String> destinations) {
-    for (String device : request.exclude()) {
-      if (vm.excluded().stream().noneMatch(disk -> disk.device().equals(device))) {
-        throw ApiException.usage(
-            "`exclude`: VM '%s' has no disk %s outside the pools".formatted(vm.name(), device),
-            "list its disks: varve vm show " + vm.name());
-      }
-    }
-    if (!request.exclude().isEmpty()) {
-      String text = "leave out " + String.join(", ", request.exclude());
-      plan.require(
-          ProtectionPart.DISKS,
-          text,
-          () -> {
-            UncoveredDisks.exclude(context, vm.name(), request.exclude());
-            return text;
-          });
-    }
-    for (String device : UncoveredDisks.notExcluded(context, vm)) {
-      if (!request.exclude().contains(device)
-          && !destinations.isEmpty()
-          && !destinations.equals(ReplicaSteps.NONE)) {
-        throw ProtectionPlan.failure(
-            "VM '%s': %s".formatted(vm.name(), UncoveredDisks.problem(device)),
-            UncoveredDisks.cure(vm.name(), device));
-      }
-    }
-  }
-
   /// A domain may have been renamed in libvirt, and another one created under its name.
   private void requireUnambiguous(VmView vm) {
     if (VmAddresses.isLibvirt(vm.address()) && vm.problem() == null) {
@@ -348,18 +324,18 @@ final class ProtectionPlanner {
     StorageAdvice.require(context, vm, pools(), known != null && domain(known) != null);
   }
 
-  private Keep keep(ProtectionPlan plan, CurrentProtection current) {
+  private Keep keep(ProtectionPlan plan, ProtectionRecords current) {
     Schedule before = current.schedule();
     Keep keep =
         request.keep() != null
-            ? parse("keep", Keep::parse, request.keep())
+            ? RequestSettings.parse("keep", Keep::parse, request.keep())
             : before == null ? Keep.NONE : before.keep();
     if (keep.isNone()) {
       throw ApiException.usage(
           "`keep` must say which snapshots of VM '%s' to keep".formatted(plan.vm()),
           "write: `keep` 7d for a week of daily snapshots, or 24h,7d for hourly ones too");
     }
-    List<Schedule> ofDisks = CurrentProtection.ofDisks(varve, List.copyOf(disks));
+    List<Schedule> ofDisks = ProtectionRecords.ofDisks(varve, List.copyOf(disks));
     if (!ofDisks.isEmpty()) {
       Schedule own = ofDisks.getFirst();
       throw ProtectionPlan.failure(
@@ -371,31 +347,18 @@ final class ProtectionPlanner {
     return keep;
   }
 
-  private void schedule(
-      ProtectionPlan plan, CurrentProtection current, Keep keep, HistorySteps.Division division) {
+  /// Returns the schedule that its step stores.
+  private Schedule schedule(
+      ProtectionPlan plan, ProtectionRecords current, Keep keep, HistorySteps.Division division) {
     Schedule before = current.schedule();
     HistoryPolicy history = division.policy();
-    if (history.limit() != null
-        && !Objects.equals(history.limit(), current.history().limit())
-        && !current.to().isEmpty()) {
-      plan.notes.add(
-          "the destinations delete the snapshots that their new retention does not keep");
-    }
-    boolean same = before != null && before.keep().equals(keep);
-    if (!same && before != null) {
-      plan.notes.add("scheduled snapshots that the new retention does not keep are deleted");
-      for (String each : current.to()) {
-        Destination to = Destination.parse(each);
-        if (to.isRepository() && history.destKeep() == null) {
-          plan.notes.add(
-              "%s has its own retention; to change that too: varve backup create vm:%s %s --keep %s"
-                  .formatted(to, plan.vm(), to.repository(), keep));
-        }
-      }
-    }
+    boolean same =
+        before != null
+            && before.keep().equals(keep)
+            && !request.unset().contains(Enums.word(ProtectionSetting.KEEP));
     SetSchedule change =
         new SetSchedule(
-            CurrentProtection.subject(plan.vm()),
+            ProtectionRecords.subject(plan.vm()),
             same ? null : keep.toString(),
             null,
             null,
@@ -422,19 +385,11 @@ final class ProtectionPlanner {
           }
           return text;
         });
-  }
-
-  static <T> T parse(String field, Function<String, T> parser, String text) {
-    try {
-      return parser.apply(text);
-    } catch (IllegalArgumentException e) {
-      throw ApiException.usage(
-          "`%s`: %s".formatted(field, e.getMessage()), "see: varve vm protect --help");
-    }
+    return after;
   }
 
   /// Covers the destinations on this host too. A backup host has its own scrub.
-  private void scrub(ProtectionPlan plan, CurrentProtection current) {
+  private void scrub(ProtectionPlan plan, ProtectionRecords current) {
     List<String> destinations = request.to().isEmpty() ? current.to() : request.to();
     for (PoolView view : EngineViews.of(varve).poolsWithoutSpace()) {
       String pool = view.name();
@@ -492,60 +447,5 @@ final class ProtectionPlanner {
             .map(event -> event.text().replaceFirst("[.]$", ""))
             .distinct()
             .collect(Collectors.joining("; "));
-  }
-
-  private void bootTest(ProtectionPlan plan, CurrentProtection current, List<String> excluded) {
-    Verifications.Schedule before = current.bootTest();
-    String every = request.testBoot();
-    if (NEVER.equals(every)) {
-      if (before != null) {
-        ProtectionEnd.endBootTests(plan, context);
-      }
-      return;
-    }
-    if (every == null && request.pattern() == null) {
-      return;
-    }
-    if (every == null && before == null) {
-      throw ApiException.usage("`pattern` needs `testBoot`", "write: `testBoot` 1w");
-    }
-    Cadence cadence =
-        every == null
-            ? Objects.requireNonNull(before).every()
-            : parse("testBoot", Cadence::parse, every);
-    Verifications.Spec old = before == null ? null : before.spec();
-    String pattern = request.pattern() != null || old == null ? request.pattern() : old.pattern();
-    if (pattern != null) {
-      parse("pattern", text -> Pattern.compile(text).pattern(), pattern);
-    }
-    String timeout = old == null ? null : old.timeout().toSeconds() + "s";
-    String libvirt = old == null ? null : old.libvirt();
-    List<String> exclude = !request.exclude().isEmpty() || old == null ? excluded : old.exclude();
-    String vm = plan.vm();
-    plan.attempt(
-        ProtectionPart.BOOT_TEST,
-        "boot the newest snapshot now, and every " + cadence.words(),
-        () -> {
-          VerificationHandlers.schedule(
-              new ScheduleVerification(
-                  vm, null, cadence.toString(), pattern, timeout, libvirt, exclude),
-              context);
-          if (inUpkeep) {
-            return "a boot test every " + cadence.words();
-          }
-          Verification test =
-              VerificationHandlers.verify(
-                      new VerifyVm(vm, null, null, pattern, timeout, libvirt, exclude), context)
-                  .verification();
-          if (!test.passed()) {
-            throw ProtectionPlan.failure(
-                test.detail(),
-                pattern != null
-                    ? "Remove the cause, then repeat the command."
-                    : "If the guest has no agent, name a text of its serial console: varve vm protect %s --pattern 'login:'"
-                        .formatted(vm));
-          }
-          return "@%s booted; repeated every %s".formatted(test.snapshot(), cadence.words());
-        });
   }
 }

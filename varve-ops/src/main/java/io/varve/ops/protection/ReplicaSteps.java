@@ -91,7 +91,7 @@ record ReplicaSteps(OperationContext context, ProtectionPlan plan, List<String> 
           ProtectionPart.REPLICA,
           text,
           () -> {
-            context.varve().copies().follow(CurrentProtection.subject(plan.vm()), to, true);
+            context.varve().copies().follow(ProtectionRecords.subject(plan.vm()), to, true);
             return text;
           });
     }
@@ -141,7 +141,7 @@ record ReplicaSteps(OperationContext context, ProtectionPlan plan, List<String> 
   }
 
   private String send(String to) throws IOException {
-    String what = CurrentProtection.subject(plan.vm());
+    String what = ProtectionRecords.subject(plan.vm());
     // First, so that status reports an interrupted transfer, and upkeep completes it.
     Copies copies = context.varve().copies();
     if (copies.follow(what, to, true)) {

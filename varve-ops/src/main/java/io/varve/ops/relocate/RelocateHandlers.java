@@ -17,6 +17,7 @@ import io.varve.engine.model.Relocation;
 import io.varve.engine.model.VmAdoptSpec;
 import io.varve.engine.view.EngineViews;
 import io.varve.engine.view.Hypervisors;
+import io.varve.engine.view.Mirrors;
 import io.varve.ops.Addresses;
 import io.varve.ops.BitmapWarnings;
 import io.varve.ops.Handlers;
@@ -27,6 +28,7 @@ import io.varve.ops.machine.UncoveredDisks;
 import io.varve.ops.vm.VmAddresses;
 import java.io.IOException;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
@@ -55,7 +57,12 @@ public final class RelocateHandlers {
             request.dryRun());
     Relocation adopted = context.varve().relocations().adopt(spec);
     if (adopted.done()) {
-      UncoveredDisks.exclude(context, Objects.requireNonNull(adopted.vm()), request.exclude());
+      // Those of a VM that had mirrors stay excluded.
+      List<String> devices = new ArrayList<>(request.exclude());
+      adopted.excluded().stream()
+          .filter(disk -> disk.source().equals(Mirrors.EXCLUDED))
+          .forEach(disk -> devices.add(disk.device()));
+      UncoveredDisks.exclude(context, Objects.requireNonNull(adopted.vm()), devices, false);
     }
     return report(adopted);
   }

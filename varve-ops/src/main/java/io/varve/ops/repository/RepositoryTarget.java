@@ -12,12 +12,15 @@ import io.varve.engine.model.Schedule;
 import io.varve.engine.model.ScheduleSubject;
 import io.varve.engine.replica.BackupTarget;
 import io.varve.engine.replica.Replicas;
+import io.varve.engine.view.VmDirectory;
 import io.varve.engine.view.VmSchedules;
 import io.varve.ops.OperationContext;
 import java.io.IOException;
 import java.time.ZoneId;
 import java.util.List;
 import java.util.Objects;
+import java.util.Set;
+import java.util.UUID;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
@@ -62,10 +65,25 @@ public final class RepositoryTarget implements BackupTarget, AutoCloseable {
   @Override
   public Stored store(Source source) throws IOException {
     Repository.Written written =
-        repository.write(
-            source, previous -> keep(source, previous), options.repair, ZoneId.systemDefault());
+        repository.write(source, retention(source), options.repair, ZoneId.systemDefault());
     options.results.accept(written);
     return written.stored();
+  }
+
+  private Repository.Retention retention(Source source) {
+    return new Repository.Retention() {
+      @Override
+      public @Nullable Keep choose(Inventory.@Nullable Rule previous) {
+        return keep(source, previous);
+      }
+
+      @Override
+      public Set<UUID> detachedDisks() {
+        return source.state() == null
+            ? Set.of()
+            : VmDirectory.of(context.varve()).detachedDisks(source.name()).keySet();
+      }
+    };
   }
 
   /// The rule is stored in the backups, so that it follows a VM to another host. One from `vm

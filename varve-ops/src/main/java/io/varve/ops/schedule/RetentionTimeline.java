@@ -9,6 +9,7 @@ import io.varve.api.schedule.RetentionPreview;
 import io.varve.engine.model.Cadence;
 import io.varve.engine.model.Keep;
 import io.varve.ops.OperationContext;
+import java.time.Duration;
 import java.time.Instant;
 import java.time.ZoneId;
 import java.time.temporal.ChronoUnit;
@@ -19,7 +20,7 @@ import java.util.Map;
 import java.util.TreeMap;
 
 /// Computes which snapshots a retention rule keeps once its schedule has run for long enough.
-final class RetentionTimeline {
+public final class RetentionTimeline {
   private static final int MAX_SNAPSHOTS = 10_000;
 
   private RetentionTimeline() {}
@@ -46,6 +47,14 @@ final class RetentionTimeline {
         every.toString(),
         zone.getId(),
         kept(keep, every, context.clock().instant(), zone));
+  }
+
+  /// How far a rule reaches back once it has been applied for long enough.
+  public static Duration reach(Keep keep, Cadence every, Instant now) {
+    List<KeptSnapshot> kept = kept(keep, every, now, ZoneId.systemDefault());
+    return kept.isEmpty()
+        ? Duration.ZERO
+        : Duration.between(kept.getLast().taken(), kept.getFirst().taken());
   }
 
   /// Newest first.

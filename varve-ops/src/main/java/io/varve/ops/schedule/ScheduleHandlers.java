@@ -152,7 +152,7 @@ public final class ScheduleHandlers {
   }
 
   /// Null for midnight, which is the default.
-  private static @Nullable LocalTime time(String text) {
+  public static @Nullable LocalTime time(String text) {
     if (!text.matches("([01]?\\d|2[0-3]):[0-5]\\d")) {
       throw new IllegalArgumentException("'" + text + "' is not a time of day, such as 02:00");
     }

@@ -4,6 +4,7 @@ package io.varve.ops.failover;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.varve.api.Problem;
+import io.varve.api.cluster.RestartSetting;
 import io.varve.engine.shared.PortableVm;
 import io.varve.ops.cluster.ClusterView;
 import io.varve.ops.cluster.Member;
@@ -116,5 +117,9 @@ class VmPlacementTest {
     assertThat(ClusterHealth.shortages(view, statuses, vms))
         .extracting(ClusterHealth.Shortage::message)
         .containsExactly("if h1 fails, no other host has enough free memory for: b");
+
+    VmRecord accepted = vms.get(1).with(new VmRecord.Settings(RestartSetting.OFF, 100));
+    assertThat(ClusterHealth.shortages(view, statuses, List.of(vms.get(0), accepted, vms.get(2))))
+        .isEmpty();
   }
 }

@@ -187,7 +187,8 @@ class ProtectionTest {
             ProtectionPart.SCRUB,
             ProtectionPart.SCRUB,
             ProtectionPart.SNAPSHOT,
-            ProtectionPart.REPLICA);
+            ProtectionPart.REPLICA,
+            ProtectionPart.RETENTION);
     assertThat(OpsBed.refusal(() -> protect("7d", "missing"))).contains("pool-not-found");
     assertThat(OpsBed.refusal(() -> protect("7d", "main"))).contains("usage");
     assertThat(OpsBed.refusal(() -> protect("often"))).contains("usage");

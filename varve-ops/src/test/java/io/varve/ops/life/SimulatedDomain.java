@@ -9,7 +9,9 @@ import io.varve.engine.vm.SavedMemory;
 import io.varve.engine.vm.StoredVm;
 import io.varve.engine.vm.SwitchOrder;
 import io.varve.engine.vm.SwitchOutcome;
+import io.varve.engine.vm.VmBackup;
 import io.varve.engine.vm.VmCopy;
+import io.varve.engine.vm.VmDescription;
 import io.varve.engine.vm.VmDisk;
 import io.varve.engine.vm.VmException;
 import io.varve.engine.vm.VmFile;
@@ -108,7 +110,7 @@ final class SimulatedDomain implements RunningVm {
     return new GuestState(uuid, memory, Files.readString(variables), disks);
   }
 
-  private Chain open(String device, ChainOptions options) throws IOException {
+  Chain open(String device, ChainOptions options) throws IOException {
     return Chain.open(files.get(device), LayerFormat.QCOW2, options);
   }
 
@@ -216,6 +218,31 @@ final class SimulatedDomain implements RunningVm {
         throw neverRuns();
       }
     };
+  }
+
+  /// Like libvirt for a domain that is off, it knows only the top of each chain.
+  @Override
+  public VmDescription describe() throws VmException {
+    VmDescription plain = RunningVm.super.describe();
+    Map<String, List<Path>> chains = new TreeMap<>();
+    files.forEach((device, file) -> chains.put(device, List.of(file)));
+    return new VmDescription(
+        plain.state(),
+        plain.identity(),
+        plain.defined(),
+        plain.managedSave(),
+        plain.disks(),
+        plain.served(),
+        plain.nonFileDisks(),
+        plain.references(),
+        plain.storedDevices(),
+        plain.countedLayers(),
+        chains);
+  }
+
+  @Override
+  public VmBackup backup() {
+    return new SimulatedBackup(this);
   }
 
   @Override

@@ -14,6 +14,7 @@ import io.varve.tests.cli.FindingRow.Trait;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.util.List;
+import java.util.UUID;
 import java.util.stream.IntStream;
 
 /// The rows of [FindingTableIT] for the history that a VM keeps at its destinations.
@@ -22,30 +23,27 @@ final class HistoryRows {
       List.of(
           row(
                   FindingCode.REPLICA_RETENTION,
-                  "no rule",
-                  bed -> {
-                    bed.protect("vault", "web");
-                    bed.ok("vm protect web --dest-keep unset");
-                  },
-                  RUN,
-                  RUN.discarding(
-                      bed -> assertThat(bed.ok("schedule list")).contains("vault/web", "30d,12m")))
+                  "two VMs in a pool that fills, beside a repository",
+                  HistoryRows::fillVault,
+                  RUN.then(bed -> Files.delete(bed.home.resolve("space-history"))),
+                  RUN.discarding(bed -> {
+                    assertThat(bed.ok("schedule list")).contains("pool vault", "30d,12m");
+                    assertThat(bed.ok("backup create vm:web store"))
+                        .contains("7d")
+                        .doesNotContain("30d");
+                  }))
               .with(Trait.ADVICE),
           row(
                   FindingCode.REPLICA_RETENTION,
-                  "no rule, beside a repository that has one",
+                  "one VM in a pool that fills",
                   bed -> {
-                    bed.repository();
-                    bed.protect("vault", "web");
-                    bed.ok("vm protect web --dest-keep unset --to vault --to repo::store");
-                    bed.ok("backup create vm:web store --keep 10y");
-                    assertThat(bed.ok("status"))
-                        .containsIgnoringWhitespaces(
-                            "discards the other snapshots in repo::store and vault");
+                    bed.pool("vault");
+                    bed.vm("web");
+                    bed.ok("vm protect web --keep 7d --to vault");
+                    forecast(bed, 89);
                   },
                   RUN,
-                  RUN.discarding(
-                      bed -> assertThat(bed.ok("backup create vm:web store")).contains("30d,12m")))
+                  RUN.discarding(bed -> assertThat(bed.ok("schedule list")).contains("30d,12m")))
               .with(Trait.ADVICE),
           row(
               FindingCode.REPLICA_RETENTION,
@@ -63,6 +61,30 @@ final class HistoryRows {
               RUN));
 
   private HistoryRows() {}
+
+  private static void fillVault(FindingBed bed) throws IOException {
+    bed.pool("vault");
+    bed.repository();
+    for (String vm : List.of("web", "db")) {
+      bed.vm(vm);
+      bed.ok("vm protect %s --keep 7d --to vault --to repo::store".formatted(vm));
+    }
+    forecast(bed, 91);
+    assertThat(bed.ok("status")).doesNotContain("every snapshot");
+    forecast(bed, 89);
+  }
+
+  /// Stores two samples, by which the pool fills in so many days.
+  private static void forecast(FindingBed bed, long days) throws IOException {
+    try (Varve engine = Varve.open(bed.config())) {
+      long now = bed.config().clock().instant().getEpochSecond();
+      UUID pool = engine.pools().show("vault").id();
+      Files.writeString(
+          bed.home.resolve("space-history"),
+          "%d %s 0 %d%n%d %2$s 1000 %d%n"
+              .formatted(now - 86_400, pool, (days + 1) * 1000, now, days * 1000));
+    }
+  }
 
   private static void fillChain(FindingBed bed) throws IOException {
     bed.protect("repo::store", "web");

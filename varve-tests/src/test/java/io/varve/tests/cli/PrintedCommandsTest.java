@@ -11,6 +11,7 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
+import java.util.Locale;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.regex.Matcher;
@@ -55,6 +56,35 @@ class PrintedCommandsTest {
     }
     assertThat(wrong).isEmpty();
     assertThat(seen).as("commands in the sources").isGreaterThan(150);
+  }
+
+  /// A refusal of `vm protect` may come from the code that it shares with other commands. An option
+  /// that it names without a command must still be one of its own.
+  @Test
+  void aRefusalOfVmProtectNamesOnlyItsOwnOptions() throws IOException {
+    String shared =
+        ".*/src/main/.*/(ops/protection/\\w+|UncoveredDisks|mirror/Mirror(sImpl|Sources|Disks|Pull)"
+            + "|relocate/(AdoptVmDisks|VmScan|SourceTree))\\.java";
+    List<Path> files =
+        Checkout.javaFiles().stream().filter(file -> file.toString().matches(shared)).toList();
+    CommandSpec protect =
+        ROOT.subcommands().get("vm").getSubcommands().get("protect").getCommandSpec();
+
+    Set<String> named = new TreeSet<>();
+    for (String text : PrintedTexts.of(files)) {
+      String prose = text.replaceAll("(varve|virsh|qemu-img|systemctl) .*?(\\. |$)", "");
+      Pattern.compile("(?<=[ (])--[a-z-]+")
+          .matcher(prose)
+          .results()
+          .forEach(option -> named.add(option.group()));
+      Pattern.compile("`([a-z]\\w+)`")
+          .matcher(prose)
+          .results()
+          .map(field -> field.group(1).replaceAll("[A-Z]", "-$0").toLowerCase(Locale.ROOT))
+          .forEach(field -> named.add("--" + field));
+    }
+
+    assertThat(named).contains("--keep", "--leave-disks").isSubsetOf(protect.optionsMap().keySet());
   }
 
   @ParameterizedTest

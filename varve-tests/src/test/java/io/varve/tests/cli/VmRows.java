@@ -137,21 +137,32 @@ final class VmRows {
           row(
               FindingCode.DEFINITION_WRONG,
               "a disk detached while off",
+              VmRows::detachDisk,
+              byHand(VmRows::attachDisk).then(FindingBed::upkeep),
+              RUN),
+          row(
+              FindingCode.DEFINITION_WRONG,
+              "a detached disk, after the next snapshots",
               bed -> {
-                bed.libvirt.define(
-                    "web",
-                    "<devices>%s%s</devices>"
-                        .formatted(
-                            bed.libvirt.diskXml("web", "vda"), bed.libvirt.diskXml("data", "vdb")));
-                bed.ok("vm protect web --keep 7d");
-                bed.libvirt.virsh("detach-disk web vdb --config");
+                detachDisk(bed);
+                bed.libvirt.start("web");
+                for (int day = 0; day < 2; day++) {
+                  bed.passHours(24);
+                  // The hook gets the finding once a day.
+                  Files.writeString(bed.hookLog, "");
+                  bed.upkeep();
+                }
+                assertThat(bed.ok("backup list store -H").lines())
+                    .as("with the disk's last backup")
+                    .hasSize(2);
               },
-              (bed, fix) ->
-                  assertThat(
-                          bed.cli
-                              .ok(fix.description().replaceFirst(".*: varve ", "").split(" "))
-                              .err())
-                      .contains("no longer has the disk p/data")),
+              byHand(bed -> {
+                bed.libvirt.virsh("destroy", "web");
+                attachDisk(bed);
+                bed.passHours(24);
+                bed.upkeep();
+              }),
+              RUN),
           row(
               FindingCode.DEFINITION_WRONG,
               "a detached export",
@@ -306,6 +317,23 @@ final class VmRows {
   private static void attach(FindingBed bed, String device) throws IOException {
     bed.libvirt.virsh(
         "attach-disk web %s %s --config".formatted(bed.libvirt.image(device + ".img"), device));
+  }
+
+  private static void detachDisk(FindingBed bed) throws IOException {
+    bed.pool("vault");
+    bed.repository();
+    bed.libvirt.define(
+        "web",
+        "<devices>%s%s</devices>"
+            .formatted(bed.libvirt.diskXml("web", "vda"), bed.libvirt.diskXml("data", "vdb")));
+    bed.write("p/data", 2);
+    bed.ok("vm protect web --keep 1d --to vault --to repo::store");
+    bed.libvirt.virsh("detach-disk web vdb --config");
+  }
+
+  private static void attachDisk(FindingBed bed) throws IOException {
+    bed.libvirt.virsh(
+        "attach-disk web %s vdb --config --subdriver qcow2".formatted(bed.libvirt.file("p/data")));
   }
 
   private static void deleteDisk(FindingBed bed, String grace) throws IOException {

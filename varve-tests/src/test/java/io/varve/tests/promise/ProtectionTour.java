@@ -5,7 +5,9 @@ import io.varve.testkit.LibvirtDaemon;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Instant;
 import java.util.stream.Stream;
+import tools.jackson.databind.JsonNode;
 
 /// Runs the commands that protect, back up, start, rename and serve a libvirt VM. As in
 /// [CommandTour], existing lines must not change.
@@ -47,6 +49,7 @@ final class ProtectionTour {
     recorder.run(protect + " --dry-run");
     recorder.run(protect);
     recorder.run("vm protect nobody --keep 7d");
+    forecastFullPool("vault");
     recorder.run("status");
     recorder.table("status");
     host.ok("vm snapshot mail@one");
@@ -55,6 +58,19 @@ final class ProtectionTour {
     recorder.run("replica vms vault");
     recorder.table("replica vms vault");
     recorder.run("replica accept-loss vault");
+  }
+
+  /// `status` advises a retention only for a pool that is about to fill.
+  private void forecastFullPool(String pool) throws IOException {
+    long now = Instant.now().getEpochSecond();
+    for (JsonNode each : host.json("pool list").get("pools")) {
+      if (each.get("name").asString().equals(pool)) {
+        Files.writeString(
+            host.folder().resolve("home/space-history"),
+            "%d %s 0 61000%n%d %2$s 1000 60000%n"
+                .formatted(now - 86_400, each.get("id").asString(), now));
+      }
+    }
   }
 
   private void backups() {

@@ -30,6 +30,7 @@ import io.varve.engine.view.VmDirectory;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.UUID;
 
@@ -66,6 +67,27 @@ public final class VmDirectoryImpl implements VmDirectory {
   @Override
   public Optional<UUID> id(String vm) {
     return Problems.guard(() -> catalog.isVisible(vm) ? catalog.id(vm) : Optional.empty());
+  }
+
+  @Override
+  public Optional<Guest> guest(String vm) {
+    return Problems.guard(() -> catalog.find(vm))
+        .filter(found -> !found.isDamaged() && found.hasDefinition())
+        .map(found -> new Guest(found.guestAddress(), found.id()));
+  }
+
+  @Override
+  public Map<UUID, String> detachedDisks(String vm) {
+    return Problems.guard(() -> membership.detached(vm));
+  }
+
+  @Override
+  public void forgetDisk(String vm, String disk) {
+    Problems.guard(() -> {
+      protection.release(vm, new Resolver(context).disk(DiskAddress.parse(disk).diskOnly()));
+      membership.forgetDisk(vm, disk);
+      return true;
+    });
   }
 
   @Override

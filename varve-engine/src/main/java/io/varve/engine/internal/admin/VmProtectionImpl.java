@@ -10,6 +10,7 @@ import io.varve.engine.internal.lifecycle.ScheduleRow;
 import io.varve.engine.internal.machine.RecordedDisk;
 import io.varve.engine.internal.machine.RemovedVms;
 import io.varve.engine.internal.machine.VmCatalog;
+import io.varve.engine.internal.machine.VmMembership;
 import io.varve.engine.internal.machine.VmProtection;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.HiddenPools;
@@ -88,6 +89,14 @@ public final class VmProtectionImpl implements VmProtection {
     // Last, because a repeated call finds the VM's destinations in them.
     for (FollowFiles.Follow follow : ending) {
       follows.delete(follow);
+    }
+  }
+
+  @Override
+  public void release(String vm, ResolvedDisk disk) throws IOException {
+    if (new VmMembership(context).vmsOf(disk.disk().id()).stream().allMatch(vm::equals)
+        && follows(vm, List.of(disk)).size() == follows(vm, List.of()).size()) {
+      forgetReplicas(disk, destinations(vm)::contains);
     }
   }
 

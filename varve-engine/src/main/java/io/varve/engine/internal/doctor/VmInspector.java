@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.doctor;
 
-import io.varve.engine.Names;
 import io.varve.engine.catalog.CatalogTx;
 import io.varve.engine.catalog.DiskRow;
 import io.varve.engine.catalog.LayerRow;
@@ -13,6 +12,7 @@ import io.varve.engine.internal.machine.RegisteredVm;
 import io.varve.engine.internal.machine.ServedFiles;
 import io.varve.engine.internal.machine.VmConnector;
 import io.varve.engine.internal.machine.VmFirmware;
+import io.varve.engine.internal.machine.VmMembership;
 import io.varve.engine.internal.machine.VmSession;
 import io.varve.engine.internal.metadata.ClusterRow;
 import io.varve.engine.internal.pool.Context;
@@ -105,6 +105,7 @@ final class VmInspector {
   private void inspect(RegisteredVm vm, HostView.Observation seen) throws IOException {
     if (vm.isMirrored()) {
       // Its definition and its disks belong to another tool.
+      formerDisks(vm, Set.of());
       return;
     }
     VmDescription description = seen.description();
@@ -152,6 +153,7 @@ final class VmInspector {
               attached.values().stream().noneMatch(each -> each.disk().id().equals(disk.id())))
           .forEach(disk -> detached(vm, seen, disk));
     }
+    formerDisks(vm, ids);
     for (VmFirmware.Missing lost : VmFirmware.deleted(connector, vm.name())) {
       add(
           vm,
@@ -192,13 +194,34 @@ final class VmInspector {
             .findFirst()
             .map(device -> ", and names " + device.file())
             .orElse("");
+    String pool = context.read(tx -> tx.pool(disk.pool())).orElseThrow().name();
+    detached(vm, pool + "/" + disk.name(), instead);
+  }
+
+  /// The disks that the VM has been recorded without.
+  ///
+  /// @param present the ids of those that it has now
+  private void formerDisks(RegisteredVm vm, Set<UUID> present) throws IOException {
+    new VmMembership(context)
+        .detached(vm.name())
+        .forEach((id, address) -> {
+          if (!present.contains(id)) {
+            detached(vm, address, "");
+          }
+        });
+  }
+
+  private void detached(RegisteredVm vm, String disk, String instead) {
     add(
         vm,
-        Kind.DEFINITIONS_DIFFER,
-        "its definition lacks its disk '%s'%s".formatted(disk.name(), instead),
-        "Correct it with virsh edit. If the change is intended: varve vm snapshot %s@%s"
-            .formatted(vm.name(), Names.withSuffix(disk.name(), "-detached")),
-        "");
+        Kind.DISK_DETACHED,
+        vm.isMirrored()
+            ? "it no longer has the disk whose mirror is " + disk
+            : "its definition lacks its disk " + disk + instead,
+        vm.isMirrored()
+            ? "Attach the disk under its former device name, and take a snapshot."
+            : "With virsh edit, attach the file that 'varve disk path %s' prints.".formatted(disk),
+        disk);
   }
 
   private void live(RegisteredVm vm, VmDescription description) throws IOException {

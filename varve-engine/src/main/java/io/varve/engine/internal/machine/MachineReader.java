@@ -9,6 +9,7 @@ import io.varve.engine.internal.tree.Layers;
 import io.varve.engine.internal.tree.OwnFiles;
 import io.varve.engine.internal.tree.ResolvedDisk;
 import io.varve.engine.model.ExcludedDisk;
+import io.varve.engine.view.Mirrors;
 import io.varve.engine.vm.DiskReference;
 import io.varve.engine.vm.NonFileDisk;
 import io.varve.engine.vm.ServedDisk;
@@ -20,6 +21,7 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
@@ -94,7 +96,13 @@ record MachineReader(Context context, VmConnector connector, ServedFiles servedF
   private Machine mirrored(RegisteredVm entry, VmDescription vm) throws IOException {
     connector.catalog().requirePools(entry.name());
     Map<String, ResolvedDisk> mirrors = new VmMembership(context).mirrors(entry);
-    List<String> excluded = Objects.requireNonNull(entry.mirrors()).exclude();
+    Map<String, String> sources = new HashMap<>();
+    vm.disks().forEach(each -> sources.put(each.device(), each.file().toString()));
+    vm.served().forEach(each -> sources.put(each.device(), each.source()));
+    vm.nonFileDisks().forEach(each -> sources.put(each.device(), each.source()));
+    Mirrors.Settings settings = Objects.requireNonNull(entry.mirrors());
+    sources.entrySet().removeIf(each -> !settings.excludes(each.getKey(), each.getValue()));
+    Set<String> excluded = sources.keySet();
     List<VmDisk> devices = new ArrayList<>(vm.disks());
     devices.removeIf(each -> excluded.contains(each.device()));
     List<MachineDisk> disks = new ArrayList<>();
@@ -116,7 +124,7 @@ record MachineReader(Context context, VmConnector connector, ServedFiles servedF
     others.removeIf(each -> mirrors.containsKey(each.device()));
     others.replaceAll(each ->
         excluded.contains(each.device())
-            ? new ExcludedDisk(each.device(), "excluded", each.writable())
+            ? new ExcludedDisk(each.device(), Mirrors.EXCLUDED, each.writable())
             : each);
     return new Machine(
         entry.name(),

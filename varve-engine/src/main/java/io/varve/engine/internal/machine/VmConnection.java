@@ -3,6 +3,9 @@ package io.varve.engine.internal.machine;
 
 import io.varve.engine.internal.journal.Args;
 import io.varve.engine.view.Mirrors;
+import java.net.URLDecoder;
+import java.net.URLEncoder;
+import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
@@ -21,6 +24,7 @@ import org.jspecify.annotations.Nullable;
 /// @param schedule a schedule that is not stored in the rows, for example because the VM has no
 ///   rows
 /// @param mirrors null unless its disks stay outside the pools
+/// @param detached the ids of protected disks that have left the VM, until the user accepts that
 record VmConnection(
     String name,
     @Nullable String address,
@@ -29,31 +33,38 @@ record VmConnection(
     List<VmRow.Pool> pools,
     @Nullable List<RecordedDisk> disks,
     @Nullable String schedule,
-    Mirrors.@Nullable Settings mirrors) {
+    Mirrors.@Nullable Settings mirrors,
+    List<UUID> detached) {
   private static final String NO_ID = "-";
 
   static VmConnection named(String name) {
-    return new VmConnection(name, null, null, null, List.of(), null, null, null);
+    return new VmConnection(name, null, null, null, List.of(), null, null, null, List.of());
   }
 
   VmConnection withAddress(@Nullable String changed, @Nullable String newIdentity) {
-    return new VmConnection(name, changed, id, newIdentity, pools, disks, schedule, mirrors);
+    return new VmConnection(
+        name, changed, id, newIdentity, pools, disks, schedule, mirrors, detached);
   }
 
   VmConnection withRows(UUID rows, List<VmRow.Pool> in) {
-    return new VmConnection(name, address, rows, identity, in, disks, schedule, mirrors);
+    return new VmConnection(name, address, rows, identity, in, disks, schedule, mirrors, detached);
   }
 
   VmConnection withDisks(@Nullable List<RecordedDisk> changed) {
-    return new VmConnection(name, address, id, identity, pools, changed, schedule, mirrors);
+    return new VmConnection(
+        name, address, id, identity, pools, changed, schedule, mirrors, detached);
   }
 
   VmConnection withSchedule(@Nullable String changed) {
-    return new VmConnection(name, address, id, identity, pools, disks, changed, mirrors);
+    return new VmConnection(name, address, id, identity, pools, disks, changed, mirrors, detached);
   }
 
   VmConnection withMirrors(Mirrors.@Nullable Settings changed) {
-    return new VmConnection(name, address, id, identity, pools, disks, schedule, changed);
+    return new VmConnection(name, address, id, identity, pools, disks, schedule, changed, detached);
+  }
+
+  VmConnection withDetached(List<UUID> changed) {
+    return new VmConnection(name, address, id, identity, pools, disks, schedule, mirrors, changed);
   }
 
   String encode() {
@@ -69,9 +80,16 @@ record VmConnection(
       args.withList("disks", disks.stream().map(RecordedDisk::address).toList())
           .withList("ids", disks.stream().map(disk -> Objects.toString(disk.id(), NO_ID)).toList());
     }
+    if (!detached.isEmpty()) {
+      args.withList("detached", detached.stream().map(UUID::toString).toList());
+    }
     if (mirrors != null) {
       args.with("mirror-pool", mirrors.pool())
-          .withList("mirror-exclude", mirrors.exclude())
+          .withList(
+              "mirror-exclude", mirrors.exclude().stream().map(Mirrors.Exclusion::device).toList())
+          .withList(
+              "mirror-exclude-sources",
+              mirrors.exclude().stream().map(VmConnection::source).toList())
           .with("mirror-bitmaps", mirrors.bitmaps())
           .with("mirror-plain", mirrors.plain());
     }
@@ -106,9 +124,29 @@ record VmConnection(
             ? null
             : new Mirrors.Settings(
                 args.text("mirror-pool"),
-                list(args, "mirror-exclude"),
+                exclusions(args),
                 args.flag("mirror-bitmaps"),
-                args.flag("mirror-plain")));
+                args.flag("mirror-plain")),
+        list(args, "detached").stream().map(UUID::fromString).toList());
+  }
+
+  /// A source may contain the separator of a list.
+  private static String source(Mirrors.Exclusion exclusion) {
+    String source = exclusion.source();
+    return source == null ? NO_ID : URLEncoder.encode(source, StandardCharsets.UTF_8);
+  }
+
+  private static List<Mirrors.Exclusion> exclusions(Args args) {
+    List<String> sources = list(args, "mirror-exclude-sources");
+    List<Mirrors.Exclusion> all = new ArrayList<>();
+    for (String device : list(args, "mirror-exclude")) {
+      String source = all.size() < sources.size() ? sources.get(all.size()) : NO_ID;
+      all.add(
+          new Mirrors.Exclusion(
+              device,
+              source.equals(NO_ID) ? null : URLDecoder.decode(source, StandardCharsets.UTF_8)));
+    }
+    return all;
   }
 
   private static List<String> list(Args args, String key) {

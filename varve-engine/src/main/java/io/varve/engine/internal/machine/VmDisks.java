@@ -194,16 +194,23 @@ public final class VmDisks {
   }
 
   private void warnOfDetachedDisks(Machine machine) throws IOException {
-    for (ResolvedDisk disk : recordedDisks(connector.catalog().require(machine.name()))) {
-      if (machine.disk(disk).isEmpty()) {
-        context
-            .config()
-            .progress()
-            .warning(
-                "VM '%s' no longer has the disk %s, so its new snapshots lack it"
-                    .formatted(machine.name(), disk.address()));
-      }
+    for (ResolvedDisk disk : recordDetachedDisks(machine)) {
+      context
+          .config()
+          .progress()
+          .warning(
+              "VM '%s' no longer has the disk %s, so its new snapshots lack it"
+                  .formatted(machine.name(), disk.address()));
     }
+  }
+
+  private List<ResolvedDisk> recordDetachedDisks(Machine machine) throws IOException {
+    List<ResolvedDisk> gone =
+        recordedDisks(connector.catalog().require(machine.name())).stream()
+            .filter(disk -> machine.disk(disk).isEmpty())
+            .toList();
+    new VmMembership(context).addDetached(machine.name(), gone);
+    return gone;
   }
 
   /// A guest that has not connected to the server may report no disks, so the recorded ones are
@@ -377,6 +384,7 @@ public final class VmDisks {
                     Files.exists(each.file())
                         && !isLayer(each.file())
                         && !isRestoreOverlay(each.file())))) {
+      recordDetachedDisks(machine);
       connector.catalog().recordDisks(machine.name(), addresses(machine));
     }
   }

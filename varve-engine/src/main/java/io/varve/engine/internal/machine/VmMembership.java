@@ -2,7 +2,10 @@
 package io.varve.engine.internal.machine;
 
 import io.varve.engine.DiskAddress;
+import io.varve.engine.catalog.DiskRow;
 import io.varve.engine.internal.lifecycle.MirrorRow;
+import io.varve.engine.internal.lifecycle.ReplicationRow;
+import io.varve.engine.internal.lifecycle.ScheduleRunRow;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.tree.ResolvedDisk;
 import io.varve.engine.internal.tree.Resolver;
@@ -17,6 +20,7 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.UUID;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /// Maps disks to VMs according to the [VmCatalog], without querying any VM.
@@ -98,5 +102,53 @@ public final class VmMembership {
       MirrorRow.of(context, disk.disk()).ifPresent(row -> mirrors.put(row.device(), disk));
     }
     return mirrors;
+  }
+
+  /// Remembers the protected ones among the disks that have left a VM, until they return or are
+  /// deleted, or the user accepts the change. Call it before the VM is recorded without them.
+  public void addDetached(String vm, List<ResolvedDisk> gone) throws IOException {
+    List<UUID> added =
+        gone.stream().map(ResolvedDisk::disk).filter(this::isProtected).map(DiskRow::id).toList();
+    VmConnection known = added.isEmpty() ? null : connections.find(vm).orElse(null);
+    if (known != null && !known.detached().containsAll(added)) {
+      connections.write(
+          known.withDetached(
+              Stream.concat(known.detached().stream(), added.stream()).distinct().toList()));
+    }
+  }
+
+  private boolean isProtected(DiskRow disk) {
+    return context.read(tx ->
+        ScheduleRunRow.last(tx, disk).isPresent()
+            || ReplicationRow.ofPool(tx, disk.pool()).stream()
+                .anyMatch(row -> row.followed() && row.disk().equals(disk.id())));
+  }
+
+  /// The addresses by id of the detached disks that still exist, and that the VM does not have
+  /// again.
+  public Map<UUID, String> detached(String vm) throws IOException {
+    VmConnection known = connections.find(vm).orElse(null);
+    Map<UUID, String> addresses = new LinkedHashMap<>();
+    for (UUID id : known == null ? List.<UUID>of() : known.detached()) {
+      if (known != null && !catalog.had(known, id)) {
+        address(id).ifPresent(address -> addresses.put(id, address));
+      }
+    }
+    return addresses;
+  }
+
+  /// Accepts that a disk has left a VM, also if the VM is still recorded with it. Idempotent.
+  public void forgetDisk(String vm, String address) throws IOException {
+    UUID id = catalog.idOf(address);
+    List<String> disks = of(catalog.require(vm)).disks();
+    if (disks.contains(address)) {
+      catalog.requireComplete(vm);
+      catalog.recordDisks(vm, disks.stream().filter(each -> !each.equals(address)).toList());
+    }
+    VmConnection known = connections.find(vm).orElseThrow();
+    List<UUID> rest = known.detached().stream().filter(each -> !each.equals(id)).toList();
+    if (!rest.equals(known.detached())) {
+      connections.write(known.withDetached(rest));
+    }
   }
 }

@@ -20,6 +20,10 @@ public interface VmProtection {
   /// disk. Idempotent.
   void end(String vm, List<ResolvedDisk> disks) throws IOException;
 
+  /// Ends the replication of a disk that leaves a VM, unless another VM has it. Its replicas and
+  /// backups stay. Idempotent.
+  void release(String vm, ResolvedDisk disk) throws IOException;
+
   /// Unregisters a VM. If it has any [#parts], it becomes one of the [RemovedVms].
   void unregister(String vm) throws IOException;
 

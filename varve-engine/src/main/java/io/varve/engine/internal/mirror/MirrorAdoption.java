@@ -23,6 +23,7 @@ import io.varve.engine.model.VmAdoptSpec;
 import io.varve.engine.model.VmSnapshotSpec;
 import io.varve.engine.view.Mirrors;
 import io.varve.engine.vm.NewLayer;
+import io.varve.engine.vm.VmBackup;
 import io.varve.engine.vm.VmDisk;
 import io.varve.engine.vm.VmException;
 import io.varve.engine.vm.VmState;
@@ -65,8 +66,8 @@ public record MirrorAdoption(MirrorDisks mirrors, RegisteredVm vm, VmAdoptSpec s
         mirrors.release().finish(mirrors.connector().catalog().require(vm.name()));
       }
       List<ExcludedDisk> excluded =
-          settings().exclude().stream()
-              .map(device -> new ExcludedDisk(device, "excluded", true))
+          excludedDevices(session).stream()
+              .map(device -> new ExcludedDisk(device, Mirrors.EXCLUDED, true))
               .toList();
       return new Relocation(vm.name(), !spec.dryRun(), disks, excluded, notes);
     }
@@ -74,6 +75,13 @@ public record MirrorAdoption(MirrorDisks mirrors, RegisteredVm vm, VmAdoptSpec s
 
   private Mirrors.Settings settings() {
     return Objects.requireNonNull(vm.mirrors());
+  }
+
+  private List<String> excludedDevices(VmSession session) throws VmException {
+    return session.vm().backup().sources().stream()
+        .filter(settings()::excludes)
+        .map(VmBackup.Source::device)
+        .toList();
   }
 
   private boolean isSwitched(VmSession session) throws IOException {
@@ -93,7 +101,7 @@ public record MirrorAdoption(MirrorDisks mirrors, RegisteredVm vm, VmAdoptSpec s
           "libvirt's own snapshots would still name the former images",
           "Delete them first with virsh snapshot-delete; --metadata is enough.");
     }
-    if (!settings().exclude().containsAll(spec.exclude())) {
+    if (!excludedDevices(session).containsAll(spec.exclude())) {
       throw refusal(
           "all of them are adopted",
           "Exclude the disk first: varve vm protect %s --exclude DEVICE".formatted(vm.name()));

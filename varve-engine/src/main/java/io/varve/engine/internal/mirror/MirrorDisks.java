@@ -111,6 +111,13 @@ public record MirrorDisks(
     return planned;
   }
 
+  /// Remembers the mirrors that have none of these sources. Call it before [#create].
+  void recordDetached(VmSession session, List<VmBackup.Source> present) throws IOException {
+    Map<String, ResolvedDisk> gone = new LinkedHashMap<>(of(session.name()));
+    present.forEach(source -> gone.remove(source.device()));
+    new VmMembership(context).addDetached(session.name(), List.copyOf(gone.values()));
+  }
+
   /// Creates the missing mirrors, and records the planned ones as the VM's disks.
   void create(VmSession session, List<Mirrors.Disk> planned) throws IOException {
     String domain = Objects.requireNonNull(session.vm().identity()).id();

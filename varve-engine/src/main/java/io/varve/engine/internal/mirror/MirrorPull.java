@@ -88,12 +88,31 @@ public final class MirrorPull {
     return mirrors.connector().catalog().require(session.name());
   }
 
+  /// Completes the exclusions that an earlier release has stored.
+  private Mirrors.Settings settings() throws IOException {
+    RegisteredVm vm = vm();
+    Mirrors.Settings stored = Objects.requireNonNull(vm.mirrors());
+    if (stored.exclude().stream().allMatch(each -> each.source() != null)) {
+      return stored;
+    }
+    Mirrors.Settings bound = stored.boundTo(session.vm().backup().sources());
+    if (!bound.equals(stored)) {
+      mirrors
+          .connector()
+          .catalog()
+          .publisher()
+          .setMirrors(vm.name(), vm.address(), Objects.requireNonNull(vm.id()), bound);
+    }
+    return bound;
+  }
+
   /// @param whileOpen runs after the snapshot, while a VM that is off still cannot start
   Result run(String snapshot, VmSnapshotSpec spec, PendingRemark remark, Fence.Action whileOpen)
       throws IOException {
-    Mirrors.Settings settings = Objects.requireNonNull(vm().mirrors());
+    Mirrors.Settings settings = settings();
     List<VmBackup.Source> selected =
         mirrors.selection().select(session, settings, mirrors.of(session.name())::containsKey);
+    mirrors.recordDetached(session, selected);
     mirrors.create(session, mirrors.plan(session, settings, selected));
     mirrors.release().discardPartial(vm());
     Map<String, ResolvedDisk> disks = mirrors.of(session.name());

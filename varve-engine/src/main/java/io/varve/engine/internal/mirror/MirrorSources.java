@@ -49,23 +49,21 @@ public record MirrorSources(Context context, VmConnector connector) {
     }
     List<VmBackup.Source> selected = new ArrayList<>();
     for (VmBackup.Source source : session.vm().backup().sources()) {
-      if (settings.exclude().contains(source.device())) {
+      if (settings.excludes(source)) {
         continue;
       }
-      boolean secret = source.encrypted() && !settings.plain();
-      if (source.obstacle() == null && !secret) {
+      String obstacle = settings.obstacle(source);
+      if (obstacle == null) {
         selected.add(source);
       } else if (required.test(source.device())) {
+        String command = "varve vm protect " + session.name();
+        String exclude = "Leave it out: %s --exclude %s".formatted(command, source.device());
         throw new RefusedException(
             ProblemCode.VM_REFUSED,
-            "disk %s of VM '%s' %s"
-                .formatted(
-                    source.device(),
-                    session.name(),
-                    secret ? "is encrypted, and its mirror would not be" : source.obstacle()),
-            "Protect the VM with %s--exclude %s."
-                .formatted(
-                    secret ? "--plain-mirror to accept that, or with " : "", source.device()));
+            "disk %s of VM '%s' %s".formatted(source.device(), session.name(), obstacle),
+            source.obstacle() == null
+                ? "Accept that: %s --plain-mirror. %s".formatted(command, exclude)
+                : exclude);
       }
     }
     if (selected.isEmpty()) {

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.mirror;
 
-import io.varve.engine.InvalidRequestException;
 import io.varve.engine.NotFoundException;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
@@ -18,11 +17,11 @@ import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.PoolLocks;
 import io.varve.engine.internal.pool.Problems;
 import io.varve.engine.internal.tree.FreeNames;
+import io.varve.engine.internal.tree.ResolvedDisk;
 import io.varve.engine.internal.tree.Resolver;
 import io.varve.engine.view.Mirrors;
 import io.varve.engine.vm.RunningVm;
 import io.varve.engine.vm.VmBackup;
-import io.varve.engine.vm.VmException;
 import io.varve.engine.vm.VmGoneException;
 import io.varve.engine.vm.VmIdentity;
 import java.io.IOException;
@@ -127,10 +126,6 @@ public record MirrorsImpl(MirrorDisks mirrors, VmProtection protection) implemen
               dryRun || known == null || !known.isMirrored()
                   ? PoolLocks.nothing()
                   : mirrors.release().lock(known)) {
-        Mirrors.Settings before = known == null ? null : known.mirrors();
-        if (before == null || !before.exclude().equals(settings.exclude())) {
-          requireDevices(session, settings.exclude());
-        }
         List<Mirrors.Disk> planned =
             mirrors.plan(
                 session, settings, mirrors.selection().select(session, settings, _ -> true));
@@ -139,6 +134,15 @@ public record MirrorsImpl(MirrorDisks mirrors, VmProtection protection) implemen
             MirrorRelease.cleanDomain(mirrors.connector(), known);
           }
           catalog().publisher().setMirrors(name, domain.address(), domain.uuid(), settings);
+          List<VmBackup.Source> sources = session.vm().backup().sources();
+          mirrors.recordDetached(session, sources);
+          Map<String, ResolvedDisk> mirrored = mirrors.of(name);
+          for (VmBackup.Source source : sources) {
+            ResolvedDisk mirror = mirrored.get(source.device());
+            if (mirror != null && settings.excludes(source)) {
+              protection.release(name, mirror);
+            }
+          }
           mirrors.create(session, planned);
           protection.resume(name);
         }
@@ -191,8 +195,8 @@ public record MirrorsImpl(MirrorDisks mirrors, VmProtection protection) implemen
     try (VmSession session = VmConnector.hypervisor(domain.name(), domain.address())) {
       List<String> devices =
           session.vm().backup().sources().stream()
+              .filter(source -> !settings.excludes(source))
               .map(VmBackup.Source::device)
-              .filter(device -> !settings.exclude().contains(device))
               .toList();
       return context.read(tx -> tx.disksOfPool(pool)).stream()
           .flatMap(disk -> MirrorRow.of(context, disk).stream())
@@ -202,17 +206,15 @@ public record MirrorsImpl(MirrorDisks mirrors, VmProtection protection) implemen
     }
   }
 
-  private static void requireDevices(VmSession session, List<String> wanted) throws VmException {
-    List<String> devices =
-        session.vm().backup().sources().stream().map(VmBackup.Source::device).toList();
-    for (String device : wanted) {
-      if (!devices.contains(device)) {
-        throw new InvalidRequestException(
-            ProblemCode.INVALID_REQUEST,
-            "VM '%s' has no writable disk '%s'".formatted(session.name(), device),
-            "Name one of: " + String.join(", ", devices));
+  @Override
+  public List<VmBackup.Source> sources(String address) {
+    return Problems.guard(() -> {
+      try (VmSession session = VmConnector.hypervisor(address, address)) {
+        return session.vm().backup().sources();
+      } catch (VmGoneException _) {
+        return List.of();
       }
-    }
+    });
   }
 
   @Override

@@ -34,6 +34,7 @@ import io.varve.image.qcow2.format.VarveIdentity;
 import io.varve.image.storage.Directories;
 import io.varve.image.storage.FileStorage;
 import io.varve.image.storage.LockMode;
+import io.varve.image.words.ShellWord;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -76,7 +77,8 @@ public final class AdoptVmDisks extends StepListOperation<VmDiskPlan> {
           first.onFailure(session::close).closeLater(scan);
           for (VmScan.Item item : scan.items()) {
             for (VmDiskPlan.Frozen layer : item.plan().layers()) {
-              first.step(layer.moved() ? "link" : "copy", () -> bring(poolDir, item, layer));
+              first.step(
+                  layer.moved() ? "link" : "copy", () -> bring(poolDir, session, item, layer));
             }
             first.step("overlay", () -> createActive(poolDir, item, scan.isRunning()));
           }
@@ -120,6 +122,11 @@ public final class AdoptVmDisks extends StepListOperation<VmDiskPlan> {
     }
   }
 
+  private String domain(VmSession session) throws IOException {
+    String address = connector.catalog().require(session.name()).guestAddress();
+    return address.substring(address.indexOf(':') + 1);
+  }
+
   private static Path file(PoolDirectory poolDir, UUID layer) {
     return poolDir.file(PoolDirectory.fileName(layer));
   }
@@ -128,7 +135,8 @@ public final class AdoptVmDisks extends StepListOperation<VmDiskPlan> {
     return parent == null ? null : Overlays.reference(PoolDirectory.fileName(parent));
   }
 
-  private void bring(PoolDirectory poolDir, VmScan.Item item, VmDiskPlan.Frozen layer)
+  private void bring(
+      PoolDirectory poolDir, VmSession session, VmScan.Item item, VmDiskPlan.Frozen layer)
       throws IOException {
     Fence fence = Fence.of(poolDir, item.plan().family());
     Path target = file(poolDir, layer.id());
@@ -137,8 +145,8 @@ public final class AdoptVmDisks extends StepListOperation<VmDiskPlan> {
         throw AdoptScan.refused(
             layer.file(),
             "it cannot be linked into " + poolDir.folder(),
-            "Run Varve as the file's owner, and with both directories on one mount. Or add"
-                + " --copy.");
+            "Run Varve as the file's owner, and with both directories on one mount. Or copy the disks, adding any --exclude: varve vm adopt %s --pool %s --copy"
+                .formatted(ShellWord.of(domain(session)), poolDir.row().name()));
       }
       return;
     }

@@ -124,6 +124,11 @@ final class Retention {
   ///
   /// @param all in the order in which they were taken
   Set<UUID> expendable(List<RetentionCandidate> all, List<Keep> rules, Cadence every, Instant now) {
+    return expendable(all, rules, every, now, zone);
+  }
+
+  static Set<UUID> expendable(
+      List<RetentionCandidate> all, List<Keep> rules, Cadence every, Instant now, ZoneId zone) {
     List<RetentionCandidate> present =
         all.stream().filter(each -> !each.taken().isAfter(now)).toList();
     Map<RetentionCandidate, Instant> ordered = ordered(present, every);

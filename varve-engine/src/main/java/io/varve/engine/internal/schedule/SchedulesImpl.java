@@ -21,6 +21,8 @@ import io.varve.engine.internal.pool.Problems;
 import io.varve.engine.internal.row.RowTable;
 import io.varve.engine.internal.tree.ResolvedDisk;
 import io.varve.engine.internal.tree.Resolver;
+import io.varve.engine.model.Cadence;
+import io.varve.engine.model.Keep;
 import io.varve.engine.model.Schedule;
 import io.varve.engine.model.ScheduleSubject;
 import io.varve.engine.model.ScheduleView;
@@ -32,6 +34,8 @@ import io.varve.engine.view.VmSchedules;
 import java.io.IOException;
 import java.time.Duration;
 import java.time.Instant;
+import java.util.Comparator;
+import java.util.HashMap;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -225,6 +229,33 @@ public final class SchedulesImpl implements Schedules, VmSchedules {
   @Override
   public List<Schedule> stored() {
     return Problems.guard(() -> ScheduleAssignments.stored(context));
+  }
+
+  @Override
+  public Expiry expiry(List<String> disks, Keep keep) {
+    Instant now = context.config().clock().instant();
+    Set<String> stored = new HashSet<>();
+    Map<String, Instant> kept = new HashMap<>();
+    for (String address : disks) {
+      if (resolver.idOf(address).isPresent()) {
+        List<RetentionCandidate> all =
+            RetentionCandidate.scheduled(
+                context, services, resolver.disk(DiskAddress.parse(address)));
+        Set<UUID> expendable =
+            Retention.expendable(
+                all, List.of(keep), Cadence.of(keep), now, context.config().zone());
+        for (RetentionCandidate each : all) {
+          stored.add(each.name());
+          if (each.needed() || !expendable.contains(each.id())) {
+            kept.put(each.name(), each.taken());
+          }
+        }
+      }
+    }
+    return new Expiry(
+        stored.size(),
+        stored.size() - kept.size(),
+        kept.values().stream().min(Comparator.naturalOrder()).orElse(null));
   }
 
   private ScheduleAssignments assignments() {

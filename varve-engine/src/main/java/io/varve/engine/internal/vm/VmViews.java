@@ -110,8 +110,8 @@ public record VmViews(
     }
   }
 
-  /// A disk that has left the definition stays recorded for the checks, until an operation on the
-  /// VM accepts the change.
+  /// A disk that has left the definition stays recorded until the next operation on the VM, so that
+  /// the definition can be pointed at it again.
   private boolean lacksRecordedDisk(RegisteredVm entry, Machine machine) throws IOException {
     return !machine.runs()
         && disks.recordedDisks(entry).stream().anyMatch(disk -> machine.disk(disk).isEmpty());

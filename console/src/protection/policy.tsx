@@ -1,0 +1,137 @@
+// SPDX-License-Identifier: Apache-2.0
+import { Checkbox, Stack } from "@mantine/core";
+import { useQuery } from "@tanstack/react-query";
+import { useState } from "react";
+import { api, result, type Schemas } from "../api/client";
+import { longApi } from "../api/operations";
+import { STATIC } from "../api/queries";
+import { command } from "../format/command";
+import { ActionDialog } from "../ui/ActionDialog";
+import { Facts } from "../ui/page";
+import { usePlan } from "../ui/plan";
+import { ErrorNote, Loaded, Note, Warnings } from "../ui/states";
+import { ProtectionPlan, protectionNotice } from "./report";
+
+type Setting = Schemas["PolicySetting"];
+
+const ORIGINS: Record<Schemas["SettingOrigin"], string> = {
+  vm: "set for this VM",
+  rule: "from the rule for all VMs",
+  default: "default",
+};
+
+const value = ({ values }: Setting) => values.join(", ") || "none";
+
+export const unsetOptions = (names: string[]) => names.flatMap((name) => ["--unset", name]);
+
+/** The chosen settings, and their field. */
+function useUnset(label: string, settings: Setting[]) {
+  const [checked, setChecked] = useState<string[]>([]);
+  const names = checked.filter((name) => settings.some(({ setting }) => setting === name));
+  const field = settings.length > 0 && (
+    <Checkbox.Group label={label} value={names} onChange={setChecked}>
+      <Stack gap={6} mt={6}>
+        {settings.map(({ setting }) => (
+          <Checkbox key={setting} name="unset" value={setting} label={setting} />
+        ))}
+      </Stack>
+    </Checkbox.Group>
+  );
+  return [names, field] as const;
+}
+
+/** Shows each setting of a VM with its origin, and returns some to the rule or their default. */
+export function PolicyDialog({ vm }: { vm: string }) {
+  const policy = useQuery({
+    queryKey: ["policy", vm],
+    ...STATIC,
+    gcTime: 0,
+    queryFn: () => result(api.GET("/protections/{vm}", { params: { path: { vm } } })),
+  });
+  const [unset, unsetField] = useUnset(
+    "Remove these settings of the VM",
+    (policy.data?.settings ?? []).filter(
+      ({ setting, origin }) =>
+        origin === "vm" && setting !== "disks" && (setting !== "keep" || policy.data?.rule),
+    ),
+  );
+  const body = { vm, unset };
+  const plan = usePlan(
+    body,
+    () => result(api.POST("/protections", { body: { ...body, dryRun: true } })),
+    (report) => <ProtectionPlan report={report} />,
+  );
+  return (
+    <ActionDialog
+      title={`Policy of ${vm}`}
+      submitLabel="Remove the settings"
+      command={command("vm protect", vm, unset.length > 0 ? unsetOptions(unset) : "--show")}
+      ready={unset.length > 0}
+      plan={plan}
+      run={async () =>
+        protectionNotice(
+          await result(longApi.POST("/protections", { body })),
+          `Changed the protection of ${vm}.`,
+        )
+      }
+    >
+      <Loaded query={policy}>
+        {({ settings, notes }) => (
+          <>
+            <Facts
+              rows={settings.map((each) => [
+                each.setting,
+                `${value(each)} (${ORIGINS[each.origin]})`,
+              ])}
+            />
+            <Warnings of={notes} />
+          </>
+        )}
+      </Loaded>
+      {unsetField}
+    </ActionDialog>
+  );
+}
+
+export const unmatched = (patterns: string[]) =>
+  patterns.map((pattern) => `The pattern ${pattern} matches no VM.`);
+
+/** The settings to remove from the stored rule of a connection, and that rule with their field. */
+export function useStoredRule(libvirt: string) {
+  const rules = useQuery({
+    queryKey: ["host-rules"],
+    ...STATIC,
+    gcTime: 0,
+    queryFn: () => result(api.GET("/host-protection")),
+  });
+  const rule = rules.data?.find((each) => each.libvirt === libvirt);
+  const settings = (rule?.settings ?? []).filter(({ values }) => values.length > 0);
+  const [unset, unsetField] = useUnset(
+    "Remove these settings from the rule",
+    settings.filter(({ setting }) => setting !== "keep"),
+  );
+  const lists: [string, string[] | undefined][] = [
+    ["covers", rule?.covered.map(({ vm }) => vm)],
+    ["has yet to cover", rule?.pending],
+    ["skips", rule?.skipped],
+    ["leaves out", rule?.excepted],
+  ];
+  const view = rules.error ? (
+    <ErrorNote error={rules.error} />
+  ) : (
+    rule && (
+      <>
+        <Note tone="info" title="The stored rule">
+          <div>{settings.map((each) => `${each.setting} ${value(each)}`).join("; ")}</div>
+          {lists.map(
+            ([verb, names = []]) =>
+              names.length > 0 && <div key={verb}>{`It ${verb} ${names.join(", ")}.`}</div>,
+          )}
+        </Note>
+        <Warnings of={[...unmatched(rule.unmatched), ...(rule.problem ? [rule.problem] : [])]} />
+        {unsetField}
+      </>
+    )
+  );
+  return [unset, view] as const;
+}

@@ -1,0 +1,107 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.cli.command;
+
+import io.varve.api.protection.HostRule;
+import io.varve.api.protection.PolicySetting;
+import io.varve.api.protection.ProtectionSetting;
+import io.varve.api.protection.SettingChange;
+import io.varve.api.protection.SettingOrigin;
+import io.varve.api.protection.VmPolicy;
+import io.varve.cli.ExitCode;
+import io.varve.cli.text.Table;
+import io.varve.cli.text.Table.Column;
+import io.varve.image.words.ShellWord;
+import io.varve.ops.Enums;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.stream.Collectors;
+
+/// Formats the policies of VMs and the rules for all domains.
+final class PolicyText {
+  private PolicyText() {}
+
+  static void policy(Session session, VmPolicy policy) {
+    Table table = new Table(Column.left("SETTING"), Column.left("VALUE"), Column.left("FROM"));
+    for (PolicySetting each : policy.settings()) {
+      table.row(
+          Enums.word(each.setting()),
+          value(each.setting(), each.values()),
+          Enums.word(each.origin()));
+    }
+    session.answer(policy, table, "");
+    if (!session.script()) {
+      session.also(policy.notes().stream().map(note -> "note: " + note).toList());
+    }
+  }
+
+  static void rules(Session session, List<HostRule> rules) {
+    List<String> lines = new ArrayList<>();
+    for (HostRule rule : rules) {
+      lines.add("rule for the domains of " + rule.libvirt());
+      add(lines, "pool", rule.pool());
+      for (PolicySetting each : rule.settings()) {
+        if (!each.values().isEmpty()) {
+          add(lines, Enums.word(each.setting()), value(each.setting(), each.values()));
+        }
+      }
+      if (!rule.except().isEmpty()) {
+        add(lines, "except", String.join(", ", rule.except()));
+      }
+      rule.covered().forEach(vm -> lines.add("covered " + vm.vm() + overrides(vm)));
+      rule.pending()
+          .forEach(name ->
+              lines.add("pending %s: upkeep protects it, or reports why not".formatted(name)));
+      rule.skipped().forEach(each -> lines.add("skipped " + each));
+      rule.excepted().forEach(name -> lines.add("excepted " + name));
+      rule.unmatched().forEach(pattern -> lines.add(unmatched(pattern)));
+      if (rule.problem() != null) {
+        lines.add("! its domains cannot be listed: " + rule.problem());
+      }
+    }
+    if (rules.isEmpty()) {
+      lines.add("no rule yet: varve vm protect --all --keep 7d");
+    }
+    session.answer(rules, lines);
+    if (rules.stream().anyMatch(rule -> rule.problem() != null)) {
+      session.exitWith(ExitCode.ERROR);
+    }
+  }
+
+  private static void add(List<String> lines, String name, String value) {
+    lines.add("  %-12s  %s".formatted(name, value));
+  }
+
+  private static String overrides(VmPolicy vm) {
+    String own =
+        vm.settings().stream()
+            .filter(each ->
+                each.origin() == SettingOrigin.VM && each.setting() != ProtectionSetting.DISKS)
+            .map(each -> Enums.word(each.setting()) + " " + value(each.setting(), each.values()))
+            .collect(Collectors.joining("; "));
+    return own.isEmpty() ? "" : ", with its own " + own;
+  }
+
+  static String unmatched(String pattern) {
+    return "note: --except %s matches no domain".formatted(ShellWord.of(pattern));
+  }
+
+  static String change(SettingChange change) {
+    ProtectionSetting name = change.setting();
+    return "%s: %s -> %s"
+        .formatted(Enums.word(name), value(name, change.from()), value(name, change.to()));
+  }
+
+  private static String value(ProtectionSetting name, List<String> values) {
+    if (!values.isEmpty()) {
+      return String.join(", ", values);
+    }
+    return switch (name) {
+      case DISKS, KEEP, TO, PATTERN, EXCLUDE -> "none";
+      case AT -> "00:00";
+      case QUIESCE, BITMAPS, PLAIN_MIRROR -> "no";
+      case DEST_KEEP -> "unset";
+      case TEST_BOOT -> "never";
+      case TAKE_IN -> "manual";
+    };
+  }
+}

@@ -1,0 +1,91 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.ops.protection;
+
+import io.varve.api.ApiException;
+import io.varve.api.protection.ProtectVm;
+import io.varve.api.protection.ProtectionPart;
+import io.varve.engine.model.VmSnapshotSpec;
+import io.varve.engine.model.VmView;
+import io.varve.engine.view.VmDirectory;
+import io.varve.engine.vm.VmRollbacks;
+import io.varve.ops.Addresses;
+import io.varve.ops.OperationContext;
+import io.varve.ops.machine.VmResults;
+import io.varve.ops.snapshot.Remarks;
+import java.io.IOException;
+import java.time.ZoneId;
+import java.time.format.DateTimeFormatter;
+import java.util.List;
+import java.util.Set;
+import java.util.TreeSet;
+
+/// Plans the acceptance of disks that have left their VM.
+final class DiskRemoval {
+  private static final DateTimeFormatter NAME =
+      DateTimeFormatter.ofPattern("'detached-'yyyy-MM-dd-HHmmss");
+  private static final String EXPIRY = "7d";
+
+  private DiskRemoval() {}
+
+  static ProtectionPlan plan(ProtectVm request, OperationContext context) throws IOException {
+    String vm = request.vm();
+    if (!request.equals(
+        ProtectVm.of(vm).forgetDisk(request.forgetDisk()).dryRun(request.dryRun()).build())) {
+      throw ApiException.usage("`forgetDisk` takes no other setting", "change those separately");
+    }
+    VmView view = VmRollbacks.of(context.varve()).inspect(vm);
+    VmDirectory directory = VmDirectory.of(context.varve());
+    // A VM that is off stays recorded with them until its next snapshot.
+    Set<String> gone = new TreeSet<>(directory.detachedDisks(vm).values());
+    ProtectionRecords records = ProtectionRecords.of(context.varve(), vm);
+    gone.addAll(records.disks());
+    VmResults.disksInPools(view).forEach(gone::remove);
+
+    ProtectionPlan plan = new ProtectionPlan(vm);
+    for (String disk : request.forgetDisk()) {
+      if (!gone.contains(disk)) {
+        throw ApiException.usage(
+            "`forgetDisk`: %s is not a disk that has left VM '%s'".formatted(disk, vm),
+            gone.isEmpty() ? "omit `forgetDisk`" : "name one of: " + String.join(", ", gone));
+      }
+      context.concerns(Addresses.pool(disk));
+      String text =
+          "continue without %s; the disk stays, and its backups can expire".formatted(disk);
+      plan.require(
+          ProtectionPart.DISKS,
+          text,
+          () -> {
+            directory.forgetDisk(vm, disk);
+            return text;
+          });
+    }
+    if (!records.to().isEmpty()
+        && !view.snapshots().isEmpty()
+        && !view.snapshots().getLast().detached().isEmpty()) {
+      snapshot(plan, context);
+      new ReplicaSteps(context, plan, VmResults.pools(view), VmResults.disksInPools(view).size())
+          .add(List.of(), records.to());
+    }
+    return plan;
+  }
+
+  /// A backup needs a snapshot of exactly the disks that the VM has.
+  private static void snapshot(ProtectionPlan plan, OperationContext context) {
+    String name = NAME.format(context.clock().instant().atZone(ZoneId.systemDefault()));
+    plan.attempt(
+        ProtectionPart.SNAPSHOT,
+        "take a snapshot of the remaining disks, which expires in " + EXPIRY,
+        () -> {
+          context
+              .varve()
+              .vms()
+              .snapshot(
+                  plan.vm(),
+                  name,
+                  VmSnapshotSpec.PLAIN,
+                  Set.of(),
+                  Remarks.parse(context, EXPIRY, null));
+          return "took @%s, which expires in %s".formatted(name, EXPIRY);
+        });
+  }
+}

@@ -1,0 +1,179 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.ops.protection;
+
+import io.varve.api.protection.ProtectionPart;
+import io.varve.api.protection.RetentionEffect;
+import io.varve.backup.Backup;
+import io.varve.backup.BackupExpiry;
+import io.varve.engine.CancelledException;
+import io.varve.engine.VarveException;
+import io.varve.engine.model.Cadence;
+import io.varve.engine.model.Count;
+import io.varve.engine.model.HistoryPolicy;
+import io.varve.engine.model.Keep;
+import io.varve.engine.view.VmDirectory;
+import io.varve.engine.view.VmSchedules;
+import io.varve.ops.OperationContext;
+import io.varve.ops.Problems;
+import io.varve.ops.copy.ReplicaRetention;
+import io.varve.ops.peer.Destination;
+import io.varve.ops.schedule.RetentionTimeline;
+import java.io.IOException;
+import java.time.Duration;
+import java.time.Instant;
+import java.time.ZoneId;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Set;
+import java.util.UUID;
+import org.jspecify.annotations.Nullable;
+
+/// Adds to a plan what its retention rules delete, and warns of destinations that keep too little.
+///
+/// @param disks the addresses of the VM's disks once they are all adopted
+/// @param every the interval of its snapshots
+record RetentionEffects(
+    OperationContext context, ProtectionPlan plan, List<String> disks, Cadence every) {
+  /// @param destKeep see [HistoryPolicy#destKeep]
+  /// @param destinations all that the VM will have
+  void add(
+      ProtectionRecords before, Keep keep, @Nullable Keep destKeep, List<String> destinations) {
+    boolean newKeep = before.schedule() == null || !before.schedule().keep().equals(keep);
+    if (newKeep) {
+      VmSchedules.Expiry own = VmSchedules.of(context.varve()).expiry(disks, keep);
+      if (own.stored() > 0) {
+        report(null, keep, own);
+      }
+    }
+    if (destKeep != null && !destinations.isEmpty() && isLess(destKeep, keep)) {
+      plan.notes.add(
+          "the destinations keep less than the VM: %s does not include %s; for both, use --dest-keep %s"
+              .formatted(destKeep.words(), keep.words(), destKeep.union(keep)));
+    }
+    for (String each : destinations) {
+      Destination to = Destination.parse(each);
+      boolean isNew = !before.to().contains(each);
+      if (!to.isRepository()) {
+        if (to.host() == null) {
+          replica(to, keep, destKeep);
+        }
+      } else if (destKeep == null
+          ? isNew || newKeep
+          : !destKeep.isNone() && (isNew || !destKeep.equals(before.history().destKeep()))) {
+        repository(to, keep, destKeep);
+      }
+    }
+  }
+
+  private static boolean isLess(Keep rule, Keep keep) {
+    return !rule.isNone() && !rule.covers(keep);
+  }
+
+  private void replica(Destination to, Keep keep, @Nullable Keep destKeep) {
+    ReplicaRetention retention =
+        new ReplicaRetention(context.varve(), VmSchedules.of(context.varve()).stored());
+    List<String> replicas = disks.stream().map(disk -> retention.address(disk, to)).toList();
+    if (destKeep == null) {
+      replicas.stream()
+          .flatMap(replica -> retention.schedule(replica).stream())
+          .filter(each -> isLess(each.keep(), keep))
+          .forEach(each ->
+              warn(
+                  to,
+                  each.keep(),
+                  "varve schedule set %s --keep %s"
+                      .formatted(each.subject().argument(), each.keep().union(keep))));
+    } else if (!destKeep.isNone()
+        && !replicas.stream().map(retention::rule).allMatch(destKeep::equals)) {
+      report(to, destKeep, VmSchedules.of(context.varve()).expiry(replicas, destKeep));
+    }
+  }
+
+  private void repository(Destination to, Keep keep, @Nullable Keep destKeep) {
+    List<Backup> history;
+    try {
+      history = HistorySteps.backups(context, plan.vm(), to);
+    } catch (CancelledException e) {
+      throw e;
+    } catch (IOException | VarveException e) {
+      // The transfer reports the fix.
+      String reason = Problems.of(e).detail();
+      if (destKeep == null) {
+        plan.notes.add("%s has its own retention, which cannot be read: %s".formatted(to, reason));
+      } else {
+        String text =
+            "%s: the backups that %s deletes cannot be counted: %s".formatted(to, destKeep, reason);
+        add(new RetentionEffect(to.toString(), destKeep.toString(), 0, null, null, text));
+      }
+      return;
+    }
+    if (destKeep != null) {
+      Set<UUID> detached = VmDirectory.of(context.varve()).detachedDisks(plan.vm()).keySet();
+      List<Backup> expired =
+          new BackupExpiry(destKeep, detached, ZoneId.systemDefault())
+              .expired(history, context.clock().instant());
+      Instant oldest =
+          history.stream()
+              .filter(each -> !expired.contains(each))
+              .map(each -> each.manifest().taken())
+              .min(Comparator.naturalOrder())
+              .orElse(null);
+      report(to, destKeep, new VmSchedules.Expiry(history.size(), expired.size(), oldest));
+      return;
+    }
+    Keep own = history.isEmpty() ? null : history.getLast().manifest().keep();
+    if (own != null && isLess(own, keep)) {
+      warn(
+          to,
+          own,
+          "varve backup create vm:%s %s --keep %s"
+              .formatted(plan.vm(), to.repository(), own.union(keep)));
+    }
+  }
+
+  private void warn(Destination to, Keep rule, String command) {
+    plan.notes.add(
+        "%s keeps less than the VM, only %s; to extend that: %s"
+            .formatted(to, rule.words(), command));
+  }
+
+  /// @param to null for the VM itself
+  private void report(@Nullable Destination to, Keep rule, VmSchedules.Expiry expiry) {
+    Instant now = context.clock().instant();
+    Instant oldest = expiry.oldestKept();
+    List<String> facts = new ArrayList<>();
+    if (oldest != null) {
+      facts.add(
+          "deletes %d of %s, and the oldest that stays is %s old"
+              .formatted(
+                  expiry.deleted(),
+                  Count.of(
+                      expiry.stored(), to != null && to.isRepository() ? "backup" : "snapshot"),
+                  age(Duration.between(oldest, now))));
+    }
+    Duration reach = RetentionTimeline.reach(rule, every, now);
+    facts.add(
+        reach.isZero() ? "will keep only the newest state" : "will reach back about " + age(reach));
+    add(
+        new RetentionEffect(
+            to == null ? null : to.toString(),
+            rule.toString(),
+            expiry.stored(),
+            expiry.deleted(),
+            oldest,
+            "%s: %s %s".formatted(to == null ? "the VM" : to, rule, String.join("; it ", facts))));
+  }
+
+  private void add(RetentionEffect effect) {
+    plan.retention.add(effect);
+    plan.attempt(ProtectionPart.RETENTION, effect.text(), effect::text);
+  }
+
+  private static String age(Duration age) {
+    if (age.toHours() < 2) {
+      return Count.of(Math.max(0, age.toMinutes()), "minute");
+    }
+    return age.toDays() < 2 ? Count.of(age.toHours(), "hour") : Count.of(age.toDays(), "day");
+  }
+}
