@@ -94,6 +94,22 @@ class PunchFirstIT {
   }
 
   @Test
+  void aMergeThatDoesNotFitReportsItsHolesOnce() throws IOException {
+    startWithTwoSnapshots();
+    bed.ok("vm delete web@old --yes --background");
+    Path filler = bed.store.fill();
+
+    long first = bed.ok("pool collect own --json").json().get("freedBytes").asLong();
+    Files.delete(filler);
+    long second = bed.ok("pool collect own --json").json().get("freedBytes").asLong();
+
+    assertThat(first).isEqualTo(8 * MIB);
+    assertThat(second).isLessThan(MIB);
+    assertThat(bed.layerFiles()).hasSize(2);
+    assertIntact();
+  }
+
+  @Test
   void theMergeWaitsUntilTheVmIsOff() throws IOException {
     startWithTwoSnapshots();
     deleteOld();

@@ -37,7 +37,7 @@ public record PostponedMerges(Context context, MergeTiming timing) {
   /// Job argument: the state of each range's top layer before the punch. See [#stateOf].
   private static final String PUNCHED = "punched";
 
-  /// An active layer that grows by this much may hide as much more.
+  /// An active layer that grows by this much may hide as much more. Less on a small file system.
   private static final long GROWTH = 64L << 20;
 
   /// The layers whose merges these jobs have postponed. Some may have been merged since.
@@ -51,7 +51,7 @@ public record PostponedMerges(Context context, MergeTiming timing) {
   static String stateOf(PoolDirectory poolDir, MergeRange range) throws IOException {
     LayerRow top = range.top();
     return top.role() == NodeRole.ACTIVE
-        ? top.id() + "/" + Files.size(poolDir.file(top)) / GROWTH
+        ? top.id() + "/" + Files.size(poolDir.file(top)) / Math.clamp(MergeTiming.dueBytes(poolDir) / 8, 1 << 20, GROWTH)
         : top.id().toString();
   }
 
@@ -70,9 +70,7 @@ public record PostponedMerges(Context context, MergeTiming timing) {
             .withList(PUNCHED, List.copyOf(punched.values()))
             .with(
                 EndedJobs.NOTE,
-                "the merge is postponed, so the guest was not paused; to merge now: varve pool"
-                    + " collect "
-                    + job.poolDir().row().name()));
+                "the merge is postponed, so the guest was not paused; to merge now, with a short pause: varve pool collect " + job.poolDir().row().name()));
     context.write(tx -> {
       for (JobRow other : tx.jobsOfFamily(job.row().pool(), job.row().family())) {
         List<UUID> left = new ArrayList<>(EndedJobs.postponed(other));

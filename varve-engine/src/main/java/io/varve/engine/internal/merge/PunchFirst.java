@@ -51,10 +51,18 @@ import org.jspecify.annotations.Nullable;
 public record PunchFirst(
     Context context, LayerSpaces spaces, DeadDataPunch punch, PostponedMerges postponed) {
 
+  /// Job argument: an earlier run has punched and then left the merge waiting. Its command has
+  /// reported that space, so the next run counts from zero.
+  private static final String REPORTED = "reported";
+
   /// Removes the postponed ranges from the job, which then merges the others.
   ///
   /// @param plan plans from the current tree
   void run(JobRun job, Problems.Body<Plan> plan) throws IOException {
+    if (job.args().flag(REPORTED)) {
+      job.freed(-job.row().freedBytes());
+      job.save(job.args().with(REPORTED, false));
+    }
     Set<MergeRange> seen = new HashSet<>();
     Map<MergeRange, String> punched = new HashMap<>();
     // A delete may extend a range while it is being punched.
@@ -119,6 +127,8 @@ public record PunchFirst(
       }
       if (waits) {
         punched.put(range, state);
+      } else if (!hidden.dead().isEmpty()) {
+        job.save(job.args().with(REPORTED, true));
       }
     }
   }

@@ -204,7 +204,7 @@ public final class OpenRun implements Closeable {
   public void beginAlone(String reason) throws IOException {
     closeLayers();
     if (readElsewhere()) {
-      throw new JobWaitException(reason);
+      throw new JobWaitException(reason + ". It needs almost none while the disk is not in use");
     }
     try {
       claimOthers(LockMode.KEY_CHANGER);
