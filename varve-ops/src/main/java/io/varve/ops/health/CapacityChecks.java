@@ -1,6 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.ops.health;
 
+import io.varve.api.pool.PoolOperations;
+import io.varve.engine.view.OwnJobs;
+import io.varve.engine.DiskAddress;
 import io.varve.api.job.Job;
 import io.varve.api.job.JobOperations;
 import io.varve.api.job.JobState;
@@ -58,10 +61,23 @@ record CapacityChecks(OperationContext context, Inventory inventory, Findings fo
                 ScheduleSubject.pool(pool.name()),
                 "its file system is nearly full: %s free of %s"
                     .formatted(ByteSize.human(low.freeBytes()), ByteSize.human(low.totalBytes())),
-                freeSpace())
+                hasPostponedMerges(pool) ? collect(pool) : freeSpace())
             .advice();
       }
     }
+  }
+
+  private boolean hasPostponedMerges(PoolView pool) {
+    OwnJobs jobs = OwnJobs.of(context.varve());
+    return inventory.disks().values().stream()
+        .filter(disk -> disk.pool().equals(pool.name()))
+        .anyMatch(disk -> jobs.postponedLayers(DiskAddress.parseDisk(disk.address())) > 0);
+  }
+
+  private static Fix collect(PoolView pool) {
+    return FixCommand.of(PoolOperations.COLLECT, "pool collect")
+        .operand("pool", pool.name())
+        .to("Free what is left of deleted snapshots, which pauses their VMs briefly");
   }
 
   void jobs() {

@@ -164,6 +164,19 @@ class PunchFirstIT {
   }
 
   @Test
+  void aMoveToAnotherPoolKeepsThePostponedMerge() throws IOException {
+    startWithTwoSnapshots();
+    deleteOld();
+    bed.host.virsh("destroy", "web");
+    bed.ok("vm move web --pool p --yes");
+
+    bed.ok("upkeep");
+
+    assertThat(bed.ok("snapshot list p/web").out()).doesNotContain("retired");
+    bed.assertStored("p/web", 1, 2, 3, 2);
+  }
+
+  @Test
   void aCollectMergesPostponedAndQueuedLayers() throws IOException {
     startWithTwoSnapshots();
     assertThat(deleteOld().get("notes").toString()).contains("varve pool collect own");

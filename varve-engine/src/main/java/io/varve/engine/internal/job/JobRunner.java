@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.job;
 
+import java.util.Collections;
 import io.varve.engine.BusyException;
 import io.varve.engine.NotFoundException;
 import io.varve.engine.ProblemCode;
@@ -208,7 +209,7 @@ public final class JobRunner {
       poolDir.requirePresent();
       owners.requireNoFileMoving(row.pool(), row.family());
       refresh.prepare(poolDir, row.family());
-      forgetFailedCopies(row);
+      forgetOtherCopies(row);
       try (SaveRecords.Update _ = new SaveRecords(context).around(Map.of(row.family(), poolDir))) {
         InterruptedCopies.freeLeaks(context, run);
         kind.run(run);
@@ -236,22 +237,43 @@ public final class JobRunner {
     }
   }
 
-  /// A failed job does not reserve its layers, so this one may change what that has copied. A retry
-  /// then copies from the start.
-  private void forgetFailedCopies(JobRow row) {
+  /// This job may change or free what another has copied, if that has failed or has the same layers.
+  /// The other then copies from the start.
+  private void forgetOtherCopies(JobRow row) {
     for (JobRow other : context.read(tx -> tx.jobsOfFamily(row.pool(), row.family()))) {
-      if (other.state() == JobState.FAILED
-          && Args.decode(other.args()).textOrNull(CURSOR) != null) {
+      if (!other.id().equals(row.id())
+          && other.state() != JobState.DONE
+          && Args.decode(other.args()).textOrNull(CURSOR) != null
+          && (other.state() == JobState.FAILED || !Collections.disjoint(layers(row), ids(other, "run")))) {
         change(other.id(), now -> now.withArgs(Args.decode(now.args()).with(CURSOR, 0).encode()));
       }
     }
+  }
+
+  /// The layers that a merge is to remove, and those of its unfinished copy.
+  private static Set<UUID> layers(JobRow row) {
+    Set<UUID> layers = new HashSet<>(ids(row, "layers"));
+    layers.addAll(ids(row, "run"));
+    return layers;
+  }
+
+  private static List<UUID> ids(JobRow row, String key) {
+    Args args = Args.decode(row.args());
+    return args.textOrNull(key) == null ? List.of() : args.ids(key);
+  }
+
+  /// True if another job has taken over the work of a failed one.
+  private boolean isSuperseded(JobRow failed) {
+    return context.read(tx -> tx.jobsOfFamily(failed.pool(), failed.family())).stream()
+        .filter(other -> !other.state().ended() && other.kind().equals(failed.kind()))
+        .anyMatch(other -> layers(failed).isEmpty() || !Collections.disjoint(layers(failed), layers(other)));
   }
 
   /// Queues the matching jobs that have failed, because the cause may have passed. One that fails
   /// again resumes from its last checkpoint each time, and so costs little.
   public void retryFailed(Predicate<JobRow> which) {
     for (JobRow failed : context.read(tx -> tx.jobs())) {
-      if (failed.state() == JobState.FAILED && which.test(failed)) {
+      if (failed.state() == JobState.FAILED && which.test(failed) && !isSuperseded(failed)) {
         try {
           change(
               failed.id(),
@@ -319,7 +341,7 @@ public final class JobRunner {
     try (SaveRecords.Update _ =
         new SaveRecords(context).around(Map.of(run.row().family(), run.poolDir()))) {
       if (kind != null) {
-        forgetFailedCopies(run.row());
+        forgetOtherCopies(run.row());
         InterruptedCopies.freeLeaks(context, run);
         kind.cancelled(run);
       }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.merge;
 
+import io.varve.engine.internal.drift.LayerHeaders;
 import io.varve.engine.catalog.CatalogTx;
 import io.varve.engine.catalog.DiskRow;
 import io.varve.engine.catalog.JobRow;
@@ -107,7 +108,7 @@ public record PostponedMerges(Context context, MergeTiming timing) {
         boolean wanted =
             due == Due.AT_LIMIT
                 || (!onlyAtLimit && (due == Due.NOW || !isPunched(jobs, poolDir, range)));
-        if (wanted && (due == Due.LATER || !isSavedToFile(poolDir, tree, range))) {
+        if (wanted && (due == Due.LATER || canMerge(poolDir, tree, range))) {
           queued.addAll(context.read(tx -> new MergeQueue(context).resume(tx, range, layers)));
         }
       }
@@ -121,6 +122,11 @@ public record PostponedMerges(Context context, MergeTiming timing) {
     return jobs.stream()
         .filter(job -> range.holds(Set.copyOf(EndedJobs.postponed(job))))
         .anyMatch(job -> Args.decode(job.args()).list(PUNCHED).contains(state));
+  }
+
+  /// Compute snapshots in the top layer depend on the range as it is, and would block the job.
+  private boolean canMerge(PoolDirectory poolDir, Family tree, MergeRange range) throws IOException {
+    return !LayerHeaders.hasSnapshots(poolDir.file(range.top())) && !isSavedToFile(poolDir, tree, range);
   }
 
   /// Without libvirt's hook, a file from `virsh save` is restored only with the layers that it

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.relocate;
 
+import io.varve.engine.internal.job.EndedJobs;
 import io.varve.engine.catalog.CatalogTx;
 import io.varve.engine.catalog.DeletedRow;
 import io.varve.engine.catalog.DiskRow;
@@ -35,7 +36,8 @@ public record FamilyRows(
     List<HoldRow> holds,
     List<DeletedRow> deleted,
     Map<UUID, DiskIo> counters,
-    List<RawRow> features) {
+    List<RawRow> features,
+    List<JobRow> postponed) {
 
   static Context only(Context context, PoolDirectory poolDir) {
     return context.forRequest(context.config().progress(), Set.of(poolDir.row().name()));
@@ -63,7 +65,10 @@ public record FamilyRows(
         snapshots.stream().flatMap(snapshot -> tx.hold(snapshot.id()).stream()).toList(),
         deleted,
         disks.stream().collect(Collectors.toMap(DiskRow::id, disk -> tx.diskIo(disk.id()))),
-        owners.stream().flatMap(id -> ((RawRows) tx).rawRowsOwnedBy(pool, id).stream()).toList());
+        owners.stream().flatMap(id -> ((RawRows) tx).rawRowsOwnedBy(pool, id).stream()).toList(),
+        tx.jobsOfFamily(pool, family).stream()
+            .filter(job -> !EndedJobs.postponed(job).isEmpty())
+            .toList());
   }
 
   /// The ids of its disks, including the deleted ones that still have layers.
@@ -110,6 +115,9 @@ public record FamilyRows(
               0));
     }
     snapshots.forEach(tx::insert);
+    for (JobRow it : postponed) {
+      tx.insert(new JobRow(it.id(), pool, it.family(), it.kind(), it.subject(), it.args(), it.status(), it.bytes(), it.terms(), it.createdMillis(), 0));
+    }
     holds.forEach(tx::insert);
     deleted.forEach(tx::insert);
     counters.forEach(tx::addDiskIo);

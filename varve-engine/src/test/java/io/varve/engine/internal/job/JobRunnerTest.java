@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.fail;
 
+import io.varve.engine.internal.journal.Args;
 import io.varve.engine.EngineConfig;
 import io.varve.engine.InvalidRequestException;
 import io.varve.engine.Jobs;
@@ -272,6 +273,27 @@ final class JobRunnerTest {
     upkeep();
 
     assertThat(cursors).containsExactly("null", "7", "0");
+  }
+
+  @Test
+  void aFailedJobNeverRunsBesideTheOneThatHasTakenOverItsLayers() {
+    String layer = new UUID(7, 7).toString();
+    work = fake(run -> {
+          run.save(run.args().with("layers", layer).with("run", layer).with("cursor", 7));
+          throw new IOException("the disk is on fire");
+        });
+    String failed = queue();
+    jobs.run(failed);
+    String paused = queue();
+    jobs.run(paused);
+    jobs.resume(paused);
+    jobs.pause(paused);
+
+    assertThat(upkeep()).isEmpty();
+
+    // A cancellation frees the copies in those layers, whichever job has made them.
+    jobs.cancel(failed);
+    assertThat(Args.decode(runner.require(UUID.fromString(paused)).args()).number("cursor")).isZero();
   }
 
   private List<JobView> upkeep() {
