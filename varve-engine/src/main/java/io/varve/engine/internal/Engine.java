@@ -36,6 +36,7 @@ import io.varve.engine.internal.integrity.IntegrityImpl;
 import io.varve.engine.internal.machine.VmCatalog;
 import io.varve.engine.internal.machine.VmConnector;
 import io.varve.engine.internal.metadata.MetadataLogs;
+import io.varve.engine.internal.mirror.MirrorUpkeep;
 import io.varve.engine.internal.mirror.MirrorsImpl;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.Problems;
@@ -201,7 +202,8 @@ public final class Engine
             atOwner::takeDisk,
             atOwner::takeVm,
             new DefinitionEdits(context, parts.connector(), snapshots),
-            new NextStartGuard(context, parts.connector()));
+            new NextStartGuard(context, parts.connector()),
+            new MirrorUpkeep(parts.mirrorDisks(), parts.vmProtection()));
     this.schedules = new SchedulesImpl(context, services);
     this.copies = new CopiesImpl(parts.replication(), services, schedules);
     this.host =

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.view;
 
+import io.varve.engine.vm.VmBackup;
 import io.varve.engine.vm.VmBackup.Source;
 import java.util.ArrayList;
 import java.util.Collections;
@@ -67,6 +68,7 @@ public interface Mirrors {
   /// @param inPools a virtual pool has one of its disks
   /// @param drill it was restored beside its original
   /// @param manager the tool that appears to own it, such as `Vagrant`, or null
+  /// @param formerUuids those of the last domains whose history it continues
   record Domain(
       String address,
       String uuid,
@@ -76,12 +78,34 @@ public interface Mirrors {
       boolean hasDisks,
       boolean inPools,
       boolean drill,
-      @Nullable String manager) {}
+      @Nullable String manager,
+      List<String> formerUuids) {}
 
   /// @param mirror its address
-  record Disk(String device, String source, String mirror, long size, boolean supportsBitmap) {}
+  record Disk(
+      String device,
+      String source,
+      VmBackup.Kind kind,
+      String mirror,
+      long size,
+      boolean supportsBitmap) {}
 
-  record Plan(String vm, List<Disk> disks) {}
+  /// The space for the mirrors that have no snapshot yet.
+  ///
+  /// @param bytes an estimate, with the data of the disks' backing files
+  /// @param unknown the devices that it does not include
+  /// @param available the bytes that are free below the pool's limit
+  record Space(long bytes, List<String> unknown, long available) {}
+
+  /// @param space null if all mirrors have a snapshot, and after the settings were stored
+  /// @param unsaved what the VM uses and its snapshots lack, apart from the excluded disks
+  /// @param blocksStart the VM cannot start while its disks are read
+  record Plan(
+      String vm,
+      List<Disk> disks,
+      @Nullable Space space,
+      List<String> unsaved,
+      boolean blocksStart) {}
 
   /// Empty unless the VM is registered and has mirrors.
   Optional<Settings> settings(String vm);
@@ -89,7 +113,7 @@ public interface Mirrors {
   /// Empty if there is no such domain.
   Optional<Domain> domain(String address);
 
-  /// The writable disks of a domain; empty if there is no such domain.
+  /// The disks and media of a domain; empty if there is no such domain.
   List<Source> sources(String address);
 
   /// The addresses of all domains of a hypervisor, by UUID.

@@ -61,4 +61,18 @@ public interface VmSchedules {
 
   /// Like [Schedules#run], for the disks of one VM. Snapshots do not expire in this run.
   void runFor(String vm, Consumer<UpkeepEvent> events, Schedules.Hooks hooks);
+
+  /// A VM with mirrors whose snapshot is due.
+  ///
+  /// @param disks the addresses of its mirrors
+  /// @param initial one of them has no snapshot yet
+  record Pull(String vm, String pool, List<String> disks, boolean initial) {}
+
+  /// Like [Schedules#run], but returns the snapshots that need a pull, which may take hours.
+  List<Pull> runWithoutPulls(
+      @Nullable String pool, boolean dryRun, Consumer<UpkeepEvent> events, Schedules.Hooks hooks);
+
+  /// Takes that snapshot if it is still due, and applies the VM's retention. Any thread may call
+  /// it.
+  void pull(Pull pull, Consumer<UpkeepEvent> events, Schedules.Hooks hooks);
 }

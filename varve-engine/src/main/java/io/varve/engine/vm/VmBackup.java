@@ -7,8 +7,10 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.BitSet;
 import java.util.List;
+import java.util.Optional;
 import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 
@@ -18,14 +20,26 @@ public interface VmBackup {
   /// The number of bytes that one bit of an [Image]'s maps describes.
   int BLOCK = 64 << 10;
 
-  /// A disk that the guest can write to.
+  /// About how many blocks [Image#estimateData] reads.
+  int SAMPLES = 256;
+
+  /// How a VM uses a drive.
+  enum Kind {
+    DISK,
+    READ_ONLY_DISK,
+    /// In a CD-ROM or floppy drive.
+    MEDIUM
+  }
+
+  /// A drive that has contents.
   ///
   /// @param description for the user, without credentials
-  /// @param supportsBitmap its format can store a dirty bitmap
-  /// @param obstacle why it cannot be read consistently, as a predicate; null if it can
+  /// @param supportsBitmap it can have a dirty bitmap
+  /// @param obstacle why it is not read, as a predicate; null if it can be
   record Source(
       String device,
       String description,
+      Kind kind,
       boolean encrypted,
       boolean supportsBitmap,
       @Nullable String obstacle) {}
@@ -45,13 +59,15 @@ public interface VmBackup {
   /// @param since the [Reading#token] of the contents that the caller has, or null. It must be
   ///   discarded as soon as a later reading is open
   /// @param keepFree the bytes that must stay free beside the scratch files
+  /// @param yields a start of a VM that is off ends the reading, if [#yieldsToStart]
   record Request(
       UUID owner,
       List<String> devices,
       @Nullable Duration freeze,
       boolean bitmaps,
       @Nullable String since,
-      long keepFree) {}
+      long keepFree,
+      boolean yields) {}
 
   /// One disk of a [Reading]. The maps have one bit for each [#BLOCK] from an aligned `offset`.
   interface Image {
@@ -65,15 +81,50 @@ public interface VmBackup {
 
     /// Thread-safe.
     void read(long offset, ByteBuffer target) throws IOException;
+
+    /// Estimates the bytes in blocks that are not all zeros, from an even sample of [#data]. A
+    /// volume or a preallocated file reports all of its blocks as data.
+    default long estimateData() throws IOException {
+      long window = 1L << 30;
+      List<BitSet> maps = new ArrayList<>();
+      for (long offset = 0; offset < size(); offset += window) {
+        maps.add(data(offset, Math.min(window, size() - offset)));
+      }
+      long blocks = maps.stream().mapToLong(BitSet::cardinality).sum();
+      // An odd stride does not align with the structures of a file system.
+      long stride = (blocks / SAMPLES) | 1;
+      ByteBuffer sample = ByteBuffer.allocateDirect(BLOCK);
+      ByteBuffer zeros = ByteBuffer.allocate(BLOCK);
+      long seen = 0;
+      long used = 0;
+      for (int i = 0; i < maps.size(); i++) {
+        BitSet map = maps.get(i);
+        for (int block = map.nextSetBit(0); block >= 0; block = map.nextSetBit(block + 1)) {
+          if (seen++ % stride == stride / 2) {
+            long offset = i * window + (long) block * BLOCK;
+            read(offset, sample.clear().limit((int) Math.min(BLOCK, size() - offset)));
+            used += sample.rewind().equals(zeros.limit(sample.limit())) ? 0 : stride;
+          }
+        }
+      }
+      return Math.min(used, blocks) * BLOCK;
+    }
   }
 
-  /// The disks as of one instant. A VM that is off cannot open its local images until it is closed.
+  /// The disks as of one instant, unless [#mayChange].
   interface Reading extends Closeable {
     Image image(String device);
 
     Consistency consistency();
 
+    /// True if another host could write to a disk without [#verify] noticing.
+    default boolean mayChange() {
+      return false;
+    }
+
     /// Fails unless everything that was read so far is of that instant.
+    ///
+    /// @throws VmStartedException if the VM was off, and has been started
     void verify() throws IOException;
 
     /// Identifies these contents to [Request#since] and [#isUnchanged]; null if nothing can.
@@ -83,12 +134,35 @@ public interface VmBackup {
     List<String> notes();
   }
 
+  /// The writable disks come first.
   List<Source> sources() throws VmException;
+
+  /// The description of the first writable disk.
+  default Optional<String> firstDisk() throws VmException {
+    return sources().stream()
+        .filter(source -> source.kind() == Kind.DISK)
+        .map(Source::description)
+        .findFirst();
+  }
+
+  /// Describes what else the VM needs from its host and no reading has, such as a kernel.
+  List<String> otherDependencies() throws VmException;
 
   /// The virtual size of a disk in bytes; 0 if only a reading shows it.
   ///
   /// @throws VmException if the disk cannot be read in the VM's present state
   long size(String device) throws IOException;
+
+  /// See [Image#estimateData]. It disturbs no VM.
+  ///
+  /// @throws VmException if only a reading shows it
+  long estimateData(String device) throws IOException;
+
+  /// False if the VM cannot start while a reading has its local images open.
+  boolean yieldsToStart() throws VmException;
+
+  /// Waits until a start of the VM has succeeded or failed.
+  void awaitStart() throws IOException;
 
   /// The tool that appears to manage the VM, such as `Vagrant`; null if none is recognized.
   @Nullable String manager() throws VmException;
@@ -99,5 +173,11 @@ public interface VmBackup {
   boolean isUnchanged(List<String> devices, String token) throws IOException;
 
   /// Removes the owner's job and checkpoints, and optionally its bitmaps. Idempotent.
-  void cleanUp(UUID owner, boolean bitmaps) throws IOException;
+  ///
+  /// @return a sentence for each disk that may keep a bitmap
+  List<String> cleanUp(UUID owner, boolean bitmaps) throws IOException;
+
+  /// Removes the owner's bitmaps from the local images of a VM that is off. No reading trusts them
+  /// any more, and they prevent reverts to internal snapshots.
+  void removeStaleBitmaps(UUID owner) throws IOException;
 }

@@ -312,9 +312,7 @@ final class VmChecks {
                 FindingCode.DOMAIN_MISSING,
                 ScheduleSubject.vm(vm),
                 fault.problem(),
-                FixCommand.manual(
-                    "If its disks still exist, define it on them with your own tool. If it gets a new UUID, run: varve vm protect %s --leave-disks"
-                        .formatted(vm)))
+                continuation(vm))
             .asCause()
             .asConsequence();
     define.ifPresent(command ->
@@ -330,7 +328,32 @@ final class VmChecks {
                     .to(
                         "Restore it into the pool, which discards any later writes; "
                             + source.describe())));
-    finding.or(unprotect(vm));
+    if (finding.fixes.getFirst().command() == null) {
+      finding.or(unprotect(vm));
+    }
+  }
+
+  /// A domain of the same name cannot continue the history once it has its own.
+  private Fix continuation(String vm) {
+    Set<String> addresses =
+        inventory.vms().stream()
+            .filter(each -> each.name().equals(vm))
+            .map(VmView::address)
+            .collect(Collectors.toSet());
+    return inventory.vms().stream()
+        .filter(each -> !each.name().equals(vm) && addresses.contains(each.address()))
+        .findFirst()
+        .map(other ->
+            FixCommand.of(ProtectionOperations.UNPROTECT, "vm protect")
+                .operand("vm", vm)
+                .word("--off")
+                .to(
+                    "The domain of that name is VM '%s' now. End this one's protection; its snapshots stay"
+                        .formatted(other.name())))
+        .orElseGet(() ->
+            FixCommand.manual(
+                "If its disks still exist, define it on them with your own tool. To continue its history with a domain of that name on other disks: varve vm protect %s --leave-disks"
+                    .formatted(vm)));
   }
 
   private void missing(VmFault fault) {

@@ -252,7 +252,7 @@ public final class HostRuleRun {
         } else if (!inUpkeep || member == null || !isSettled(member, scheduled)) {
           Mirrors.Domain domain = domain(each.getKey(), each.getValue()).orElse(null);
           if (domain != null) {
-            apply(domain, member, excepted);
+            apply(domain, member == null ? store.inherited(domain) : member, excepted);
           }
         }
       } catch (CancelledException e) {
@@ -327,7 +327,9 @@ public final class HostRuleRun {
     if (inUpkeep && member != null && member.rule() != null && change.isInherited(now.policy())) {
       settle(now, member);
     } else {
-      covered.add(change.run(inUpkeep && now.records().isUnprotected()));
+      // Upkeep queues its pulls, so that they delay no other VM.
+      boolean pulls = now.records().mirrors() != null;
+      covered.add(change.run(inUpkeep && (now.records().isUnprotected() || pulls)));
     }
   }
 

@@ -7,6 +7,7 @@ import io.varve.api.protection.SettingOrigin;
 import io.varve.engine.DamagedException;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.file.RecordFolder;
+import io.varve.engine.view.Mirrors;
 import io.varve.ops.Enums;
 import io.varve.ops.Glob;
 import io.varve.ops.json.ApiJson;
@@ -152,6 +153,17 @@ final class HostRules {
 
   Optional<Member> member(String domain) throws IOException {
     return read(members, domain, StoredMember.class).map(HostRules::member);
+  }
+
+  /// A domain that continues the history of another continues its membership too.
+  @Nullable Member inherited(Mirrors.Domain domain) throws IOException {
+    for (String former : domain.formerUuids()) {
+      Optional<Member> member = member(former);
+      if (member.isPresent()) {
+        return member.get();
+      }
+    }
+    return null;
   }
 
   private static Member member(StoredMember stored) {

@@ -4,6 +4,7 @@ package io.varve.ops.protection;
 import io.varve.api.protection.ProtectHost;
 import io.varve.api.protection.ProtectionSetting;
 import io.varve.api.protection.SettingOrigin;
+import io.varve.engine.view.Mirrors;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.EnumSet;
@@ -21,9 +22,18 @@ import org.jspecify.annotations.Nullable;
 /// @param ended the user has ended its protection, so the rule does not set it up again
 record Membership(
     HostRules store, ProtectHost rule, String domain, Set<ProtectionSetting> own, boolean ended) {
-  static Membership of(HostRules store, ProtectHost rule, String domain, ProtectionRecords records)
+  /// @param found needed only if the domain may continue the history of another
+  static Membership of(
+      HostRules store,
+      ProtectHost rule,
+      String domain,
+      Mirrors.@Nullable Domain found,
+      ProtectionRecords records)
       throws IOException {
     HostRules.Member member = store.member(domain).orElse(null);
+    if (member == null && found != null) {
+      member = store.inherited(found);
+    }
     boolean ended =
         records.isUnprotected() && member != null && (member.ended() || member.summary() != null);
     return new Membership(store, rule, domain, own(member, records, rule), ended);

@@ -123,7 +123,7 @@ record MirrorSteps(
       if (!devices.contains(device)) {
         throw new InvalidRequestException(
             ProblemCode.INVALID_REQUEST,
-            "VM '%s' has no writable disk '%s'".formatted(request.vm(), device),
+            "VM '%s' has no disk '%s'".formatted(request.vm(), device),
             "Name one of: " + String.join(", ", devices));
       }
       String source = sources.get(devices.indexOf(device)).description();
@@ -144,6 +144,7 @@ record MirrorSteps(
       ProtectVm typed, Mirrors.Settings settings, List<VmBackup.Source> sources) {
     List<VmBackup.Source> refused =
         sources.stream()
+            .filter(each -> each.kind() == VmBackup.Kind.DISK)
             .filter(each -> !settings.excludes(each) && settings.obstacle(each) != null)
             .toList();
     if (refused.isEmpty()) {
@@ -202,7 +203,8 @@ record MirrorSteps(
         "leave in place; mirror "
             + preview.disks().stream()
                 .map(disk -> disk.device() + " as " + disk.mirror())
-                .collect(Collectors.joining(", "));
+                .collect(Collectors.joining(", "))
+            + size();
     plan.require(
         ProtectionPart.DISKS,
         text,
@@ -216,7 +218,17 @@ record MirrorSteps(
           "a new domain continues this history; retention deletes the former one's snapshots in"
               + " time");
     }
-    plan.notes.add("if the VM is off, it cannot start while a snapshot reads its disks");
+    Mirrors.Space space = preview.space();
+    if (space != null && space.bytes() > space.available()) {
+      plan.notes.add(
+          "only %s are free below the pool's limit, so the snapshots will fail"
+              .formatted(ByteSize.human(space.available())));
+    }
+    if (preview.blocksStart()) {
+      plan.notes.add(
+          "without Varve's libvirt hook, the VM cannot start while a snapshot reads its disks");
+    }
+    preview.unsaved().forEach(each -> plan.notes.add("not protected: " + each));
     excluded.forEach(device -> plan.notes.add("not protected: %s (excluded)".formatted(device)));
     long tracked =
         preview.disks().stream()
@@ -225,9 +237,13 @@ record MirrorSteps(
             .sum();
     if (settings.bitmaps()) {
       preview.disks().stream()
-          .filter(disk -> !disk.supportsBitmap())
+          .filter(disk -> !disk.supportsBitmap() && disk.kind() != VmBackup.Kind.MEDIUM)
           .forEach(disk ->
-              plan.notes.add(disk.device() + " is not qcow2, so it is always read in full"));
+              plan.notes.add(
+                  "%s is %s, so it is always read in full"
+                      .formatted(
+                          disk.device(),
+                          disk.kind() == VmBackup.Kind.DISK ? "not qcow2" : "read-only")));
     } else if (tracked >= LARGE) {
       plan.notes.add(
           "each snapshot reads up to %s of qcow2 disks; --bitmaps is recommended, which reads only the changes"
@@ -241,5 +257,25 @@ record MirrorSteps(
     if (settings.plain()) {
       plan.notes.add("the mirrors of encrypted disks are not encrypted");
     }
+  }
+
+  private String size() {
+    Mirrors.Space space = preview.space();
+    if (space == null) {
+      return "";
+    }
+    List<String> parts = new ArrayList<>();
+    if (space.bytes() > 0 || space.unknown().isEmpty()) {
+      parts.add("about %s, including base images".formatted(ByteSize.human(space.bytes())));
+    }
+    for (Mirrors.Disk disk : preview.disks()) {
+      if (space.unknown().contains(disk.device())) {
+        parts.add(
+            disk.size() == 0
+                ? "an unknown amount for " + disk.device()
+                : "up to %s for %s".formatted(ByteSize.human(disk.size()), disk.device()));
+      }
+    }
+    return "; needs " + String.join(", and ", parts);
   }
 }

@@ -92,14 +92,21 @@ record PolicyResolver(OperationContext context) {
         return resolved(vm, records, null, domain);
       }
     }
-    return resolved(vm, records, Membership.of(store(rule), rule, guest.uuid(), records), domain);
+    if (domain == null && records.mirrors() != null && store(rule).member(guest.uuid()).isEmpty()) {
+      domain = mirrors().domain(guest.address()).orElse(null);
+    }
+    return resolved(
+        vm, records, Membership.of(store(rule), rule, guest.uuid(), domain, records), domain);
   }
 
   /// Resolves a domain under a rule, which need not be stored yet.
   Resolved of(Mirrors.Domain domain, ProtectHost rule) throws IOException {
     ProtectionRecords records = records(domain.vm());
     return resolved(
-        domain.vm(), records, Membership.of(store(rule), rule, domain.uuid(), records), domain);
+        domain.vm(),
+        records,
+        Membership.of(store(rule), rule, domain.uuid(), domain, records),
+        domain);
   }
 
   /// The settings of a registered VM, whatever their origin.

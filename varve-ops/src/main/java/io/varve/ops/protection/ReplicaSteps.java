@@ -12,6 +12,7 @@ import io.varve.engine.CancelledException;
 import io.varve.engine.Copies;
 import io.varve.engine.DiskAddress;
 import io.varve.engine.VarveException;
+import io.varve.engine.view.EngineViews;
 import io.varve.ops.ByteSize;
 import io.varve.ops.OperationContext;
 import io.varve.ops.Problems;
@@ -144,7 +145,14 @@ record ReplicaSteps(OperationContext context, ProtectionPlan plan, List<String> 
     String what = ProtectionRecords.subject(plan.vm());
     // First, so that status reports an interrupted transfer, and upkeep completes it.
     Copies copies = context.varve().copies();
-    if (copies.follow(what, to, true)) {
+    boolean added = copies.follow(what, to, true);
+    // The transfer would repeat a read that has just failed.
+    if (EngineViews.of(context.varve()).mirrors().settings(plan.vm()).isPresent()
+        && context.varve().vms().show(plan.vm()).snapshots().isEmpty()) {
+      throw ProtectionPlan.failure(
+          "there is no snapshot to send to " + to, "Upkeep sends the first one.");
+    }
+    if (added) {
       for (String disk : copies.disks(what)) {
         copies.failed(DiskAddress.parseDisk(disk), to, "the first transfer has not finished");
       }

@@ -5,10 +5,12 @@ import io.varve.backup.Backup;
 import io.varve.backup.Repository;
 import io.varve.engine.NotFoundException;
 import io.varve.engine.ProblemCode;
+import io.varve.engine.replica.Namesakes;
 import io.varve.engine.replica.ReplicaReader;
 import io.varve.ops.OperationContext;
 import java.io.IOException;
 import java.time.Instant;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.regex.Matcher;
@@ -22,6 +24,8 @@ import org.jspecify.annotations.Nullable;
 public record SelectedBackup(String repository, String id, @Nullable Instant asOf) {
   private static final Pattern TEXT = Pattern.compile("repo::([^?]+)\\?id=(\\w+)(?:&as-of=(.+))?");
 
+  /// Warns if another VM's domain has taken the name.
+  ///
   /// @param selector see [BackupList#select]
   public static SelectedBackup select(
       OperationContext context,
@@ -30,9 +34,23 @@ public record SelectedBackup(String repository, String id, @Nullable Instant asO
       @Nullable String selector,
       @Nullable Instant asOf)
       throws IOException {
-    try (Repository opened = RepositoryAccess.open(context, repository, asOf)) {
-      return new SelectedBackup(repository, opened.list().select(name, selector).id(), asOf);
+    List<Backup> selected = new ArrayList<>();
+    try (ReplicaReader all =
+        RepositoryAccess.read(
+            RepositoryAccess.open(context, repository, asOf),
+            list -> {
+              selected.add(list.select(name, selector));
+              return list.backups();
+            })) {
+      Namesakes.of(
+              all,
+              all.list(),
+              RepositoryAccess.PREFIX + repository,
+              name,
+              selected.getFirst().manifest().source())
+          .forEach(context::warn);
     }
+    return new SelectedBackup(repository, selected.getFirst().id(), asOf);
   }
 
   /// Like [#select], for a boot test: it fails if only this host's key or cache could read the

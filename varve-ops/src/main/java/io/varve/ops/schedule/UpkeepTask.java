@@ -14,6 +14,7 @@ import io.varve.engine.model.JobView;
 import io.varve.engine.model.UpkeepEvent;
 import io.varve.engine.view.EngineViews;
 import io.varve.engine.view.VmDirectory;
+import io.varve.engine.view.VmSchedules;
 import io.varve.ops.OperationContext;
 import io.varve.ops.health.TakeoverReadiness;
 import io.varve.ops.health.UpkeepRecord;
@@ -54,6 +55,9 @@ final class UpkeepTask {
   private final boolean dryRun;
   private final Duration tick;
   private final UpkeepLog log;
+
+  /// Those that were due at the last run of the schedules.
+  private List<VmSchedules.Pull> pulls = List.of();
 
   UpkeepTask(RunUpkeep request, OperationContext context) {
     this(request, context, TICK);
@@ -132,16 +136,16 @@ final class UpkeepTask {
       log.attempt("VMs", new DriftUpkeep(context, pool, log)::run);
     }
     List<UpkeepEvent> events = new ArrayList<>();
-    varve
-        .schedules()
-        .run(
-            pool,
-            dryRun,
-            event -> {
-              events.add(event);
-              log.scheduled(event);
-            },
-            SharedUpkeep.snapshotHooks(context, log::hookFailed));
+    pulls =
+        VmSchedules.of(varve)
+            .runWithoutPulls(
+                pool,
+                dryRun,
+                event -> {
+                  events.add(event);
+                  log.scheduled(event);
+                },
+                SharedUpkeep.snapshotHooks(context, log::hookFailed));
     if (!dryRun && pool == null) {
       UpkeepRecord.write(context, true);
     }
@@ -183,7 +187,7 @@ final class UpkeepTask {
 
   /// The timer starts no upkeep while this one runs, so this one starts what becomes due.
   private void runLongWork(UpkeepWork work) throws IOException {
-    work.submitAll();
+    work.submitAll(pulls);
     for (long ticks = 1; !work.await(tick); ticks++) {
       if (ticks % TICKS_PER_RECHECK == 0) {
         boolean all = ticks % TICKS_PER_ROUND == 0;
@@ -200,9 +204,9 @@ final class UpkeepTask {
     log.nextRound();
     List<UpkeepEvent> events = runSchedules();
     if (all) {
-      work.submitAll();
+      work.submitAll(pulls);
     } else {
-      work.submitAfter(events);
+      work.submitAfter(events, pulls);
     }
   }
 }

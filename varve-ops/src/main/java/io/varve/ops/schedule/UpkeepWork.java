@@ -10,10 +10,12 @@ import io.varve.engine.model.HeldOpen;
 import io.varve.engine.model.JobView;
 import io.varve.engine.model.PoolView;
 import io.varve.engine.model.UpkeepEvent;
+import io.varve.engine.model.VmView;
 import io.varve.engine.recovery.Verifications;
 import io.varve.engine.replica.Replicas;
 import io.varve.engine.view.EngineViews;
 import io.varve.engine.view.VmDirectory;
+import io.varve.engine.view.VmSchedules;
 import io.varve.ops.OperationContext;
 import io.varve.ops.Problems;
 import io.varve.ops.copy.FollowedReplication;
@@ -39,14 +41,16 @@ import java.util.Objects;
 import java.util.Set;
 import java.util.UUID;
 import java.util.concurrent.CancellationException;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.Consumer;
 import java.util.function.Predicate;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
-/// The steps of upkeep that may take hours: transfers, Object Lock, jobs, checksums and boot tests.
-/// One thread submits them to a [WorkQueue], and waits for it.
+/// The steps of upkeep that may take hours: pulls, transfers, Object Lock, jobs, checksums and boot
+/// tests. One thread submits them to a [WorkQueue], and waits for it.
 final class UpkeepWork implements AutoCloseable {
   /// Five minutes. Scrubs and boot tests compete with transfers and merges for I/O, and can wait.
   private static final int CHECK_PATIENCE = 60;
@@ -63,6 +67,15 @@ final class UpkeepWork implements AutoCloseable {
 
   /// Jobs or boot tests have overtaken a transfer, which may leave work for them.
   private final AtomicBoolean overtaken = new AtomicBoolean();
+
+  /// The VMs whose pull is waiting or running. Their transfers follow it.
+  private final Set<String> pulling = ConcurrentHashMap.newKeySet();
+
+  /// The VMs whose pull has failed. It is too costly to repeat every minute.
+  private final Set<String> postponed = ConcurrentHashMap.newKeySet();
+
+  /// Only one thread at a time plans transfers.
+  private final Object planning = new Object();
 
   /// The last result of each job.
   private final Map<UUID, JobView> jobs = new LinkedHashMap<>();
@@ -81,8 +94,10 @@ final class UpkeepWork implements AutoCloseable {
         new WorkQueue(() -> log.attempt("replication", replication::disconnect), this::crashed);
   }
 
-  void submitAll() throws IOException {
-    List<Task> tasks = transfers(_ -> true);
+  void submitAll(List<VmSchedules.Pull> due) throws IOException {
+    postponed.clear();
+    List<Task> tasks = pulls(due);
+    tasks.addAll(transfers(_ -> true));
     for (String name : pool == null ? RepositoryAccess.of(context).names() : List.<String>of()) {
       tasks.add(maintenance("lock", name, WorkQueue.SLOW, () -> extendLocks(name)));
     }
@@ -92,14 +107,14 @@ final class UpkeepWork implements AutoCloseable {
     queue.submit(tasks);
   }
 
-  /// Submits the transfers and merges that these events of the schedules call for.
-  void submitAfter(List<UpkeepEvent> events) throws IOException {
+  /// Submits the pulls, transfers and merges that a run of the schedules calls for.
+  void submitAfter(List<UpkeepEvent> events, List<VmSchedules.Pull> due) throws IOException {
     Set<String> taken =
         events.stream()
             .filter(event -> event.kind() == UpkeepEvent.Kind.TAKEN)
             .map(UpkeepEvent::subject)
             .collect(Collectors.toSet());
-    List<Task> tasks = new ArrayList<>();
+    List<Task> tasks = pulls(due);
     if (!taken.isEmpty()) {
       tasks.addAll(
           transfers(group ->
@@ -178,15 +193,74 @@ final class UpkeepWork implements AutoCloseable {
     return freed.values().stream().reduce(FreedSpace.NONE, FreedSpace::plus);
   }
 
+  private List<Task> pulls(List<VmSchedules.Pull> due) {
+    List<Task> tasks = new ArrayList<>();
+    for (VmSchedules.Pull pull : due) {
+      String lane = "pull " + pull.pool();
+      // The queue would drop the task while the last one is ending.
+      if (!postponed.contains(pull.vm())
+          && !queue.has(task -> task.covers(lane, pull.disks()))
+          && pulling.add(pull.vm())) {
+        tasks.add(
+            new Task(
+                lane,
+                pull.initial() ? Kind.INITIAL_TRANSFER : Kind.TRANSFER,
+                pull.disks(),
+                List.of(),
+                WorkQueue.SLOW,
+                () -> pull(pull)));
+      }
+    }
+    return tasks;
+  }
+
+  /// The VM's earlier snapshots are sent even if this one fails.
+  private void pull(VmSchedules.Pull pull) throws IOException {
+    String vm = pull.vm();
+    List<UpkeepEvent> events = new ArrayList<>();
+    try {
+      Consumer<UpkeepEvent> listener = log::scheduled;
+      log.attempt(
+          "VM " + vm,
+          () ->
+              VmSchedules.of(varve)
+                  .pull(
+                      pull,
+                      listener.andThen(events::add),
+                      SharedUpkeep.snapshotHooks(context, log::hookFailed)));
+    } finally {
+      if (events.stream().noneMatch(each -> each.kind() == UpkeepEvent.Kind.TAKEN)) {
+        postponed.add(vm);
+      }
+      pulling.remove(vm);
+    }
+    // The plan repeats what it has reported about other disks.
+    log.nextRound();
+    List<Task> tasks = transfers(group -> group.vm() != null && group.vm().name().equals(vm));
+    if (events.stream().anyMatch(event -> !event.jobs().isEmpty())) {
+      overtaken.set(true);
+    }
+    queue.submit(tasks);
+  }
+
   private List<Task> transfers(Predicate<Replicas.Group> wanted) throws IOException {
     List<Task> tasks = new ArrayList<>();
-    log.attempt(
-        "replication",
-        () ->
-            replication.plan().stream()
-                .filter(each -> wanted.test(each.group()))
-                .forEach(each -> tasks.add(task(each))));
+    synchronized (planning) {
+      log.attempt(
+          "replication",
+          () ->
+              replication.plan().stream()
+                  .filter(each -> wanted.test(each.group()) && !awaitsPull(each.group()))
+                  .forEach(each -> tasks.add(task(each))));
+    }
     return tasks;
+  }
+
+  private boolean awaitsPull(Replicas.Group group) {
+    VmView vm = group.vm();
+    return vm != null
+        && (pulling.contains(vm.name())
+            || (postponed.contains(vm.name()) && vm.snapshots().isEmpty()));
   }
 
   private Task task(FollowedReplication.Transfer transfer) {

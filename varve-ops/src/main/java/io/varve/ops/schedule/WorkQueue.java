@@ -38,6 +38,7 @@ final class WorkQueue {
   private static final int INITIAL_PER_LANE = 2;
 
   enum Kind {
+    /// To a destination, or from a VM into its mirrors. Each destination and each pool is a lane.
     TRANSFER,
     INITIAL_TRANSFER,
     /// Runs alone in its lane.
@@ -53,7 +54,7 @@ final class WorkQueue {
   /// @param patience in ticks
   record Task(
       String lane, Kind kind, List<String> subjects, List<String> after, int patience, Step step) {
-    private boolean covers(String otherLane, List<String> others) {
+    boolean covers(String otherLane, List<String> others) {
       return lane.equals(otherLane) && !Collections.disjoint(subjects, others);
     }
   }
@@ -84,11 +85,18 @@ final class WorkQueue {
         continue;
       }
       Entry older = waiting.stream().filter(same).findFirst().orElse(null);
-      int position = older == null ? waiting.size() : waiting.indexOf(older);
+      int position = older == null ? end(task) : waiting.indexOf(older);
       waiting.removeIf(same);
       waiting.add(position, new Entry(task, older == null ? ticks : older.submitted, 0));
     }
     dispatch();
+  }
+
+  /// The transfer that follows a pull precedes the maintenance that was submitted with that pull.
+  private int end(Task task) {
+    return task.kind == Kind.MAINTENANCE
+        ? waiting.size()
+        : (int) waiting.stream().takeWhile(each -> each.task.kind != Kind.MAINTENANCE).count();
   }
 
   synchronized void tick() {

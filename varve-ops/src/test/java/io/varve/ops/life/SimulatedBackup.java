@@ -19,7 +19,8 @@ record SimulatedBackup(SimulatedDomain domain) implements VmBackup {
   @Override
   public List<Source> sources() {
     return domain.disks().stream()
-        .map(disk -> new Source(disk.device(), disk.file().toString(), false, false, null))
+        .map(disk ->
+            new Source(disk.device(), disk.file().toString(), Kind.DISK, false, false, null))
         .toList();
   }
 
@@ -103,5 +104,28 @@ record SimulatedBackup(SimulatedDomain domain) implements VmBackup {
   }
 
   @Override
-  public void cleanUp(UUID owner, boolean bitmaps) {}
+  public List<String> cleanUp(UUID owner, boolean bitmaps) {
+    return List.of();
+  }
+
+  @Override
+  public void removeStaleBitmaps(UUID owner) {}
+
+  @Override
+  public List<String> otherDependencies() {
+    return List.of();
+  }
+
+  @Override
+  public long estimateData(String device) throws IOException {
+    return size(device);
+  }
+
+  @Override
+  public boolean yieldsToStart() {
+    return true;
+  }
+
+  @Override
+  public void awaitStart() {}
 }

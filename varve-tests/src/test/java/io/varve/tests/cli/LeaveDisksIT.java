@@ -50,7 +50,7 @@ class LeaveDisksIT {
     bed.define("web");
     bed.virsh("start web --paused");
     String definition = bed.host.libvirt.stored("web");
-    assertThat(bed.protect("web", "-n")).contains("vdb as p/web-vdb", "cannot start");
+    assertThat(bed.protect("web", "-n")).contains("vdb as p/web-vdb", "needs about 3");
     assertThat(bed.ok("disk list")).doesNotContain("web");
     bed.host.repository();
     bed.protect("web", "--to other --to repo::store --test-boot 1w --pattern SeaBIOS");
@@ -107,11 +107,7 @@ class LeaveDisksIT {
     bed.host.passHours(3);
     assertThat(bed.ok("upkeep")).contains("took");
     List<byte[]> early = bed.contents("web");
-    bed.pull(
-        "web",
-        "early",
-        "verify",
-        () -> assertThat(daemon.virsh("start web").err()).contains("lock"));
+    bed.pull("web", "early");
     bed.virsh("start web --paused");
     bed.write("web");
     String adopt = "vm adopt " + bed.address("web") + " --pool p";
@@ -192,8 +188,7 @@ class LeaveDisksIT {
     bed.ok("vm protect late --off");
     assertThat(bed.ok(all + " --keep 2d")).contains("late: has its own", "keep 2 daily");
     String snapshots = bed.ok("snapshot list -H other/web");
-    bed.virsh("undefine web");
-    bed.define("web");
+    bed.replace("web");
     for (int day = 0; day < 3; day++) {
       bed.host.passHours(24);
       bed.host.upkeep();
@@ -216,8 +211,7 @@ class LeaveDisksIT {
         .contains("Vagrant", "--leave-disks");
     bed.protect("web", "--exclude vdb --to other");
     bed.ok("status");
-    bed.virsh("undefine web");
-    bed.define("web");
+    bed.replace("web");
     bed.fails("vm snapshot web@other");
     assertThat(bed.ok("vm protect web --leave-disks --exclude none"))
         .contains("continues this history");

@@ -3,6 +3,7 @@ package io.varve.tests.cli;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.varve.api.system.AttentionItem;
 import io.varve.catalog.SqliteCatalog;
 import io.varve.engine.DiskAddress;
 import io.varve.engine.DiskSession;
@@ -23,6 +24,8 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
+import java.util.UUID;
+import java.util.function.UnaryOperator;
 
 /// Domains whose disks are outside the pools. `vda` is a qcow2 overlay, and `vdb` is raw. QEMU
 /// writes through the guest's devices, and `qemu-img` provides the expected contents.
@@ -58,13 +61,105 @@ final class MirrorBed implements AutoCloseable {
   }
 
   void define(VirtInstall machine, String vm) throws IOException {
-    Path base = image(vm + "-base.qcow2", "-f qcow2 %s 8M");
+    define(machine, vm, disks(vm));
+  }
+
+  /// Replaces a domain by one of the same name on other images.
+  void replace(String vm) throws IOException {
+    virsh("undefine " + vm);
+    define(VirtInstall.BIOS, vm, disks(vm + "-new"));
+  }
+
+  /// Creates the images of `vda` and `vdb`.
+  String disks(String name) throws IOException {
+    Path base = image(name + "-base.qcow2", "-f qcow2 %s 8M");
     qemu.io(base, List.of("write -P 200 0 3M"));
-    define(
-        machine,
-        vm,
-        disk(image(vm + ".qcow2", "-f qcow2 -F qcow2 -b " + base + " %s"), "vda")
-            + disk(image(vm + ".raw", "-f raw %s 4100K"), "vdb"));
+    return disk(image(name + ".qcow2", "-f qcow2 -F qcow2 -b " + base + " %s"), "vda")
+        + disk(image(name + ".raw", "-f raw %s 4100K"), "vdb");
+  }
+
+  void edit(String vm, UnaryOperator<String> change) throws IOException {
+    host.libvirt.store(change.apply(host.libvirt.stored(vm)));
+  }
+
+  /// Defines a domain that is off again, with a new UUID.
+  void renewUuid(String vm) throws IOException {
+    String xml = host.libvirt.stored(vm);
+    virsh("undefine --snapshots-metadata " + vm);
+    host.libvirt.store(xml.replaceFirst("<uuid>.*</uuid>", ""));
+  }
+
+  /// Serves a raw image over NBD, and returns a `disk` element for it.
+  String networkDisk(Path image, String device) throws IOException {
+    Path socket = host.folder.resolve("nbd-" + device);
+    Path pid = host.folder.resolve("nbd-" + device + ".pid");
+    ToolRun.of(
+            List.of(
+                "qemu-nbd",
+                "--fork",
+                "-t",
+                "-e",
+                "4",
+                "-f",
+                "raw",
+                "--pid-file=" + pid,
+                "-k",
+                socket.toString(),
+                image.toString()))
+        .ok();
+    host.atEnd(() ->
+        ProcessHandle.of(Long.parseLong(Files.readString(pid).strip()))
+            .ifPresent(ProcessHandle::destroy));
+    LibvirtDaemon.give(socket);
+    return "<disk type='network'><driver name='qemu' type='raw'/><source protocol='nbd' name=''><host transport='unix' socket='%s'/></source><target dev='%s'/></disk>"
+        .formatted(socket, device);
+  }
+
+  /// Returns a `disk` element for a new qcow2 image with LUKS.
+  String encryptedDisk(String device) throws IOException {
+    Path secret =
+        image(
+            "secret.qcow2",
+            "-f qcow2 --object secret,id=s,data=abc -o"
+                + " encrypt.format=luks,encrypt.iter-time=10,encrypt.key-secret=s %s 4M");
+    UUID key = UUID.randomUUID();
+    virsh(
+        "secret-define "
+            + Files.writeString(
+                host.folder.resolve("key.xml"), "<secret><uuid>" + key + "</uuid></secret>"));
+    virsh("secret-set-value " + key + " YWJj");
+    return disk(secret, device)
+        .replace(
+            "</disk>",
+            "<encryption format='luks'><secret type='passphrase' uuid='%s'/></encryption></disk>"
+                .formatted(key));
+  }
+
+  /// Migrates a running domain, which stays defined on its source.
+  static void migrate(String vm, LibvirtDaemon from, LibvirtDaemon to) throws IOException {
+    from.virsh(
+            "migrate",
+            "--live",
+            "--unsafe",
+            vm,
+            to.uri(),
+            "--migrateuri",
+            "unix://" + to.images().resolve("migration"))
+        .ok();
+    // QEMU takes the images over when the guest first runs.
+    to.virsh("resume %s; suspend %<s".formatted(vm)).ok();
+  }
+
+  /// Runs the command that ends the first line with this text.
+  void follow(String output, String text) {
+    String line = output.lines().filter(each -> each.contains(text)).findFirst().orElseThrow();
+    ok(line.substring(line.lastIndexOf("varve ") + 6).replaceFirst("\\. Then run.*", ""));
+  }
+
+  /// The urgent findings.
+  List<AttentionItem> problems() {
+    return new FindingReporters(host, null)
+        .status().stream().filter(AttentionItem::urgent).toList();
   }
 
   void define(VirtInstall machine, String vm, String disks) throws IOException {
@@ -111,6 +206,7 @@ final class MirrorBed implements AutoCloseable {
         .strip()
         .lines()
         .map(line -> Path.of(line.strip().split("\\s+", -1)[1]))
+        .filter(Path::isAbsolute)
         .toList();
   }
 

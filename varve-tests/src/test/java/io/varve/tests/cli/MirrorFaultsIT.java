@@ -4,6 +4,8 @@ package io.varve.tests.cli;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.varve.api.system.AttentionItem;
+import io.varve.engine.model.Consistency;
 import io.varve.testkit.LibvirtDaemon;
 import io.varve.testkit.LoopDevice;
 import io.varve.testkit.QemuTools;
@@ -11,14 +13,16 @@ import io.varve.testkit.ScratchFileSystem;
 import io.varve.testkit.ToolRun;
 import io.varve.testkit.VirtInstall;
 import java.io.Closeable;
+import java.io.File;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.UserPrincipal;
 import java.util.Arrays;
 import java.util.List;
-import java.util.UUID;
+import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
@@ -126,8 +130,7 @@ class MirrorFaultsIT {
   void aRefusedDefineKeepsTheMirrors() throws IOException {
     bed.define("web");
     bed.protect("web", "");
-    bed.virsh("undefine web");
-    bed.define("web");
+    bed.replace("web");
     String definition = bed.host.libvirt.stored("web");
     assertThat(bed.fails("vm define web")).contains("another domain");
     assertThat(bed.host.libvirt.stored("web")).isEqualTo(definition);
@@ -142,8 +145,7 @@ class MirrorFaultsIT {
     bed.ok("vm remove web");
     assertThat(bed.protect("web", "")).contains("vm web: protected");
     bed.ok("vm remove web");
-    bed.virsh("undefine web");
-    bed.define("web");
+    bed.replace("web");
     assertThat(bed.protect("web", "")).contains("took @auto");
     bed.write("web");
     bed.host.passHours(24);
@@ -291,49 +293,10 @@ class MirrorFaultsIT {
 
   @Test
   void readsNetworkAndEncryptedDisks() throws IOException {
-    Path remote = bed.image("remote.raw", "-f raw %s 4M");
-    Path socket = bed.host.folder.resolve("nbd");
-    Path pid = bed.host.folder.resolve("nbd.pid");
-    ToolRun.of(
-            List.of(
-                "qemu-nbd",
-                "--fork",
-                "-t",
-                "-e",
-                "2",
-                "-f",
-                "raw",
-                "--pid-file=" + pid,
-                "-k",
-                socket.toString(),
-                remote.toString()))
-        .ok();
-    bed.host.atEnd(() ->
-        ProcessHandle.of(Long.parseLong(Files.readString(pid).strip()))
-            .ifPresent(ProcessHandle::destroy));
-    LibvirtDaemon.give(socket);
-    Path secret =
-        bed.image(
-            "secret.qcow2",
-            "-f qcow2 --object secret,id=s,data=abc -o"
-                + " encrypt.format=luks,encrypt.iter-time=10,encrypt.key-secret=s %s 4M");
-    UUID key = UUID.randomUUID();
-    bed.virsh(
-        "secret-define "
-            + Files.writeString(
-                bed.host.folder.resolve("key.xml"), "<secret><uuid>" + key + "</uuid></secret>"));
-    bed.virsh("secret-set-value " + key + " YWJj");
     bed.define(
         VirtInstall.BIOS,
         "web",
-        "<disk type='network'><driver name='qemu' type='raw'/><source protocol='nbd' name=''><host transport='unix' socket='%s'/></source><target dev='vda'/></disk>"
-                .formatted(socket)
-            + MirrorBed.disk(secret, "vdb")
-                .replace(
-                    "</disk>",
-                    "<encryption format='luks'><secret type='passphrase' uuid='"
-                        + key
-                        + "'/></encryption></disk>"));
+        bed.networkDisk(bed.image("remote.raw", "-f raw %s 4M"), "vda") + bed.encryptedDisk("vdb"));
     bed.virsh("start web --paused");
     assertThat(
             bed.fails(
@@ -358,10 +321,144 @@ class MirrorFaultsIT {
     bed.ok("vm snapshot web@off");
     bed.assertStored("p/web", "off", List.of(expected, expected));
     bed.ok("vm protect web --exclude vdb");
-    assertThatThrownBy(() ->
-            bed.pull(
-                "web", "started", "verify", () -> bed.virsh("start web --paused; destroy web")))
-        .hasMessageContaining("was started");
+    // Without the hook, a start is noticed afterwards.
+    AtomicInteger reads = new AtomicInteger();
+    bed.pull(
+        "web",
+        "started",
+        "verify",
+        () -> {
+          if (reads.incrementAndGet() == 1) {
+            bed.virsh("start web --paused; destroy web");
+          }
+        });
+    assertThat(reads).hasValue(3);
     assertThat(bed.virsh("list --all")).doesNotContain("varve-read");
+  }
+
+  @Test
+  void aRejectedDefinitionKeepsTheMirrors() throws IOException {
+    Path emulator = bed.host.folder.resolve("emulator");
+    Files.createSymbolicLink(emulator, daemon.images().resolveSibling("bin/qemu-system-x86_64"));
+    bed.define("web");
+    String definition = bed.host.libvirt.stored("web");
+    bed.edit("web", xml -> xml.replaceFirst("(?<=<emulator>)[^<]*", emulator.toString()));
+    bed.protect("web", "");
+    bed.virsh("undefine web");
+    Files.delete(emulator);
+    assertThat(bed.fails("vm define web"))
+        .contains("libvirt cannot define")
+        .doesNotContain("continues");
+    assertThat(bed.fails("disk path p/web")).contains("mirror");
+    bed.host.libvirt.store(definition);
+    bed.write("web");
+    bed.pull("web", "a");
+  }
+
+  @Test
+  void removesBitmapsFromAVmThatIsOff() throws Exception {
+    Path plain = bed.image("web.qcow2", "-f qcow2 %s 8M");
+    bed.define(VirtInstall.BIOS, "web", MirrorBed.disk(plain, "vda") + bed.encryptedDisk("vdb"));
+    bed.virsh("start web --paused");
+    bed.protect("web", "--bitmaps --plain-mirror");
+    bed.virsh("destroy web");
+    assertThat(bitmaps()).contains("varve-");
+    bed.ok("upkeep");
+    assertThat(bitmaps()).doesNotContain("varve-");
+    QemuTools.require().img("check", plain.toString()).ok();
+    Callable<String> encrypted =
+        () -> QemuTools.require().img("info", bed.files("web").getLast().toString()).ok().out();
+    assertThat(encrypted.call()).contains("varve-");
+    bed.ok("vm protect web --off");
+    assertThat(encrypted.call()).doesNotContain("varve-");
+  }
+
+  @Test
+  void readsAnExternalDataFileAndNoticesItsChanges() throws IOException {
+    Path data = bed.host.folder.resolve("web.data");
+    Path image = bed.image("web.qcow2", "-f qcow2 -o data_file=" + data + " %s 8M");
+    LibvirtDaemon.give(data);
+    bed.define(VirtInstall.BIOS, "web", MirrorBed.disk(image, "vda"));
+    bed.io("web", "write -P 1 0 1M");
+    bed.protect("web", "");
+    QemuTools.require().io(image, List.of("write -P 2 0 4k"));
+    bed.host.passHours(24);
+    assertThat(bed.ok("upkeep")).contains("took");
+    bed.pull("web", "a");
+  }
+
+  @Test
+  void aMirrorThatCannotFitTakesNoSpaceAndStopsNoOtherVm() throws IOException {
+    try (ScratchFileSystem small = ScratchFileSystem.tmpfs(bed.host.folder, 200 << 20)) {
+      File space = small.root().toFile();
+      bed.ok("pool create small " + small.root() + "/pool");
+      Files.write(small.root().resolve("guests"), new byte[160 << 20]);
+      bed.define("web");
+      Path big = bed.image("big.raw", "-f raw %s 64M");
+      bed.define(VirtInstall.BIOS, "big", MirrorBed.disk(big, "vda"));
+      // Written zeros need no space.
+      bed.io("big", "write -P 0 0 64M");
+      bed.io("big", "write -P 7 0 17M");
+      String protect = "vm protect %s --leave-disks --pool small --keep 7d --to other";
+      assertThat(bed.ok(protect.formatted(bed.address("web")))).contains("about 3");
+      long free = space.getUsableSpace();
+      assertThat(bed.fails(protect.formatted(bed.address("big"))))
+          .contains("will fail", "below 90%");
+      assertThat(space.getUsableSpace()).isGreaterThan(free - (1 << 20));
+
+      // The estimate fits, until the guests take the space.
+      bed.io("big", "write -P 0 8M 9M");
+      Path more = small.root().resolve("more");
+      assertThatThrownBy(
+              () -> bed.pull("big", "a", "copy", () -> Files.write(more, new byte[9 << 20])))
+          .hasMessageContaining("do not fit");
+      Files.delete(more);
+      assertThat(space.getUsableSpace()).isGreaterThan(free - (1 << 20));
+
+      bed.io("big", "write -P 7 0 17M");
+      bed.write("web");
+      bed.host.passHours(24);
+      String upkeep = bed.fails("upkeep");
+      assertThat(upkeep).contains("small/web: sent");
+      assertThat(bed.problems()).extracting(AttentionItem::subject).containsExactly("big");
+      bed.follow(upkeep, "--stop-at");
+      assertThat(bed.host.cli.run("upkeep").out()).contains("small/big: sent");
+    }
+  }
+
+  @Test
+  void storesNothingOfADiskThatAnotherHostWrites() throws IOException {
+    Path volume = bed.image("volume.raw", "-f raw %s 4M");
+    bed.define(VirtInstall.BIOS, "web", bed.networkDisk(volume, "vda"));
+    bed.protect("web", "");
+    assertThat(bed.ok("vm show web")).as("it has never run here").contains("crash");
+    bed.virsh("start web --paused; destroy web");
+    int[] value = {0};
+    Closeable write =
+        () ->
+            ToolRun.of(
+                    List.of(
+                        "qemu-io",
+                        "-f",
+                        "raw",
+                        "-c",
+                        "write -P %d 0 4k".formatted(++value[0]),
+                        "nbd+unix:///?socket=" + bed.host.folder.resolve("nbd-vda")))
+                .ok();
+    assertThatThrownBy(() -> bed.pull("web", "torn", "copy", write))
+        .hasMessageContaining("changed while");
+    assertThat(bed.pull("web", "off", "snapshot", () -> {}).reached()).isEqualTo(Consistency.OFF);
+    bed.assertStored("p/web", "off", List.of(Files.readAllBytes(volume)));
+
+    bed.virsh("start web --paused");
+    try (LibvirtDaemon other = LibvirtDaemon.startWithoutHook()) {
+      MirrorBed.migrate("web", daemon, other);
+      // libvirt forgets the reason, which its log still has.
+      daemon.restart();
+      assertThat(bed.fails("vm snapshot web@away")).contains("migrated");
+    }
+    assertThat(bed.ok("vm show web")).doesNotContain("torn", "away");
+    bed.virsh("start web --paused");
+    bed.ok("vm snapshot web@back");
   }
 }

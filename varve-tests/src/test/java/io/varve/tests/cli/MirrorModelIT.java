@@ -9,8 +9,10 @@ import io.varve.testkit.GuestConsole;
 import io.varve.testkit.GuestNumbers;
 import io.varve.testkit.LibvirtDaemon;
 import io.varve.testkit.QemuTools;
+import io.varve.testkit.ScratchFileSystem;
 import io.varve.testkit.SeededTest;
 import java.io.Closeable;
+import java.io.File;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -20,6 +22,8 @@ import java.util.Collections;
 import java.util.Deque;
 import java.util.List;
 import java.util.random.RandomGenerator;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
@@ -44,23 +48,37 @@ class MirrorModelIT {
     ABORT,
     KILL_VARVE,
     KILL_LIBVIRT,
-    KILL_QEMU
+    KILL_QEMU,
+    MIGRATE,
+    NEW_UUID,
+    RENAME,
+    DISK_COMES_OR_GOES,
+    DISK_COMES_AND_GOES,
+    FULL
   }
 
   private static final int PULLS = Integer.getInteger("varve.pulls", Event.values().length);
 
+  /// A short run restores only after the events that change where the VM or its disks are.
+  private static final boolean LONG = PULLS > Event.values().length;
+
   private static LibvirtDaemon daemon;
+  private static LibvirtDaemon otherHost;
   private MirrorBed bed;
+  private ScratchFileSystem small;
 
   @BeforeAll
   static void startDaemon() throws IOException {
-    daemon = LibvirtDaemon.start();
+    daemon = LibvirtDaemon.startWithoutHook();
+    otherHost = LibvirtDaemon.startWithoutHook();
   }
 
   @AfterAll
   static void stopDaemon() throws IOException {
-    if (daemon != null) {
-      daemon.close();
+    try (LibvirtDaemon _ = otherHost) {
+      if (daemon != null) {
+        daemon.close();
+      }
     }
   }
 
@@ -78,7 +96,15 @@ class MirrorModelIT {
   void eachSnapshotEqualsTheDisksOfItsInstant(RandomGenerator random) throws IOException {
     bed.define("web");
     bed.virsh("start web --paused");
-    bed.protect("web", "--bitmaps");
+    small = ScratchFileSystem.tmpfs(bed.host.folder, 256 << 20);
+    bed.host.atEnd(small);
+    bed.host.atEnd(() -> daemon.virsh("destroy web"));
+    bed.host.repository();
+    bed.ok("pool create small " + small.root() + "/pool");
+    LibvirtDaemon.give(small.root().resolve("pool/layers"));
+    bed.ok(
+        "vm protect %s --leave-disks --pool small --keep 3d --bitmaps --to repo::store"
+            .formatted(bed.address("web")));
     List<Event> events = new ArrayList<>();
     Deque<List<byte[]>> kept = new ArrayDeque<>();
     for (int pull = 0; pull < PULLS; pull++) {
@@ -94,8 +120,14 @@ class MirrorModelIT {
       apply(event, pull, random);
       kept.add(bed.contents("web"));
       System.out.printf("pull %d after %s: %s%n", pull, event, bed.pull("web", "s" + pull));
+      if (LONG || event.compareTo(Event.MIGRATE) >= 0) {
+        assertRestores(kept.getLast());
+      } else if (pull % 3 == 0) {
+        // The last snapshot that was sent is held, and cannot be deleted.
+        bed.ok("upkeep");
+      }
       if (kept.size() > 3) {
-        bed.assertStored("p/web", "s" + (pull - 3), kept.remove());
+        bed.assertStored("small/web", "s" + (pull - 3), kept.remove());
         bed.ok("vm delete web@s%d --yes --grace none".formatted(pull - 3));
       }
     }
@@ -103,9 +135,91 @@ class MirrorModelIT {
     bed.ok("doctor");
   }
 
+  /// A snapshot that upkeep takes is checked too.
+  private void assertRestores(List<byte[]> pulled) throws IOException {
+    Matcher taken = Pattern.compile("took @(auto-\\S+)").matcher(bed.ok("upkeep"));
+    List<byte[]> expected = pulled;
+    if (taken.find()) {
+      expected = bed.contents("web");
+      bed.assertStored("small/web", taken.group(1), expected);
+    }
+    assertThat(bed.problems()).isEmpty();
+    bed.ok("vm restore repo::store/web --pool p --as drill --libvirt " + daemon.uri());
+    bed.virsh("start drill --paused; destroy drill");
+    MirrorBed.assertEqual(bed.contents("drill"), expected);
+    bed.ok("vm delete drill --undefine --yes --grace none");
+  }
+
+  /// The next scheduled snapshot fails for this reason, and no other one is lost.
+  private void assertReported(String reason) {
+    String before = bed.ok("snapshot list -H small/web").replaceAll("(?m)^(\\S+\\t\\S+).*", "$1");
+    bed.host.passHours(24);
+    assertThat(bed.fails("upkeep")).contains(reason);
+    assertThat(bed.problems()).hasSize(1);
+    assertThat(bed.ok("snapshot list -H small/web").replaceAll("(?m)^(\\S+\\t\\S+).*", "$1"))
+        .isEqualTo(before);
+  }
+
+  private void addOrRemoveDisk(int pull) throws IOException {
+    bed.virsh("destroy web");
+    if (bed.files("web").size() == 3) {
+      bed.virsh("detach-disk web vdc --config");
+      bed.pull("web", "without" + pull);
+      assertThat(bed.problems()).hasSize(1);
+      bed.ok("vm protect web --forget-disk small/web-vdc");
+    } else {
+      String disk = MirrorBed.disk(bed.image("added-" + pull + ".raw", "-f raw %s 4M"), "vdc");
+      bed.edit("web", xml -> xml.replace("</devices>", disk + "</devices>"));
+    }
+    bed.virsh("start web --paused");
+  }
+
+  private void fill(int pull, RandomGenerator random) throws IOException {
+    bed.io("web", "write -P %d 0 4M".formatted(201 + pull % 50));
+    if (random.nextBoolean()) {
+      bed.virsh("destroy web");
+    }
+    File space = small.root().toFile();
+    long free = space.getTotalSpace() * 11 / 100 + (3 << 20);
+    Path guests =
+        Files.write(
+            small.root().resolve("guests"), new byte[(int) (space.getUsableSpace() - free)]);
+    assertReported("too little free space");
+    assertThat(space.getUsableSpace()).isGreaterThan(free - (1 << 20));
+    Files.delete(guests);
+  }
+
   private void apply(Event event, int pull, RandomGenerator random) throws IOException {
     switch (event) {
       case NOTHING -> {}
+      case MIGRATE -> {
+        MirrorBed.migrate("web", daemon, otherHost);
+        assertReported("migrated");
+        MirrorBed.migrate("web", otherHost, daemon);
+      }
+      case NEW_UUID -> {
+        bed.virsh("destroy web");
+        bed.renewUuid("web");
+        bed.virsh("start web --paused");
+      }
+      case RENAME -> {
+        bed.virsh("destroy web");
+        String xml = bed.host.libvirt.stored("web");
+        bed.virsh("undefine web --snapshots-metadata");
+        bed.host.libvirt.store(xml);
+        bed.virsh("domrename web shop");
+        bed.write("shop");
+        bed.ok("vm snapshot web@renamed" + pull);
+        bed.assertStored("small/web", "renamed" + pull, bed.contents("shop"));
+        bed.virsh("domrename shop web");
+      }
+      case DISK_COMES_OR_GOES -> addOrRemoveDisk(pull);
+      case DISK_COMES_AND_GOES -> {
+        addOrRemoveDisk(pull);
+        bed.pull("web", "between" + pull);
+        addOrRemoveDisk(pull);
+      }
+      case FULL -> fill(pull, random);
       case DISCARD ->
           bed.io(
               "web",

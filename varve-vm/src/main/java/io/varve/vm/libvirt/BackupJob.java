@@ -75,7 +75,8 @@ final class BackupJob implements VmBackup.Reading {
           .setOwner(Files.getOwner(runFolder));
       sizes.put(device, size);
       scratch.put(device, file);
-      files.put(file, size);
+      // Nothing is copied from a disk that the guest cannot overwrite.
+      files.put(file, live.disk(device).filter(DefinedDisk::writable).isPresent() ? size : 0);
     }
     watchdog =
         new BackupWatchdog(
@@ -364,6 +365,16 @@ final class BackupJob implements VmBackup.Reading {
             "Check it with virsh domjobinfo.");
       }
       LockSupport.parkNanos(POLL.toNanos());
+    }
+  }
+
+  /// Like [#close], after the domain was destroyed.
+  void disconnect() throws IOException {
+    try (watchdog) {
+      watchdog.report(BackupWatchdog.Event.DONE);
+      for (BackupExport export : exports.values()) {
+        export.client().close();
+      }
     }
   }
 

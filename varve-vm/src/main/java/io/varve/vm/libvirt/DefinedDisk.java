@@ -29,6 +29,10 @@ record DefinedDisk(Element element) {
         && !element.getAttribute("device").equals("cdrom");
   }
 
+  boolean isRemovable() {
+    return List.of("cdrom", "floppy").contains(element.getAttribute("device"));
+  }
+
   /// The top of its backing chain; empty for a drive without a medium and for a remote disk.
   Optional<Path> file() {
     return fileOf(element);

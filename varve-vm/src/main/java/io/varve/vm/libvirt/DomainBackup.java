@@ -7,13 +7,25 @@ import io.varve.engine.vm.NonFileDisk;
 import io.varve.engine.vm.ServedDisk;
 import io.varve.engine.vm.VmBackup;
 import io.varve.engine.vm.VmException;
+import io.varve.engine.vm.VmStartedException;
 import io.varve.engine.vm.VmState;
+import io.varve.ffi.libvirt.LibvirtDomain;
+import io.varve.ffi.libvirt.LibvirtException;
+import io.varve.ffi.libvirt.LibvirtMigration;
+import io.varve.image.ImageException;
 import io.varve.image.storage.LockMode;
 import java.io.IOException;
+import java.io.InterruptedIOException;
+import java.nio.file.AccessDeniedException;
+import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.List;
+import java.util.Optional;
 import java.util.UUID;
+import java.util.concurrent.locks.LockSupport;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
@@ -27,27 +39,66 @@ record DomainBackup(Domain domain, DomainStorage.Caller caller, GuestControl gue
 
   private static final Pattern VAGRANT = Pattern.compile("Vagrantfile|_vagrant_box_image");
 
+  /// A larger medium counts as an installation medium. Seeds and floppies are far smaller.
+  private static final long LARGEST_MEDIUM = 64 << 20;
+
+  private static final Duration START_POLL = Duration.ofMillis(100);
+  private static final int POLLS_UNTIL_STARTED = 6000;
+
   @Override
   public List<Source> sources() throws VmException {
     Definition definition = caller.answer(domain::ofGuest);
+    Definition stored =
+        definition.disks().stream().allMatch(DefinedDisk::writable)
+            ? definition
+            : caller.answer(() -> domain.parse(domain.calls().xml(LibvirtDomain.XML_INACTIVE)));
     List<Source> sources = new ArrayList<>();
     for (DefinedDisk disk : definition.disks()) {
-      if (disk.writable()
-          && !disk.element().getAttribute("device").equals("floppy")
-          && Xml.child(disk.element(), "source").isPresent()) {
+      Optional<String> description = describe(definition, disk);
+      if (description.isPresent()) {
+        boolean persistent =
+            disk.writable()
+                || stored
+                    .disk(disk.device())
+                    .flatMap(each -> describe(stored, each))
+                    .equals(description);
         sources.add(
             new Source(
                 disk.device(),
-                describe(definition, disk),
+                description.get(),
+                kind(disk),
                 DomainStorage.contains(disk, "encryption"),
                 BackupBitmaps.supports(disk),
-                obstacle(disk)));
+                persistent ? obstacle(disk) : "is not in the persistent definition"));
       }
     }
+    sources.sort(Comparator.comparing(Source::kind));
     return sources;
   }
 
-  private static String describe(Definition definition, DefinedDisk disk) {
+  private static Kind kind(DefinedDisk disk) {
+    if (disk.isRemovable()) {
+      return Kind.MEDIUM;
+    }
+    return disk.writable() ? Kind.DISK : Kind.READ_ONLY_DISK;
+  }
+
+  @Override
+  public List<String> otherDependencies() throws VmException {
+    Definition definition = caller.answer(domain::ofGuest);
+    List<String> all = new ArrayList<>();
+    for (String part : List.of("kernel", "initrd", "dtb")) {
+      Xml.descendants(definition.root(), "os", part)
+          .forEach(file -> all.add("%s (%s)".formatted(part, file.getTextContent().strip())));
+    }
+    definition.nonFileDisks().stream()
+        .filter(each -> definition.disk(each.device()).isEmpty())
+        .forEach(each -> all.add("%s (%s)".formatted(each.device(), each.source())));
+    return all;
+  }
+
+  /// Empty for a drive without a medium.
+  private static Optional<String> describe(Definition definition, DefinedDisk disk) {
     return disk.file()
         .map(Path::toString)
         .or(() -> disk.served().map(ServedDisk::source))
@@ -55,18 +106,42 @@ record DomainBackup(Domain domain, DomainStorage.Caller caller, GuestControl gue
             definition.nonFileDisks().stream()
                 .filter(each -> each.device().equals(disk.device()))
                 .map(NonFileDisk::source)
-                .findFirst())
-        .orElse("no medium");
+                .findFirst());
   }
 
   private static @Nullable String obstacle(DefinedDisk disk) {
     if (disk.isVhost() || disk.element().getAttribute("device").equals("lun")) {
       return "is written without QEMU's block layer";
     }
+    if (disk.element().getAttribute("type").equals("dir")) {
+      return "is a directory";
+    }
+    if (kind(disk) != Kind.DISK && disk.file().filter(Files::notExists).isPresent()) {
+      return "is missing";
+    }
+    if (disk.isRemovable() && !isSmallFile(disk)) {
+      return "counts as an installation medium, which a restore ejects";
+    }
     if (DomainStorage.contains(disk, "shareable")) {
       return "is shared with other writers";
     }
     return DomainStorage.contains(disk, "transient") ? "is transient" : null;
+  }
+
+  private static boolean isSmallFile(DefinedDisk disk) {
+    long length =
+        disk.file().filter(Files::isRegularFile).map(file -> file.toFile().length()).orElse(0L);
+    return length > 0 && length <= LARGEST_MEDIUM;
+  }
+
+  @Override
+  public long estimateData(String device) throws IOException {
+    try (StoppedDisks disks = inspect(List.of(device))) {
+      return disks.image(device).estimateData();
+    } catch (ImageException e) {
+      // The metadata of a running VM's image may be in the middle of a change.
+      throw new VmException(String.valueOf(e.getMessage()), "Try again.", e);
+    }
   }
 
   @Override
@@ -109,26 +184,113 @@ record DomainBackup(Domain domain, DomainStorage.Caller caller, GuestControl gue
       return BackupJob.begin(
           domain, caller, request.freeze() == null ? null : guest.freeze(), request, workspace);
     }
+    LastStop stop = caller.answer(() -> LastStop.of(domain));
+    if (stop == LastStop.MIGRATED) {
+      throw new VmException(
+          "'%s' was migrated to another host, which may be writing to its disks"
+              .formatted(domain.name()),
+          "Protect it on that host, and end its protection here with 'varve vm protect VM --off'."
+              + " If it no longer runs there, start it here instead.");
+    }
+    StartSignal signal = new StartSignal(domain.name());
+    try {
+      return openStopped(request, workspace, stop, signal);
+    } catch (IOException | RuntimeException e) {
+      try (signal) {
+        signal.check();
+        throw e;
+      }
+    }
+  }
+
+  private Reading openStopped(
+      Request request, Workspace workspace, LastStop stop, StartSignal signal) throws IOException {
+    List<String> notes = new ArrayList<>();
+    try {
+      if (request.yields()) {
+        listen(signal, request.owner());
+      }
+    } catch (AccessDeniedException e) {
+      notes.add("The VM could not have started during the read: no access to " + e.getFile() + ".");
+    }
+    requireOff();
+    Definition definition = caller.answer(domain::ofGuest);
+    try {
+      if (request.bitmaps()) {
+        removeStaleBitmaps(definition, request.owner(), signal);
+      }
+    } catch (VmStartedException e) {
+      throw e;
+    } catch (IOException e) {
+      notes.add("A bitmap was not removed: %s.".formatted(e.getMessage()));
+    }
+    boolean lockable =
+        definition.disks().stream()
+            .filter(disk -> request.devices().contains(disk.device()))
+            .allMatch(StoppedDisks::isLockable);
     boolean saved =
         caller.answer(() -> domain.calls().hasManagedSave() || domain.calls().isStoppedBySave());
-    Consistency consistency = saved ? Consistency.CRASH : Consistency.OFF;
+    // An idle guest on another host looks like one that is off.
+    Consistency consistency =
+        saved || (!lockable && stop != LastStop.REQUESTED) ? Consistency.CRASH : Consistency.OFF;
     if (needsQemu(request.devices())) {
-      return new ReaderDomain(domain, caller, request, workspace, consistency);
+      return new OfflineReading(
+          new ReaderDomain(domain, caller, request, workspace, consistency, signal),
+          signal,
+          !lockable,
+          notes);
     }
     StoppedDisks disks =
-        StoppedDisks.open(
-            caller.answer(domain::ofGuest), request.devices(), LockMode.SHARED_READER, consistency);
+        signal.guard(
+            () ->
+                StoppedDisks.open(
+                    definition, request.devices(), LockMode.SHARED_READER, consistency),
+            opened -> opened);
     try {
-      if (guest.state() != VmState.OFF) {
-        throw new VmException("'%s' has just been started".formatted(domain.name()), "Try again.");
-      }
+      requireOff();
       workspace.atInstant();
-      return disks;
+      return new OfflineReading(disks, signal, !disks.isLocked(), notes);
     } catch (IOException | RuntimeException e) {
       try (disks) {
         throw e;
       }
     }
+  }
+
+  private void requireOff() throws VmException {
+    if (guest.state() != VmState.OFF) {
+      throw new VmStartedException(domain.name(), null);
+    }
+  }
+
+  private void listen(StartSignal signal, UUID owner) throws IOException {
+    if (yieldsToStart()) {
+      String name = caller.answer(domain.calls()::uuid) + "." + owner;
+      StateFolders folders =
+          caller.answer(() -> StateFolders.of(domain.uri(), domain.connection()));
+      signal.listen(StartRecord.folder(domain.uri(), folders).resolve("reads").resolve(name));
+    }
+  }
+
+  @Override
+  public boolean yieldsToStart() throws VmException {
+    return InstalledHook.isCurrent(domain.uri());
+  }
+
+  @Override
+  public void awaitStart() throws IOException {
+    for (int polls = 0; polls < POLLS_UNTIL_STARTED && caller.answer(this::isStarting); polls++) {
+      if (Thread.currentThread().isInterrupted()) {
+        throw new InterruptedIOException();
+      }
+      LockSupport.parkNanos(START_POLL.toNanos());
+    }
+  }
+
+  /// A restore of saved memory is a job.
+  private boolean isStarting() throws LibvirtException {
+    return domain.calls().migration().cause() == LibvirtMigration.Cause.STARTING
+        || (domain.state() != VmState.OFF && domain.calls().hasJob());
   }
 
   @Override
@@ -142,7 +304,7 @@ record DomainBackup(Domain domain, DomainStorage.Caller caller, GuestControl gue
   }
 
   @Override
-  public void cleanUp(UUID owner, boolean bitmaps) throws IOException {
+  public List<String> cleanUp(UUID owner, boolean bitmaps) throws IOException {
     BackupBitmaps own = new BackupBitmaps(domain, owner);
     caller.answer(() -> {
       BackupJob.abort(domain, own.prefix());
@@ -150,7 +312,7 @@ record DomainBackup(Domain domain, DomainStorage.Caller caller, GuestControl gue
       return true;
     });
     if (bitmaps && guest.state() == VmState.OFF) {
-      StoppedDisks.removeBitmaps(caller.answer(domain::ofGuest), own.names());
+      return removeBitmapsWhileOff(own);
     } else if (bitmaps) {
       caller.answer(() -> {
         own.remove(own.names());
@@ -158,5 +320,61 @@ record DomainBackup(Domain domain, DomainStorage.Caller caller, GuestControl gue
       });
       BackupJob.removeMarker(domain, caller, own);
     }
+    return List.of();
+  }
+
+  /// A write to an image that is open on another host would corrupt it.
+  private List<String> removeBitmapsWhileOff(BackupBitmaps own) throws IOException {
+    Definition definition = caller.answer(domain::ofGuest);
+    LastStop stop = caller.answer(() -> LastStop.of(domain));
+    List<String> left = new ArrayList<>();
+    List<String> throughQemu = new ArrayList<>();
+    for (DefinedDisk disk : definition.disks().stream().filter(BackupBitmaps::supports).toList()) {
+      if (stop == LastStop.MIGRATED || (stop == LastStop.OTHER && !StoppedDisks.isLockable(disk))) {
+        left.add(
+            "disk %s of '%s' may be in use on another host, so it keeps any bitmap named %s*"
+                .formatted(disk.device(), domain.name(), own.prefix()));
+      } else if (StoppedDisks.supports(disk)) {
+        StoppedDisks.removeBitmaps(definition, disk, own.names(), true);
+      } else if (disk.file().filter(Files::notExists).isEmpty()) {
+        throughQemu.add(disk.device());
+      }
+    }
+    if (!throughQemu.isEmpty()) {
+      caller.answer(() -> {
+        ReaderDomain.removeBitmaps(domain, own.owner(), throughQemu);
+        return true;
+      });
+    }
+    return left;
+  }
+
+  @Override
+  public void removeStaleBitmaps(UUID owner) throws IOException {
+    if (guest.state() == VmState.OFF
+        && caller.answer(() -> LastStop.of(domain)) != LastStop.MIGRATED) {
+      try (StartSignal signal = new StartSignal(domain.name())) {
+        listen(signal, owner);
+        requireOff();
+        removeStaleBitmaps(caller.answer(domain::ofGuest), owner, signal);
+      }
+    }
+  }
+
+  private void removeStaleBitmaps(Definition definition, UUID owner, StartSignal signal)
+      throws IOException {
+    List<String> names = new BackupBitmaps(domain, owner).names();
+    signal.guard(
+        () -> {
+          for (DefinedDisk disk : definition.disks()) {
+            if (BackupBitmaps.supports(disk)
+                && StoppedDisks.supports(disk)
+                && StoppedDisks.isLockable(disk)) {
+              StoppedDisks.removeBitmaps(definition, disk, names, false);
+            }
+          }
+          return true;
+        },
+        _ -> () -> {});
   }
 }

@@ -21,7 +21,6 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.Optional;
-import java.util.Set;
 import java.util.TreeMap;
 import java.util.stream.Stream;
 import org.w3c.dom.Element;
@@ -127,7 +126,7 @@ final class DomainBuilder {
         Xml.remove(disk.element(), "mirror");
         disk.pointAt(file);
       } else if (!vm.trusted()) {
-        boolean drive = Set.of("cdrom", "floppy").contains(disk.element().getAttribute("device"));
+        boolean drive = disk.isRemovable();
         String item = "disk " + disk.device() + sourceOf(disk.device());
         if (!drive) {
           disk.element().getParentNode().removeChild(disk.element());
@@ -135,6 +134,16 @@ final class DomainBuilder {
         } else if (!sourceOf(disk.device()).isEmpty()) {
           change(DROPPED, item, "not in the snapshot; the drive is empty");
         }
+      } else if (disk.isRemovable() && disk.file().filter(Files::notExists).isPresent()) {
+        Xml.remove(disk.element(), "source");
+        Xml.remove(disk.element(), "backingStore");
+        change(
+            DROPPED,
+            "disk " + disk.device() + sourceOf(disk.device()),
+            "its file is missing; the drive is empty");
+      } else if (!disk.writable() && disk.file().filter(Files::notExists).isPresent()) {
+        disk.remove();
+        change(DROPPED, "disk " + disk.device() + sourceOf(disk.device()), "its file is missing");
       }
     }
     if (!files.isEmpty()) {

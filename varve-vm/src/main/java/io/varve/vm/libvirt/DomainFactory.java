@@ -108,7 +108,10 @@ final class DomainFactory implements VmFactory {
   }
 
   private static void pauseOnErrors(DefinedDisk disk) {
-    ERROR_POLICIES.forEach(name -> disk.driver().setAttribute(name, "stop"));
+    // A floppy drive has no error policy, and a medium is copied before the guest starts.
+    if (!disk.isRemovable()) {
+      ERROR_POLICIES.forEach(name -> disk.driver().setAttribute(name, "stop"));
+    }
   }
 
   @Override

@@ -4,12 +4,14 @@ package io.varve.vm.libvirt;
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 
 import io.varve.engine.vm.VmException;
+import io.varve.image.storage.FileState;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.HashMap;
 import java.util.Map;
+import java.util.Optional;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
@@ -25,9 +27,24 @@ record DomainLog(Path file) {
   /// True if the log shows that the domain's last run ended in a save. False if this user cannot
   /// read it.
   static boolean endsInSave(String uri, String domain, String uuid) throws VmException {
+    return query(uri, domain, log -> log.endsInSave(uuid), false);
+  }
+
+  /// libvirt's reason for the end of the domain's last run, such as `migrated`. A failed start is
+  /// no run. Empty if it is unknown.
+  static String lastStop(String uri, String domain, String uuid) throws VmException {
+    return query(uri, domain, log -> log.lastStop(uuid), "");
+  }
+
+  private interface Query<T> {
+    T of(DomainLog log) throws IOException;
+  }
+
+  private static <T> T query(String uri, String domain, Query<T> query, T unreadable)
+      throws VmException {
     try {
       Path file = folder(uri).resolve(domain + ".log");
-      return Files.isReadable(file) && new DomainLog(file).endsInSave(uuid);
+      return Files.isReadable(file) ? query.of(new DomainLog(file)) : unreadable;
     } catch (IOException e) {
       throw new VmException(
           "cannot read libvirt's log of '%s': %s".formatted(domain, e.getMessage()),
@@ -36,29 +53,42 @@ record DomainLog(Path file) {
     }
   }
 
-  /// The length of a domain's log, which each start changes.
-  static long length(String uri, String domain) throws IOException {
+  /// The state of a domain's log, which each start changes. Some daemons truncate it first, so its
+  /// length alone may be the same again.
+  static Optional<FileState> state(String uri, String domain) throws IOException {
     Path folder = folder(uri);
     if (!Files.isExecutable(folder)) {
       throw new VmException("cannot read libvirt's logs in " + folder, "Run Varve as root.");
     }
     Path file = folder.resolve(domain + ".log");
-    return Files.exists(file) ? Files.size(file) : 0;
+    return Files.exists(file) ? Optional.of(FileState.of(file)) : Optional.empty();
+  }
+
+  boolean endsInSave(String uuid) throws IOException {
+    return ending(uuid, false).equals("saved");
+  }
+
+  String lastStop(String uuid) throws IOException {
+    return ending(uuid, true);
   }
 
   /// A deleted domain of the same name may have left the log.
-  boolean endsInSave(String uuid) throws IOException {
-    boolean saved = false;
+  private String ending(String uuid, boolean skipFailedStarts) throws IOException {
+    String reason = "";
+    boolean stopped = false;
     boolean own = true;
     try (InputStream in = Files.newInputStream(file)) {
       in.skipNBytes(Math.max(0, Files.size(file) - TAIL_BYTES));
       for (Matcher event = EVENT.matcher(new String(in.readAllBytes(), ISO_8859_1));
           event.find(); ) {
-        saved = "saved".equals(event.group(1));
+        stopped = event.group(1) != null;
+        if (stopped && !(skipFailedStarts && event.group(1).equals("failed"))) {
+          reason = event.group(1);
+        }
         own = event.group(2) == null ? own : event.group(2).equals(uuid);
       }
     }
-    return saved && own;
+    return stopped && own ? reason : "";
   }
 
   private static Path folder(String uri) throws IOException {

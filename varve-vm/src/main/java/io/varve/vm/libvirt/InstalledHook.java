@@ -17,7 +17,7 @@ import java.util.Optional;
 /// Checks that libvirt has Varve's hook, which refuses to start a domain on a frozen layer.
 final class InstalledHook {
   /// A line of the script. Hooks of earlier releases lack it.
-  private static final String MARKER = "# varve-hook: refuses-former-files";
+  private static final String MARKER = "# varve-hook: ends-reads";
 
   private InstalledHook() {}
 
@@ -30,6 +30,15 @@ final class InstalledHook {
   static boolean exists(String uri) throws VmException {
     try {
       return Files.isExecutable(Path.of(DaemonProcess.folder(uri) + "/root" + file()));
+    } catch (IOException e) {
+      throw new VmException("cannot check the libvirt hook: " + e.getMessage(), "", e);
+    }
+  }
+
+  /// True if the daemon has this release's hook.
+  static boolean isCurrent(String uri) throws VmException {
+    try {
+      return inspect(Path.of(DaemonProcess.folder(uri) + "/root" + file())).isEmpty();
     } catch (IOException e) {
       throw new VmException("cannot check the libvirt hook: " + e.getMessage(), "", e);
     }
@@ -60,7 +69,7 @@ final class InstalledHook {
     // The launcher passes the path of the copy that comes with the program.
     String original = System.getProperty("varve.hook", "share/libvirt-hook/varve");
     return new StartHazard(
-        "the libvirt hook %s %s, so a VM could start on a frozen layer or with outdated memory"
+        "the libvirt hook %s %s, so a VM could start on a frozen layer or with outdated memory, or fail to start while it is backed up"
             .formatted(hook, state),
         "Install it, and then reload libvirtd or virtqemud: install -D %s %s"
             .formatted(ShellWord.of(original), ShellWord.of(hook.toString())));

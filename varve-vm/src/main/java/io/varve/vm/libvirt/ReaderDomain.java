@@ -4,13 +4,18 @@ package io.varve.vm.libvirt;
 import io.varve.engine.model.Consistency;
 import io.varve.engine.vm.VmBackup;
 import io.varve.engine.vm.VmException;
+import io.varve.engine.vm.VmStartedException;
 import io.varve.engine.vm.VmState;
 import io.varve.ffi.libvirt.LibvirtDomain;
 import io.varve.ffi.libvirt.LibvirtException;
+import io.varve.image.storage.FileState;
 import java.io.Closeable;
 import java.io.IOException;
+import java.nio.file.Files;
 import java.util.List;
+import java.util.Optional;
 import java.util.Set;
+import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 import org.w3c.dom.Element;
 
@@ -18,7 +23,8 @@ import org.w3c.dom.Element;
 /// disks. A transient domain has them read-only, and never runs. libvirt destroys it if this
 /// process dies.
 ///
-/// Network disks have no image locks, so the original can start meanwhile. The reading fails then.
+/// Network disks have no image locks, so without the hook the original can start meanwhile. The
+/// reading fails then.
 final class ReaderDomain implements VmBackup.Reading {
   private static final Set<String> SOURCE = Set.of("source", "backingStore", "auth", "encryption");
 
@@ -27,29 +33,30 @@ final class ReaderDomain implements VmBackup.Reading {
   private final DomainStorage.Caller caller;
   private final List<String> devices;
   private final Consistency consistency;
-  private final long logLength;
+  private final Optional<FileState> log;
   private final BackupJob job;
+  private boolean destroyed;
 
   ReaderDomain(
       Domain original,
       DomainStorage.Caller caller,
       VmBackup.Request request,
       VmBackup.Workspace workspace,
-      Consistency consistency)
+      Consistency consistency,
+      StartSignal signal)
       throws IOException {
     this.original = original;
     this.caller = caller;
     this.devices = request.devices();
     this.consistency = consistency;
-    logLength = DomainLog.length(original.uri(), original.name());
+    log = DomainLog.state(original.uri(), original.name());
     requireStillOff();
-    String name = "varve-read-" + request.owner().toString().substring(0, 8);
+    String name = name(request.owner());
+    String xml = caller.answer(() -> definition(original, name, devices, false));
     reader =
-        new Domain(
-            name,
-            original.uri(),
-            original.connection(),
-            caller.answer(() -> original.connection().startTransient(definition(name))));
+        signal.guard(
+            () -> caller.answer(() -> start(original, name, xml)),
+            started -> () -> destroy(started));
     try {
       job =
           BackupJob.begin(
@@ -58,26 +65,54 @@ final class ReaderDomain implements VmBackup.Reading {
               null,
               new VmBackup.Request(
                   request.owner(),
-                  devices.stream().map(this::target).toList(),
+                  devices.stream().map(device -> target(devices, device)).toList(),
                   null,
                   false,
                   null,
-                  request.keepFree()),
+                  request.keepFree(),
+                  false),
               workspace);
     } catch (IOException | RuntimeException e) {
-      try (Closeable _ = this::destroy) {
+      try (LibvirtDomain _ = reader.calls();
+          Closeable _ = () -> destroy(reader)) {
         throw e;
       }
     }
   }
 
+  /// Opens the disks for writing, in a domain of the same kind.
+  static void removeBitmaps(Domain original, UUID owner, List<String> devices)
+      throws LibvirtException {
+    String name = name(owner);
+    Domain opener = start(original, name, definition(original, name, devices, true));
+    try (LibvirtDomain calls = opener.calls()) {
+      try {
+        BackupBitmaps bitmaps = new BackupBitmaps(opener, owner);
+        bitmaps.remove(bitmaps.names());
+      } finally {
+        calls.destroy();
+      }
+    }
+  }
+
+  private static String name(UUID owner) {
+    return "varve-read-" + owner.toString().substring(0, 8);
+  }
+
+  private static Domain start(Domain original, String name, String xml) throws LibvirtException {
+    return new Domain(
+        name, original.uri(), original.connection(), original.connection().startTransient(xml));
+  }
+
   /// All disks move to the virtio bus, where `hda` and `sda` would collide.
-  private String target(String device) {
+  private static String target(List<String> devices, String device) {
     int index = devices.indexOf(device);
     return "vd" + (char) ('a' + index / 26) + (char) ('a' + index % 26);
   }
 
-  private String definition(String name) throws LibvirtException {
+  private static String definition(
+      Domain original, String name, List<String> devices, boolean writable)
+      throws LibvirtException {
     Definition source = original.ofGuest();
     Definition definition = DepthTrial.minimal(original, name);
     Element parent = Xml.child(definition.root(), "devices").orElseThrow();
@@ -86,9 +121,16 @@ final class ReaderDomain implements VmBackup.Reading {
       if (devices.contains(each.device())) {
         Element disk = Xml.add(parent, "disk");
         disk.setAttribute("type", each.element().getAttribute("type"));
-        Xml.add(disk, "driver").setAttribute("type", DomainStorage.format(each));
-        Xml.add(disk, "target").setAttribute("dev", target(each.device()));
-        Xml.add(disk, "readonly");
+        Element driver = Xml.add(disk, "driver");
+        driver.setAttribute("type", DomainStorage.format(each));
+        if (each.file().filter(Files::isRegularFile).isEmpty()) {
+          // A cache would hide the writes of another host.
+          driver.setAttribute("cache", "none");
+        }
+        Xml.add(disk, "target").setAttribute("dev", target(devices, each.device()));
+        if (!writable) {
+          Xml.add(disk, "readonly");
+        }
         Xml.children(each.element()).stream()
             .filter(child -> SOURCE.contains(child.getTagName()))
             .forEach(child -> Xml.addCopy(disk, child));
@@ -103,15 +145,14 @@ final class ReaderDomain implements VmBackup.Reading {
 
   private void requireStillOff() throws IOException {
     if (caller.answer(original::state) != VmState.OFF
-        || DomainLog.length(original.uri(), original.name()) != logLength) {
-      throw new VmException(
-          "'%s' was started while its disks were read".formatted(original.name()), "Try again.");
+        || !DomainLog.state(original.uri(), original.name()).equals(log)) {
+      throw new VmStartedException(original.name(), null);
     }
   }
 
   @Override
   public VmBackup.Image image(String device) {
-    return job.image(target(device));
+    return job.image(target(devices, device));
   }
 
   @Override
@@ -135,19 +176,23 @@ final class ReaderDomain implements VmBackup.Reading {
     return List.of();
   }
 
-  private void destroy() throws VmException {
-    caller.answer(() -> {
-      try (LibvirtDomain calls = reader.calls()) {
-        calls.destroy();
-      }
-      return true;
-    });
+  /// Thread-safe and idempotent.
+  private synchronized void destroy(Domain started) throws VmException {
+    if (!destroyed) {
+      destroyed = true;
+      caller.answer(() -> {
+        started.calls().destroy();
+        return true;
+      });
+    }
   }
 
+  /// The job ends with its domain.
   @Override
   public void close() throws IOException {
-    try (Closeable _ = this::destroy) {
-      job.close();
+    try (LibvirtDomain _ = reader.calls();
+        Closeable _ = job::disconnect) {
+      destroy(reader);
     }
   }
 }

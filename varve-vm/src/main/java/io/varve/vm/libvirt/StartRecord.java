@@ -19,11 +19,7 @@ record StartRecord(Domain domain) {
       return Optional.empty();
     }
     String uuid = domain.calls().uuid();
-    Path folder =
-        StateFolders.of(domain.uri(), domain.connection())
-            .nvram()
-            .resolve("../../varve")
-            .normalize();
+    StateFolders folders = StateFolders.of(domain.uri(), domain.connection());
     StringBuilder text =
         new StringBuilder("uuid %s\nname %s\nvm %s\n".formatted(uuid, domain.name(), vm));
     files.stream()
@@ -31,19 +27,26 @@ record StartRecord(Domain domain) {
         .filter(file -> !file.contains("\n"))
         .forEach(file -> text.append("file ").append(file).append('\n'));
     try {
-      // The daemon may have its own mounts.
-      Path own = Path.of(DaemonProcess.folder(domain.uri()) + "/root" + folder);
-      Path parent = folder.resolveSibling("");
-      Path record =
-          (Files.exists(parent) && Files.isSameFile(parent, own.resolveSibling("")) ? folder : own)
-              .resolve(uuid);
+      Path record = folder(domain.uri(), folders).resolve(uuid);
       byte[] content = text.toString().getBytes(StandardCharsets.UTF_8);
       if (Files.notExists(record) || !Arrays.equals(Files.readAllBytes(record), content)) {
         StateFolders.install(content, record);
       }
       return Optional.of(record);
     } catch (IOException e) {
-      throw new VmException("cannot write to %s: %s".formatted(folder, e), "Run Varve as root.", e);
+      throw new VmException(
+          "cannot write the start record of '%s': %s".formatted(domain.name(), e),
+          "Run Varve as root.",
+          e);
     }
+  }
+
+  /// The directory of the hook's records, as this process reaches it.
+  static Path folder(String uri, StateFolders folders) throws IOException {
+    Path folder = folders.nvram().resolve("../../varve").normalize();
+    // The daemon may have its own mounts.
+    Path own = Path.of(DaemonProcess.folder(uri) + "/root" + folder);
+    Path parent = folder.resolveSibling("");
+    return Files.exists(parent) && Files.isSameFile(parent, own.resolveSibling("")) ? folder : own;
   }
 }

@@ -6,6 +6,7 @@ import io.varve.engine.vm.VmBackup;
 import io.varve.engine.vm.VmException;
 import io.varve.engine.vm.VmStorage;
 import io.varve.ffi.FileStat;
+import io.varve.image.BackingReference;
 import io.varve.image.GuestOffset;
 import io.varve.image.ImageException;
 import io.varve.image.ImageInUseException;
@@ -16,11 +17,8 @@ import io.varve.image.chain.ChainExtent;
 import io.varve.image.chain.ChainOptions;
 import io.varve.image.chain.OpenGate;
 import io.varve.image.qcow2.Qcow2Layer;
-import io.varve.image.qcow2.Qcow2Options;
 import io.varve.image.qcow2.bitmap.BitmapState;
-import io.varve.image.storage.FileAccess;
 import io.varve.image.storage.FileState;
-import io.varve.image.storage.FileStorage;
 import io.varve.image.storage.LockMode;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -30,23 +28,32 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.BitSet;
+import java.util.HashMap;
 import java.util.LinkedHashMap;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Set;
 import java.util.UUID;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
-/// The local images of a domain that is off, opened as its QEMU would open them.
+/// The local images of a domain that is off, opened as its QEMU would open them. Any thread may
+/// close them.
 final class StoppedDisks implements VmBackup.Reading {
   private static final String TOKEN = "off:";
   private static final long SECOND = 1_000_000_000;
 
+  /// libvirt starts QEMU in the root directory.
+  private static final OpenGate QEMU = OpenGate.anyPlainFile().withDataFilesFrom(Path.of("/"));
+
   private final Map<String, Chain> chains = new LinkedHashMap<>();
+  private final Map<String, ChainImage> images = new HashMap<>();
   private final Map<Path, FileStat> files = new LinkedHashMap<>();
   private final List<String> layout = new ArrayList<>();
   private final Consistency consistency;
+  private volatile boolean closed;
 
   private StoppedDisks(Consistency consistency) {
     this.consistency = consistency;
@@ -74,6 +81,18 @@ final class StoppedDisks implements VmBackup.Reading {
             .noneMatch(element -> DomainStorage.contains(disk, element));
   }
 
+  /// False for a block device and a network disk, whose writers on other hosts no lock excludes.
+  static boolean isLockable(DefinedDisk disk) {
+    return disk.file().isPresent()
+        && !DomainStorage.contains(disk, "host")
+        && disk.chain().stream().allMatch(file -> Files.isRegularFile(file) || !Files.exists(file));
+  }
+
+  /// Like [#isLockable], but it also knows the backing files that only the headers name.
+  boolean isLocked() {
+    return files.values().stream().allMatch(FileStat::isRegularFile);
+  }
+
   private void add(Definition definition, String device, LockMode lock) throws IOException {
     DefinedDisk disk =
         definition.disk(device).orElseThrow(() -> unreadable(device, "it was removed", null));
@@ -83,19 +102,32 @@ final class StoppedDisks implements VmBackup.Reading {
     Path top = disk.file().orElseThrow();
     VmStorage.Drive drive = DomainStorage.drive(disk, top, definition);
     List<Path> paths = new ArrayList<>(List.of(top));
+    Set<Path> dataFiles = new LinkedHashSet<>();
     OpenGate gate =
-        (layer, backing) -> {
-          Path file = OpenGate.anyPlainFile().admit(layer, backing);
-          if (!paths.contains(file)) {
-            paths.add(file);
+        new OpenGate() {
+          @Override
+          public Path admit(Path layer, BackingReference backing) throws IOException {
+            Path file = QEMU.admit(layer, backing);
+            if (!paths.contains(file)) {
+              paths.add(file);
+            }
+            return file;
           }
-          return file;
+
+          @Override
+          public Path admitDataFile(Path layer, String name) throws IOException {
+            Path file = QEMU.admitDataFile(layer, name);
+            dataFiles.add(file);
+            return file;
+          }
         };
+    // The page cache would hide the writes of another host.
+    ChainOptions options =
+        ChainOptions.readOnly(gate).withBaseLock(lock).withDirectIo(!isLockable(disk));
     try {
-      chains.put(
-          device,
-          Chain.open(
-              top, LayerFormat.of(drive.format()), ChainOptions.readOnly(gate).withBaseLock(lock)));
+      Chain chain = Chain.open(top, LayerFormat.of(drive.format()), options);
+      chains.put(device, chain);
+      images.put(device, new ChainImage(chain));
     } catch (ImageInUseException e) {
       throw e;
     } catch (ImageException | FileSystemException e) {
@@ -104,6 +136,7 @@ final class StoppedDisks implements VmBackup.Reading {
     if (!isAsDefined(drive, paths.subList(1, paths.size()))) {
       throw unreadable(device, "the domain names other backing files than its header", null);
     }
+    paths.addAll(dataFiles);
     layout.add(device + " " + drive.format() + " " + paths);
     for (Path path : paths) {
       files.put(path, FileStat.of(path));
@@ -131,20 +164,38 @@ final class StoppedDisks implements VmBackup.Reading {
 
   @Override
   public VmBackup.Image image(String device) {
-    return new ChainImage(Objects.requireNonNull(chains.get(device)));
+    return Objects.requireNonNull(images.get(device));
   }
 
-  private record ChainImage(Chain chain) implements VmBackup.Image {
+  private void requireOpen() throws IOException {
+    if (closed) {
+      throw new IOException("the images were closed");
+    }
+  }
+
+  private final class ChainImage implements VmBackup.Image {
+    private final Chain chain;
+    private final long size;
+
+    ChainImage(Chain chain) {
+      this.chain = chain;
+      this.size = chain.size();
+    }
+
     @Override
     public long size() {
-      return chain.size();
+      return size;
     }
 
     @Override
     public BitSet data(long offset, long length) throws IOException {
       BitSet blocks = new BitSet();
       for (long at = 0; at < length; ) {
-        ChainExtent extent = chain.where(GuestOffset.of(offset + at), length - at);
+        ChainExtent extent;
+        synchronized (StoppedDisks.this) {
+          requireOpen();
+          extent = chain.where(GuestOffset.of(offset + at), length - at);
+        }
         long end = extent.end() - offset;
         if (!extent.readsAsZero()) {
           blocks.set((int) (at / VmBackup.BLOCK), (int) Math.ceilDiv(end, VmBackup.BLOCK));
@@ -161,7 +212,10 @@ final class StoppedDisks implements VmBackup.Reading {
 
     @Override
     public void read(long offset, ByteBuffer target) throws IOException {
-      chain.read(GuestOffset.of(offset), target);
+      synchronized (StoppedDisks.this) {
+        requireOpen();
+        chain.read(GuestOffset.of(offset), target);
+      }
     }
   }
 
@@ -207,19 +261,23 @@ final class StoppedDisks implements VmBackup.Reading {
   }
 
   /// libvirt removes bitmaps only from a running domain. Images without them are not written.
-  static void removeBitmaps(Definition definition, List<String> names) throws IOException {
-    for (DefinedDisk disk : definition.disks()) {
-      if (BackupBitmaps.supports(disk) && disk.file().filter(Files::notExists).isEmpty()) {
-        for (Path file : filesWith(definition, disk.device(), names)) {
-          try (FileStorage storage =
-                  FileStorage.open(file, FileAccess.READ_WRITE, LockMode.WRITER);
-              Qcow2Layer layer =
-                  Qcow2Layer.open(storage, Qcow2Options.readOnly().withWritable(true))) {
-            for (String name : bitmaps(layer, names)) {
-              layer.bitmaps().remove(name);
-            }
-            layer.flush();
+  ///
+  /// @param backingFiles also from those, which other VMs may have open
+  static void removeBitmaps(
+      Definition definition, DefinedDisk disk, List<String> names, boolean backingFiles)
+      throws IOException {
+    if (disk.file().filter(Files::notExists).isPresent()) {
+      return;
+    }
+    for (Path file : filesWith(definition, disk.device(), names)) {
+      if (backingFiles || disk.isOneOf(List.of(file))) {
+        try (Chain chain =
+            Chain.open(file, LayerFormat.QCOW2, ChainOptions.readWrite(QEMU).withoutBases())) {
+          Qcow2Layer layer = (Qcow2Layer) chain.top();
+          for (String name : bitmaps(layer, names)) {
+            layer.bitmaps().remove(name);
           }
+          chain.flush();
         }
       }
     }
@@ -247,8 +305,12 @@ final class StoppedDisks implements VmBackup.Reading {
 
   @Override
   public void close() throws IOException {
-    for (Chain chain : chains.values()) {
-      chain.close();
+    closed = true;
+    synchronized (this) {
+      for (Chain chain : chains.values()) {
+        chain.close();
+      }
+      chains.clear();
     }
   }
 }

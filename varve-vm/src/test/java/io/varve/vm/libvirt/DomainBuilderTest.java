@@ -51,7 +51,7 @@ class DomainBuilderTest {
         "<filesystem><source dir='/host'/><target dir='x'/></filesystem>",
         "<disk device='disk'><source dev='/host/sda'/><target dev='vdb'/></disk>",
         "<disk device='lun'><source dev='/host/sda'/><target dev='sdb'/></disk>",
-        "<disk device='cdrom'><source file='/host/iso'/><target dev='sda'/></disk>",
+        "<disk device='cdrom'><source dev='/host/sr0'/><target dev='sda'/></disk>",
         "<serial type='file'><source path='/host/log'/></serial>",
         "<serial type='pty'><log file='/host/log'/></serial>",
         "<channel type='unix'><source mode='connect' path='/host/s'/><target"
@@ -251,5 +251,18 @@ class DomainBuilderTest {
         .contains("address=\"127.0.0.1\"")
         .doesNotContain("5901");
     assertThat(builder.changes()).extracting(VmCloneChange::item).contains("graphics: port=5901");
+  }
+
+  @Test
+  void aMediumIsKeptOnlyIfItIsTrustedAndExists() throws Exception {
+    Path iso = Files.createFile(folder.resolve("install.iso"));
+    String drive =
+        "<disk device='cdrom'><source file='%s'/><target dev='sda'/></disk>".formatted(iso);
+    assertThat(build("", drive, false).definition().xml()).doesNotContain("install.iso");
+    assertThat(build("", drive, true).definition().xml()).contains("install.iso");
+    Files.delete(iso);
+    DomainBuilder ejected = build("", drive, true);
+    assertThat(ejected.definition().xml()).contains("sda").doesNotContain("install.iso");
+    assertThat(ejected.changes()).singleElement().asString().contains("install.iso");
   }
 }

@@ -29,4 +29,14 @@ class DomainLogTest {
     assertThat(endsInSave(SAVE + START, "own")).as("a power failure").isFalse();
     assertThat(endsInSave("", "own")).isFalse();
   }
+
+  @Test
+  void aFailedStartDoesNotHideAMigration() throws IOException {
+    String migrated = START + STOP + "migrated\n";
+    DomainLog log = new DomainLog(folder.resolve("log"));
+    Files.writeString(log.file(), migrated + START + STOP + "failed\n");
+    assertThat(log.lastStop("own")).isEqualTo("migrated");
+    Files.writeString(log.file(), migrated + START + STOP + "destroyed\n");
+    assertThat(log.lastStop("own")).isEqualTo("destroyed");
+  }
 }

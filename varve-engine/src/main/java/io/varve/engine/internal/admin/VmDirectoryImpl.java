@@ -161,7 +161,9 @@ public final class VmDirectoryImpl implements VmDirectory {
             "VM '" + vm + "' has no known disk in a pool",
             "Run 'varve vm remove " + vm + "', and add it under the new name.");
       }
-      return operations.onDisks(disks, found -> renameLocked(vm, newName, found));
+      return operations
+          .includingMirrors()
+          .onDisks(disks, found -> renameLocked(vm, newName, found));
     });
   }
 

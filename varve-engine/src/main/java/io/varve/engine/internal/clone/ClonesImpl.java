@@ -143,15 +143,16 @@ public final class ClonesImpl implements Clones {
   @Override
   public InstantClone instant(DiskAddress source, String newName) {
     Names.check("disk", newName);
-    return operations.onDisk(
-        source,
-        found -> {
-          Policy.require(context, found.poolDir(), Verb.FULL_CLONE);
-          CloneOutcome made =
-              fast(found, source, List.of(newName), List.of(context.newId())).getFirst();
-          UUID job = context.read(tx -> queueFill(tx, found, newName, made));
-          return new InstantClone(made, job);
-        });
+    return (source.snapshot() == null ? operations : operations.includingMirrors())
+        .onDisk(
+            source,
+            found -> {
+              Policy.require(context, found.poolDir(), Verb.FULL_CLONE);
+              CloneOutcome made =
+                  fast(found, source, List.of(newName), List.of(context.newId())).getFirst();
+              UUID job = context.read(tx -> queueFill(tx, found, newName, made));
+              return new InstantClone(made, job);
+            });
   }
 
   private UUID queueFill(CatalogTx tx, ResolvedDisk found, String name, CloneOutcome made) {
@@ -259,15 +260,18 @@ public final class ClonesImpl implements Clones {
   }
 
   private UUID flattenJob(DiskAddress disk) {
-    return operations.onDisk(
-        disk.diskOnly(),
-        found -> {
-          DiskRow row = found.disk();
-          FlattenPlan plan = context.read(tx -> FlattenPlan.of(Family.read(tx, row.family()), row));
-          FlattenJob.requireNoneInside(found.poolDir(), plan);
-          return context.read(
-              tx -> queueFlatten(tx, found.address(), row, FlattenJob.taken(tx, row).orElse(null)));
-        });
+    return operations
+        .includingMirrors()
+        .onDisk(
+            disk.diskOnly(),
+            found -> {
+              DiskRow row = found.disk();
+              FlattenPlan plan =
+                  context.read(tx -> FlattenPlan.of(Family.read(tx, row.family()), row));
+              FlattenJob.requireNoneInside(found.poolDir(), plan);
+              return context.read(tx ->
+                  queueFlatten(tx, found.address(), row, FlattenJob.taken(tx, row).orElse(null)));
+            });
   }
 
   @Override

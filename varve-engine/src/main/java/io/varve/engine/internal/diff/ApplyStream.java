@@ -13,7 +13,6 @@ import io.varve.engine.catalog.CatalogTx;
 import io.varve.engine.catalog.DiskRow;
 import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.catalog.SnapshotRow;
-import io.varve.engine.internal.lifecycle.MirrorRow;
 import io.varve.engine.internal.lifecycle.PendingRemark;
 import io.varve.engine.internal.open.Sources;
 import io.varve.engine.internal.pool.Context;
@@ -151,7 +150,6 @@ public final class ApplyStream {
 
   private ApplyOutcome applyInside(ApplyInside inside, DiffReader stream, ResolvedDisk found)
       throws IOException {
-    MirrorRow.requireNone(deps.context(), found.disk());
     deps.operations().requireNoGuest(List.of(found));
     InternalSnapshot there = inside.there(found);
     if (there != null) {
@@ -399,7 +397,6 @@ public final class ApplyStream {
   }
 
   private void revert(ResolvedDisk found, SnapshotRow to) throws IOException {
-    MirrorRow.requireNone(deps.context(), found.disk());
     deps.operations().requireNoGuest(List.of(found));
     LayerRow layer = deps.context().read(tx -> Layers.require(tx, to.layer()));
     deps.revert().revert(found, layer, spec.keepAs());

@@ -7,7 +7,6 @@ import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
 import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.catalog.SnapshotRow;
-import io.varve.engine.internal.lifecycle.MirrorRow;
 import io.varve.engine.internal.lifecycle.PendingRemark;
 import io.varve.engine.internal.open.Sources;
 import io.varve.engine.internal.tree.ResolvedDisk;
@@ -110,7 +109,6 @@ final class StreamBase {
             .onDisk(
                 disk,
                 again -> {
-                  MirrorRow.requireNone(deps.context(), again.disk());
                   deps.takeSnapshot().take(again, name, false, PendingRemark.NONE);
                   return named(name);
                 });

@@ -11,7 +11,6 @@ import io.varve.engine.StoreException;
 import io.varve.engine.VarveException;
 import io.varve.engine.internal.integrity.KnownDamage;
 import io.varve.engine.internal.job.OperationRunner;
-import io.varve.engine.internal.lifecycle.MirrorRow;
 import io.varve.engine.internal.open.Sources;
 import io.varve.engine.internal.pool.ChainIndexes;
 import io.varve.engine.internal.pool.ConcurrentReadRetry;
@@ -72,8 +71,7 @@ public record DataImpl(
             source,
             found -> {
               if (writable) {
-                MirrorRow.requireNone(context, found.disk());
-                operations.requireNoGuest(List.of(found));
+                operations.requireNoGuest(List.of(operations.requireWritable(found)));
               }
               disk[0] = found;
               IoCounters host = new IoCounters();

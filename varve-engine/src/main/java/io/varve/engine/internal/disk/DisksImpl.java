@@ -280,10 +280,9 @@ public record DisksImpl(
 
   @Override
   public Path path(DiskAddress disk) {
-    return operations.opening(
+    return operations.openingToWrite(
         disk.diskOnly(),
         found -> {
-          MirrorRow.requireNone(context, found.disk());
           LayerRow active = Layers.active(context, found.disk());
           RefusedLayers.requireNone(found.poolDir(), active.id());
           if (found.poolDir().virtual() && LayerUse.isFrozen(found.poolDir(), active.id())) {
@@ -303,19 +302,21 @@ public record DisksImpl(
   @Override
   public DiskView rename(DiskAddress disk, String newName) {
     Names.check("disk", newName);
-    return operations.onDisk(
-        disk.diskOnly(),
-        found -> {
-          new FreeNames(context).requireForDisks(found.poolDir(), List.of(newName));
-          operations.requireNameUnused(found);
-          RestoreRow.requireComplete(context, found.disk());
-          RestoreRow.requireUnclaimed(context, found.disk().pool(), newName);
-          VmMembership membership = new VmMembership(context);
-          List<String> vms = membership.vmsOf(found.disk().id());
-          rename.rename(found, newName);
-          membership.recordAddresses(vms);
-          return diskViews.of(resolver.again(found.disk().id(), disk));
-        });
+    return operations
+        .includingMirrors()
+        .onDisk(
+            disk.diskOnly(),
+            found -> {
+              new FreeNames(context).requireForDisks(found.poolDir(), List.of(newName));
+              operations.requireNameUnused(found);
+              RestoreRow.requireComplete(context, found.disk());
+              RestoreRow.requireUnclaimed(context, found.disk().pool(), newName);
+              VmMembership membership = new VmMembership(context);
+              List<String> vms = membership.vmsOf(found.disk().id());
+              rename.rename(found, newName);
+              membership.recordAddresses(vms);
+              return diskViews.of(resolver.again(found.disk().id(), disk));
+            });
   }
 
   @Override
@@ -323,7 +324,6 @@ public record DisksImpl(
     return operations.onDisk(
         disk.diskOnly(),
         found -> {
-          MirrorRow.requireNone(context, found.disk());
           if (!resize.growServed(found, newSize) && !resize.growRunning(found, newSize)) {
             usedDisks.requireNoGuest(found, null);
             resize.resize(found, newSize, allowShrink);
@@ -337,38 +337,41 @@ public record DisksImpl(
     if (grace != null) {
       SnapshotTrash.requirePossible(grace);
     }
-    return operations.onDisk(
-        disk.diskOnly(),
-        found -> {
-          usedDisks.requireNoGuest(found, null);
-          if (MirrorRow.of(context, found.disk()).isPresent()
-              && !new VmMembership(context).vmsOf(found.disk().id()).isEmpty()) {
-            throw new RefusedException(
-                ProblemCode.NOT_ALLOWED_HERE,
-                "disk '%s' is a mirror that a VM needs".formatted(found.address()),
-                "Delete all its mirrors with varve vm delete VM, or first run: varve vm protect VM"
-                    + " --exclude DEVICE");
-          }
-          requireDeletable(found, withSnapshots);
-          long time = undeletePeriod(found, grace);
-          if (time > 0) {
-            return deleted.delete(found, time);
-          }
-          DeleteOutcome outcome = deleteDisk.delete(found);
-          // This disk may have been the last reader of layers of earlier deleted disks.
-          Reaper.Collected others = reaper.collect(found.poolDir(), found.disk().family(), false);
-          return outcome.plus(
-              new DeleteOutcome(
-                  outcome.how(),
-                  others.freedBytes(),
-                  0,
-                  0,
-                  0,
-                  true,
-                  others.removed(),
-                  others.jobs(),
-                  others.notes()));
-        });
+    return operations
+        .includingMirrors()
+        .onDisk(
+            disk.diskOnly(),
+            found -> {
+              usedDisks.requireNoGuest(found, null);
+              if (MirrorRow.of(context, found.disk()).isPresent()
+                  && !new VmMembership(context).vmsOf(found.disk().id()).isEmpty()) {
+                throw new RefusedException(
+                    ProblemCode.NOT_ALLOWED_HERE,
+                    "disk '%s' is a mirror that a VM needs".formatted(found.address()),
+                    "Delete all its mirrors with varve vm delete VM, or first run: varve vm protect"
+                        + " VM --exclude DEVICE");
+              }
+              requireDeletable(found, withSnapshots);
+              long time = undeletePeriod(found, grace);
+              if (time > 0) {
+                return deleted.delete(found, time);
+              }
+              DeleteOutcome outcome = deleteDisk.delete(found);
+              // This disk may have been the last reader of layers of earlier deleted disks.
+              Reaper.Collected others =
+                  reaper.collect(found.poolDir(), found.disk().family(), false);
+              return outcome.plus(
+                  new DeleteOutcome(
+                      outcome.how(),
+                      others.freedBytes(),
+                      0,
+                      0,
+                      0,
+                      true,
+                      others.removed(),
+                      others.jobs(),
+                      others.notes()));
+            });
   }
 
   @Override

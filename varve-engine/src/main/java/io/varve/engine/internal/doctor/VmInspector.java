@@ -219,7 +219,7 @@ final class VmInspector {
             ? "it no longer has the disk whose mirror is " + disk
             : "its definition lacks its disk " + disk + instead,
         vm.isMirrored()
-            ? "Attach the disk under its former device name, and take a snapshot."
+            ? "Attach the disk again, and take a snapshot."
             : "With virsh edit, attach the file that 'varve disk path %s' prints.".formatted(disk),
         disk);
   }

@@ -2,11 +2,14 @@
 package io.varve.engine.internal.job;
 
 import io.varve.engine.DiskAddress;
+import io.varve.engine.ProblemCode;
+import io.varve.engine.RefusedException;
 import io.varve.engine.internal.guard.AttachmentGuard;
 import io.varve.engine.internal.guard.Definitions;
 import io.varve.engine.internal.guard.DriftGuard;
 import io.varve.engine.internal.guard.SaveRecords;
 import io.varve.engine.internal.journal.Journal;
+import io.varve.engine.internal.lifecycle.MirrorRow;
 import io.varve.engine.internal.machine.DiskWriters;
 import io.varve.engine.internal.metadata.ClusterRow;
 import io.varve.engine.internal.pool.Context;
@@ -35,6 +38,10 @@ import java.util.stream.Collectors;
 
 /// The common preamble of operations: resolves the disk, locks its family, and recovers interrupted
 /// operations.
+///
+/// It is also the one gate that protects mirrors. An operation counts as changing its disks, and is
+/// refused for a mirror, unless it runs through [#includingMirrors], [#onSnapshots], or one of the
+/// methods that only read.
 public final class OperationRunner {
   private static final Duration STEP = Duration.ofMillis(20);
 
@@ -46,6 +53,7 @@ public final class OperationRunner {
   private final DiskWriters writers;
   private final AttachmentGuard attached;
   private final SaveRecords saves;
+  private final boolean mirrors;
 
   /// @param definitions notified when a disk gets a new active layer
   public OperationRunner(
@@ -55,6 +63,18 @@ public final class OperationRunner {
       JobRunner jobs,
       Definitions definitions,
       DiskWriters writers) {
+    this(context, journal, resolver, jobs, definitions, writers, false);
+  }
+
+  private OperationRunner(
+      Context context,
+      Journal journal,
+      Resolver resolver,
+      JobRunner jobs,
+      Definitions definitions,
+      DiskWriters writers,
+      boolean mirrors) {
+    this.mirrors = mirrors;
     this.context = context;
     this.journal = journal;
     this.resolver = resolver;
@@ -63,6 +83,24 @@ public final class OperationRunner {
     this.writers = writers;
     this.attached = new AttachmentGuard(context, writers);
     this.saves = new SaveRecords(context);
+  }
+
+  /// For a pull, and for operations that neither change a disk's contents nor add a snapshot to it.
+  public OperationRunner includingMirrors() {
+    return new OperationRunner(context, journal, resolver, jobs, definitions, writers, true);
+  }
+
+  /// The gate. A plan may call it, to refuse before its first step.
+  public ResolvedDisk requireWritable(ResolvedDisk found) {
+    if (!mirrors && MirrorRow.of(context, found.disk()).isPresent()) {
+      throw new RefusedException(
+          ProblemCode.NOT_ALLOWED_HERE,
+          "disk '%s' is a read-only mirror, which only a snapshot of its VM updates"
+              .formatted(found.disk().name()),
+          "Use one of its snapshots, or a clone of one. List them: varve snapshot list "
+              + found.address());
+    }
+    return found;
   }
 
   /// The body of an operation on one disk, run under the family's lock.
@@ -79,7 +117,7 @@ public final class OperationRunner {
 
   /// Runs an operation under the exclusive lock of the disk's family.
   public <T> T onDisk(DiskAddress address, OnDisk<T> action) {
-    return onDisk(address, false, action);
+    return onDisk(address, false, found -> action.run(requireWritable(found)));
   }
 
   /// Like [#onDisk], for an operation that leaves the active layer and its writer alone. In a
@@ -237,6 +275,7 @@ public final class OperationRunner {
       }
     }
     try (SaveRecords.Update _ = saves.around(families)) {
+      now.forEach(this::requireWritable);
       return Optional.of(action.run(now));
     }
   }
@@ -256,7 +295,12 @@ public final class OperationRunner {
     return opening(address, true, preview);
   }
 
-  /// Opens a session under the family's shared lock.
+  /// Like [#opening], for a caller that writes to the disk, or lets another program write.
+  public <T> T openingToWrite(DiskAddress address, OnDisk<T> opening) {
+    return opening(address, found -> opening.run(requireWritable(found)));
+  }
+
+  /// Opens a session for reading, under the family's shared lock.
   public <T> T opening(DiskAddress address, OnDisk<T> opening) {
     return opening(address, false, opening);
   }

@@ -3,7 +3,6 @@ package io.varve.engine.internal.lifecycle;
 
 import io.varve.engine.BusyException;
 import io.varve.engine.ProblemCode;
-import io.varve.engine.RefusedException;
 import io.varve.engine.catalog.DiskRow;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.row.RowType;
@@ -17,41 +16,64 @@ import org.jspecify.annotations.Nullable;
 /// @param layer the active layer after the last pull; null while one is incomplete
 /// @param token see [io.varve.engine.vm.VmBackup.Reading#token]; valid only while `layer` is active
 ///   and empty
+/// @param source where the VM has the disk; null in the row of an earlier release
+/// @param formerDomain the UUID that the VM had before `domain`, or null
 public record MirrorRow(
-    UUID disk, String domain, String device, @Nullable UUID layer, @Nullable String token) {
+    UUID disk,
+    String domain,
+    String device,
+    @Nullable UUID layer,
+    @Nullable String token,
+    @Nullable String source,
+    @Nullable String formerDomain,
+    boolean medium) {
   public static final RowType<MirrorRow> ROWS =
       RowType.<MirrorRow>of(
               "mirror",
               MirrorRow::disk,
               (row, out) ->
-                  out.id(row.disk).text(row.domain).text(row.device).id(row.layer).text(row.token),
+                  out.id(row.disk)
+                      .text(row.domain)
+                      .text(row.device)
+                      .id(row.layer)
+                      .text(row.token)
+                      .text(row.source)
+                      .text(row.formerDomain)
+                      .flag(row.medium),
               in ->
                   new MirrorRow(
                       in.id(),
                       in.text(),
                       StoredValues.printable(in.text()),
                       in.idOrNull(),
-                      in.textOrNull()))
+                      in.textOrNull(),
+                      in.textOrNull(),
+                      in.textOrNull(),
+                      Boolean.parseBoolean(in.textOrNull())))
           .ownedBy(MirrorRow::disk);
 
   public static Optional<MirrorRow> of(Context context, DiskRow disk) {
     return context.read(tx -> ROWS.in(tx, disk.pool()).get(disk.id()));
   }
 
-  public MirrorRow withPull(@Nullable UUID active, @Nullable String newToken) {
-    return new MirrorRow(disk, domain, device, active, newToken);
+  public static MirrorRow empty(UUID disk, String domain, String device) {
+    return new MirrorRow(disk, domain, device, null, null, null, null, false);
   }
 
-  /// Call before anything but a pull writes to a disk, or takes a snapshot of it.
-  public static void requireNone(Context context, DiskRow disk) {
-    if (of(context, disk).isPresent()) {
-      throw new RefusedException(
-          ProblemCode.NOT_ALLOWED_HERE,
-          "disk '%s' is a read-only mirror, which only a snapshot of its VM updates"
-              .formatted(disk.name()),
-          "Use one of its snapshots, or a clone of one. List them: varve snapshot list "
-              + disk.name());
-    }
+  public MirrorRow withPull(@Nullable UUID active, @Nullable String newToken) {
+    return new MirrorRow(disk, domain, device, active, newToken, source, formerDomain, medium);
+  }
+
+  public MirrorRow withDomain(String uuid) {
+    return uuid.equals(domain)
+        ? this
+        : new MirrorRow(disk, uuid, device, layer, null, source, domain, medium);
+  }
+
+  /// The token describes the contents of devices by their names.
+  public MirrorRow withSource(String newDevice, String newSource, boolean isMedium) {
+    String kept = newDevice.equals(device) ? token : null;
+    return new MirrorRow(disk, domain, newDevice, layer, kept, newSource, formerDomain, isMedium);
   }
 
   /// Call before the present contents of a disk are read.

@@ -11,6 +11,7 @@ import io.varve.engine.model.SnapshotRemark;
 import java.time.Instant;
 import java.util.List;
 import java.util.Objects;
+import java.util.OptionalLong;
 import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 
@@ -35,8 +36,15 @@ public final class PendingRemark {
 
   private final Args values;
 
+  private final OptionalLong instant;
+
   private PendingRemark(Args values) {
+    this(values, OptionalLong.empty());
+  }
+
+  private PendingRemark(Args values, OptionalLong instant) {
     this.values = values;
+    this.instant = instant;
   }
 
   /// A user's description and expiry time.
@@ -108,6 +116,17 @@ public final class PendingRemark {
     return values.textOrNull(VM) == null
         ? this
         : new PendingRemark(Args.decode(values.encode()).withList(VM_DISKS, disks));
+  }
+
+  /// For a snapshot of contents that were read earlier. Apply it last; it is not encoded, because
+  /// the journal has the snapshot's time.
+  public PendingRemark at(long millis) {
+    return new PendingRemark(values, OptionalLong.of(millis));
+  }
+
+  /// The time of the snapshot, unless that is the present.
+  public OptionalLong instant() {
+    return instant;
   }
 
   /// True if a schedule or a replication takes the snapshot.

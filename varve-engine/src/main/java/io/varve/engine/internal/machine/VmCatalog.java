@@ -437,9 +437,12 @@ public final class VmCatalog {
   }
 
   public boolean hasSchedule(String name) throws IOException {
+    return isVisible(name) && schedule(name).isPresent();
+  }
+
+  public Optional<String> schedule(String name) throws IOException {
     Optional<VmConnection> vm = connections.find(name);
-    return isVisible(name)
-        && (vm.isPresent() ? schedule(vm.get()) : record(name).schedule()) != null;
+    return Optional.ofNullable(vm.isPresent() ? schedule(vm.get()) : record(name).schedule());
   }
 
   /// Sets or removes the schedule of a VM in all its pools.

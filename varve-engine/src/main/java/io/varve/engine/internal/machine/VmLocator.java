@@ -12,7 +12,10 @@ import io.varve.engine.vm.VmGoneException;
 import io.varve.engine.vm.VmIdentity;
 import java.io.IOException;
 import java.util.ArrayList;
+import java.util.HashSet;
 import java.util.List;
+import java.util.Optional;
+import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /// Finds a registered VM in its hypervisor, and keeps its record up to date.
@@ -21,6 +24,7 @@ import org.jspecify.annotations.Nullable;
 /// |---|---|
 /// | has an id that exists | the one with that id, whatever its name |
 /// | has an id that is gone | the one with the recorded name, if it has a recorded disk or a former file of one |
+/// | has mirrors, and an id that is gone | the unregistered one whose first disk is that of the last pull |
 /// | has no id | the one that has a recorded disk; if none has, the one with the recorded name |
 final class VmLocator {
   private static final System.Logger LOGGER = System.getLogger("io.varve.engine");
@@ -49,8 +53,11 @@ final class VmLocator {
   VmSession find(RegisteredVm entry) throws IOException {
     String id = entry.id();
     if (id != null && entry.isMirrored()) {
-      // No file proves that a namesake is the same VM, and its snapshots would displace this one's.
-      return connect(entry, VmConnector.addressBeside(entry.guestAddress(), id));
+      try {
+        return connect(entry, VmConnector.addressBeside(entry.guestAddress(), id));
+      } catch (VmGoneException e) {
+        return connect(entry, successor(entry).orElseThrow(() -> e));
+      }
     }
     if (id != null) {
       try {
@@ -75,6 +82,38 @@ final class VmLocator {
           .known(entry.name());
     }
     return connect(entry, entry.guestAddress());
+  }
+
+  /// A name is no evidence: the snapshots of a namesake would displace this VM's. Neither is a data
+  /// disk, which may have moved to another VM.
+  private Optional<String> successor(RegisteredVm entry) throws IOException {
+    String source = new VmMembership(files.context()).firstSource(entry).orElse(null);
+    if (source == null) {
+      return Optional.empty();
+    }
+    Set<@Nullable String> registered = new HashSet<>();
+    catalog.all().forEach(each -> registered.add(each.id()));
+    List<String> found = new ArrayList<>();
+    for (VmIdentity each : VmLinks.identities(entry.guestAddress())) {
+      String address = VmConnector.addressBeside(entry.guestAddress(), each.id());
+      if (!registered.contains(each.id()) && startsFrom(entry, address, source)) {
+        if (VmConnector.addressBeside(address, each.name()).equals(entry.guestAddress())) {
+          return Optional.of(address);
+        }
+        found.add(address);
+      }
+    }
+    return found.size() == 1 ? Optional.of(found.getFirst()) : Optional.empty();
+  }
+
+  private static boolean startsFrom(RegisteredVm entry, String address, String source)
+      throws IOException {
+    try (VmSession session = connect(entry, address)) {
+      return session.vm().stored() != null
+          && session.vm().backup().firstDisk().filter(source::equals).isPresent();
+    } catch (VmGoneException _) {
+      return false;
+    }
   }
 
   private enum Match {

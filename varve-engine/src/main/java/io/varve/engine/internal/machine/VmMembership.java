@@ -7,11 +7,13 @@ import io.varve.engine.internal.lifecycle.MirrorRow;
 import io.varve.engine.internal.lifecycle.ReplicationRow;
 import io.varve.engine.internal.lifecycle.ScheduleRunRow;
 import io.varve.engine.internal.pool.Context;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.tree.ResolvedDisk;
 import io.varve.engine.internal.tree.Resolver;
 import io.varve.engine.view.VmDirectory;
 import java.io.IOException;
 import java.util.ArrayList;
+import java.util.Collection;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -20,6 +22,7 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.UUID;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
@@ -102,6 +105,43 @@ public final class VmMembership {
       MirrorRow.of(context, disk.disk()).ifPresent(row -> mirrors.put(row.device(), disk));
     }
     return mirrors;
+  }
+
+  /// The mirrors of the disks that a VM no longer has, or that were excluded.
+  public List<ResolvedDisk> formerMirrors(RegisteredVm vm) {
+    Collection<ResolvedDisk> current = mirrors(vm).values();
+    String domain = vm.id();
+    return current.isEmpty() || domain == null
+        ? List.of()
+        : otherMirrors(current.iterator().next().poolDir(), domain, current);
+  }
+
+  /// The mirrors in a pool that belong to a domain, or to the same one as `current`.
+  public List<ResolvedDisk> otherMirrors(
+      PoolDirectory poolDir, String domain, Collection<ResolvedDisk> current) {
+    Set<UUID> known = current.stream().map(each -> each.disk().id()).collect(Collectors.toSet());
+    return context.read(tx -> {
+      List<MirrorRow> rows = MirrorRow.ROWS.in(tx, poolDir.row().id()).list();
+      Set<String> domains = new HashSet<>(Set.of(domain));
+      rows.stream()
+          .filter(row -> known.contains(row.disk()))
+          .forEach(row -> domains.add(row.domain()));
+      return rows.stream()
+          .filter(row -> domains.contains(row.domain()) && !known.contains(row.disk()))
+          .flatMap(row -> tx.disk(row.disk()).stream())
+          .map(disk -> new ResolvedDisk(poolDir, disk))
+          .toList();
+    });
+  }
+
+  /// Where a VM with mirrors had its first disk at its last pull; empty if that is not known.
+  public Optional<String> firstSource(RegisteredVm vm) throws IOException {
+    return vm.isMirrored() && catalog.unavailable(vm.name()) == null
+        ? mirrors(vm).values().stream()
+            .findFirst()
+            .flatMap(mirror -> MirrorRow.of(context, mirror.disk()))
+            .map(MirrorRow::source)
+        : Optional.empty();
   }
 
   /// Remembers the protected ones among the disks that have left a VM, until they return or are

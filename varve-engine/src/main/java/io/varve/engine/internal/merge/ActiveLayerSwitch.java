@@ -141,16 +141,18 @@ public record ActiveLayerSwitch(
     if (disk == null) {
       return;
     }
-    operations.onDisk(
-        DiskAddress.disk(job.poolDir().row().name(), disk.name()),
-        found -> {
-          if (stillNeeded.getAsBoolean()
-              && found.disk().activeLayer().equals(active.id())
-              && found.disk().family().equals(job.row().family())) {
-            takeAndDelete(job, found, active);
-          }
-          return true;
-        });
+    operations
+        .includingMirrors()
+        .onDisk(
+            DiskAddress.disk(job.poolDir().row().name(), disk.name()),
+            found -> {
+              if (stillNeeded.getAsBoolean()
+                  && found.disk().activeLayer().equals(active.id())
+                  && found.disk().family().equals(job.row().family())) {
+                takeAndDelete(job, found, active);
+              }
+              return true;
+            });
   }
 
   private @Nullable VmSession writerOf(PoolDirectory poolDir, LayerRow active) throws IOException {

@@ -51,8 +51,15 @@ public record MirrorAdoption(MirrorDisks mirrors, RegisteredVm vm, VmAdoptSpec s
                   disk.device(), disk.source(), disk.mirror(), List.of(), 0, false));
           notes.add("%s stays in place; the VM continues on its mirror".formatted(disk.source()));
         }
+        mirrors.of(vm.name()).values().stream()
+            .map(ResolvedDisk::address)
+            .filter(mirror -> disks.stream().noneMatch(disk -> disk.to().equals(mirror)))
+            .forEach(mirror ->
+                notes.add(
+                    "%s is not adopted; it keeps its snapshots, and gets no new ones"
+                        .formatted(mirror)));
         if (!spec.dryRun()) {
-          MirrorRelease.cleanDomain(mirrors.connector(), vm);
+          MirrorRelease.cleanDomain(mirrors.context(), mirrors.connector(), vm);
           new MirrorPull(mirrors, session, lock.fence())
               .run(
                   snapshotName(),
@@ -108,7 +115,11 @@ public record MirrorAdoption(MirrorDisks mirrors, RegisteredVm vm, VmAdoptSpec s
     }
     List<Mirrors.Disk> planned =
         mirrors.plan(
-            session, settings(), mirrors.selection().select(session, settings(), _ -> true));
+            session,
+            settings(),
+            mirrors.selection().select(session, settings(), _ -> true).stream()
+                .filter(source -> source.kind() == VmBackup.Kind.DISK)
+                .toList());
     for (Mirrors.Disk disk : planned) {
       if (disk.size() == 0) {
         throw refusal(

@@ -40,6 +40,7 @@ final class MirrorCopy {
   private final ByteBuffer present = IoMemory.allocate(BLOCKS_PER_READ * BLOCK);
   private final Deque<ByteBuffer> free = new ArrayDeque<>();
   private final Deque<Piece> pending = new ArrayDeque<>();
+  private boolean written;
 
   /// @param mirror has the size of the source
   MirrorCopy(VmBackup.Image source, Chain mirror, Progress progress) {
@@ -51,7 +52,8 @@ final class MirrorCopy {
     }
   }
 
-  void run() throws IOException {
+  /// Returns true if a block differed.
+  boolean run() throws IOException {
     try (ExecutorService reader =
         Executors.newSingleThreadExecutor(Thread.ofPlatform().daemon().name("pull").factory())) {
       for (long offset = 0; offset < mirror.size(); offset += WINDOW) {
@@ -60,6 +62,7 @@ final class MirrorCopy {
         progress.advance(offset + length, mirror.size());
       }
     }
+    return written;
   }
 
   private void copyWindow(long offset, long length, Executor reader) throws IOException {
@@ -75,7 +78,7 @@ final class MirrorCopy {
       long at = offset + (long) first * BLOCK;
       int bytes = (int) (offset + Math.min(length, (long) end * BLOCK) - at);
       if (hole) {
-        clear(at, at + bytes);
+        written |= clear(mirror, at, at + bytes);
       } else {
         request(at, bytes, reader);
       }
@@ -100,14 +103,18 @@ final class MirrorCopy {
     return wanted;
   }
 
-  private void clear(long from, long to) throws IOException {
+  /// Returns true if the range had data.
+  static boolean clear(Chain mirror, long from, long to) throws IOException {
+    boolean cleared = false;
     for (long at = from; at < to; ) {
       ChainExtent extent = mirror.where(GuestOffset.of(at), to - at);
       if (!extent.readsAsZero()) {
         mirror.zero(GuestOffset.of(at), extent.end() - at, ZeroMode.UNMAP);
+        cleared = true;
       }
       at = extent.end();
     }
+    return cleared;
   }
 
   private void request(long offset, int length, Executor reader) throws IOException {
@@ -154,11 +161,12 @@ final class MirrorCopy {
     for (int at = 0; at < length; at += BLOCK) {
       int size = Math.min(BLOCK, length - at);
       ByteBuffer block = data.slice(at, size);
-      boolean same = !empty && block.equals(present.slice(at, size));
+      boolean same = block.equals(empty ? zeros.slice(0, size) : present.slice(at, size));
+      written |= !same;
       if (same || block.equals(zeros.slice(0, size))) {
         write(offset, data, unwritten, at);
         unwritten = at + size;
-        if (!same && !empty) {
+        if (!same) {
           mirror.zero(GuestOffset.of(offset + at), size, ZeroMode.UNMAP);
         }
       }

@@ -10,18 +10,19 @@ import io.varve.engine.catalog.DiskRow;
 import io.varve.engine.internal.disk.DisksImpl;
 import io.varve.engine.internal.job.OperationRunner;
 import io.varve.engine.internal.lifecycle.MirrorRow;
+import io.varve.engine.internal.lifecycle.ReplicationRow;
 import io.varve.engine.internal.machine.VmConnector;
 import io.varve.engine.internal.machine.VmMembership;
 import io.varve.engine.internal.machine.VmSession;
 import io.varve.engine.internal.metadata.ClusterRow;
 import io.varve.engine.internal.open.Sources;
 import io.varve.engine.internal.pool.Context;
-import io.varve.engine.internal.pool.FreeSpaceGuard;
 import io.varve.engine.internal.pool.Ownership;
 import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.row.RowTable;
 import io.varve.engine.internal.snapshot.storage.RevertDisk;
 import io.varve.engine.internal.snapshot.storage.TakeSnapshot;
+import io.varve.engine.internal.tree.DiskChanges;
 import io.varve.engine.internal.tree.FreeNames;
 import io.varve.engine.internal.tree.ResolvedDisk;
 import io.varve.engine.internal.tree.Resolver;
@@ -32,12 +33,15 @@ import io.varve.image.op.Progress;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.HashSet;
-import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Optional;
 import java.util.Set;
+import java.util.UUID;
+import java.util.function.BiPredicate;
 import java.util.function.UnaryOperator;
 
 /// Creates and updates the mirrors of VMs.
@@ -49,6 +53,10 @@ public record MirrorDisks(
     DisksImpl disks,
     TakeSnapshot takeSnapshot,
     RevertDisk revert) {
+  public MirrorDisks {
+    operations = operations.includingMirrors();
+  }
+
   MirrorSources selection() {
     return new MirrorSources(context, connector);
   }
@@ -57,20 +65,30 @@ public record MirrorDisks(
     return new MirrorRelease(context, connector, operations, revert);
   }
 
+  MirrorSpace space(String vm, PoolDirectory poolDir) throws IOException {
+    return MirrorSpace.of(context, connector.catalog(), vm, poolDir);
+  }
+
+  MirrorRow row(ResolvedDisk mirror) {
+    return MirrorRow.of(context, mirror.disk()).orElseThrow();
+  }
+
+  boolean hasSnapshot(ResolvedDisk mirror) {
+    return !context.read(tx -> tx.snapshots(mirror.disk().id())).isEmpty();
+  }
+
   /// By device.
   Map<String, ResolvedDisk> of(String vm) throws IOException {
     return connector.catalog().find(vm).map(new VmMembership(context)::mirrors).orElse(Map.of());
   }
 
-  /// Chooses the mirror of each source. One that the device had earlier is used again.
+  /// Chooses the mirror of each source. One that the disk or its device had earlier is used again.
   List<Mirrors.Disk> plan(
       VmSession session, Mirrors.Settings settings, List<VmBackup.Source> selected)
       throws IOException {
-    Map<String, ResolvedDisk> known = new LinkedHashMap<>(of(session.name()));
+    List<ResolvedDisk> known = new ArrayList<>(of(session.name()).values());
     PoolDirectory poolDir =
-        known.isEmpty()
-            ? new Resolver(context).pool(settings.pool())
-            : known.values().iterator().next().poolDir();
+        known.isEmpty() ? new Resolver(context).pool(settings.pool()) : known.getFirst().poolDir();
     poolDir.requirePresent();
     if (!poolDir.virtual() || ClusterRow.isShared(context, poolDir)) {
       throw new RefusedException(
@@ -80,18 +98,17 @@ public record MirrorDisks(
           "Use a local pool: varve pool create NAME DIR");
     }
     String domain = Objects.requireNonNull(session.vm().identity()).id();
+    known.addAll(new VmMembership(context).otherMirrors(poolDir, domain, known));
+    Map<VmBackup.Source, ResolvedDisk> matched = match(selected, known);
     Set<String> taken = new HashSet<>();
-    if (!selected.stream().map(VmBackup.Source::device).allMatch(known::containsKey)) {
-      for (DiskRow disk : context.read(tx -> tx.disksOfPool(poolDir.row().id()))) {
-        taken.add(disk.name());
-        MirrorRow.of(context, disk)
-            .filter(row -> row.domain().equals(domain))
-            .ifPresent(row -> known.putIfAbsent(row.device(), new ResolvedDisk(poolDir, disk)));
-      }
+    if (matched.size() < selected.size()) {
+      context
+          .read(tx -> tx.disksOfPool(poolDir.row().id()))
+          .forEach(disk -> taken.add(disk.name()));
     }
     List<Mirrors.Disk> planned = new ArrayList<>();
     for (VmBackup.Source source : selected) {
-      ResolvedDisk mirror = known.get(source.device());
+      ResolvedDisk mirror = matched.get(source);
       String name =
           planned.isEmpty() && !taken.contains(session.name())
               ? session.name()
@@ -104,6 +121,7 @@ public record MirrorDisks(
           new Mirrors.Disk(
               source.device(),
               source.description(),
+              source.kind(),
               address,
               session.vm().backup().size(source.device()),
               source.supportsBitmap()));
@@ -111,17 +129,59 @@ public record MirrorDisks(
     return planned;
   }
 
-  /// Remembers the mirrors that have none of these sources. Call it before [#create].
+  /// A disk may have got another device, or another file through an external snapshot.
+  private Map<VmBackup.Source, ResolvedDisk> match(
+      List<VmBackup.Source> sources, List<ResolvedDisk> mirrors) {
+    BiPredicate<VmBackup.Source, MirrorRow> sameSource =
+        (source, row) -> source.description().equals(row.source());
+    BiPredicate<VmBackup.Source, MirrorRow> sameDevice =
+        (source, row) ->
+            source.device().equals(row.device())
+                && (source.kind() == VmBackup.Kind.MEDIUM) == row.medium();
+    List<ResolvedDisk> left = new ArrayList<>(mirrors);
+    Map<VmBackup.Source, ResolvedDisk> matched = new HashMap<>();
+    for (var fits : List.of(sameSource.and(sameDevice), sameSource, sameDevice)) {
+      for (VmBackup.Source source : sources) {
+        left.stream()
+            .filter(mirror -> !matched.containsKey(source) && fits.test(source, row(mirror)))
+            .findFirst()
+            .ifPresent(mirror -> {
+              matched.put(source, mirror);
+              left.remove(mirror);
+            });
+      }
+    }
+    return matched;
+  }
+
+  /// The present or former mirror of each source that has one.
+  Map<VmBackup.Source, ResolvedDisk> match(String vm, List<VmBackup.Source> sources)
+      throws IOException {
+    List<ResolvedDisk> known = new ArrayList<>(of(vm).values());
+    known.addAll(former(vm));
+    return match(sources, known);
+  }
+
+  /// Remembers the mirrors that have none of these sources, except those of ejected media. Call it
+  /// before [#create].
   void recordDetached(VmSession session, List<VmBackup.Source> present) throws IOException {
-    Map<String, ResolvedDisk> gone = new LinkedHashMap<>(of(session.name()));
-    present.forEach(source -> gone.remove(source.device()));
-    new VmMembership(context).addDetached(session.name(), List.copyOf(gone.values()));
+    Set<String> kept = new HashSet<>();
+    match(session.name(), present).values().forEach(mirror -> kept.add(mirror.address()));
+    List<ResolvedDisk> gone =
+        of(session.name()).values().stream()
+            .filter(mirror -> !kept.contains(mirror.address()) && !row(mirror).medium())
+            .toList();
+    new VmMembership(context).addDetached(session.name(), gone);
   }
 
   /// Creates the missing mirrors, and records the planned ones as the VM's disks.
   void create(VmSession session, List<Mirrors.Disk> planned) throws IOException {
     String domain = Objects.requireNonNull(session.vm().identity()).id();
     Resolver resolver = new Resolver(context);
+    // First, because the present mirrors link the others to a domain's former UUID.
+    List<ResolvedDisk> earlier = new ArrayList<>(former(session.name()));
+    earlier.addAll(of(session.name()).values());
+    earlier.forEach(mirror -> update(mirror, row -> row.withDomain(domain)));
     for (Mirrors.Disk each : planned) {
       DiskAddress address = DiskAddress.parseDisk(each.mirror());
       if (resolver.idOf(each.mirror()).isEmpty()
@@ -137,48 +197,83 @@ public record MirrorDisks(
         Ownership.of(resolver.disk(address).poolDir().folder()).giveOwnerTo(file);
       }
       DiskRow disk = resolver.disk(address).disk();
-      if (MirrorRow.of(context, disk).filter(row -> row.domain().equals(domain)).isEmpty()) {
-        context.write(tx ->
-            MirrorRow.ROWS
-                .in(tx, disk.pool())
-                .put(new MirrorRow(disk.id(), domain, each.device(), null, null)));
+      Optional<MirrorRow> stored = MirrorRow.of(context, disk);
+      MirrorRow row =
+          stored
+              .orElse(MirrorRow.empty(disk.id(), domain, each.device()))
+              .withSource(each.device(), each.source(), each.kind() == VmBackup.Kind.MEDIUM);
+      if (!stored.equals(Optional.of(row))) {
+        context.write(tx -> MirrorRow.ROWS.in(tx, disk.pool()).put(row));
       }
     }
     connector
         .catalog()
         .recordDisks(session.name(), planned.stream().map(Mirrors.Disk::mirror).toList());
+    former(session.name()).forEach(this::endUpdates);
+  }
+
+  /// The replicas of a former mirror get no more snapshots, which is no failure.
+  private void endUpdates(ResolvedDisk mirror) {
+    UUID pool = mirror.disk().pool();
+    for (ReplicationRow row : context.read(tx -> ReplicationRow.ofPool(tx, pool))) {
+      if (row.disk().equals(mirror.disk().id()) && row.followed()) {
+        context.write(tx -> ReplicationRow.ROWS.in(tx, pool).put(row.withFollowed(false)));
+      }
+    }
+  }
+
+  List<ResolvedDisk> former(String vm) throws IOException {
+    return new VmMembership(context).formerMirrors(connector.catalog().require(vm));
   }
 
   void update(ResolvedDisk mirror, UnaryOperator<MirrorRow> change) {
-    context.write(tx -> {
-      RowTable<MirrorRow> rows = MirrorRow.ROWS.in(tx, mirror.disk().pool());
-      rows.put(change.apply(rows.get(mirror.disk().id()).orElseThrow()));
-    });
+    if (!change.apply(row(mirror)).equals(row(mirror))) {
+      context.write(tx -> {
+        RowTable<MirrorRow> rows = MirrorRow.ROWS.in(tx, mirror.disk().pool());
+        rows.put(change.apply(rows.get(mirror.disk().id()).orElseThrow()));
+      });
+    }
   }
 
   /// Holds only the image lock while it copies, so the mirror's snapshots and clones stay usable.
-  void fill(ResolvedDisk mirror, String device, VmBackup.Image image) throws IOException {
-    DiskAddress address = DiskAddress.parseDisk(mirror.address());
-    if (image.size() != mirror.disk().size()) {
+  ///
+  /// @return false if the mirror had these contents already
+  boolean fill(ResolvedDisk mirror, VmBackup.Image image, Progress progress) throws IOException {
+    boolean resized = image.size() != mirror.disk().size();
+    if (resized) {
       operations.onDisk(
-          address,
+          DiskAddress.parseDisk(mirror.address()),
           found -> {
-            disks.resize().resize(found, image.size(), true);
+            disks.resize().resize(requireSame(mirror, found), image.size(), true);
             return true;
           });
     }
-    try (Sources.Opened opened =
-        operations.opening(
-            address,
-            found ->
-                sources.open(
-                    requireSame(mirror, found), address, true, UnaryOperator.identity()))) {
-      Progress progress =
-          FreeSpaceGuard.watched(
-              context, mirror.poolDir().folder(), context.progress("pull " + device));
-      new MirrorCopy(image, opened.chain(), progress).run();
+    try (Sources.Opened opened = open(mirror)) {
+      boolean written = new MirrorCopy(image, opened.chain(), progress).run();
       opened.chain().flush();
+      return written || resized;
     }
+  }
+
+  /// Frees the data of the mirrors whose first pull is incomplete.
+  void emptyNew(String vm) throws IOException {
+    for (ResolvedDisk mirror : of(vm).values()) {
+      if (row(mirror).layer() == null
+          && !hasSnapshot(mirror)
+          && !DiskChanges.isUnchanged(context, mirror)) {
+        try (Sources.Opened opened = open(mirror)) {
+          MirrorCopy.clear(opened.chain(), 0, opened.chain().size());
+          opened.chain().flush();
+        }
+      }
+    }
+  }
+
+  private Sources.Opened open(ResolvedDisk mirror) {
+    DiskAddress address = DiskAddress.parseDisk(mirror.address());
+    return operations.openingToWrite(
+        address,
+        found -> sources.open(requireSame(mirror, found), address, true, UnaryOperator.identity()));
   }
 
   static ResolvedDisk requireSame(ResolvedDisk mirror, ResolvedDisk found) {

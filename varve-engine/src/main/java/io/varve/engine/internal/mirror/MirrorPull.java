@@ -2,6 +2,8 @@
 package io.varve.engine.internal.mirror;
 
 import io.varve.engine.DiskAddress;
+import io.varve.engine.ProblemCode;
+import io.varve.engine.VarveException;
 import io.varve.engine.catalog.DiskRow;
 import io.varve.engine.internal.lifecycle.PendingRemark;
 import io.varve.engine.internal.machine.RegisteredVm;
@@ -11,6 +13,7 @@ import io.varve.engine.internal.pool.Fence;
 import io.varve.engine.internal.pool.FreeSpaceGuard;
 import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.pool.PoolLocks;
+import io.varve.engine.internal.pool.Problems;
 import io.varve.engine.internal.state.StateFolder;
 import io.varve.engine.internal.state.StateRecord;
 import io.varve.engine.internal.state.StateSource;
@@ -24,8 +27,10 @@ import io.varve.engine.view.Mirrors;
 import io.varve.engine.vm.VmBackup;
 import io.varve.engine.vm.VmException;
 import io.varve.engine.vm.VmFile;
+import io.varve.engine.vm.VmStartedException;
 import io.varve.image.qcow2.Qcow2Create;
 import io.varve.image.qcow2.Qcow2CreateOptions;
+import io.varve.image.storage.FileAccess;
 import io.varve.image.storage.FileStorage;
 import io.varve.image.storage.LockMode;
 import java.io.Closeable;
@@ -40,7 +45,9 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Set;
 import java.util.UUID;
+import org.jspecify.annotations.Nullable;
 
 /// One snapshot of a VM with mirrors: it reads the disks as of one instant, updates the mirrors,
 /// and takes an ordinary snapshot of those.
@@ -50,8 +57,8 @@ import java.util.UUID;
 public final class MirrorPull {
   private static final String STEPS = "vm-pull";
 
-  /// Stays free even without a reserve: the guest's own images may be on the same file system.
-  private static final long LEAST_FREE = 16L << 20;
+  /// How often a start of the VM may end a read.
+  private static final int STARTS = 2;
 
   /// @param notes a sentence each
   public record Result(List<ResolvedDisk> disks, Consistency reached, List<String> notes) {}
@@ -63,6 +70,7 @@ public final class MirrorPull {
   private final List<String> notes = new ArrayList<>();
   private final Map<VmFile, Path> firmware = new LinkedHashMap<>();
   private String definition = "";
+  private long instant;
 
   MirrorPull(MirrorDisks mirrors, VmSession session, Fence fence) {
     this.mirrors = mirrors;
@@ -80,7 +88,7 @@ public final class MirrorPull {
       throws IOException {
     try (PoolLocks.Held lock = mirrors.release().lock(vm);
         VmSession session = mirrors.connector().hypervisor(vm.name())) {
-      return new MirrorPull(mirrors, session, lock.fence()).run(snapshot, spec, remark, () -> {});
+      return new MirrorPull(mirrors, session, lock.fence()).run(snapshot, spec, remark, null);
     }
   }
 
@@ -106,20 +114,107 @@ public final class MirrorPull {
     return bound;
   }
 
-  /// @param whileOpen runs after the snapshot, while a VM that is off still cannot start
-  Result run(String snapshot, VmSnapshotSpec spec, PendingRemark remark, Fence.Action whileOpen)
+  /// @param adoption runs after the snapshot, while a VM that is off cannot start; null for none.
+  ///   Only writable disks are adopted
+  Result run(
+      String snapshot, VmSnapshotSpec spec, PendingRemark remark, Fence.@Nullable Action adoption)
       throws IOException {
+    String vm = session.name();
     Mirrors.Settings settings = settings();
+    List<VmBackup.Source> present =
+        mirrors.selection().select(session, settings, mirrors.of(vm)::containsKey);
+    mirrors.recordDetached(session, present);
     List<VmBackup.Source> selected =
-        mirrors.selection().select(session, settings, mirrors.of(session.name())::containsKey);
-    mirrors.recordDetached(session, selected);
+        present.stream()
+            .filter(source -> adoption == null || source.kind() == VmBackup.Kind.DISK)
+            .toList();
     mirrors.create(session, mirrors.plan(session, settings, selected));
-    mirrors.release().discardPartial(vm());
-    Map<String, ResolvedDisk> disks = mirrors.of(session.name());
-    for (ResolvedDisk disk : disks.values()) {
-      new FreeNames(context).require(disk, snapshot);
-      FreeSpaceGuard.requireForLayer(context, disk.poolDir());
+    try {
+      mirrors.release().discardPartial(vm());
+      for (ResolvedDisk disk : mirrors.of(vm).values()) {
+        new FreeNames(context).require(disk, snapshot);
+        FreeSpaceGuard.requireForLayer(context, disk.poolDir());
+      }
+      try (VmBackup.Reading reading = read(settings, spec, adoption == null)) {
+        notes.addAll(reading.notes());
+        context.step(STEPS, "snapshot");
+        snapshot(mirrors.of(vm), snapshot, spec, reading.consistency(), remark);
+        List<ResolvedDisk> taken = List.copyOf(mirrors.of(vm).values());
+        taken.forEach(disk ->
+            mirrors.update(disk, row -> row.withPull(disk.disk().activeLayer(), reading.token())));
+        if (adoption != null) {
+          adoption.run();
+        }
+        return new Result(taken, reading.consistency(), notes);
+      }
+    } catch (IOException | RuntimeException e) {
+      try (Closeable _ = () -> discard(Problems.of(e))) {
+        throw e;
+      }
     }
+  }
+
+  /// The next attempt continues from the data of a first pull, unless the space is needed.
+  private void discard(VarveException cause) throws IOException {
+    mirrors.release().discardPartial(vm());
+    if (cause.code() == ProblemCode.NO_SPACE) {
+      mirrors.emptyNew(session.name());
+    }
+  }
+
+  /// Reads until the mirrors have the contents of one instant, and returns that reading.
+  ///
+  /// If another host could write to a disk, only a read that finds nothing changed since the last
+  /// complete one proves that.
+  private VmBackup.Reading read(Mirrors.Settings settings, VmSnapshotSpec spec, boolean yields)
+      throws IOException {
+    MirrorSources.unsaved(session, settings, Set.of(VmBackup.Kind.READ_ONLY_DISK))
+        .forEach(disk -> notes.add("The snapshot lacks %s.".formatted(disk)));
+    boolean complete = mirrors.of(session.name()).values().stream().allMatch(mirrors::hasSnapshot);
+    boolean repeated = false;
+    for (int starts = 0; true; ) {
+      Map<String, ResolvedDisk> disks = mirrors.of(session.name());
+      MirrorSpace space = mirrors.space(session.name(), disks.values().iterator().next().poolDir());
+      try {
+        VmBackup.Reading reading = open(disks, settings, spec, space, yields);
+        try {
+          boolean changed = copy(reading, disks, space);
+          if (!reading.mayChange() || (complete && !changed)) {
+            return reading;
+          }
+          if (repeated) {
+            throw new VmException(
+                "the disks of VM '%s' changed while they were read, although it is off here"
+                    .formatted(session.name()),
+                "If it runs on another host, protect it there, and end its protection here: varve vm protect %s --off"
+                    .formatted(session.name()));
+          }
+        } catch (IOException | RuntimeException e) {
+          try (reading) {
+            throw e;
+          }
+        }
+        reading.close();
+        complete = true;
+        repeated = true;
+      } catch (VmStartedException e) {
+        if (!yields || ++starts > STARTS) {
+          throw e;
+        }
+        complete = false;
+        repeated = false;
+        session.vm().backup().awaitStart();
+      }
+    }
+  }
+
+  private VmBackup.Reading open(
+      Map<String, ResolvedDisk> disks,
+      Mirrors.Settings settings,
+      VmSnapshotSpec spec,
+      MirrorSpace space,
+      boolean yields)
+      throws IOException {
     String since = mirrors.selection().token(disks.values());
     if (since == null) {
       // The driver is about to reuse the names of their bitmaps.
@@ -135,30 +230,25 @@ public final class MirrorPull {
                 : null,
             settings.bitmaps(),
             since,
-            Math.max(LEAST_FREE, FreeSpaceGuard.in(context, fence.poolDir().folder()).kept()));
-    try (VmBackup.Reading reading = session.vm().backup().open(request, new Workspace())) {
-      notes.addAll(reading.notes());
-      disks.values().forEach(disk -> mirrors.update(disk, row -> row.withPull(null, null)));
-      copy(reading, disks);
-      context.step(STEPS, "snapshot");
-      snapshot(disks, snapshot, spec, reading.consistency(), remark);
-      List<ResolvedDisk> taken = List.copyOf(mirrors.of(session.name()).values());
-      taken.forEach(disk ->
-          mirrors.update(disk, row -> row.withPull(disk.disk().activeLayer(), reading.token())));
-      whileOpen.run();
-      return new Result(taken, reading.consistency(), notes);
-    } catch (IOException | RuntimeException e) {
-      try (Closeable _ = () -> mirrors.release().discardPartial(vm())) {
-        throw e;
-      }
-    }
+            space.keepFree(),
+            yields);
+    return session.vm().backup().open(request, new Workspace());
   }
 
-  private void copy(VmBackup.Reading reading, Map<String, ResolvedDisk> disks) throws IOException {
+  /// Returns true if a mirror has changed.
+  private boolean copy(VmBackup.Reading reading, Map<String, ResolvedDisk> disks, MirrorSpace space)
+      throws IOException {
+    disks.values().forEach(disk -> mirrors.update(disk, row -> row.withPull(null, null)));
+    boolean changed = false;
     try {
+      space.require(newBytes(reading, disks));
       for (Map.Entry<String, ResolvedDisk> disk : disks.entrySet()) {
         context.step(STEPS, "copy");
-        mirrors.fill(disk.getValue(), disk.getKey(), reading.image(disk.getKey()));
+        changed |=
+            mirrors.fill(
+                disk.getValue(),
+                reading.image(disk.getKey()),
+                space.watch(context.progress("pull " + disk.getKey())));
       }
     } catch (IOException e) {
       // It names the cause of a lost connection.
@@ -167,6 +257,25 @@ public final class MirrorPull {
     }
     context.step(STEPS, "verify");
     reading.verify();
+    return changed;
+  }
+
+  /// What the mirrors without a snapshot still need. The changes of the others are not known yet.
+  private long newBytes(VmBackup.Reading reading, Map<String, ResolvedDisk> disks)
+      throws IOException {
+    long bytes = 0;
+    for (Map.Entry<String, ResolvedDisk> each : disks.entrySet()) {
+      ResolvedDisk mirror = each.getValue();
+      if (!mirrors.hasSnapshot(mirror)) {
+        Path file = mirror.poolDir().file(Layers.active(context, mirror.disk()));
+        try (FileStorage stored =
+            FileStorage.open(file, FileAccess.READ_ONLY, LockMode.FORCE_SHARE)) {
+          bytes +=
+              Math.max(0, reading.image(each.getKey()).estimateData() - stored.allocatedBytes());
+        }
+      }
+    }
+    return bytes;
   }
 
   private final class Workspace implements VmBackup.Workspace {
@@ -181,6 +290,7 @@ public final class MirrorPull {
 
     @Override
     public void atInstant() throws IOException {
+      instant = context.now();
       context.step(STEPS, "instant");
       List<VmFile> files = session.vm().files();
       for (VmFile file : files) {
@@ -261,7 +371,9 @@ public final class MirrorPull {
                   .takeAll(
                       found,
                       name,
-                      remark.withVmDisks(found.stream().map(disk -> disk.disk().id()).toList()),
+                      remark
+                          .withVmDisks(found.stream().map(disk -> disk.disk().id()).toList())
+                          .at(instant),
                       state);
               return true;
             });

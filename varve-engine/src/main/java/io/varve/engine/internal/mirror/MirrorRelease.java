@@ -13,6 +13,8 @@ import io.varve.engine.internal.machine.VmMembership;
 import io.varve.engine.internal.machine.VmSession;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.PoolLocks;
+import io.varve.engine.internal.pool.Problems;
+import io.varve.engine.internal.pool.Waits;
 import io.varve.engine.internal.snapshot.storage.RevertDisk;
 import io.varve.engine.internal.tree.DiskChanges;
 import io.varve.engine.internal.tree.Layers;
@@ -21,15 +23,25 @@ import io.varve.engine.internal.tree.Resolver;
 import io.varve.engine.model.NodeRole;
 import io.varve.engine.view.Mirrors;
 import io.varve.engine.vm.VmGoneException;
+import java.io.Closeable;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
+import java.time.Duration;
 import java.util.Collection;
+import java.util.HashMap;
+import java.util.Map;
 import java.util.Objects;
 import java.util.UUID;
+import org.jspecify.annotations.Nullable;
 
 /// Discards unfinished pulls, and turns mirrors into ordinary disks.
 public record MirrorRelease(
     Context context, VmConnector connector, OperationRunner operations, RevertDisk revert) {
+  /// Upkeep holds the lock for a moment.
+  private static final int LOCK_ATTEMPTS = 20;
+
+  private static final Duration LOCK_POLL = Duration.ofMillis(100);
+
   /// Excludes other changes to the mirrors of a VM.
   PoolLocks.Held lock(RegisteredVm vm) throws IOException {
     return lock(context, connector, vm);
@@ -37,45 +49,58 @@ public record MirrorRelease(
 
   public static PoolLocks.Held lock(Context context, VmConnector connector, RegisteredVm vm)
       throws IOException {
+    for (int attempt = 0; attempt < LOCK_ATTEMPTS; attempt++) {
+      PoolLocks.Held lock = tryLock(context, connector, vm);
+      if (lock != null) {
+        return lock;
+      }
+      Waits.pause(context.config(), LOCK_POLL);
+    }
+    throw new BusyException(
+        ProblemCode.BUSY,
+        "another process is reading the disks of VM '%s'".formatted(vm.name()),
+        "Wait until it has finished, then try again.");
+  }
+
+  static PoolLocks.@Nullable Held tryLock(Context context, VmConnector connector, RegisteredVm vm)
+      throws IOException {
     connector.catalog().requirePools(vm.name());
     String pool =
         connector.catalog().pools(vm.name()).stream()
             .findFirst()
             .orElseGet(() -> Objects.requireNonNull(vm.mirrors()).pool());
-    PoolLocks.Held lock =
-        context
-            .locks()
-            .tryJob(
-                new Resolver(context).pool(pool),
-                UUID.nameUUIDFromBytes(("pull " + vm.id()).getBytes(StandardCharsets.UTF_8)));
-    if (lock == null) {
-      throw new BusyException(
-          ProblemCode.BUSY,
-          "another process is reading the disks of VM '%s'".formatted(vm.name()),
-          "Wait until it has finished, then try again.");
-    }
-    return lock;
+    // The UUID of its domain may change during a pull.
+    String key = "pull " + (vm.vmId() == null ? vm.id() : vm.vmId());
+    return context
+        .locks()
+        .tryJob(
+            new Resolver(context).pool(pool),
+            UUID.nameUUIDFromBytes(key.getBytes(StandardCharsets.UTF_8)));
   }
 
   /// Reverts the mirrors that an unfinished pull has written to their last snapshots. The data of a
   /// first pull stays, and the next one continues from it.
   void discardPartial(RegisteredVm vm) {
     for (ResolvedDisk mirror : new VmMembership(context).mirrors(vm).values()) {
-      operations.onDisk(
-          DiskAddress.parseDisk(mirror.address()),
-          found -> {
-            MirrorRow row = MirrorRow.of(context, found.disk()).orElseThrow();
-            LayerRow active = Layers.active(context, found.disk());
-            LayerRow last =
-                context.read(tx -> Layers.chain(tx, active)).stream()
-                    .filter(layer -> layer.role() == NodeRole.SNAPSHOT)
-                    .findFirst()
-                    .orElse(null);
-            if (row.layer() == null && last != null && !DiskChanges.isUnchanged(context, found)) {
-              revert.revert(found, last, null);
-            }
-            return true;
-          });
+      operations
+          .includingMirrors()
+          .onDisk(
+              DiskAddress.parseDisk(mirror.address()),
+              found -> {
+                MirrorRow row = MirrorRow.of(context, found.disk()).orElseThrow();
+                LayerRow active = Layers.active(context, found.disk());
+                LayerRow last =
+                    context.read(tx -> Layers.chain(tx, active)).stream()
+                        .filter(layer -> layer.role() == NodeRole.SNAPSHOT)
+                        .findFirst()
+                        .orElse(null);
+                if (row.layer() == null
+                    && last != null
+                    && !DiskChanges.isUnchanged(context, found)) {
+                  revert.revert(found, last, null);
+                }
+                return true;
+              });
     }
   }
 
@@ -98,12 +123,33 @@ public record MirrorRelease(
   /// Makes the mirrors of a VM whose domain is gone its own disks. Does nothing for a VM without
   /// mirrors.
   public void takeOver(String name, String action) throws IOException {
+    takeOver(name, action, () -> true);
+  }
+
+  /// Like [#takeOver(String, String)], and then defines the domain on them. If that leaves no
+  /// domain, they are mirrors again.
+  ///
+  /// The other order would let a VM start on disks that are still mirrors after a kill.
+  public <T> T takeOver(String name, String action, Problems.Body<T> define) throws IOException {
     RegisteredVm vm = connector.catalog().require(name);
-    if (vm.isMirrored()) {
-      requireDomainGone(connector, vm, action);
-      try (PoolLocks.Held _ = lock(vm)) {
-        discardPartial(vm);
-        finish(vm);
+    if (!vm.isMirrored()) {
+      return define.run();
+    }
+    requireDomainGone(connector, vm, action);
+    try (PoolLocks.Held _ = lock(vm)) {
+      discardPartial(vm);
+      Map<UUID, MirrorRow> rows = new HashMap<>();
+      Collection<ResolvedDisk> mirrors = new VmMembership(context).mirrors(vm).values();
+      mirrors.forEach(
+          each -> rows.put(each.disk().id(), MirrorRow.of(context, each.disk()).orElseThrow()));
+      finish(vm);
+      T result;
+      try {
+        result = define.run();
+      } catch (IOException | RuntimeException e) {
+        try (Closeable _ = () -> resume(vm, mirrors, rows)) {
+          throw e;
+        }
       }
       context
           .config()
@@ -111,6 +157,27 @@ public record MirrorRelease(
           .warning(
               "VM '%s' continues on its mirrors in the pool; later writes stay in its former disks"
                   .formatted(name));
+      return result;
+    }
+  }
+
+  /// Undoes [#finish] in the opposite order, unless the domain was defined after all.
+  private void resume(RegisteredVm vm, Collection<ResolvedDisk> mirrors, Map<UUID, MirrorRow> rows)
+      throws IOException {
+    if (!hasDomain(connector, connector.catalog().require(vm.name()))) {
+      connector
+          .catalog()
+          .publisher()
+          .setMirrors(
+              vm.name(),
+              vm.address(),
+              Objects.requireNonNull(vm.id()),
+              Objects.requireNonNull(vm.mirrors()));
+      context.write(tx ->
+          mirrors.forEach(each ->
+              MirrorRow.ROWS
+                  .in(tx, each.disk().pool())
+                  .put(Objects.requireNonNull(rows.get(each.disk().id())))));
     }
   }
 
@@ -127,12 +194,17 @@ public record MirrorRelease(
   }
 
   /// Removes what the pulls have added to the domain and its images, if it still exists.
-  public static void cleanDomain(VmConnector connector, RegisteredVm vm) throws IOException {
+  public static void cleanDomain(Context context, VmConnector connector, RegisteredVm vm)
+      throws IOException {
     Mirrors.Settings settings = vm.mirrors();
     UUID owner = vm.vmId();
     if (settings != null && owner != null && hasDomain(connector, vm)) {
       try (VmSession session = connector.hypervisor(vm)) {
-        session.vm().backup().cleanUp(owner, settings.bitmaps());
+        session
+            .vm()
+            .backup()
+            .cleanUp(owner, settings.bitmaps())
+            .forEach(context.config().progress()::warning);
       }
     }
   }

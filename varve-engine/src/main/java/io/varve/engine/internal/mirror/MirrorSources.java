@@ -37,7 +37,7 @@ import org.jspecify.annotations.Nullable;
 
 /// Decides which disks of a VM are mirrored, and whether they need a pull. It writes nothing.
 public record MirrorSources(Context context, VmConnector connector) {
-  /// @param required the devices that must not be left out if they cannot be mirrored
+  /// @param required the writable disks that must not be left out if they cannot be mirrored
   List<VmBackup.Source> select(
       VmSession session, Mirrors.Settings settings, Predicate<String> required) throws IOException {
     if (usesPools(session.vm())) {
@@ -55,7 +55,7 @@ public record MirrorSources(Context context, VmConnector connector) {
       String obstacle = settings.obstacle(source);
       if (obstacle == null) {
         selected.add(source);
-      } else if (required.test(source.device())) {
+      } else if (source.kind() == VmBackup.Kind.DISK && required.test(source.device())) {
         String command = "varve vm protect " + session.name();
         String exclude = "Leave it out: %s --exclude %s".formatted(command, source.device());
         throw new RefusedException(
@@ -66,13 +66,24 @@ public record MirrorSources(Context context, VmConnector connector) {
                 : exclude);
       }
     }
-    if (selected.isEmpty()) {
+    if (selected.stream().noneMatch(source -> source.kind() == VmBackup.Kind.DISK)) {
       throw new RefusedException(
           ProblemCode.VM_REFUSED,
           "VM '%s' has no disk to mirror".formatted(session.name()),
           "Attach a writable disk, or exclude fewer.");
     }
     return selected;
+  }
+
+  /// Describes the drives of these kinds that cannot be mirrored, and were not excluded.
+  static List<String> unsaved(
+      VmSession session, Mirrors.Settings settings, Set<VmBackup.Kind> kinds) throws IOException {
+    return session.vm().backup().sources().stream()
+        .filter(each -> kinds.contains(each.kind()) && !settings.excludes(each))
+        .filter(each -> settings.obstacle(each) != null)
+        .map(each ->
+            "%s (%s %s)".formatted(each.device(), each.description(), settings.obstacle(each)))
+        .toList();
   }
 
   /// Includes a layer beneath another tool's overlay, and a disk from Varve's server.

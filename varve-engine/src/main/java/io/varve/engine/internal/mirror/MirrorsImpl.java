@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.mirror;
 
+import io.varve.engine.DiskAddress;
 import io.varve.engine.NotFoundException;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
@@ -11,6 +12,7 @@ import io.varve.engine.internal.machine.RegisteredVm;
 import io.varve.engine.internal.machine.RemovedVms;
 import io.varve.engine.internal.machine.VmCatalog;
 import io.varve.engine.internal.machine.VmConnector;
+import io.varve.engine.internal.machine.VmMembership;
 import io.varve.engine.internal.machine.VmProtection;
 import io.varve.engine.internal.machine.VmSession;
 import io.varve.engine.internal.pool.Context;
@@ -22,9 +24,11 @@ import io.varve.engine.internal.tree.Resolver;
 import io.varve.engine.view.Mirrors;
 import io.varve.engine.vm.RunningVm;
 import io.varve.engine.vm.VmBackup;
+import io.varve.engine.vm.VmException;
 import io.varve.engine.vm.VmGoneException;
 import io.varve.engine.vm.VmIdentity;
 import java.io.IOException;
+import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
@@ -33,6 +37,7 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.UUID;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /// Implements [Mirrors].
@@ -62,6 +67,9 @@ public record MirrorsImpl(MirrorDisks mirrors, VmProtection protection) implemen
                         ? each.guestAddress().equals(named)
                         : identity.id().equals(each.id()))
                 .findFirst();
+        if (known.isEmpty()) {
+          known = predecessor(vm, identity);
+        }
         return Optional.of(
             new Mirrors.Domain(
                 named,
@@ -69,14 +77,50 @@ public record MirrorsImpl(MirrorDisks mirrors, VmProtection protection) implemen
                 identity.name(),
                 known.map(RegisteredVm::name).orElse(null),
                 vm.stored() != null,
-                !vm.backup().sources().isEmpty(),
+                vm.backup().firstDisk().isPresent(),
                 mirrors.selection().usesPools(vm),
                 known.filter(this::isDrill).isPresent(),
-                manager));
+                manager,
+                known
+                    .filter(RegisteredVm::isMirrored)
+                    .map(each -> formerUuids(each, identity))
+                    .orElse(List.of())));
       } catch (VmGoneException _) {
         return Optional.empty();
       }
     });
+  }
+
+  /// The VM that an unregistered domain continues, because it has its images.
+  private Optional<RegisteredVm> predecessor(RunningVm domain, VmIdentity identity)
+      throws IOException {
+    Optional<String> source = domain.backup().firstDisk();
+    VmMembership membership = new VmMembership(mirrors.context());
+    for (RegisteredVm vm : source.isEmpty() ? List.<RegisteredVm>of() : catalog().all()) {
+      if (membership.firstSource(vm).equals(source) && isAt(vm, identity)) {
+        return Optional.of(vm);
+      }
+    }
+    return Optional.empty();
+  }
+
+  private boolean isAt(RegisteredVm vm, VmIdentity identity) throws IOException {
+    try (VmSession session = mirrors.connector().hypervisor(vm)) {
+      return identity.equals(session.vm().identity());
+    } catch (VmGoneException _) {
+      return false;
+    }
+  }
+
+  private List<String> formerUuids(RegisteredVm vm, VmIdentity identity) {
+    return new VmMembership(mirrors.context())
+        .mirrors(vm).values().stream()
+            .map(mirrors::row)
+            .flatMap(row ->
+                Stream.concat(Stream.of(row.domain()), Stream.ofNullable(row.formerDomain())))
+            .filter(uuid -> !uuid.equals(identity.id()))
+            .distinct()
+            .toList();
   }
 
   private boolean isDrill(RegisteredVm vm) {
@@ -131,24 +175,64 @@ public record MirrorsImpl(MirrorDisks mirrors, VmProtection protection) implemen
                 session, settings, mirrors.selection().select(session, settings, _ -> true));
         if (!dryRun) {
           if (known != null && !settings.bitmaps()) {
-            MirrorRelease.cleanDomain(mirrors.connector(), known);
+            MirrorRelease.cleanDomain(mirrors.context(), mirrors.connector(), known);
           }
           catalog().publisher().setMirrors(name, domain.address(), domain.uuid(), settings);
           List<VmBackup.Source> sources = session.vm().backup().sources();
           mirrors.recordDetached(session, sources);
-          Map<String, ResolvedDisk> mirrored = mirrors.of(name);
+          Map<VmBackup.Source, ResolvedDisk> mirrored = mirrors.match(name, sources);
           for (VmBackup.Source source : sources) {
-            ResolvedDisk mirror = mirrored.get(source.device());
+            ResolvedDisk mirror = mirrored.get(source);
             if (mirror != null && settings.excludes(source)) {
               protection.release(name, mirror);
             }
           }
           mirrors.create(session, planned);
+
           protection.resume(name);
         }
-        return new Mirrors.Plan(name, planned);
+        VmBackup backup = session.vm().backup();
+        List<String> unsaved =
+            new ArrayList<>(
+                MirrorSources.unsaved(session, settings, Set.of(VmBackup.Kind.values())));
+        unsaved.addAll(backup.otherDependencies());
+        return new Mirrors.Plan(
+            name,
+            planned,
+            dryRun ? space(session, planned) : null,
+            unsaved,
+            !backup.yieldsToStart());
       }
     });
+  }
+
+  private Mirrors.@Nullable Space space(VmSession session, List<Mirrors.Disk> planned)
+      throws IOException {
+    Resolver resolver = new Resolver(mirrors.context());
+    List<Mirrors.Disk> added =
+        planned.stream()
+            .filter(disk ->
+                resolver.idOf(disk.mirror()).isEmpty()
+                    || !mirrors.hasSnapshot(resolver.disk(DiskAddress.parseDisk(disk.mirror()))))
+            .toList();
+    if (added.isEmpty()) {
+      return null;
+    }
+    long bytes = 0;
+    List<String> unknown = new ArrayList<>();
+    for (Mirrors.Disk disk : added) {
+      try {
+        bytes += session.vm().backup().estimateData(disk.device());
+      } catch (VmException _) {
+        // The plan says so, and the pull estimates it through QEMU.
+        unknown.add(disk.device());
+      }
+    }
+    String pool = Objects.requireNonNull(DiskAddress.parseDisk(added.getFirst().mirror()).pool());
+    return new Mirrors.Space(
+        bytes,
+        unknown,
+        Math.max(0, mirrors.space(session.name(), resolver.pool(pool)).available()));
   }
 
   /// An outdated definition may name other images than the VM's disks.
@@ -223,7 +307,7 @@ public record MirrorsImpl(MirrorDisks mirrors, VmProtection protection) implemen
       RegisteredVm vm = catalog().require(name);
       Mirrors.Settings settings = Objects.requireNonNull(vm.mirrors());
       try (PoolLocks.Held _ = mirrors.release().lock(vm)) {
-        MirrorRelease.cleanDomain(mirrors.connector(), vm);
+        MirrorRelease.cleanDomain(mirrors.context(), mirrors.connector(), vm);
         catalog()
             .publisher()
             .setMirrors(

@@ -7,7 +7,6 @@ import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
 import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.catalog.SnapshotRow;
-import io.varve.engine.internal.lifecycle.MirrorRow;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.LayerFiles;
 import io.varve.engine.internal.tree.ComputeSnapshots;
@@ -131,7 +130,6 @@ public final class Sources {
 
   /// Opens a disk for writing, in a chain that may gain many layers while it is open.
   public Opened openToGrow(ResolvedDisk found) throws IOException {
-    MirrorRow.requireNone(context, found.disk());
     LayerRow active = Layers.active(context, found.disk());
     OpenChain opening = chainOf(found, active).growing().withRedoLog(found.disk().id());
     return whole(found, active, opening, true, UnaryOperator.identity());

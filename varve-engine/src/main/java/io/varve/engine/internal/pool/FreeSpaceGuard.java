@@ -135,7 +135,7 @@ public record FreeSpaceGuard(Path folder, long free, long kept) {
     }
   }
 
-  private static String formatBytes(long bytes) {
+  public static String formatBytes(long bytes) {
     if (bytes >= 10_240 * MIB) {
       return Math.ceilDiv(bytes, 1024 * MIB) + " GiB";
     }

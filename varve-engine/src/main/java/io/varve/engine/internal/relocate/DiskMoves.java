@@ -164,12 +164,15 @@ final class DiskMoves {
         context.read(tx -> tx.disksOfFamily(first.disk().family())).stream()
             .map(disk -> DiskAddress.disk(first.poolDir().row().name(), disk.name()))
             .toList();
-    operations.onDisks(
-        all,
-        found -> {
-          ResolvedDisk disk = found.getFirst();
-          return operations.inPool(to, disk.disk().family(), () -> moveLocked(disk, to, wanted));
-        });
+    operations
+        .includingMirrors()
+        .onDisks(
+            all,
+            found -> {
+              ResolvedDisk disk = found.getFirst();
+              return operations.inPool(
+                  to, disk.disk().family(), () -> moveLocked(disk, to, wanted));
+            });
   }
 
   private boolean moveLocked(ResolvedDisk disk, PoolDirectory to, Set<UUID> wanted)

@@ -10,7 +10,6 @@ import io.varve.engine.catalog.DiskRow;
 import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.catalog.SnapshotRow;
 import io.varve.engine.internal.diff.CopyOfSnapshot;
-import io.varve.engine.internal.lifecycle.MirrorRow;
 import io.varve.engine.internal.lifecycle.ReplicaRow;
 import io.varve.engine.internal.lifecycle.SourceId;
 import io.varve.engine.internal.lifecycle.SuccessionRow;
@@ -219,7 +218,6 @@ final class Replica {
               if (hasLocalChanges(now)) {
                 return false;
               }
-              MirrorRow.requireNone(dependencies.context(), now.disk());
               dependencies.operations().requireNoGuest(List.of(now));
               LayerRow layer =
                   dependencies.context().read(tx -> Layers.require(tx, target.layer()));

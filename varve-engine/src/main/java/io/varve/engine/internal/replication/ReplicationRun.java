@@ -12,6 +12,7 @@ import io.varve.engine.VarveException;
 import io.varve.engine.catalog.SnapshotRow;
 import io.varve.engine.internal.host.LocalHost;
 import io.varve.engine.internal.lifecycle.GenerationRow;
+import io.varve.engine.internal.lifecycle.MirrorRow;
 import io.varve.engine.internal.lifecycle.SuccessionRow;
 import io.varve.engine.internal.lifecycle.TransferPin;
 import io.varve.engine.internal.machine.VmCatalog;
@@ -31,6 +32,7 @@ import io.varve.engine.internal.tree.ResolvedDisk;
 import io.varve.engine.model.CopyOutcome;
 import io.varve.engine.model.Keep;
 import io.varve.engine.model.Schedule;
+import io.varve.engine.model.ScheduleSubject;
 import io.varve.engine.model.VmDiskView;
 import io.varve.engine.model.VmView;
 import io.varve.engine.replica.BackupTarget;
@@ -52,6 +54,7 @@ import java.util.UUID;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.BiConsumer;
 import java.util.function.Consumer;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /// One `disk send`, or the replication step of one upkeep. Each VM is snapshotted at most once,
@@ -290,6 +293,9 @@ final class ReplicationRun implements Copies.Run {
     if (policy != Copies.Snapshotting.UNLESS_SCHEDULED) {
       return policy;
     }
+    if (isPulledBySchedule(group)) {
+      return Copies.Snapshotting.NEVER;
+    }
     if (dailyDisks == null) {
       dailyDisks = Problems.guard(() -> EngineCall.withCachedRows(() -> schedules.dailyDisks()));
     }
@@ -298,15 +304,34 @@ final class ReplicationRun implements Copies.Run {
         : Copies.Snapshotting.IF_CHANGED;
   }
 
+  /// A transfer must not repeat a pull that has failed, or read a VM more often than its schedule.
+  private boolean isPulledBySchedule(SourceGroup group) {
+    VmView vm = group.vm();
+    ResolvedDisk first = group.disks().getFirst();
+    return vm != null
+        && MirrorRow.of(dependencies.context(), first.disk()).isPresent()
+        && Stream.of(
+                ScheduleSubject.vm(vm.name()), ScheduleSubject.pool(first.poolDir().row().name()))
+            .flatMap(subject ->
+                storedSchedules().stream().filter(each -> each.subject().equals(subject)))
+            .findFirst()
+            .filter(schedule -> !schedule.keep().isNone())
+            .isPresent();
+  }
+
+  private synchronized List<Schedule> storedSchedules() {
+    if (storedSchedules == null) {
+      storedSchedules = ((VmSchedules) schedules).stored();
+    }
+    return storedSchedules;
+  }
+
   /// What a VM relies on its destinations to keep; [Keep#NONE] unless it offloads.
   private synchronized Keep offloadedRule(@Nullable VmView vm) {
     if (vm == null) {
       return Keep.NONE;
     }
-    if (storedSchedules == null) {
-      storedSchedules = ((VmSchedules) schedules).stored();
-    }
-    return storedSchedules.stream()
+    return storedSchedules().stream()
         .filter(each -> each.history().offload() && each.subject().name().equals(vm.name()))
         .map(each -> Objects.requireNonNullElse(each.history().limit(), each.keep()))
         .findFirst()

@@ -7,8 +7,8 @@ import io.varve.engine.RefusedException;
 import io.varve.engine.catalog.DiskRow;
 import io.varve.engine.catalog.SnapshotRow;
 import io.varve.engine.internal.diff.CopyOfSnapshot;
+import io.varve.engine.internal.job.OperationRunner;
 import io.varve.engine.internal.lifecycle.GenerationRow;
-import io.varve.engine.internal.lifecycle.MirrorRow;
 import io.varve.engine.internal.lifecycle.ReplicaRow;
 import io.varve.engine.internal.lifecycle.RestoreRow;
 import io.varve.engine.internal.machine.RegisteredVm;
@@ -23,6 +23,7 @@ import io.varve.engine.internal.replication.ReplicationDependencies;
 import io.varve.engine.internal.replication.TreeFetch;
 import io.varve.engine.internal.schedule.EngineServices;
 import io.varve.engine.internal.tree.AutomaticNames;
+import io.varve.engine.internal.tree.ResolvedDisk;
 import io.varve.engine.internal.tree.Resolver;
 import io.varve.engine.model.SnapshotKind;
 import io.varve.engine.model.SnapshotKindChoice;
@@ -72,6 +73,7 @@ final class Failback {
   private final @Nullable StoredMachine machine;
   private final VmConnector connector;
   private final PoolDirectory poolDir;
+  private final OperationRunner operations;
   private final TreeFetch tree;
   private final RestoreLosses losses;
 
@@ -100,6 +102,7 @@ final class Failback {
     this.point = point;
     this.machine = machine;
     this.poolDir = replication.resolver().pool(spec.pool());
+    this.operations = replication.operations();
     this.tree = new TreeFetch(replication, services, reader, poolDir);
     this.losses = new RestoreLosses(context.config().progress());
   }
@@ -176,7 +179,7 @@ final class Failback {
         continue;
       }
       RestoreRow.requireComplete(context, found.getKey());
-      MirrorRow.requireNone(context, found.getKey());
+      operations.requireWritable(new ResolvedDisk(poolDir, found.getKey()));
       disks.add(
           new Restores.Disk(
               disk.device(), disk.replica(), disk.snapshot(), disk.size(), found.getKey().name()));

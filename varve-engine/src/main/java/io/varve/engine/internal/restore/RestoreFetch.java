@@ -87,6 +87,16 @@ final class RestoreFetch {
   ///
   /// @return the address of each copy, by its id at the source
   Map<UUID, DiskAddress> selected() throws IOException {
+    disks();
+    ReplicaState state = inventory.stateOf(point.disks().getFirst().snapshot()).orElse(null);
+    if (state != null) {
+      copyOrReport(state, false);
+    }
+    return tree.copies();
+  }
+
+  /// Like [#selected], without the VM's state.
+  Map<UUID, DiskAddress> disks() throws IOException {
     for (ReplicaSnapshot next : tree.missing()) {
       if (point.disks().stream().noneMatch(disk -> disk.snapshot().equals(next.id()))) {
         continue;
@@ -98,10 +108,6 @@ final class RestoreFetch {
       if (damage != null) {
         salvage(next, damage);
       }
-    }
-    ReplicaState state = inventory.stateOf(point.disks().getFirst().snapshot()).orElse(null);
-    if (state != null) {
-      copyOrReport(state, false);
     }
     return tree.copies();
   }

@@ -28,6 +28,7 @@ import io.varve.engine.model.VmCloneChange;
 import io.varve.engine.policy.Verb;
 import io.varve.engine.recovery.Restores;
 import io.varve.engine.recovery.Restores.Mode;
+import io.varve.engine.replica.Namesakes;
 import io.varve.engine.replica.ReplicaInventory;
 import io.varve.engine.replica.ReplicaReader;
 import io.varve.engine.vm.NewLayer;
@@ -50,7 +51,6 @@ import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
 import java.util.UUID;
-import java.util.concurrent.CancellationException;
 import java.util.function.IntFunction;
 import org.jspecify.annotations.Nullable;
 
@@ -69,7 +69,6 @@ import org.jspecify.annotations.Nullable;
 final class VmRestore implements OverlaySwitch.Host {
   private static final Duration RETRY = Duration.ofSeconds(1);
   private static final int VM_ATTEMPTS = 5;
-  private static final Duration WATCH = Duration.ofMillis(500);
 
   /// A live restore outlasts these, because its guest depends on it.
   private static final Set<ProblemCode> TRANSIENT =
@@ -203,6 +202,10 @@ final class VmRestore implements OverlaySwitch.Host {
     }
     reader.limitations().forEach(context.config().progress()::warning);
     point.warnings().forEach(context.config().progress()::warning);
+    if (!resumed && spec.vmId() == null) {
+      Namesakes.of(reader, inventory, spec.source(), spec.vm(), point.vm().id())
+          .forEach(context.config().progress()::warning);
+    }
     boolean defined = !definesDomain() || (machine != null && resumed && !domainFiles().isEmpty());
     if (machine == null || defined) {
       return report(List.of());
@@ -271,7 +274,7 @@ final class VmRestore implements OverlaySwitch.Host {
       retry(() -> {
         try (ReplicaReader bulk = transport.connect()) {
           hold().release(bulk);
-          fetcher(bulk).history();
+          fetcher(bulk, point).history();
         }
       });
     } else {
@@ -279,7 +282,7 @@ final class VmRestore implements OverlaySwitch.Host {
         // An earlier attempt may have been live.
         hold().release(reader);
       }
-      fetcher(reader).history();
+      fetcher(reader, point).history();
     }
     context.write(tx -> RestoreRow.ROWS.in(tx, poolDir.row().id()).delete(spec.name()));
     return report(plan.changes());
@@ -308,10 +311,7 @@ final class VmRestore implements OverlaySwitch.Host {
     if (live) {
       overlays.create(fence, point.disks());
     }
-    List<Path> files = new ArrayList<>();
-    for (int i = 0; i < point.disks().size(); i++) {
-      files.add(live ? overlays.file(i) : reset(i));
-    }
+    List<Path> files = live ? liveFiles() : resetAll();
     context.step("restore", "define");
     if (!definesDomain()) {
       steps.pointAt(files, live);
@@ -338,10 +338,7 @@ final class VmRestore implements OverlaySwitch.Host {
       live(plan, files.isEmpty(), mayStart && spec.mode() == Mode.LIVE);
     } else if (files.isEmpty()) {
       fetch(reader);
-      List<Path> active = new ArrayList<>();
-      for (int i = 0; i < point.disks().size(); i++) {
-        active.add(reset(i));
-      }
+      List<Path> active = resetAll();
       if (machine != null) {
         factory().define(newVm(active::get));
       }
@@ -361,7 +358,7 @@ final class VmRestore implements OverlaySwitch.Host {
     hold().take(reader, point.disks());
     if (define) {
       overlays.create(fence, point.disks());
-      factory.definePausing(newVm(overlays::file));
+      factory.definePausing(newVm(liveFiles()::get));
     }
     try (Closeable _ = transport.export(overlays.socket(), reader, point.disks())) {
       factory.grantAccess(overlays.socket());
@@ -371,7 +368,7 @@ final class VmRestore implements OverlaySwitch.Host {
       resumeIfPaused();
       transport.serving(plan);
       context.step("restore", "serving");
-      try (Closeable _ = watch()) {
+      try (Closeable _ = DiskErrorWatch.start(context, factory())) {
         retry(this::fetchAnew);
         retry(this::switchDisks);
       }
@@ -402,31 +399,21 @@ final class VmRestore implements OverlaySwitch.Host {
     return services.disks().path(disk(disk));
   }
 
-  /// QEMU pauses the guest if it finds the export gone, and may need several requests to reconnect.
-  private Closeable watch() throws VmException {
-    // Its own, because the interrupt makes a factory unusable.
-    VmFactory factory = factory();
-    Thread watcher =
-        Thread.ofPlatform()
-            .daemon()
-            .name("restore")
-            .start(() -> {
-              try {
-                while (true) {
-                  try {
-                    factory.resumeAfterDiskError();
-                  } catch (VmException e) {
-                    if (!Thread.currentThread().isInterrupted()) {
-                      context.warn("a paused guest would not be resumed", e);
-                    }
-                  }
-                  Waits.pause(context.config(), WATCH);
-                }
-              } catch (CancellationException _) {
-                // The copy has ended.
-              }
-            });
-    return watcher::interrupt;
+  /// libvirt cannot switch a read-only disk while the VM runs, so those are copied first.
+  private List<Path> liveFiles() throws IOException {
+    List<Restores.Disk> readOnly = List.of();
+    if (machine != null && definesDomain()) {
+      List<String> writable = summarize(spec, machine.effectiveDefinition()).disks();
+      readOnly = point.disks().stream().filter(disk -> !writable.contains(disk.device())).toList();
+    }
+    if (!readOnly.isEmpty()) {
+      copies = fetcher(reader, point.withDisks(readOnly)).disks();
+    }
+    List<Path> files = new ArrayList<>();
+    for (Restores.Disk disk : point.disks()) {
+      files.add(readOnly.contains(disk) ? reset(files.size()) : overlays.file(files.size()));
+    }
+    return files;
   }
 
   private void retry(Fence.Action step) throws IOException {
@@ -451,24 +438,32 @@ final class VmRestore implements OverlaySwitch.Host {
     }
   }
 
-  private RestoreFetch fetcher(ReplicaReader source) throws IOException {
+  private RestoreFetch fetcher(ReplicaReader source, RestorePoint disks) throws IOException {
     TreeFetch tree = new TreeFetch(replication, services, source, poolDir);
     return new RestoreFetch(
         context,
         replacement == null ? tree : tree.into(replacement.targets()),
         source,
         spec,
-        point,
+        disks,
         losses);
   }
 
   private void fetch(ReplicaReader source) throws IOException {
-    RestoreFetch fetch = fetcher(source);
+    RestoreFetch fetch = fetcher(source, point);
     if (replacement != null) {
       replacement.verifyBases(fetch.tree(), source);
     }
     copies = fetch.selected();
     context.step("restore", "fetched");
+  }
+
+  private List<Path> resetAll() throws IOException {
+    List<Path> active = new ArrayList<>();
+    for (int i = 0; i < point.disks().size(); i++) {
+      active.add(reset(i));
+    }
+    return active;
   }
 
   @Override

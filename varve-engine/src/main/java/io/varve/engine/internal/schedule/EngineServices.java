@@ -9,6 +9,7 @@ import io.varve.engine.Snapshots;
 import io.varve.engine.Vms;
 import io.varve.engine.internal.guard.NextStartGuard;
 import io.varve.engine.internal.lifecycle.PendingRemark;
+import io.varve.engine.internal.mirror.MirrorUpkeep;
 import io.varve.engine.model.SnapshotKindChoice;
 import io.varve.engine.model.SnapshotView;
 import io.varve.engine.model.VmSnapshotOutcome;
@@ -27,7 +28,8 @@ public record EngineServices(
     DiskSnapshotter diskSnapshotter,
     VmSnapshotter vmSnapshotter,
     DefinitionEdits edits,
-    NextStartGuard nextStart) {
+    NextStartGuard nextStart,
+    MirrorUpkeep mirrors) {
   /// Like [Snapshots#list], but fails if the disk's image is unreadable.
   @FunctionalInterface
   public interface SnapshotLister {

@@ -5,6 +5,7 @@ import io.varve.engine.AlreadyExistsException;
 import io.varve.engine.BusyException;
 import io.varve.engine.CancelledException;
 import io.varve.engine.DiskAddress;
+import io.varve.engine.ProblemCode;
 import io.varve.engine.Schedules;
 import io.varve.engine.VarveException;
 import io.varve.engine.catalog.DiskRow;
@@ -275,7 +276,7 @@ final class ScheduledSnapshots {
     } catch (AlreadyExistsException | BusyException | CancelledException e) {
       throw e;
     } catch (VarveException e) {
-      if (!quiesce) {
+      if (!quiesce || (e.code() == ProblemCode.NO_SPACE && batch.units.getFirst().mirrors())) {
         throw e;
       }
       // A crash-consistent snapshot is better than none.

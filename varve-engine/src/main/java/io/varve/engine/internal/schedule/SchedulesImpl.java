@@ -269,10 +269,22 @@ public final class SchedulesImpl implements Schedules, VmSchedules {
 
   @Override
   public void run(@Nullable String pool, boolean dryRun, Consumer<UpkeepEvent> heard, Hooks hooks) {
-    Problems.guard(() -> {
-      PoolDirectory only = pool == null ? null : resolver.pool(pool);
+    runWithoutPulls(pool, dryRun, heard, hooks).forEach(pull -> pull(pull, heard, hooks));
+  }
 
-      new UpkeepRun(context, services, vms, new UpkeepReporter(heard, hooks), dryRun).run(only);
+  @Override
+  public List<Pull> runWithoutPulls(
+      @Nullable String pool, boolean dryRun, Consumer<UpkeepEvent> events, Hooks hooks) {
+    return Problems.guard(() ->
+        new UpkeepRun(context, services, vms, new UpkeepReporter(events, hooks), dryRun)
+            .run(pool == null ? null : resolver.pool(pool)));
+  }
+
+  @Override
+  public void pull(Pull pull, Consumer<UpkeepEvent> events, Hooks hooks) {
+    Problems.guard(() -> {
+      new UpkeepRun(context, services, vms, new UpkeepReporter(events, hooks), false)
+          .pull(pull.vm());
       return true;
     });
   }

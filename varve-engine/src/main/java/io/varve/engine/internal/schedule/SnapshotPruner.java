@@ -289,7 +289,7 @@ final class SnapshotPruner {
     }
   }
 
-  private void delete(
+  void delete(
       DiskAddress disk,
       List<RetentionCandidate> past,
       Kind kind,

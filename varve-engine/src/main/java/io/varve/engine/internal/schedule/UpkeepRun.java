@@ -23,6 +23,7 @@ import io.varve.engine.model.ScheduleSubject;
 import io.varve.engine.model.UpkeepEvent.Kind;
 import io.varve.engine.model.VmStatus;
 import io.varve.engine.model.VmView;
+import io.varve.engine.view.VmSchedules;
 import java.io.IOException;
 import java.time.Duration;
 import java.time.Instant;
@@ -58,6 +59,9 @@ final class UpkeepRun {
   private final Set<UUID> leftToOthers = new HashSet<>();
   private final List<PoolLocks.Held> locks = new ArrayList<>();
 
+  /// The VMs with mirrors whose snapshots are due. A pull may take hours, so it needs no lock here.
+  private final Map<String, VmSchedules.Pull> pulls = new LinkedHashMap<>();
+
   /// Of the pools that this run has locked, by pool id.
   private final Map<UUID, ClockJumps> clocks = new LinkedHashMap<>();
 
@@ -78,7 +82,8 @@ final class UpkeepRun {
 
   /// @param only the pool to work on, or null for all. A VM that has a disk in it is handled with
   ///   its disks in other pools.
-  void run(@Nullable PoolDirectory only) throws IOException {
+  /// @return the work that is left for [#pull]
+  List<VmSchedules.Pull> run(@Nullable PoolDirectory only) throws IOException {
 
     if (!dryRun) {
       events.attempt("VMs", "interrupted operations were not recovered", services.vms()::recover);
@@ -100,6 +105,7 @@ final class UpkeepRun {
             .filter(unit -> unit.disks().stream().anyMatch(disk -> isIn(disk.poolDir(), only)))
             .toList();
     run(units, selected, units.poolDirs().stream().filter(poolDir -> isIn(poolDir, only)).toList());
+    return List.copyOf(pulls.values());
   }
 
   void runFor(String vm) throws IOException {
@@ -109,12 +115,33 @@ final class UpkeepRun {
         .filter(problem -> problem.subject().equals(subject))
         .forEach(
             problem -> events.failed(subject, problem.cause(), problem.text(), problem.cure()));
-    run(
-        units,
-        units.all().stream()
-            .filter(unit -> unit.vm() != null && unit.vm().name().equals(vm))
-            .toList(),
-        List.of());
+    run(units, targetsOf(units, vm), List.of());
+    if (!pulls.isEmpty()) {
+      pull(vm);
+    }
+  }
+
+  private static List<ScheduleTarget> targetsOf(ScheduleAssignments units, String vm) {
+    return units.all().stream()
+        .filter(unit -> unit.vm() != null && unit.vm().name().equals(vm))
+        .toList();
+  }
+
+  /// Takes the snapshot of a VM with mirrors if it is still due, and then applies its retention.
+  void pull(String vm) throws IOException {
+    Instant now = Instant.ofEpochMilli(context.now());
+    List<ScheduleTarget> due =
+        targetsOf(ScheduleAssignments.resolve(context, vms, services.vms()), vm).stream()
+            .filter(unit -> unit.mirrors() && take.isDue(unit, now))
+            .toList();
+    events.enter(FailureCause.Step.SNAPSHOT);
+    take.run(due, now);
+    if (!due.isEmpty() && !take.isDue(due.getFirst(), now)) {
+      // The VM may have other disks now.
+      ScheduleAssignments units = ScheduleAssignments.resolve(context, vms, services.vms());
+      new UpkeepRun(context, services, vms, events, false)
+          .run(units, targetsOf(units, vm), List.of());
+    }
   }
 
   /// @param own the pools in which snapshots expire
@@ -327,6 +354,11 @@ final class UpkeepRun {
             }
             // A run for one VM has no pools, and precedes the first transfer of `vm protect`.
             delete.ofSchedule(unit, retention, clocks, after, !poolDirs.isEmpty());
+            if (unit.mirrors()) {
+              UUID pool = unit.disks().getFirst().poolDir().row().id();
+              new FormerMirrors(services, events, retention)
+                  .expire(unit, Objects.requireNonNull(clocks.get(pool)), after, delete, dryRun);
+            }
           });
     }
     for (PoolDirectory poolDir : poolDirs) {
@@ -357,7 +389,33 @@ final class UpkeepRun {
     if (dryRun) {
       due.forEach(unit -> events.add(Kind.TAKEN, unit.label(), List.of(), "would take a snapshot"));
     } else {
-      take.run(due, now);
+      take.run(due.stream().filter(unit -> !unit.mirrors()).toList(), now);
+      all.stream()
+          .filter(ScheduleTarget::mirrors)
+          .forEach(unit -> prepare(unit, due.contains(unit)));
+    }
+  }
+
+  /// A pull tidies up by itself, and the checks report a VM that is unreachable.
+  private void prepare(ScheduleTarget unit, boolean due) {
+    VmView vm = Objects.requireNonNull(unit.vm());
+    ResolvedDisk first = unit.disks().getFirst();
+    if (due) {
+      pulls.put(
+          vm.name(),
+          new VmSchedules.Pull(
+              vm.name(),
+              first.poolDir().row().name(),
+              ScheduleTarget.disksOf(vm),
+              context.read(tx ->
+                  unit.disks().stream()
+                      .anyMatch(disk -> tx.snapshots(disk.disk().id()).isEmpty()))));
+    } else if (vm.status() != VmStatus.UNREACHABLE) {
+      events.attempt(
+          List.of(unit),
+          unit.label(),
+          "its last read was not cleaned up",
+          () -> services.mirrors().tidy(vm.name()));
     }
   }
 

@@ -136,7 +136,9 @@ public final class DiskHostImpl implements DiskHost {
         return operations.opening(
             source,
             found ->
-                source.snapshot() == null ? attach(found, claim) : openSnapshot(found, source));
+                source.snapshot() == null
+                    ? attach(operations.requireWritable(found), claim)
+                    : openSnapshot(found, source));
       } catch (BusyException e) {
         UUID family = Problems.guard(() -> resolver.disk(source).disk().family());
         if (attempt == MOST_ATTEMPTS || !jobs.isAtWork(family)) {

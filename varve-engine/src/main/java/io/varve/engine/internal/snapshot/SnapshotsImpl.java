@@ -14,7 +14,6 @@ import io.varve.engine.catalog.SnapshotRow;
 import io.varve.engine.internal.integrity.OutsideChanges;
 import io.varve.engine.internal.job.BeforeSnapshot;
 import io.varve.engine.internal.job.OperationRunner;
-import io.varve.engine.internal.lifecycle.MirrorRow;
 import io.varve.engine.internal.lifecycle.PendingRemark;
 import io.varve.engine.internal.lifecycle.RestoreRow;
 import io.varve.engine.internal.merge.Reaper;
@@ -194,7 +193,6 @@ public final class SnapshotsImpl implements Snapshots {
     return operations.onDisk(
         snapshot,
         found -> {
-          MirrorRow.requireNone(context, found.disk());
           usedDisks.requireNoGuest(found, name);
           if (keepAs != null) {
             names.require(found, keepAs);
@@ -268,14 +266,16 @@ public final class SnapshotsImpl implements Snapshots {
     if (newName != null) {
       Names.check("snapshot", newName);
     }
-    return operations.onDisk(
-        snapshot,
-        found -> {
-          DeletedRow row = trash.require(found, Resolver.snapshotName(snapshot));
-          String name = newName == null ? row.name() : newName;
-          names.require(found, name, "Recover it under another name (--as NEW-NAME).");
-          return trash.undelete(found, row, name);
-        });
+    return operations
+        .includingMirrors()
+        .onDisk(
+            snapshot,
+            found -> {
+              DeletedRow row = trash.require(found, Resolver.snapshotName(snapshot));
+              String name = newName == null ? row.name() : newName;
+              names.require(found, name, "Recover it under another name (--as NEW-NAME).");
+              return trash.undelete(found, row, name);
+            });
   }
 
   private Family family(DiskRow disk) {
@@ -309,26 +309,30 @@ public final class SnapshotsImpl implements Snapshots {
   public HoldView hold(DiskAddress snapshot, String holder, String reason) {
     Names.checkText("holder", holder);
     Names.checkText("reason", reason);
-    return operations.onDisk(
-        snapshot,
-        found -> {
-          SnapshotRow row = requireStorage(found, snapshot);
-          Holds.requireFree(context, found, List.of(row));
-          label.hold(found.poolDir(), found.disk().family(), row, holder, reason);
-          HoldRow made = context.read(tx -> tx.hold(row.id())).orElseThrow();
-          return Holds.view(context, found.address() + "@" + row.name(), made);
-        });
+    return operations
+        .includingMirrors()
+        .onDisk(
+            snapshot,
+            found -> {
+              SnapshotRow row = requireStorage(found, snapshot);
+              Holds.requireFree(context, found, List.of(row));
+              label.hold(found.poolDir(), found.disk().family(), row, holder, reason);
+              HoldRow made = context.read(tx -> tx.hold(row.id())).orElseThrow();
+              return Holds.view(context, found.address() + "@" + row.name(), made);
+            });
   }
 
   @Override
   public void release(DiskAddress snapshot) {
-    operations.onDisk(
-        snapshot,
-        found -> {
-          SnapshotRow row = requireStorage(found, snapshot);
-          replicaHolds.release(found, row);
-          return true;
-        });
+    operations
+        .includingMirrors()
+        .onDisk(
+            snapshot,
+            found -> {
+              SnapshotRow row = requireStorage(found, snapshot);
+              replicaHolds.release(found, row);
+              return true;
+            });
   }
 
   @Override
@@ -350,15 +354,17 @@ public final class SnapshotsImpl implements Snapshots {
   @Override
   public SnapshotView rename(DiskAddress snapshot, String newName) {
     Names.check("snapshot", newName);
-    return operations.onDisk(
-        snapshot,
-        found -> {
-          SnapshotRow row = requireStorage(found, snapshot);
-          names.require(found, newName);
-          boolean held = Holds.find(context, found.poolDir(), row).isPresent();
-          label.rename(found.poolDir(), found.disk().family(), row, newName, held);
-          return snapshotViews.show(found, snapshot.diskOnly().at(newName));
-        });
+    return operations
+        .includingMirrors()
+        .onDisk(
+            snapshot,
+            found -> {
+              SnapshotRow row = requireStorage(found, snapshot);
+              names.require(found, newName);
+              boolean held = Holds.find(context, found.poolDir(), row).isPresent();
+              label.rename(found.poolDir(), found.disk().family(), row, newName, held);
+              return snapshotViews.show(found, snapshot.diskOnly().at(newName));
+            });
   }
 
   private SnapshotRow requireStorage(ResolvedDisk found, DiskAddress snapshot) throws IOException {

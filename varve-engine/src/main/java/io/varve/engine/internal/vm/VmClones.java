@@ -11,6 +11,7 @@ import io.varve.engine.RefusedException;
 import io.varve.engine.VarveException;
 import io.varve.engine.catalog.DiskRow;
 import io.varve.engine.internal.clone.ClonesImpl;
+import io.varve.engine.internal.lifecycle.MirrorRow;
 import io.varve.engine.internal.machine.CloneDiskNames;
 import io.varve.engine.internal.machine.Machine;
 import io.varve.engine.internal.machine.RegisteredVm;
@@ -251,8 +252,15 @@ public record VmClones(
     Machine machine = disks.look(entry.name());
     Set<String> left = new LinkedHashSet<>();
     machine.excluded().forEach(disk -> left.add(disk.device()));
-    return new Original(
-        entry, new VmMembership(context).mirrors(entry), machine.found(), left, Map.of(), Set.of());
+    // A clone shares read-only disks and media with its original.
+    Map<String, ResolvedDisk> devices = new VmMembership(context).mirrors(entry);
+    machine.devices().stream()
+        .filter(each -> !each.writable())
+        .forEach(each -> devices.remove(each.device()));
+    devices
+        .values()
+        .removeIf(each -> MirrorRow.of(context, each.disk()).filter(MirrorRow::medium).isPresent());
+    return new Original(entry, devices, machine.found(), left, Map.of(), Set.of());
   }
 
   private void requireFree(List<String> names) throws IOException {

@@ -17,6 +17,7 @@ import io.varve.engine.internal.machine.ServedFiles;
 import io.varve.engine.internal.machine.VmCatalog;
 import io.varve.engine.internal.machine.VmConnector;
 import io.varve.engine.internal.machine.VmDisks;
+import io.varve.engine.internal.machine.VmMembership;
 import io.varve.engine.internal.machine.VmProtection;
 import io.varve.engine.internal.machine.VmSession;
 import io.varve.engine.internal.mirror.MirrorRelease;
@@ -50,6 +51,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /// Deletes VMs and VM snapshots, by applying `disk delete` or `snapshot delete` to each disk.
@@ -83,28 +85,30 @@ public record VmDeletes(
     if (grace != null) {
       SnapshotTrash.requirePossible(grace);
     }
-    return operations.onDisks(
-        disks.of(vm).addresses(),
-        all -> {
-          Map<DiskAddress, ResolvedDisk> having = new LinkedHashMap<>();
-          for (ResolvedDisk disk : all) {
-            if (states.has(disk, snapshot)) {
-              DiskAddress address = DiskAddress.parse(disk.address());
-              snapshotDeletes.requireDeletable(disk, List.of(address.at(snapshot)), grace);
-              having.put(address, disk);
-            }
-          }
-          requireAny(vm, snapshot, having.size());
-          Map<DiskAddress, DeleteOutcome> outcomes = deleteFromAllImages(vm, having, snapshot);
-          if (!outcomes.isEmpty()) {
-            return outcomes;
-          }
-          for (Map.Entry<DiskAddress, ResolvedDisk> disk : having.entrySet()) {
-            List<DiskAddress> one = List.of(disk.getKey().at(snapshot));
-            outcomes.put(disk.getKey(), snapshotDeletes.delete(disk.getValue(), one, grace));
-          }
-          return outcomes;
-        });
+    return operations
+        .includingMirrors()
+        .onDisks(
+            disks.of(vm).addresses(),
+            all -> {
+              Map<DiskAddress, ResolvedDisk> having = new LinkedHashMap<>();
+              for (ResolvedDisk disk : all) {
+                if (states.has(disk, snapshot)) {
+                  DiskAddress address = DiskAddress.parse(disk.address());
+                  snapshotDeletes.requireDeletable(disk, List.of(address.at(snapshot)), grace);
+                  having.put(address, disk);
+                }
+              }
+              requireAny(vm, snapshot, having.size());
+              Map<DiskAddress, DeleteOutcome> outcomes = deleteFromAllImages(vm, having, snapshot);
+              if (!outcomes.isEmpty()) {
+                return outcomes;
+              }
+              for (Map.Entry<DiskAddress, ResolvedDisk> disk : having.entrySet()) {
+                List<DiskAddress> one = List.of(disk.getKey().at(snapshot));
+                outcomes.put(disk.getKey(), snapshotDeletes.delete(disk.getValue(), one, grace));
+              }
+              return outcomes;
+            });
   }
 
   /// Asks a running VM to delete the snapshot, if its hypervisor can only delete it from all images
@@ -203,7 +207,7 @@ public record VmDeletes(
       undefine(vm, false);
     }
     if (entry.isMirrored()) {
-      MirrorRelease.cleanDomain(connector, entry);
+      MirrorRelease.cleanDomain(context, connector, entry);
       MirrorRelease.unmark(context, own);
     }
     protection.end(vm, own);
@@ -233,7 +237,7 @@ public record VmDeletes(
     }
     try {
       // Taking the lock recovers the family's intents.
-      operations.onDisk(DiskAddress.parse(found.address()), _ -> true);
+      operations.includingMirrors().onDisk(DiskAddress.parse(found.address()), _ -> true);
     } catch (NotFoundException e) {
       if (context.read(tx -> tx.disk(disk.id())).isPresent()) {
         throw e;
@@ -270,7 +274,11 @@ public record VmDeletes(
     if (entry.isMirrored()) {
       // The VM does not use its mirrors, so it may keep running.
       connector.catalog().requireComplete(entry.name());
-      return disks.recordedDisks(entry);
+      // The former ones first, because the others link them to the VM.
+      return Stream.concat(
+              new VmMembership(context).formerMirrors(entry).stream(),
+              disks.recordedDisks(entry).stream())
+          .toList();
     }
     List<ResolvedDisk> own = new ArrayList<>();
     try (VmSession session = connector.hypervisor(entry.name())) {

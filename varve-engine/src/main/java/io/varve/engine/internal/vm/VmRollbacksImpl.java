@@ -9,7 +9,6 @@ import io.varve.engine.internal.machine.RegisteredVm;
 import io.varve.engine.internal.machine.VmConnector;
 import io.varve.engine.internal.machine.VmDisks;
 import io.varve.engine.internal.machine.VmSession;
-import io.varve.engine.internal.mirror.MirrorRelease;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.EngineCall;
 import io.varve.engine.internal.pool.Problems;
@@ -67,13 +66,16 @@ public record VmRollbacksImpl(
       if (own.isEmpty()) {
         throw VmDisks.noneInPools(vm, List.of());
       }
-      RegisteredVm entry = connector.catalog().require(vm);
-      MirrorRelease.requireDomainGone(connector, entry, "define it");
-      // If the repair is going to refuse, the mirrors must stay mirrors.
-      if (entry.isMirrored() && repair().isPossible(entry)) {
-        snapshotter.mirrors().release().takeOver(vm, "define it");
-      }
-      return operations.onDisks(own, _ -> repair().run(connector.catalog().require(vm), trusted));
+
+      return snapshotter
+          .mirrors()
+          .release()
+          .takeOver(
+              vm,
+              "define it",
+              () ->
+                  operations.onDisks(
+                      own, _ -> repair().run(connector.catalog().require(vm), trusted)));
     });
   }
 

@@ -139,7 +139,7 @@ public record VmsImpl(
       }
       RegisteredVm entry = catalog().requireListed(name);
       if (entry.mirrors() != null && entry.mirrors().bitmaps()) {
-        MirrorRelease.cleanDomain(connector, entry);
+        MirrorRelease.cleanDomain(context, connector, entry);
       }
       protection.unregister(name);
       return true;

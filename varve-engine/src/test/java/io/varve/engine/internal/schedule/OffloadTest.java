@@ -131,7 +131,17 @@ class OffloadTest {
             .withHistory(new HistoryPolicy(destKeep == null ? null : Keep.parse(destKeep), true));
     EngineServices services =
         new EngineServices(
-            null, varve.snapshots(), null, null, withLimit(limit), null, null, null, null, null);
+            null,
+            varve.snapshots(),
+            null,
+            null,
+            withLimit(limit),
+            null,
+            null,
+            null,
+            null,
+            null,
+            null);
     UpkeepReporter events =
         new UpkeepReporter(
             event -> assertThat(event.kind()).as(event.text()).isEqualTo(UpkeepEvent.Kind.DELETED),

@@ -3,7 +3,6 @@ package io.varve.engine.internal.snapshot.storage;
 
 import io.varve.engine.internal.guard.Definitions;
 import io.varve.engine.internal.guard.NextStartGuard;
-import io.varve.engine.internal.lifecycle.MirrorRow;
 import io.varve.engine.internal.lifecycle.PendingRemark;
 import io.varve.engine.internal.machine.LiveDisk;
 import io.varve.engine.internal.machine.VmConnector;
@@ -56,7 +55,6 @@ public record DiskSnapshots(
 
   private void take(ResolvedDisk found, String name, boolean automatic, PendingRemark remark)
       throws IOException {
-    MirrorRow.requireNone(context, found.disk());
     definitions.requireReachable(List.of(found));
     definitions.requireNoPausedGuest(List.of(found));
     definitions.drift().requireNone(found);

@@ -127,7 +127,7 @@ public final class TakeSnapshot extends StepListOperation<TakeSnapshot.Taken> {
                   context.newId(),
                   name,
                   automatic,
-                  Math.max(context.now(), active.createdMillis() + 1),
+                  Math.max(remark.instant().orElseGet(context::now), active.createdMillis() + 1),
                   null,
                   remark.encode(),
                   null);
