@@ -276,39 +276,14 @@ public record EngineComponents(
         List.of(takeSnapshot, takeSnapshot.together(), revert, revert.together())) {
       journal.register(new DefinitionUpdatingOperation(operation, context, definitions));
     }
-    journal.register(parts.takeLive);
-    journal.register(parts.revertLive);
     journal.register(later);
-    journal.register(parts.coldRevert());
-    journal.register(parts.deleteDisk);
-    journal.register(parts.cloneLinked);
-    journal.register(parts.makeDisk);
-    journal.register(parts.importTree);
-    journal.register(parts.register);
-    journal.register(parts.unregister);
-    journal.register(parts.resize);
-    journal.register(parts.compute);
-    journal.register(parts.takeInside);
-    journal.register(parts.deleteInside);
-    journal.register(parts.revertInside);
-    journal.register(parts.loadInside);
-    journal.register(parts.restartInside);
-    journal.register(parts.receive);
-    journal.register(parts.receiveInside);
-    journal.register(parts.label);
-    journal.register(parts.undelete);
-    journal.register(parts.withdraw);
-    journal.register(parts.restore);
-    journal.register(parts.adopt);
+    RecoverableOperations.of(parts).forEach(journal::register);
     journal.register(new AdoptVmDisks(context, journal, connector));
     journal.register(new MoveFamily(context, journal, connector));
     journal.register(new ReleaseDisks(context, journal, connector));
     journal.register(new ReopenChain(context, journal, connector));
     journal.register(new AddSnapshot(context, journal));
     journal.register(new SwitchIntake(context, journal, connector));
-    journal.register(parts.rename);
-    journal.register(parts.promote);
-    journal.register(parts.cloneVm());
     return parts;
   }
 
@@ -433,7 +408,7 @@ public record EngineComponents(
         vmDisks());
   }
 
-  private ColdRevert coldRevert() {
+  ColdRevert coldRevert() {
     return new ColdRevert(
         context,
         journal,

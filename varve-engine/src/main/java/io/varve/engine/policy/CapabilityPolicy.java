@@ -79,7 +79,7 @@ public final class CapabilityPolicy {
             + " there",
         operation == Verb.FAST_CLONE
             ? "Create a full clone (for a VM, add --full), or import the disk into a pool on"
-                  + " virtual storage."
+                + " virtual storage."
             : "Take a compute snapshot (--kind compute), or import the disk into a pool on virtual"
                 + " storage.");
   }

@@ -1,17 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.ops.health;
 
-import io.varve.api.pool.PoolOperations;
-import io.varve.engine.view.OwnJobs;
-import io.varve.engine.DiskAddress;
 import io.varve.api.job.Job;
 import io.varve.api.job.JobOperations;
 import io.varve.api.job.JobState;
 import io.varve.api.pool.LowSpace;
+import io.varve.api.pool.PoolOperations;
 import io.varve.api.snapshot.SnapshotOperations;
 import io.varve.api.system.FindingCode;
 import io.varve.api.system.Fix;
 import io.varve.api.system.SubjectKind;
+import io.varve.engine.DiskAddress;
 import io.varve.engine.model.CompactionPolicy;
 import io.varve.engine.model.Count;
 import io.varve.engine.model.DiskView;
@@ -22,6 +21,7 @@ import io.varve.engine.model.ScheduleSubject;
 import io.varve.engine.model.SnapshotView;
 import io.varve.engine.model.VmLayerCount;
 import io.varve.engine.serve.DiskHost;
+import io.varve.engine.view.OwnJobs;
 import io.varve.ops.ByteSize;
 import io.varve.ops.OperationContext;
 import io.varve.ops.job.JobResults;

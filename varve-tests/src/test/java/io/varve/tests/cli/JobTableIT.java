@@ -106,7 +106,8 @@ class JobTableIT {
     return switch (cell) {
       case "yes" -> Result.WORKS;
       case "no" -> Result.UNSUPPORTED;
-      case "if off", "off, or `--restart`" -> state == State.OFF ? Result.WORKS : Result.AFTER_ADVICE;
+      case "if off", "off, or `--restart`" ->
+          state == State.OFF ? Result.WORKS : Result.AFTER_ADVICE;
       case "if not running", "if running, needs `--memory`", "`--full`, if not running" ->
           state == State.RUNNING ? Result.AFTER_ADVICE : Result.WORKS;
       default -> throw new AssertionError("the manual's table has the unknown cell: " + cell);

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.job;
 
-import java.util.Collections;
 import io.varve.engine.BusyException;
 import io.varve.engine.NotFoundException;
 import io.varve.engine.ProblemCode;
@@ -28,6 +27,7 @@ import io.varve.image.storage.NoSpaceException;
 import java.io.IOException;
 import java.nio.file.AccessDeniedException;
 import java.time.Duration;
+import java.util.Collections;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
@@ -237,14 +237,15 @@ public final class JobRunner {
     }
   }
 
-  /// This job may change or free what another has copied, if that has failed or has the same layers.
-  /// The other then copies from the start.
+  /// This job may change or free what another has copied, if that has failed or has the same
+  /// layers. The other then copies from the start.
   private void forgetOtherCopies(JobRow row) {
     for (JobRow other : context.read(tx -> tx.jobsOfFamily(row.pool(), row.family()))) {
       if (!other.id().equals(row.id())
           && other.state() != JobState.DONE
           && Args.decode(other.args()).textOrNull(CURSOR) != null
-          && (other.state() == JobState.FAILED || !Collections.disjoint(layers(row), ids(other, "run")))) {
+          && (other.state() == JobState.FAILED
+              || !Collections.disjoint(layers(row), ids(other, "run")))) {
         change(other.id(), now -> now.withArgs(Args.decode(now.args()).with(CURSOR, 0).encode()));
       }
     }
@@ -266,7 +267,8 @@ public final class JobRunner {
   private boolean isSuperseded(JobRow failed) {
     return context.read(tx -> tx.jobsOfFamily(failed.pool(), failed.family())).stream()
         .filter(other -> !other.state().ended() && other.kind().equals(failed.kind()))
-        .anyMatch(other -> layers(failed).isEmpty() || !Collections.disjoint(layers(failed), layers(other)));
+        .anyMatch(other ->
+            layers(failed).isEmpty() || !Collections.disjoint(layers(failed), layers(other)));
   }
 
   /// Queues the matching jobs that have failed, because the cause may have passed. One that fails

@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.merge;
 
-import io.varve.engine.internal.drift.LayerHeaders;
 import io.varve.engine.catalog.CatalogTx;
 import io.varve.engine.catalog.DiskRow;
 import io.varve.engine.catalog.JobRow;
 import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.internal.attach.OwnerRows;
+import io.varve.engine.internal.drift.LayerHeaders;
 import io.varve.engine.internal.guard.NextStartGuard;
 import io.varve.engine.internal.job.EndedJobs;
 import io.varve.engine.internal.job.JobRun;
@@ -52,7 +52,10 @@ public record PostponedMerges(Context context, MergeTiming timing) {
   static String stateOf(PoolDirectory poolDir, MergeRange range) throws IOException {
     LayerRow top = range.top();
     return top.role() == NodeRole.ACTIVE
-        ? top.id() + "/" + Files.size(poolDir.file(top)) / Math.clamp(MergeTiming.dueBytes(poolDir) / 8, 1 << 20, GROWTH)
+        ? top.id()
+            + "/"
+            + Files.size(poolDir.file(top))
+                / Math.clamp(MergeTiming.dueBytes(poolDir) / 8, 1 << 20, GROWTH)
         : top.id().toString();
   }
 
@@ -71,7 +74,9 @@ public record PostponedMerges(Context context, MergeTiming timing) {
             .withList(PUNCHED, List.copyOf(punched.values()))
             .with(
                 EndedJobs.NOTE,
-                "the merge is postponed, so the guest was not paused; to merge now, with a short pause: varve pool collect " + job.poolDir().row().name()));
+                "the merge is postponed, so the guest was not paused; to merge now, with a short"
+                    + " pause: varve pool collect "
+                    + job.poolDir().row().name()));
     context.write(tx -> {
       for (JobRow other : tx.jobsOfFamily(job.row().pool(), job.row().family())) {
         List<UUID> left = new ArrayList<>(EndedJobs.postponed(other));
@@ -125,8 +130,10 @@ public record PostponedMerges(Context context, MergeTiming timing) {
   }
 
   /// Compute snapshots in the top layer depend on the range as it is, and would block the job.
-  private boolean canMerge(PoolDirectory poolDir, Family tree, MergeRange range) throws IOException {
-    return !LayerHeaders.hasSnapshots(poolDir.file(range.top())) && !isSavedToFile(poolDir, tree, range);
+  private boolean canMerge(PoolDirectory poolDir, Family tree, MergeRange range)
+      throws IOException {
+    return !LayerHeaders.hasSnapshots(poolDir.file(range.top()))
+        && !isSavedToFile(poolDir, tree, range);
   }
 
   /// Without libvirt's hook, a file from `virsh save` is restored only with the layers that it

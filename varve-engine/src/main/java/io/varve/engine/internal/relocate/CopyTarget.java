@@ -26,7 +26,8 @@ final class CopyTarget {
         throw new RefusedException(
             ProblemCode.HAS_COMPUTE_SNAPSHOTS,
             "a block copy of %s would lose its internal snapshots".formatted(source),
-            "Delete them, or make them storage snapshots, which two hosts can do only with a witness: varve vm take-in VM");
+            "Delete them, or make them storage snapshots, which two hosts can do only with a"
+                + " witness: varve vm take-in VM");
       }
       Qcow2CreateOptions options =
           Overlays.shape(fence.poolDir(), old.info(), old.size())

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.relocate;
 
-import io.varve.engine.internal.job.EndedJobs;
 import io.varve.engine.catalog.CatalogTx;
 import io.varve.engine.catalog.DeletedRow;
 import io.varve.engine.catalog.DiskRow;
@@ -10,6 +9,7 @@ import io.varve.engine.catalog.JobRow;
 import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.catalog.SnapshotRow;
 import io.varve.engine.internal.attach.OwnerRows;
+import io.varve.engine.internal.job.EndedJobs;
 import io.varve.engine.internal.lifecycle.RemarkRow;
 import io.varve.engine.internal.metadata.ClusterRow;
 import io.varve.engine.internal.pool.Context;
@@ -116,7 +116,19 @@ public record FamilyRows(
     }
     snapshots.forEach(tx::insert);
     for (JobRow it : postponed) {
-      tx.insert(new JobRow(it.id(), pool, it.family(), it.kind(), it.subject(), it.args(), it.status(), it.bytes(), it.terms(), it.createdMillis(), 0));
+      tx.insert(
+          new JobRow(
+              it.id(),
+              pool,
+              it.family(),
+              it.kind(),
+              it.subject(),
+              it.args(),
+              it.status(),
+              it.bytes(),
+              it.terms(),
+              it.createdMillis(),
+              0));
     }
     holds.forEach(tx::insert);
     deleted.forEach(tx::insert);

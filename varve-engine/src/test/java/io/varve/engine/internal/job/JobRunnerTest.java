@@ -5,7 +5,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.fail;
 
-import io.varve.engine.internal.journal.Args;
 import io.varve.engine.EngineConfig;
 import io.varve.engine.InvalidRequestException;
 import io.varve.engine.Jobs;
@@ -16,6 +15,7 @@ import io.varve.engine.catalog.JobRow;
 import io.varve.engine.catalog.MemoryCatalog;
 import io.varve.engine.internal.EngineComponents;
 import io.varve.engine.internal.admin.JobsImpl;
+import io.varve.engine.internal.journal.Args;
 import io.varve.engine.internal.metadata.MetadataLogs;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.JobWaitException;
@@ -278,7 +278,8 @@ final class JobRunnerTest {
   @Test
   void aFailedJobNeverRunsBesideTheOneThatHasTakenOverItsLayers() {
     String layer = new UUID(7, 7).toString();
-    work = fake(run -> {
+    work =
+        fake(run -> {
           run.save(run.args().with("layers", layer).with("run", layer).with("cursor", 7));
           throw new IOException("the disk is on fire");
         });
@@ -293,7 +294,8 @@ final class JobRunnerTest {
 
     // A cancellation frees the copies in those layers, whichever job has made them.
     jobs.cancel(failed);
-    assertThat(Args.decode(runner.require(UUID.fromString(paused)).args()).number("cursor")).isZero();
+    assertThat(Args.decode(runner.require(UUID.fromString(paused)).args()).number("cursor"))
+        .isZero();
   }
 
   private List<JobView> upkeep() {

@@ -90,8 +90,9 @@ public final class TakeInside extends StepListOperation<TakeInside.Taken> {
           ProblemCode.VM_REFUSED,
           "libvirt takes a compute snapshot of the running VM '%s' only with its memory"
               .formatted(session.name()),
-          ("Snapshots without memory, and --quiesce, need virtual storage with one host or a quorum."
- + " Shut the VM down first, or let its guest pause while the memory is saved: %s --memory")
+          ("Snapshots without memory, and --quiesce, need virtual storage with one host or a"
+               + " quorum. Shut the VM down first, or let its guest pause while the memory is"
+               + " saved: %s --memory")
               .formatted(command));
     }
   }
