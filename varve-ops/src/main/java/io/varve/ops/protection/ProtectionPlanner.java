@@ -177,7 +177,7 @@ final class ProtectionPlanner {
             : new HistorySteps.Division(current.history(), null);
     Schedule after = schedule(plan, current, keep, division);
     new RetentionEffects(context, plan, List.copyOf(disks), after.every())
-        .add(current, keep, division.policy().destKeep(), destinations);
+        .add(current, keep, division.policy(), destinations);
     scrub(plan, current);
     if (inUpkeep) {
       new ReplicaSteps(context, plan, pools(), disks.size()).follow(request.to());

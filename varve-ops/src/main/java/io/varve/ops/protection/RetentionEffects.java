@@ -35,14 +35,14 @@ import org.jspecify.annotations.Nullable;
 /// @param every the interval of its snapshots
 record RetentionEffects(
     OperationContext context, ProtectionPlan plan, List<String> disks, Cadence every) {
-  /// @param destKeep see [HistoryPolicy#destKeep]
   /// @param destinations all that the VM will have
-  void add(
-      ProtectionRecords before, Keep keep, @Nullable Keep destKeep, List<String> destinations) {
+  void add(ProtectionRecords before, Keep keep, HistoryPolicy history, List<String> destinations) {
+    Keep destKeep = history.destKeep();
     boolean newKeep = before.schedule() == null || !before.schedule().keep().equals(keep);
-    if (newKeep) {
+    // Without offloading, the snapshots that still wait for a destination expire.
+    if (newKeep || (before.history().offload() && !history.offload())) {
       VmSchedules.Expiry own = VmSchedules.of(context.varve()).expiry(disks, keep);
-      if (own.stored() > 0) {
+      if (newKeep ? own.stored() > 0 : own.deleted() > 0) {
         report(null, keep, own);
       }
     }

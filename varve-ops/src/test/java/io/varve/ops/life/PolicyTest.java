@@ -32,6 +32,8 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 @Tag("slow")
 final class PolicyTest {
@@ -54,6 +56,12 @@ final class PolicyTest {
 
   private List<String> keep(String vm) {
     return bed.policy(vm).get(ProtectionSetting.KEEP).values();
+  }
+
+  private void addRepository() {
+    bed.call(
+        BackupOperations.ADD_REPOSITORY,
+        Map.of("repository", "safe", "location", folder + "/safe", "password", "secret"));
   }
 
   @Test
@@ -157,9 +165,7 @@ final class PolicyTest {
 
   @Test
   void aPlanCountsWhatANewRetentionDeletes() throws IOException {
-    bed.call(
-        BackupOperations.ADD_REPOSITORY,
-        Map.of("repository", "safe", "location", folder + "/safe", "password", "secret"));
+    addRepository();
     bed.rule(Map.of("keep", "7d", "to", List.of("usb", "repo::safe")));
     for (int day = 1; day <= 3; day++) {
       web.write("vda", 0, day);
@@ -182,5 +188,66 @@ final class PolicyTest {
     assertThat(bed.ops.varve().snapshots().list(DiskAddress.parse("main/web"))).hasSize(3);
     assertThat(bed.ops.varve().snapshots().list(DiskAddress.parse("usb/web"))).hasSize(2);
     assertThat(bed.call(BackupOperations.LIST, Map.of("repository", "safe")).backups()).hasSize(2);
+  }
+
+  @Test
+  void aPlanCountsTheSnapshotsThatNoLongerWaitForADestination() throws IOException {
+    addRepository();
+    bed.protect(
+        bed.address("web"),
+        Map.of("keep", "2d", "pool", "main", "to", List.of("repo::safe"), "destKeep", "30d"));
+    Files.move(folder.resolve("safe"), folder.resolve("unmounted"));
+    for (int day = 1; day <= 4; day++) {
+      web.write("vda", 0, day);
+      bed.nextDay();
+    }
+    int before = bed.ops.varve().snapshots().list(DiskAddress.parse("main/web")).size();
+
+    ProtectionReport report = bed.protect("web", Map.of("destKeep", "all"));
+    bed.upkeep();
+
+    int deleted = before - bed.ops.varve().snapshots().list(DiskAddress.parse("main/web")).size();
+    assertThat(deleted).isPositive();
+    assertThat(report.retention()).extracting(RetentionEffect::deleted).containsExactly(deleted);
+  }
+
+  @Test
+  void aMirroredDiskThatHasGoneIsReportedIfAnExcludedOneHasItsDevice() throws IOException {
+    web.files.putAll(Map.of("vdb", bed.image(), "vdc", bed.image()));
+    bed.protect(
+        bed.address("web"),
+        Map.of("keep", "7d", "pool", "main", "leaveDisks", true, "exclude", List.of("vdc")));
+    web.files.put("vdb", web.files.remove("vdc"));
+
+    bed.protect("web", Map.of("keep", "8d"));
+    bed.nextDay();
+
+    assertThat(bed.findings(FindingCode.DEFINITION_WRONG))
+        .singleElement()
+        .matches(item -> item.message().contains("main/web-vdb"));
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void aDiskThatHasGoneIsStillReportedAfterItsVmIsAddedAgain(boolean leaveDisks)
+      throws IOException {
+    web.files.put("vdb", bed.image());
+    Map<String, Object> settings = Map.of("keep", "7d", "pool", "main", "leaveDisks", leaveDisks);
+    bed.protect(bed.address("web"), settings);
+    web.files.remove("vdb");
+    bed.nextDay();
+
+    bed.call(VmOperations.REMOVE, Map.of("vm", "web"));
+    if (leaveDisks) {
+      bed.protect(bed.address("web"), settings);
+    } else {
+      bed.ops.varve().vms().add("web", web.address);
+    }
+    bed.nextDay();
+
+    assertThat(keep("web")).containsExactly("7d");
+    assertThat(bed.findings(FindingCode.DEFINITION_WRONG))
+        .singleElement()
+        .matches(item -> item.message().contains("main/web-vdb"));
   }
 }

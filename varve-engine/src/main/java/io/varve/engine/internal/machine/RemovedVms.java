@@ -14,12 +14,13 @@ import org.jspecify.annotations.Nullable;
 /// are added again.
 ///
 /// Their rows keep the id and the schedule, and tell the other homes. If the rows cannot be
-/// written, a connection without an address stands in for them. A home that is still connected to
-/// the VM does not regard it as removed.
+/// written, or the VM has detached disks, a connection without an address stands in for them. A
+/// home that is still connected to the VM does not regard it as removed.
 public final class RemovedVms {
   private final VmCatalog catalog;
   private final VmConnections connections;
   private final VmRows rows;
+  private final VmMembership membership;
 
   /// @param id null if it never had a disk in a pool
   public record Removed(String name, @Nullable UUID id, List<RecordedDisk> disks) {}
@@ -28,6 +29,7 @@ public final class RemovedVms {
     this.catalog = new VmCatalog(context);
     this.connections = new VmConnections(context);
     this.rows = new VmRows(context);
+    this.membership = new VmMembership(context);
   }
 
   /// Those that the caller may see.
@@ -56,11 +58,15 @@ public final class RemovedVms {
         : all().stream().filter(vm -> id.equals(vm.id())).findFirst();
   }
 
-  /// Unregisters a VM, and keeps its id and its schedule.
+  /// Unregisters a VM, and keeps its id, its schedule and its detached disks.
   public void remove(String name) throws IOException {
     VmConnection vm = connections.find(name).orElse(VmConnection.named(name));
     VmRow row = catalog.record(name).newest();
-    if (row != null && vm.schedule() == null && vm.disks() == null && catalog.isComplete(name)) {
+    if (row != null
+        && vm.schedule() == null
+        && vm.disks() == null
+        && catalog.isComplete(name)
+        && membership.detached(name).isEmpty()) {
       markRows(name);
       connections.delete(name);
     } else {

@@ -169,7 +169,8 @@ public final class VmCatalog {
         new RemovedVms(context).markRows(old.name());
       }
       connections.write(
-          (inRows ? VmConnection.named(old.name()) : old).withAddress(entry.address(), null));
+          (inRows ? VmConnection.named(old.name()).withDetached(old.detached()) : old)
+              .withAddress(entry.address(), null));
       return;
     }
 

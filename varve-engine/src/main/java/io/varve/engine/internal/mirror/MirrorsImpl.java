@@ -178,7 +178,11 @@ public record MirrorsImpl(MirrorDisks mirrors, VmProtection protection) implemen
             MirrorRelease.cleanDomain(mirrors.context(), mirrors.connector(), known);
           }
           catalog().publisher().setMirrors(name, domain.address(), domain.uuid(), settings);
-          List<VmBackup.Source> sources = session.vm().backup().sources();
+          List<VmBackup.Source> sources = new ArrayList<>(session.vm().backup().sources());
+          Mirrors.Settings before = known == null ? null : known.mirrors();
+          // A disk that stays excluded may have taken the device of one that has gone.
+          sources.removeIf(
+              each -> before != null && before.excludes(each) && settings.excludes(each));
           mirrors.recordDetached(session, sources);
           Map<VmBackup.Source, ResolvedDisk> mirrored = mirrors.match(name, sources);
           for (VmBackup.Source source : sources) {
