@@ -1,8 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.cli.command;
 
+import io.varve.api.ApiException;
 import io.varve.api.backup.RepositoryLock;
 import io.varve.api.protection.Domain;
+import io.varve.api.protection.HostRule;
+import io.varve.api.protection.ListHostRules;
 import io.varve.api.protection.ProtectionOperations;
 import io.varve.api.protection.Status;
 import io.varve.api.recovery.Verification;
@@ -62,9 +65,12 @@ final class StatusAction extends Action {
             .toList();
     if (!unprotected.isEmpty()) {
       lines.add("not protected: " + String.join(", ", unprotected));
+    }
+    List<String> advised = notExcepted(session, unprotected);
+    if (!advised.isEmpty()) {
       lines.add(
-          "  next: varve vm protect %s --keep 7d".formatted(ShellWord.of(unprotected.getFirst())));
-      if (!status.domains().isEmpty()) {
+          "  next: varve vm protect %s --keep 7d".formatted(ShellWord.of(advised.getFirst())));
+      if (status.domains().stream().map(Domain::name).anyMatch(advised::contains)) {
         lines.add("  that moves a domain's disks into a pool, unless you add --leave-disks");
       }
     }
@@ -78,6 +84,25 @@ final class StatusAction extends Action {
     } else if (!status.ok()) {
       lines.forEach(session::note);
     }
+  }
+
+  /// Omits the domains that a rule for all domains excepts.
+  private static List<String> notExcepted(Session session, List<String> names) {
+    List<String> rest = new ArrayList<>(names);
+    if (rest.isEmpty() || session.isRemote()) {
+      // A server shows its rules only to an administrator.
+      return rest;
+    }
+    try {
+      for (HostRule rule : session.call(ProtectionOperations.LIST_RULES, new ListHostRules(null))) {
+        for (String name : rule.excepted()) {
+          rest.removeAll(List.of(name, rule.libvirt() + "#" + name));
+        }
+      }
+    } catch (ApiException _) {
+      // The status must be printed even if a rule cannot be read.
+    }
+    return rest;
   }
 
   private static Table vms(Status status) {

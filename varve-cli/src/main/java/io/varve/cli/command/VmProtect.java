@@ -274,8 +274,14 @@ final class VmProtect extends Action {
           .filter(each -> !Integer.valueOf(0).equals(each.deleted()))
           .forEach(each -> deletions.add("  vm %s, %s".formatted(plan.vm(), each.text())));
     }
-    return deletions.isEmpty()
-        || session.confirmed("The new retention deletes history:\n" + String.join("\n", deletions));
+    if (deletions.isEmpty()) {
+      return true;
+    }
+    // A question has one line.
+    session.note("The new retention deletes history:");
+    String last = deletions.removeLast();
+    deletions.forEach(session::note);
+    return session.confirmed(last);
   }
 
   private HostProtection callForAll(Session session, boolean planOnly) {

@@ -15,6 +15,7 @@ import io.varve.engine.model.UpkeepEvent.Kind;
 import io.varve.engine.model.VmView;
 import io.varve.engine.replica.Replicas;
 import io.varve.engine.view.ReplicationLapse;
+import io.varve.engine.view.VmDirectory;
 import io.varve.engine.vm.VmRollbacks;
 import io.varve.image.words.ShellWord;
 import io.varve.ops.Addresses;
@@ -293,7 +294,15 @@ public final class FollowedReplication {
     }
   }
 
-  private static UpkeepEvent lapse(CopyView copy) {
+  private UpkeepEvent lapse(CopyView copy) {
+    VmDirectory directory = VmDirectory.of(context.varve());
+    for (VmDirectory.Listing vm : directory.list()) {
+      if (directory.detachedDisks(vm.name()).containsValue(copy.disk())) {
+        // The finding about the detached disk has the fixes.
+        return failure(
+            copy.disk(), copy.to(), null, "it has left VM '%s'".formatted(vm.name()), "");
+      }
+    }
     String cure =
         "Resume it with 'varve replica send %s %s --follow', or end it with 'varve replica forget %1$s %2$s'."
             .formatted(copy.disk(), ShellWord.of(copy.to()));

@@ -5,6 +5,7 @@ import io.varve.api.ApiException;
 import io.varve.api.protection.ProtectVm;
 import io.varve.api.protection.ProtectionPart;
 import io.varve.engine.model.VmSnapshotSpec;
+import io.varve.engine.model.VmSnapshotView;
 import io.varve.engine.model.VmView;
 import io.varve.engine.view.VmDirectory;
 import io.varve.engine.vm.VmRollbacks;
@@ -21,8 +22,7 @@ import java.util.TreeSet;
 
 /// Plans the acceptance of disks that have left their VM.
 final class DiskRemoval {
-  private static final DateTimeFormatter NAME =
-      DateTimeFormatter.ofPattern("'detached-'yyyy-MM-dd-HHmmss");
+  private static final DateTimeFormatter STAMP = DateTimeFormatter.ofPattern("-yyyy-MM-dd-HHmmss");
   private static final String EXPIRY = "7d";
 
   private DiskRemoval() {}
@@ -69,23 +69,30 @@ final class DiskRemoval {
     return plan;
   }
 
-  /// A backup needs a snapshot of exactly the disks that the VM has.
   private static void snapshot(ProtectionPlan plan, OperationContext context) {
-    String name = NAME.format(context.clock().instant().atZone(ZoneId.systemDefault()));
     plan.attempt(
         ProtectionPart.SNAPSHOT,
         "take a snapshot of the remaining disks, which expires in " + EXPIRY,
-        () -> {
-          context
-              .varve()
-              .vms()
-              .snapshot(
-                  plan.vm(),
-                  name,
-                  VmSnapshotSpec.PLAIN,
-                  Set.of(),
-                  Remarks.parse(context, EXPIRY, null));
-          return "took @%s, which expires in %s".formatted(name, EXPIRY);
-        });
+        () ->
+            takeSnapshot(context, VmRollbacks.of(context.varve()).inspect(plan.vm()), "detached"));
+  }
+
+  /// A backup needs a snapshot of exactly the disks that the VM has. It is not a scheduled one,
+  /// which would displace the last snapshot of the former disks.
+  ///
+  /// @return the text of its step
+  static String takeSnapshot(OperationContext context, VmView vm, String prefix) {
+    String stem = prefix + STAMP.format(context.clock().instant().atZone(ZoneId.systemDefault()));
+    List<String> taken = vm.snapshots().stream().map(VmSnapshotView::name).toList();
+    String name = stem;
+    for (int i = 2; taken.contains(name); i++) {
+      name = stem + "-" + i;
+    }
+    context
+        .varve()
+        .vms()
+        .snapshot(
+            vm.name(), name, VmSnapshotSpec.PLAIN, Set.of(), Remarks.parse(context, EXPIRY, null));
+    return "took @%s, which expires in %s".formatted(name, EXPIRY);
   }
 }

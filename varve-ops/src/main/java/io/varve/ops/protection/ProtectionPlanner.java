@@ -20,6 +20,7 @@ import io.varve.engine.model.PoolView;
 import io.varve.engine.model.Schedule;
 import io.varve.engine.model.ScheduleSubject;
 import io.varve.engine.model.UpkeepEvent;
+import io.varve.engine.model.VmSnapshotView;
 import io.varve.engine.model.VmView;
 import io.varve.engine.view.EngineViews;
 import io.varve.engine.view.Hypervisors;
@@ -439,6 +440,14 @@ final class ProtectionPlanner {
     for (UpkeepEvent event : events) {
       if (event.kind() == UpkeepEvent.Kind.FAILED || event.kind() == UpkeepEvent.Kind.FULL) {
         throw ProtectionPlan.failure(event.text(), event.cure());
+      }
+    }
+    if (EngineViews.of(varve).mirrors().settings(plan.vm()).isPresent()) {
+      // Excluding a disk, or including it again, makes no scheduled snapshot due.
+      VmView vm = VmRollbacks.of(varve).inspect(plan.vm());
+      VmSnapshotView newest = vm.snapshots().isEmpty() ? null : vm.snapshots().getLast();
+      if (newest != null && !(newest.excluded().isEmpty() && newest.detached().isEmpty())) {
+        return DiskRemoval.takeSnapshot(context, vm, "disks");
       }
     }
     return events.isEmpty()

@@ -103,7 +103,8 @@ record RetentionEffects(
         plan.notes.add("%s has its own retention, which cannot be read: %s".formatted(to, reason));
       } else {
         String text =
-            "%s: the backups that %s deletes cannot be counted: %s".formatted(to, destKeep, reason);
+            "%s: the backups that retention %s deletes cannot be counted: %s"
+                .formatted(to, destKeep, reason);
         add(new RetentionEffect(to.toString(), destKeep.toString(), 0, null, null, text));
       }
       return;
@@ -142,19 +143,21 @@ record RetentionEffects(
   private void report(@Nullable Destination to, Keep rule, VmSchedules.Expiry expiry) {
     Instant now = context.clock().instant();
     Instant oldest = expiry.oldestKept();
+    boolean backups = to != null && to.isRepository();
+    String noun = backups ? "backup" : "snapshot";
     List<String> facts = new ArrayList<>();
     if (oldest != null) {
       facts.add(
           "deletes %d of %s, and the oldest that stays is %s old"
               .formatted(
                   expiry.deleted(),
-                  Count.of(
-                      expiry.stored(), to != null && to.isRepository() ? "backup" : "snapshot"),
+                  Count.of(expiry.stored(), noun),
                   age(Duration.between(oldest, now))));
     }
     Duration reach = RetentionTimeline.reach(rule, every, now);
-    facts.add(
-        reach.isZero() ? "will keep only the newest state" : "will reach back about " + age(reach));
+    String one =
+        "will keep one scheduled " + noun + (backups ? ", and counts manual ones separately" : "");
+    facts.add(reach.isZero() ? one : "will reach back about " + age(reach));
     add(
         new RetentionEffect(
             to == null ? null : to.toString(),
@@ -162,7 +165,8 @@ record RetentionEffects(
             expiry.stored(),
             expiry.deleted(),
             oldest,
-            "%s: %s %s".formatted(to == null ? "the VM" : to, rule, String.join("; it ", facts))));
+            "%s: retention %s %s"
+                .formatted(to == null ? "the VM" : to, rule, String.join("; it ", facts))));
   }
 
   private void add(RetentionEffect effect) {

@@ -15,6 +15,9 @@ import io.varve.api.protection.SettingOrigin;
 import io.varve.api.protection.VmPolicy;
 import io.varve.api.recovery.RestoreOperations;
 import io.varve.api.relocate.RelocateOperations;
+import io.varve.api.schedule.ScheduleOperations;
+import io.varve.api.schedule.UpkeepEvent;
+import io.varve.api.schedule.UpkeepEventKind;
 import io.varve.api.system.AttentionItem;
 import io.varve.api.system.FindingCode;
 import io.varve.api.system.SystemRequest;
@@ -157,10 +160,51 @@ final class PolicyTest {
     bed.nextDay();
     bed.nextDay();
 
+    assertThat(bed.call(ScheduleOperations.UPKEEP, Map.of()).ok()).isTrue();
     bed.follow(bed.findings(FindingCode.DEFINITION_WRONG).getFirst().alternatives().getFirst());
     bed.nextDay();
     assertThat(bed.ops.call(ProtectionOperations.STATUS, new SystemRequest()).attention())
         .noneMatch(AttentionItem::urgent);
+  }
+
+  @Test
+  void upkeepDoesNotAdviseResumingTheReplicationOfADetachedDisk() throws IOException {
+    web.files.put("vdb", bed.image());
+    bed.protect(bed.address("web"), Map.of("keep", "7d", "pool", "main", "to", List.of("usb")));
+    web.files.remove("vdb");
+    web.write("vda", 0, 1);
+
+    bed.nextDay();
+
+    assertThat(bed.call(ScheduleOperations.UPKEEP, Map.of()).events())
+        .filteredOn(event -> event.kind() == UpkeepEventKind.FAILED)
+        .extracting(UpkeepEvent::text, UpkeepEvent::cure)
+        .containsExactly(tuple("not replicated to usb: it has left VM 'web'", null));
+    assertThat(bed.findings(FindingCode.DEFINITION_WRONG)).hasSize(1);
+    assertThat(bed.findings(FindingCode.REPLICATION_FAILED)).isEmpty();
+  }
+
+  @Test
+  void aChangeOfTheMirroredDisksIsBackedUpAtOnce() throws IOException {
+    web.files.put("vdb", bed.image());
+    bed.call(
+        BackupOperations.ADD_REPOSITORY,
+        Map.of("repository", "safe", "location", folder + "/safe", "password", "secret"));
+    bed.rule(Map.of("keep", "7d", "to", List.of("usb", "repo::safe")));
+
+    for (String change : List.of("exclude", "unset")) {
+      Map<String, ?> request = Map.of(change, List.of(change.equals("unset") ? "exclude" : "vdb"));
+      assertThat(bed.protect("web", request).steps())
+          .allMatch(step -> step.problem() == null)
+          .anyMatch(step -> step.text().startsWith("took @"))
+          .anyMatch(step -> step.text().startsWith("repo::safe has @disks-"));
+      assertThat(bed.protect("web", request).steps())
+          .anyMatch(step -> step.text().equals("none is due"));
+      bed.upkeep();
+      assertThat(bed.ops.call(ProtectionOperations.STATUS, new SystemRequest()).attention())
+          .noneMatch(AttentionItem::urgent);
+    }
+    assertThat(bed.ops.varve().snapshots().list(DiskAddress.parse("main/web-vdb"))).hasSize(2);
   }
 
   @Test

@@ -83,7 +83,8 @@ class PolicyIT {
         .contains("at: 02:00 -> 00:00", "'tset-*' matches no domain");
     assertThat(bed.ok(all + " --show"))
         .contains("covered web, with its own exclude vdb", "skipped db");
-    bed.ok("status");
+    bed.define(VirtInstall.BIOS, "tset-1", disk("tset-1", "vda"));
+    assertThat(bed.ok("status")).contains("not protected: ", "tset-1").doesNotContain("next:");
   }
 
   @Test
@@ -99,7 +100,8 @@ class PolicyIT {
             "n\n".getBytes(StandardCharsets.UTF_8), new Terminal.Tty(true, false, true), command);
 
     assertThat(declined.code()).isOne();
-    assertThat(declined.err()).contains("deletes 1 of 2 backups");
+    assertThat(declined.err())
+        .contains("deletes history:\n  vm web, repo::store: retention 1 deletes 1 of 2 backups");
     assertThat(bed.ok("backup list store -H").lines()).hasSize(2);
     bed.host.cli.ok(command);
     assertThat(bed.ok("backup list store -H").lines()).hasSize(1);
