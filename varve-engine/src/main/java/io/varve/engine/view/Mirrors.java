@@ -95,7 +95,8 @@ public interface Mirrors {
   /// @param bytes an estimate, with the data of the disks' backing files
   /// @param unknown the devices that it does not include
   /// @param available the bytes that are free below the pool's limit
-  record Space(long bytes, List<String> unknown, long available) {}
+  /// @param usable the bytes that are free if that limit is lifted
+  record Space(long bytes, List<String> unknown, long available, long usable) {}
 
   /// @param space null if all mirrors have a snapshot, and after the settings were stored
   /// @param unsaved what the VM uses and its snapshots lack, apart from the excluded disks

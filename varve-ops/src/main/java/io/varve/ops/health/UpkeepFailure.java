@@ -2,6 +2,7 @@
 package io.varve.ops.health;
 
 import io.varve.engine.file.AtomicFile;
+import io.varve.engine.model.FailureCause.Step;
 import io.varve.engine.model.ScheduleSubject;
 import io.varve.ops.OperationContext;
 import io.varve.ops.hook.Failure;
@@ -11,7 +12,9 @@ import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.List;
+import java.util.Set;
 import org.jspecify.annotations.Nullable;
 import tools.jackson.core.JacksonException;
 
@@ -39,6 +42,26 @@ public record UpkeepFailure(@Nullable String pool, Failure failure, boolean expl
   UpkeepFailure judgedBy(Findings found) {
     return new UpkeepFailure(
         pool, failure, explained || found.explains(subject(found.inventory()), failure.cause()));
+  }
+
+  /// Replaces the failures of a VM's schedule with those of a run outside upkeep.
+  public static void replace(
+      OperationContext context, String vm, String pool, List<Failure> failures) {
+    List<UpkeepFailure> before;
+    try {
+      before = read(context);
+    } catch (UncheckedIOException _) {
+      // The checks report the file, and the next upkeep replaces it.
+      return;
+    }
+    List<UpkeepFailure> all = new ArrayList<>(before);
+    all.removeIf(each ->
+        each.failure.subject().equals("VM " + vm)
+            && Set.of(Step.SNAPSHOT, Step.POOL_FULL).contains(each.failure.cause().step()));
+    failures.forEach(each -> all.add(new UpkeepFailure(pool, each, false)));
+    if (!all.equals(before)) {
+      write(context, all.stream().distinct().toList());
+    }
   }
 
   static List<UpkeepFailure> read(OperationContext context) {

@@ -46,7 +46,10 @@ final class DiskRemoval {
       if (!gone.contains(disk)) {
         throw ApiException.usage(
             "`forgetDisk`: %s is not a disk that has left VM '%s'".formatted(disk, vm),
-            gone.isEmpty() ? "omit `forgetDisk`" : "name one of: " + String.join(", ", gone));
+            gone.isEmpty()
+                ? "if it was just detached, take a snapshot of the VM first; otherwise omit"
+                    + " `forgetDisk`"
+                : "name one of: " + String.join(", ", gone));
       }
       context.concerns(Addresses.pool(disk));
       String text =

@@ -99,6 +99,9 @@ record MirrorSteps(
           "the mirrors of VM '%s' are in pool %s".formatted(vm, pool),
           "omit `pool`, or see: varve vm move --help");
     }
+    if (before == null) {
+      requireSpace(typed, preview, pool);
+    }
     List<String> excluded =
         sources.stream().filter(settings::excludes).map(VmBackup.Source::device).toList();
     return new MirrorSteps(context, address, successorOf, settings, excluded, preview);
@@ -178,6 +181,23 @@ record MirrorSteps(
                     .map(each -> "disk " + each.device() + " " + settings.obstacle(each))
                     .collect(Collectors.joining("; "))),
         cure);
+  }
+
+  /// The first mirrors tie a VM to their pool. If only the schedule's limit is in their way, they
+  /// are created, because raising it needs the schedule.
+  private static void requireSpace(ProtectVm typed, Mirrors.Plan preview, String pool) {
+    Mirrors.Space space = preview.space();
+    if (space != null && space.bytes() > space.usable()) {
+      throw ProtectionPlan.failure(
+          "pool '%s' has too little free space for VM '%s': its mirrors need about %s, and %s are available"
+              .formatted(
+                  pool,
+                  preview.vm(),
+                  ByteSize.human(space.bytes()),
+                  ByteSize.human(space.available())),
+          "Free some space on its file system, or choose another pool: "
+              + RequestSettings.command(typed.toBuilder().leaveDisks(true).pool("OTHER").build()));
+    }
   }
 
   /// For a domain that is about to be adopted.

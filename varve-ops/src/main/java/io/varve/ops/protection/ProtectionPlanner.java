@@ -13,6 +13,7 @@ import io.varve.api.scrub.SetScrubSchedule;
 import io.varve.api.vm.ExcludedDisk;
 import io.varve.engine.Varve;
 import io.varve.engine.integrity.Integrity;
+import io.varve.engine.model.FailureCause;
 import io.varve.engine.model.HistoryPolicy;
 import io.varve.engine.model.Keep;
 import io.varve.engine.model.PoolKind;
@@ -31,6 +32,8 @@ import io.varve.ops.Addresses;
 import io.varve.ops.ByteSize;
 import io.varve.ops.Enums;
 import io.varve.ops.OperationContext;
+import io.varve.ops.health.UpkeepFailure;
+import io.varve.ops.hook.Failure;
 import io.varve.ops.io.SystemdUnit;
 import io.varve.ops.machine.VmResults;
 import io.varve.ops.relocate.RelocateHandlers;
@@ -437,10 +440,22 @@ final class ProtectionPlanner {
     List<UpkeepEvent> events = new ArrayList<>();
     VmSchedules.of(varve)
         .runFor(plan.vm(), events::add, SharedUpkeep.snapshotHooks(context, context::warn));
-    for (UpkeepEvent event : events) {
-      if (event.kind() == UpkeepEvent.Kind.FAILED || event.kind() == UpkeepEvent.Kind.FULL) {
-        throw ProtectionPlan.failure(event.text(), event.cure());
-      }
+    List<Failure> failures =
+        events.stream()
+            .filter(event ->
+                event.kind() == UpkeepEvent.Kind.FAILED || event.kind() == UpkeepEvent.Kind.FULL)
+            .map(event ->
+                new Failure(
+                    event.subject(),
+                    Objects.requireNonNullElse(event.cause(), FailureCause.UNKNOWN),
+                    event.text(),
+                    event.cure()))
+            .toList();
+    if (!events.isEmpty()) {
+      UpkeepFailure.replace(context, plan.vm(), pools().getFirst(), failures);
+    }
+    if (!failures.isEmpty()) {
+      throw ProtectionPlan.failure(failures.getFirst().message(), failures.getFirst().cure());
     }
     if (EngineViews.of(varve).mirrors().settings(plan.vm()).isPresent()) {
       // Excluding a disk, or including it again, makes no scheduled snapshot due.

@@ -427,6 +427,35 @@ class MirrorFaultsIT {
   }
 
   @Test
+  void aPoolThatIsTooSmallIsRefusedOrReportedAtOnce() throws IOException {
+    try (ScratchFileSystem small = ScratchFileSystem.tmpfs(bed.host.folder, 40 << 20)) {
+      bed.ok("pool create small " + small.root() + "/pool");
+      LibvirtDaemon.give(small.root().resolve("pool/layers"));
+      for (String vm : List.of("big", "thin")) {
+        bed.define(
+            VirtInstall.BIOS, vm, MirrorBed.disk(bed.image(vm + ".raw", "-f raw %s 64M"), "vda"));
+      }
+      bed.io("big", "write -P 7 0 60M");
+      bed.virsh("start big --paused; start thin --paused");
+      String protect = "vm protect %s --leave-disks --pool small --keep 7d";
+      String refusal = bed.fails(protect.formatted(bed.address("big")));
+      assertThat(refusal).contains("need about 60", "available", "--pool OTHER");
+      assertThat(bed.ok("disk list") + bed.ok("vm list")).doesNotContain("big");
+
+      // Its data fits, but the space for the guest's writes does not.
+      assertThat(bed.fails(protect.formatted(bed.address("thin"))))
+          .contains("overwrites", "varve vm move thin --pool OTHER");
+      bed.ok(protect.formatted(bed.address("big")).replace("small", "p"));
+      assertThat(bed.problems()).extracting(AttentionItem::subject).containsExactly("thin");
+      bed.io("thin", "write -P 7 0 60M");
+      assertThat(bed.fails("vm protect thin --keep 7d")).contains("its mirrors need about");
+      bed.ok("vm move thin --pool p");
+      bed.ok("vm protect thin --keep 7d");
+      assertThat(bed.problems()).isEmpty();
+    }
+  }
+
+  @Test
   void storesNothingOfADiskThatAnotherHostWrites() throws IOException {
     Path volume = bed.image("volume.raw", "-f raw %s 4M");
     bed.define(VirtInstall.BIOS, "web", bed.networkDisk(volume, "vda"));

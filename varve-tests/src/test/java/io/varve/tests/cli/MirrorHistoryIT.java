@@ -125,6 +125,29 @@ class MirrorHistoryIT {
     assertThat(bed.ok("disk list p")).doesNotContain("web-vdb");
   }
 
+  @ParameterizedTest
+  @ValueSource(strings = {"--leave-disks --pool p", "--pool p"})
+  void theUnsentSnapshotsOfARemovedDiskAreReplicated(String options) throws IOException {
+    bed.define("web");
+    bed.ok("vm protect %s %s --keep 7d --to other".formatted(bed.address("web"), options));
+    bed.virsh("start web --paused");
+    bed.write("web");
+    bed.virsh("destroy web");
+    List<byte[]> expected = bed.contents("web");
+    bed.ok("vm snapshot web@back");
+    bed.virsh("detach-disk web vdb --config");
+    bed.ok("vm snapshot web@after");
+    bed.host.cli.run("upkeep");
+    bed.ok("vm protect web --forget-disk p/web-vdb");
+    bed.ok("upkeep");
+    assertThat(bed.problems()).isEmpty();
+    assertThat(bed.ok("replica list")).doesNotContain("web-vdb");
+    restore("other/web@back", "--pool p --as drill --libvirt " + daemon.uri());
+    MirrorBed.assertEqual(bed.contents("drill"), expected);
+    restore("other/web", "--pool p --as newest --libvirt " + daemon.uri());
+    assertThat(bed.files("newest")).hasSize(1);
+  }
+
   @Test
   void anExcludedDiskStaysInTheSnapshotsThatAreRetained() throws IOException {
     bed.define("web");

@@ -33,6 +33,7 @@ import io.varve.image.qcow2.Qcow2CreateOptions;
 import io.varve.image.storage.FileAccess;
 import io.varve.image.storage.FileStorage;
 import io.varve.image.storage.LockMode;
+import io.varve.image.storage.NoSpaceException;
 import java.io.Closeable;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -204,6 +205,19 @@ public final class MirrorPull {
         complete = false;
         repeated = false;
         session.vm().backup().awaitStart();
+      } catch (NoSpaceException e) {
+        // A running VM's read reserves its scratch space before the mirrors are checked.
+        try {
+          long needed = newBytes(session.vm().backup()::estimateData, disks);
+          if (needed > 0) {
+            space.require(needed);
+          }
+        } catch (VmException unknown) {
+          e.addSuppressed(unknown);
+        }
+        VarveException shortage = space.readShortage();
+        shortage.addSuppressed(e);
+        throw shortage;
       }
     }
   }
@@ -241,7 +255,7 @@ public final class MirrorPull {
     disks.values().forEach(disk -> mirrors.update(disk, row -> row.withPull(null, null)));
     boolean changed = false;
     try {
-      space.require(newBytes(reading, disks));
+      space.require(newBytes(device -> reading.image(device).estimateData(), disks));
       for (Map.Entry<String, ResolvedDisk> disk : disks.entrySet()) {
         context.step(STEPS, "copy");
         changed |=
@@ -260,9 +274,12 @@ public final class MirrorPull {
     return changed;
   }
 
+  private interface Estimate {
+    long of(String device) throws IOException;
+  }
+
   /// What the mirrors without a snapshot still need. The changes of the others are not known yet.
-  private long newBytes(VmBackup.Reading reading, Map<String, ResolvedDisk> disks)
-      throws IOException {
+  private long newBytes(Estimate estimate, Map<String, ResolvedDisk> disks) throws IOException {
     long bytes = 0;
     for (Map.Entry<String, ResolvedDisk> each : disks.entrySet()) {
       ResolvedDisk mirror = each.getValue();
@@ -270,8 +287,7 @@ public final class MirrorPull {
         Path file = mirror.poolDir().file(Layers.active(context, mirror.disk()));
         try (FileStorage stored =
             FileStorage.open(file, FileAccess.READ_ONLY, LockMode.FORCE_SHARE)) {
-          bytes +=
-              Math.max(0, reading.image(each.getKey()).estimateData() - stored.allocatedBytes());
+          bytes += Math.max(0, estimate.of(each.getKey()) - stored.allocatedBytes());
         }
       }
     }

@@ -68,6 +68,17 @@ record MirrorSpace(Context context, String vm, PoolDirectory poolDir, int stopAt
     return reserve().free() - keepFree();
   }
 
+  /// What is available without the schedule's limit.
+  long usable() {
+    return reserve().usable();
+  }
+
+  /// The failure of a read that has run out of space, although the mirrors alone would fit.
+  StoreException readShortage() {
+    return shortage(
+        "the data that the guest overwrites during a read needs space too", Long.MAX_VALUE);
+  }
+
   /// Refuses a pull that would add too much.
   void require(long needed) {
     if (needed > available()) {
@@ -95,7 +106,7 @@ record MirrorSpace(Context context, String vm, PoolDirectory poolDir, int stopAt
     boolean scheduled = Problems.guard(() -> new VmCatalog(context).hasSchedule(vm));
     boolean limited = keepFree() > reserve().kept();
     String alternative =
-        limited && needed <= reserve().usable()
+        limited && needed <= usable()
             ? "let them use the space that stops other schedules: varve schedule set vm:%s%s --stop-at 100%%"
                 .formatted(vm, scheduled ? "" : " --keep 7d")
             : "exclude a disk, or end the protection: varve vm protect %s --off".formatted(vm);
@@ -109,6 +120,7 @@ record MirrorSpace(Context context, String vm, PoolDirectory poolDir, int stopAt
                 limited
                     ? "the file system must stay below %d%%".formatted(stopAt)
                     : FreeSpaceGuard.formatBytes(keepFree()) + " must stay free"),
-        "Free some space on its file system. Or " + alternative);
+        "Free some space on its file system, or move the mirrors: varve vm move %s --pool OTHER. Or %s"
+            .formatted(vm, alternative));
   }
 }

@@ -233,10 +233,8 @@ public record MirrorsImpl(MirrorDisks mirrors, VmProtection protection) implemen
       }
     }
     String pool = Objects.requireNonNull(DiskAddress.parseDisk(added.getFirst().mirror()).pool());
-    return new Mirrors.Space(
-        bytes,
-        unknown,
-        Math.max(0, mirrors.space(session.name(), resolver.pool(pool)).available()));
+    MirrorSpace space = mirrors.space(session.name(), resolver.pool(pool));
+    return new Mirrors.Space(bytes, unknown, Math.max(0, space.available()), space.usable());
   }
 
   /// An outdated definition may name other images than the VM's disks.

@@ -10,13 +10,8 @@ import io.varve.engine.RefusedException;
 import io.varve.engine.Schedules;
 import io.varve.engine.VarveException;
 import io.varve.engine.catalog.SnapshotRow;
-import io.varve.engine.internal.host.LocalHost;
-import io.varve.engine.internal.lifecycle.GenerationRow;
 import io.varve.engine.internal.lifecycle.MirrorRow;
-import io.varve.engine.internal.lifecycle.SuccessionRow;
 import io.varve.engine.internal.lifecycle.TransferPin;
-import io.varve.engine.internal.machine.VmCatalog;
-import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.EngineCall;
 import io.varve.engine.internal.pool.Fence;
 import io.varve.engine.internal.pool.Problems;
@@ -41,7 +36,6 @@ import io.varve.engine.view.VmSchedules;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
-import java.util.Collection;
 import java.util.Comparator;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
@@ -371,6 +365,8 @@ final class ReplicationRun implements Copies.Run {
     private final Map<String, VarveException> failures = new LinkedHashMap<>();
     private final String to;
     private final TransferPin pin;
+    private final boolean renamed;
+    private final FormerDisks former;
     private SourceSnapshots.@Nullable Selection pinned;
     private SourceGeneration generation = SourceGeneration.NONE;
 
@@ -379,6 +375,8 @@ final class ReplicationRun implements Copies.Run {
       this.sender = sender;
       this.group = batch.group;
       this.to = to;
+      this.renamed = as != null;
+      this.former = new FormerDisks(dependencies, services, stateIndex, sender, group, to);
       this.snapshots = new SourceSnapshots(dependencies.context(), services, group);
       for (ResolvedDisk disk : batch.members) {
         String name = as == null ? disk.disk().name() : as;
@@ -389,7 +387,9 @@ final class ReplicationRun implements Copies.Run {
 
     void run(Copies.Listener listener) {
       together(() ->
-          generation = negotiate(dependencies.context(), group, transfers.values(), takeOver));
+          generation =
+              SourceGeneration.negotiate(
+                  dependencies.context(), group, transfers.values(), takeOver));
       each((_, transfer) -> transfer.open(generation));
       each((disk, transfer) -> transfer.send(selection().snapshots().get(disk)));
       if (!failures.isEmpty()) {
@@ -420,6 +420,9 @@ final class ReplicationRun implements Copies.Run {
                 .incomplete(selection, policy(group))
                 .ifPresent(why -> transfers.keySet().forEach(disk -> failures.put(disk, why))));
       }
+      former
+          .failure()
+          .ifPresent(why -> transfers.keySet().forEach(disk -> failures.putIfAbsent(disk, why)));
       if (generation.isSuperseded()) {
         VarveException refusal =
             generation.refusal(
@@ -466,16 +469,27 @@ final class ReplicationRun implements Copies.Run {
       if (chosen != null) {
         transfers.values().forEach(transfer -> transfer.setMemory(chosen));
       }
+      List<DiskTransfer> all = new ArrayList<>(transfers.values());
       StateTransfer states =
           new StateTransfer(
               dependencies.context(),
               stateIndex,
               sender,
-              transfers.values(),
+              all,
               transfers.values().stream().anyMatch(DiskTransfer::sendsMemory));
-      together(states::run);
+      Fence.Action complete =
+          () -> {
+            if (!renamed && !generation.isSuperseded()) {
+              former.send(transfers.values(), ReplicationRun.this::vmOf, selected, takeOver);
+              all.retainAll(transfers.values());
+              all.addAll(former.transfers());
+            }
+            states.run();
+          };
+      together(complete);
       each((_, transfer) -> transfer.sendBranches());
-      together(states::run);
+      together(complete);
+      warnings.addAll(former.warnings());
       together(() ->
           transfers.values().forEach(each -> each.recordDeliveries(offloadedRule(group.vm()))));
       warnings.addAll(states.warnings());
@@ -548,39 +562,5 @@ final class ReplicationRun implements Copies.Run {
           ? new BusyException(cause.code(), reason, cause.cure(), cause)
           : new RefusedException(cause.code(), reason, cause.cure(), cause);
     }
-  }
-
-  /// Asks the receiver, and records the resulting generation for each disk.
-  private static SourceGeneration negotiate(
-      Context context, SourceGroup group, Collection<DiskTransfer> transfers, boolean takeOver)
-      throws IOException {
-    VmView view = group.vm();
-    UUID vm = view == null ? null : new VmCatalog(context).id(view.name()).orElse(null);
-    String host = LocalHost.of(context.config().home()).name();
-    long own =
-        group.all().stream()
-            .mapToLong(each -> GenerationRow.number(context, each.disk()))
-            .max()
-            .orElse(0);
-    SourceGeneration asked = new SourceGeneration(vm, own, host, takeOver, null);
-    long number = own;
-    String successor = null;
-    for (DiskTransfer transfer : transfers) {
-      Sender.Standing answer = transfer.locate(asked);
-      if (answer.superseded() && !takeOver) {
-        successor = SuccessionRow.describe(answer.generation(), answer.host());
-      }
-      number = Math.max(number, answer.generation() + (answer.superseded() ? 1 : 0));
-    }
-    if (successor != null) {
-      return new SourceGeneration(vm, own, host, false, successor);
-    }
-    for (ResolvedDisk each : group.disks()) {
-      if (GenerationRow.number(context, each.disk()) < number) {
-        GenerationRow.raise(
-            context, each.disk(), number, GenerationRow.isCopy(context, each.disk()));
-      }
-    }
-    return new SourceGeneration(vm, number, host, takeOver, null);
   }
 }
