@@ -51,11 +51,13 @@ public final class Namesakes {
             BinaryOperator.maxBy(Comparator.comparing(ReplicaState::taken)));
       }
     }
-    newest.remove(id);
+    ReplicaState own = newest.remove(id == null ? name : id);
     List<String> warnings = new ArrayList<>();
     for (ReplicaState state : newest.values()) {
       try {
-        if (!state.vm().equals(name) && Names.isValid(state.vm()) && hasName(reader, state, name)) {
+        if (!state.vm().equals(name)
+            && Names.isValid(state.vm())
+            && isNamesake(reader, state, name, own)) {
           warnings.add(
               "this may be a former '%s': on %s, the domain of that name was saved as %s/%s"
                   .formatted(
@@ -73,7 +75,18 @@ public final class Namesakes {
     return warnings;
   }
 
-  private static boolean hasName(ReplicaReader reader, ReplicaState state, String name) {
+  /// The selected VM may have another name in Varve than its domain, such as `web-2`.
+  private static boolean isNamesake(
+      ReplicaReader reader, ReplicaState state, String name, @Nullable ReplicaState own) {
+    String domain = domainName(reader, state);
+    return domain != null
+        && (domain.equals(name)
+            || (own != null
+                && state.taken().isAfter(own.taken())
+                && domain.equals(domainName(reader, own))));
+  }
+
+  private static @Nullable String domainName(ReplicaReader reader, ReplicaState state) {
     // The size that a peer has announced is not binding.
     ByteArrayOutputStream start =
         new ByteArrayOutputStream() {
@@ -84,6 +97,6 @@ public final class Namesakes {
         };
     reader.copyFile(state.id(), ReplicaState.DEFINITION, start);
     Matcher element = NAME.matcher(start.toString(StandardCharsets.UTF_8));
-    return element.find() && element.group(1).equals(name);
+    return element.find() ? element.group(1) : null;
   }
 }

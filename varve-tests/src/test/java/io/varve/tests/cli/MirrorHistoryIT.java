@@ -80,6 +80,74 @@ class MirrorHistoryIT {
     MirrorBed.assertEqual(bed.contents("drill"), bed.contents("shop"));
   }
 
+  @ParameterizedTest
+  @ValueSource(strings = {"web", "db"})
+  void aNewImageAtTheSamePathIsAnotherVm(String name) throws IOException {
+    bed.define("web");
+    bed.write("web");
+    bed.ok("vm protect --all --pool p --keep 1d --libvirt " + daemon.uri());
+    String history = bed.ok("snapshot list -H p/web").split("\t", -1)[1];
+    for (Path file : bed.files("web")) {
+      Files.delete(file);
+    }
+    bed.virsh("undefine web");
+    bed.define(VirtInstall.BIOS, name, bed.disks("web"));
+    bed.write(name);
+    nextDay();
+    assertThat(bed.ok("snapshot list p/web")).contains(history);
+    assertThat(bed.ok("snapshot list p/" + (name.equals("web") ? "web-2" : name)))
+        .contains("auto-");
+  }
+
+  @Test
+  void aRemovedDiskIsStillReportedAfterItsVmIsRegisteredAgain() throws IOException {
+    bed.define("web");
+    String protect = "vm protect %s --leave-disks --pool p --keep 1d".formatted(bed.address("web"));
+    bed.ok(protect);
+    bed.virsh("detach-disk web vdb --config");
+    nextDay();
+    bed.ok("vm remove web");
+    bed.ok(protect);
+    bed.write("web");
+    nextDay();
+    assertThat(bed.ok("snapshot list p/web-vdb")).contains("auto-");
+    assertThat(bed.problems())
+        .extracting(AttentionItem::message)
+        .singleElement()
+        .asString()
+        .contains("p/web-vdb");
+  }
+
+  @Test
+  void anotherDiskOnTheSameDeviceDoesNotDisplaceARemovedOne() throws IOException {
+    bed.define("web");
+    bed.ok("vm protect %s --leave-disks --pool p --keep 1d".formatted(bed.address("web")));
+    String history = bed.ok("snapshot list -H p/web-vdb").split("\t", -1)[1];
+    bed.virsh("detach-disk web vdb --config");
+    nextDay();
+    String disk = MirrorBed.disk(bed.image("new.raw", "-f raw %s 4M"), "vdb");
+    bed.edit("web", xml -> xml.replace("</devices>", disk + "</devices>"));
+    assertThat(nextDay()).contains("took");
+    assertThat(bed.ok("snapshot list p/web-vdb")).contains(history);
+    assertThat(bed.problems())
+        .extracting(AttentionItem::message)
+        .singleElement()
+        .asString()
+        .contains("p/web-vdb");
+  }
+
+  @Test
+  void aRestoreWarnsIfTheNamesakeHasAnotherNameInVarve() throws IOException {
+    bed.define("web+db");
+    bed.ok("vm protect --all --pool p --keep 7d --to other --libvirt " + daemon.uri());
+    bed.replace("web+db");
+    nextDay();
+    assertThat(restore("other/web-db", "--pool p --as drill --disks-only --dry-run").err())
+        .contains("a former 'web-db'", "other/web-db-2");
+    assertThat(restore("other/web-db-2", "--pool p --as drill --disks-only --dry-run").err())
+        .doesNotContain("a former");
+  }
+
   @Test
   void aRestoreWarnsIfAnotherDomainHasTakenTheName() throws IOException {
     bed.define("web");

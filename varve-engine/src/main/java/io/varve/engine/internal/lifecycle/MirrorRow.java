@@ -6,6 +6,10 @@ import io.varve.engine.ProblemCode;
 import io.varve.engine.catalog.DiskRow;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.row.RowType;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.attribute.BasicFileAttributes;
 import java.util.Optional;
 import java.util.UUID;
 import org.jspecify.annotations.Nullable;
@@ -18,6 +22,7 @@ import org.jspecify.annotations.Nullable;
 ///   and empty
 /// @param source where the VM has the disk; null in the row of an earlier release
 /// @param formerDomain the UUID that the VM had before `domain`, or null
+/// @param created see [#creationOf]
 public record MirrorRow(
     UUID disk,
     String domain,
@@ -26,7 +31,8 @@ public record MirrorRow(
     @Nullable String token,
     @Nullable String source,
     @Nullable String formerDomain,
-    boolean medium) {
+    boolean medium,
+    @Nullable String created) {
   public static final RowType<MirrorRow> ROWS =
       RowType.<MirrorRow>of(
               "mirror",
@@ -39,7 +45,8 @@ public record MirrorRow(
                       .text(row.token)
                       .text(row.source)
                       .text(row.formerDomain)
-                      .flag(row.medium),
+                      .flag(row.medium)
+                      .text(row.created),
               in ->
                   new MirrorRow(
                       in.id(),
@@ -49,7 +56,8 @@ public record MirrorRow(
                       in.textOrNull(),
                       in.textOrNull(),
                       in.textOrNull(),
-                      Boolean.parseBoolean(in.textOrNull())))
+                      Boolean.parseBoolean(in.textOrNull()),
+                      in.textOrNull()))
           .ownedBy(MirrorRow::disk);
 
   public static Optional<MirrorRow> of(Context context, DiskRow disk) {
@@ -57,23 +65,50 @@ public record MirrorRow(
   }
 
   public static MirrorRow empty(UUID disk, String domain, String device) {
-    return new MirrorRow(disk, domain, device, null, null, null, null, false);
+    return new MirrorRow(disk, domain, device, null, null, null, null, false, null);
   }
 
   public MirrorRow withPull(@Nullable UUID active, @Nullable String newToken) {
-    return new MirrorRow(disk, domain, device, active, newToken, source, formerDomain, medium);
+    return new MirrorRow(
+        disk, domain, device, active, newToken, source, formerDomain, medium, created);
   }
 
   public MirrorRow withDomain(String uuid) {
     return uuid.equals(domain)
         ? this
-        : new MirrorRow(disk, uuid, device, layer, null, source, domain, medium);
+        : new MirrorRow(disk, uuid, device, layer, null, source, domain, medium, created);
   }
 
   /// The token describes the contents of devices by their names.
   public MirrorRow withSource(String newDevice, String newSource, boolean isMedium) {
     String kept = newDevice.equals(device) ? token : null;
-    return new MirrorRow(disk, domain, newDevice, layer, kept, newSource, formerDomain, isMedium);
+    return new MirrorRow(
+        disk,
+        domain,
+        newDevice,
+        layer,
+        kept,
+        newSource,
+        formerDomain,
+        isMedium,
+        creationOf(newSource));
+  }
+
+  /// When the file of a source was created, which tells it from an earlier one at its path. Null if
+  /// the source is no regular file, or if that is unknown.
+  public static @Nullable String creationOf(String source) {
+    if (!source.startsWith("/")) {
+      return null;
+    }
+    try {
+      BasicFileAttributes file = Files.readAttributes(Path.of(source), BasicFileAttributes.class);
+      // Java substitutes the modification time if the file system has no creation time.
+      return file.isRegularFile() && !file.creationTime().equals(file.lastModifiedTime())
+          ? file.creationTime().toString()
+          : null;
+    } catch (IOException _) {
+      return null;
+    }
   }
 
   /// Call before the present contents of a disk are read.

@@ -4,6 +4,7 @@ package io.varve.engine.internal.machine;
 import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.internal.drift.Drift;
 import io.varve.engine.internal.drift.Drifts;
+import io.varve.engine.internal.lifecycle.MirrorRow;
 import io.varve.engine.internal.tree.OwnFiles;
 import io.varve.engine.vm.RunningVm;
 import io.varve.engine.vm.VmDisk;
@@ -14,6 +15,7 @@ import java.io.IOException;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
@@ -85,10 +87,16 @@ final class VmLocator {
   }
 
   /// A name is no evidence: the snapshots of a namesake would displace this VM's. Neither is a data
-  /// disk, which may have moved to another VM.
+  /// disk, which may have moved to another VM. A path alone is not enough either, because a new
+  /// installation reuses it: the file must be the same one, or, if that is unknown, the name too.
   private Optional<String> successor(RegisteredVm entry) throws IOException {
-    String source = new VmMembership(files.context()).firstSource(entry).orElse(null);
-    if (source == null) {
+    MirrorRow first = new VmMembership(files.context()).firstMirror(entry).orElse(null);
+    if (first == null) {
+      return Optional.empty();
+    }
+    String source = Objects.requireNonNull(first.source());
+    String created = first.created();
+    if (created != null && !created.equals(MirrorRow.creationOf(source))) {
       return Optional.empty();
     }
     Set<@Nullable String> registered = new HashSet<>();
@@ -103,7 +111,7 @@ final class VmLocator {
         found.add(address);
       }
     }
-    return found.size() == 1 ? Optional.of(found.getFirst()) : Optional.empty();
+    return created != null && found.size() == 1 ? Optional.of(found.getFirst()) : Optional.empty();
   }
 
   private static boolean startsFrom(RegisteredVm entry, String address, String source)

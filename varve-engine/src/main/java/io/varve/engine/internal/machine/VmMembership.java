@@ -134,13 +134,14 @@ public final class VmMembership {
     });
   }
 
-  /// Where a VM with mirrors had its first disk at its last pull; empty if that is not known.
-  public Optional<String> firstSource(RegisteredVm vm) throws IOException {
+  /// Describes the first disk that a VM with mirrors had at its last pull; empty if it is not
+  /// known.
+  public Optional<MirrorRow> firstMirror(RegisteredVm vm) throws IOException {
     return vm.isMirrored() && catalog.unavailable(vm.name()) == null
         ? mirrors(vm).values().stream()
             .findFirst()
             .flatMap(mirror -> MirrorRow.of(context, mirror.disk()))
-            .map(MirrorRow::source)
+            .filter(row -> row.source() != null)
         : Optional.empty();
   }
 

@@ -99,7 +99,7 @@ public record MirrorDisks(
     }
     String domain = Objects.requireNonNull(session.vm().identity()).id();
     known.addAll(new VmMembership(context).otherMirrors(poolDir, domain, known));
-    Map<VmBackup.Source, ResolvedDisk> matched = match(selected, known);
+    Map<VmBackup.Source, ResolvedDisk> matched = match(session.name(), selected, known);
     Set<String> taken = new HashSet<>();
     if (matched.size() < selected.size()) {
       context
@@ -129,9 +129,12 @@ public record MirrorDisks(
     return planned;
   }
 
-  /// A disk may have got another device, or another file through an external snapshot.
+  /// A disk may have got another device, or another file through an external snapshot. Only its own
+  /// source continues the mirror of a detached disk, whose last snapshots another disk would
+  /// displace.
   private Map<VmBackup.Source, ResolvedDisk> match(
-      List<VmBackup.Source> sources, List<ResolvedDisk> mirrors) {
+      String vm, List<VmBackup.Source> sources, List<ResolvedDisk> mirrors) throws IOException {
+    Set<UUID> detached = new VmMembership(context).detached(vm).keySet();
     BiPredicate<VmBackup.Source, MirrorRow> sameSource =
         (source, row) -> source.description().equals(row.source());
     BiPredicate<VmBackup.Source, MirrorRow> sameDevice =
@@ -140,7 +143,9 @@ public record MirrorDisks(
                 && (source.kind() == VmBackup.Kind.MEDIUM) == row.medium();
     List<ResolvedDisk> left = new ArrayList<>(mirrors);
     Map<VmBackup.Source, ResolvedDisk> matched = new HashMap<>();
-    for (var fits : List.of(sameSource.and(sameDevice), sameSource, sameDevice)) {
+    BiPredicate<VmBackup.Source, MirrorRow> replaces =
+        sameDevice.and((_, row) -> row.source() == null || !detached.contains(row.disk()));
+    for (var fits : List.of(sameSource.and(sameDevice), sameSource, replaces)) {
       for (VmBackup.Source source : sources) {
         left.stream()
             .filter(mirror -> !matched.containsKey(source) && fits.test(source, row(mirror)))
@@ -159,7 +164,7 @@ public record MirrorDisks(
       throws IOException {
     List<ResolvedDisk> known = new ArrayList<>(of(vm).values());
     known.addAll(former(vm));
-    return match(sources, known);
+    return match(vm, sources, known);
   }
 
   /// Remembers the mirrors that have none of these sources, except those of ejected media. Call it
@@ -172,6 +177,17 @@ public record MirrorDisks(
             .filter(mirror -> !kept.contains(mirror.address()) && !row(mirror).medium())
             .toList();
     new VmMembership(context).addDetached(session.name(), gone);
+  }
+
+  /// Only the home records which removals were accepted, so a new registration asks again. Call it
+  /// after [#create].
+  ///
+  /// @param sources including the excluded ones
+  void recordFormerAsDetached(String vm, List<VmBackup.Source> sources) throws IOException {
+    List<ResolvedDisk> gone = new ArrayList<>(former(vm));
+    gone.removeAll(match(vm, sources).values());
+    gone.removeIf(mirror -> row(mirror).medium() || row(mirror).source() == null);
+    new VmMembership(context).addDetached(vm, gone);
   }
 
   /// Creates the missing mirrors, and records the planned ones as the VM's disks.

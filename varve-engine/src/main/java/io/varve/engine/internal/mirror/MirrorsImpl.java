@@ -97,7 +97,7 @@ public record MirrorsImpl(MirrorDisks mirrors, VmProtection protection) implemen
     Optional<String> source = domain.backup().firstDisk();
     VmMembership membership = new VmMembership(mirrors.context());
     for (RegisteredVm vm : source.isEmpty() ? List.<RegisteredVm>of() : catalog().all()) {
-      if (membership.firstSource(vm).equals(source) && isAt(vm, identity)) {
+      if (membership.firstMirror(vm).map(MirrorRow::source).equals(source) && isAt(vm, identity)) {
         return Optional.of(vm);
       }
     }
@@ -192,7 +192,9 @@ public record MirrorsImpl(MirrorDisks mirrors, VmProtection protection) implemen
             }
           }
           mirrors.create(session, planned);
-
+          if (known == null) {
+            mirrors.recordFormerAsDetached(name, sources);
+          }
           protection.resume(name);
         }
         VmBackup backup = session.vm().backup();
