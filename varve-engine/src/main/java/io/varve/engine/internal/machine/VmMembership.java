@@ -148,14 +148,25 @@ public final class VmMembership {
   /// Remembers the protected ones among the disks that have left a VM, until they return or are
   /// deleted, or the user accepts the change. Call it before the VM is recorded without them.
   public void addDetached(String vm, List<ResolvedDisk> gone) throws IOException {
+    boolean scheduled = !gone.isEmpty() && catalog.hasSchedule(vm);
     List<UUID> added =
-        gone.stream().map(ResolvedDisk::disk).filter(this::isProtected).map(DiskRow::id).toList();
+        gone.stream()
+            .map(ResolvedDisk::disk)
+            .filter(disk -> isProtected(disk) || (scheduled && isMirrorWithSnapshots(disk)))
+            .map(DiskRow::id)
+            .toList();
     VmConnection known = added.isEmpty() ? null : connections.find(vm).orElse(null);
     if (known != null && !known.detached().containsAll(added)) {
       connections.write(
           known.withDetached(
               Stream.concat(known.detached().stream(), added.stream()).distinct().toList()));
     }
+  }
+
+  /// A manual snapshot may have added the mirror since the schedule last ran.
+  private boolean isMirrorWithSnapshots(DiskRow disk) {
+    return MirrorRow.of(context, disk).isPresent()
+        && !context.read(tx -> tx.snapshots(disk.id())).isEmpty();
   }
 
   private boolean isProtected(DiskRow disk) {
