@@ -97,7 +97,6 @@ public final class Definitions {
   /// @throws RefusedException if a guest with a managed save has one of them, or one that `virsh
   ///   restore` would resume on it
   public void requireNotSaved(List<ResolvedDisk> disks) throws IOException {
-    requireNoPausedGuest(disks);
     List<ResolvedDisk> idle = anyDefined() ? idle(disks) : List.of();
     for (ResolvedDisk disk : idle) {
       drift().requireNoOverlay(disk);

@@ -177,6 +177,12 @@ public final class OperationRunner {
   /// @throws io.varve.engine.BusyException if a VM is waiting to reconnect to one of these disks
   /// @throws io.varve.engine.RefusedException if a VM with a managed save uses one of them
   public void requireNoGuest(List<ResolvedDisk> disks) throws IOException {
+    definitions.requireNoPausedGuest(disks);
+    requireNoStoppedGuest(disks);
+  }
+
+  /// Like [#requireNoGuest], for a caller that has asked the disks' VM whether it is running.
+  public void requireNoStoppedGuest(List<ResolvedDisk> disks) throws IOException {
     for (ResolvedDisk disk : disks) {
       attached.requireUnattached(disk);
     }

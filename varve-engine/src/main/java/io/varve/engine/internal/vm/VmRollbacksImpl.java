@@ -247,7 +247,7 @@ public record VmRollbacksImpl(
     return operations.onDisks(
         plan.machine().addresses(),
         found -> {
-          operations.requireNoGuest(found);
+          operations.requireNoStoppedGuest(found);
           disks.requireUnchanged(machine);
           return revertLocked(
               vm, found, snapshot, spec, !plan.steps().contains(Step.REVERT), atRest);

@@ -91,8 +91,8 @@ public final class TakeInside extends StepListOperation<TakeInside.Taken> {
           "libvirt takes a compute snapshot of the running VM '%s' only with its memory"
               .formatted(session.name()),
           ("Snapshots without memory, and --quiesce, need virtual storage with one host or a"
-               + " quorum. Shut the VM down first, or let its guest pause while the memory is"
-               + " saved: %s --memory")
+                  + " quorum. Shut the VM down first, or let its guest pause while the memory is"
+                  + " saved: %s --memory")
               .formatted(command));
     }
   }
