@@ -160,13 +160,14 @@ final class DamageRows {
               RUN.discarding(
                   bed -> assertThat(bed.ok("snapshot list p/lab")).doesNotContain("first"))),
           row(
-              FindingCode.JOB_FAILED,
-              "on a layer that was since restored",
-              bed -> {
-                failMerge(bed);
-                bed.unhide();
-              },
-              RUN),
+                  FindingCode.JOB_FAILED,
+                  "on a layer that was since restored",
+                  bed -> {
+                    failMerge(bed);
+                    bed.unhide();
+                  },
+                  RUN)
+              .with(Trait.CLEARED_BY_UPKEEP),
           row(
               FindingCode.DISK_DAMAGED,
               "a truncated layer that fails a merge",
