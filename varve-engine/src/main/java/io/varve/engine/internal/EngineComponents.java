@@ -26,7 +26,6 @@ import io.varve.engine.internal.doctor.Rescan;
 import io.varve.engine.internal.guard.Definitions;
 import io.varve.engine.internal.intake.AddSnapshot;
 import io.varve.engine.internal.intake.SwitchIntake;
-import io.varve.engine.internal.job.BeforeSnapshot;
 import io.varve.engine.internal.job.JobRunner;
 import io.varve.engine.internal.job.OperationRunner;
 import io.varve.engine.internal.journal.Journal;
@@ -42,15 +41,12 @@ import io.varve.engine.internal.machine.VmDisks;
 import io.varve.engine.internal.machine.VmProtection;
 import io.varve.engine.internal.merge.ActiveLayerSwitch;
 import io.varve.engine.internal.merge.Compaction;
-import io.varve.engine.internal.merge.DeadDataPunch;
 import io.varve.engine.internal.merge.DeferredMerges;
 import io.varve.engine.internal.merge.FlattenCut;
 import io.varve.engine.internal.merge.FlattenJob;
 import io.varve.engine.internal.merge.MergeCommit;
 import io.varve.engine.internal.merge.MergeJob;
 import io.varve.engine.internal.merge.MergeQueue;
-import io.varve.engine.internal.merge.MergeTiming;
-import io.varve.engine.internal.merge.PostponedMerges;
 import io.varve.engine.internal.merge.PromoteClone;
 import io.varve.engine.internal.merge.PunchFirst;
 import io.varve.engine.internal.merge.Reaper;
@@ -200,9 +196,8 @@ public record EngineComponents(
     FlattenCut cut = new FlattenCut(context, journal);
     Reaper reaper = new Reaper(context, remove, retire, queue);
     VmReaders readers = new VmReaders(context, connector, sessions);
-    DeadDataPunch punch = new DeadDataPunch(context, readers);
-    ReclaimJob reclaim = new ReclaimJob(context, spaces, punch);
-    PostponedMerges postponed = new PostponedMerges(context, new MergeTiming(context, connector));
+    PunchFirst punchFirst = PunchFirst.of(context, spaces, readers);
+    ReclaimJob reclaim = new ReclaimJob(context, spaces, punchFirst.punch());
     TakeSnapshot takeSnapshot = new TakeSnapshot(context, journal, definitions);
     TakeLiveSnapshot takeLive = new TakeLiveSnapshot(context, journal, takeSnapshot, connector);
     ActiveLayerSwitch activeLayers =
@@ -261,11 +256,11 @@ public record EngineComponents(
             new FlattenJob(context, cut, reaper, sessions, activeLayers, readers),
             new Compaction(context, queue, reclaim),
             new DeferredMerges(context, queue),
-            new PunchFirst(context, spaces, punch, postponed),
+            punchFirst,
             new StaleChains(context, journal, operations, connector, jobs),
             jobs);
     jobs.register(
-        new MergeJob(context, commit, reaper, sessions, activeLayers, readers, parts.punchFirst));
+        new MergeJob(context, commit, reaper, sessions, activeLayers, readers, punchFirst));
     jobs.register(parts.flatten);
     jobs.register(reclaim);
     journal.register(cut);
@@ -276,14 +271,39 @@ public record EngineComponents(
         List.of(takeSnapshot, takeSnapshot.together(), revert, revert.together())) {
       journal.register(new DefinitionUpdatingOperation(operation, context, definitions));
     }
+    journal.register(parts.takeLive);
+    journal.register(parts.revertLive);
     journal.register(later);
-    RecoverableOperations.of(parts).forEach(journal::register);
+    journal.register(parts.coldRevert());
+    journal.register(parts.deleteDisk);
+    journal.register(parts.cloneLinked);
+    journal.register(parts.makeDisk);
+    journal.register(parts.importTree);
+    journal.register(parts.register);
+    journal.register(parts.unregister);
+    journal.register(parts.resize);
+    journal.register(parts.compute);
+    journal.register(parts.takeInside);
+    journal.register(parts.deleteInside);
+    journal.register(parts.revertInside);
+    journal.register(parts.loadInside);
+    journal.register(parts.restartInside);
+    journal.register(parts.receive);
+    journal.register(parts.receiveInside);
+    journal.register(parts.label);
+    journal.register(parts.undelete);
+    journal.register(parts.withdraw);
+    journal.register(parts.restore);
+    journal.register(parts.adopt);
     journal.register(new AdoptVmDisks(context, journal, connector));
     journal.register(new MoveFamily(context, journal, connector));
     journal.register(new ReleaseDisks(context, journal, connector));
     journal.register(new ReopenChain(context, journal, connector));
     journal.register(new AddSnapshot(context, journal));
     journal.register(new SwitchIntake(context, journal, connector));
+    journal.register(parts.rename);
+    journal.register(parts.promote);
+    journal.register(parts.cloneVm());
     return parts;
   }
 
@@ -333,7 +353,7 @@ public record EngineComponents(
         context, resolver, operations, reaper, punchFirst, computeSnapshots());
   }
 
-  BeforeSnapshot beforeSnapshot() {
+  ChainShortener beforeSnapshot() {
     return new ChainShortener(context, punchFirst.postponed(), jobs, staleChains);
   }
 
@@ -408,7 +428,7 @@ public record EngineComponents(
         vmDisks());
   }
 
-  ColdRevert coldRevert() {
+  private ColdRevert coldRevert() {
     return new ColdRevert(
         context,
         journal,

@@ -55,6 +55,12 @@ public record PunchFirst(
   /// reported that space, so the next run counts from zero.
   private static final String REPORTED = "reported";
 
+  public static PunchFirst of(Context context, LayerSpaces spaces, VmReaders readers) {
+    MergeTiming timing = new MergeTiming(context, readers.connector());
+    return new PunchFirst(
+        context, spaces, new DeadDataPunch(context, readers), new PostponedMerges(context, timing));
+  }
+
   /// Removes the postponed ranges from the job, which then merges the others.
   ///
   /// @param plan plans from the current tree
