@@ -186,7 +186,8 @@ final class FormerDisks {
     SourceGroup alone = new SourceGroup(vm, List.of(disk), List.of(disk), List.of());
     try {
       transfer.open(
-          SourceGeneration.negotiate(dependencies.context(), alone, List.of(transfer), takeOver));
+          GenerationNegotiation.negotiate(
+              dependencies.context(), alone, List.of(transfer), takeOver));
       // With the base, so that the replica never moves back.
       for (SnapshotView view : history.all()) {
         if (view.id().equals(base) || (wanted.contains(view) && !sent.contains(view.id()))) {

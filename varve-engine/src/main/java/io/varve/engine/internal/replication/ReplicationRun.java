@@ -388,7 +388,7 @@ final class ReplicationRun implements Copies.Run {
     void run(Copies.Listener listener) {
       together(() ->
           generation =
-              SourceGeneration.negotiate(
+              GenerationNegotiation.negotiate(
                   dependencies.context(), group, transfers.values(), takeOver));
       each((_, transfer) -> transfer.open(generation));
       each((disk, transfer) -> transfer.send(selection().snapshots().get(disk)));
