@@ -165,7 +165,7 @@ final class ReplicaLink {
   }
 
   private static Restores.Spec spec(String vm, String as) {
-    return new Restores.Spec(TO, vm, null, TestBed.POOL, as, null, false, Restores.Mode.DISKS_ONLY);
+    return Restores.Spec.of(TO, vm, TestBed.POOL).name(as).mode(Restores.Mode.DISKS_ONLY).build();
   }
 
   private static Restores.Transport over(ReplicaReader reader) {

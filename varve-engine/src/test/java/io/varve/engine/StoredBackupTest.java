@@ -127,18 +127,12 @@ class StoredBackupTest {
         };
     return Restores.of(there.varve)
         .preview(
-            new Restores.Spec(
-                "p",
-                name,
-                snapshot,
-                "new",
-                "shop",
-                null,
-                false,
-                Restores.Mode.DISKS_ONLY,
-                id,
-                List.of(),
-                false),
+            Restores.Spec.of("p", name, "new")
+                .snapshot(snapshot)
+                .name("shop")
+                .mode(Restores.Mode.DISKS_ONLY)
+                .vmId(id)
+                .build(),
             transport);
   }
 

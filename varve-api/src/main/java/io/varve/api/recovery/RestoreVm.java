@@ -39,7 +39,49 @@ public record RestoreVm(
     @Doc(
             "Restore over the registered VM, which must be off and have the source's id. It keeps"
                 + " its identity, definition and protection. What is readable stays as a snapshot.")
-        boolean replace) {
+        boolean replace,
+    @AdminOnly
+        @Doc(
+            "Write the disks of a VM that were left in place back to their original images, and"
+                + " create those that are lost. Check the paths with `dryRun` first.")
+        boolean toOriginal) {
+  public RestoreVm(
+      String source,
+      @Nullable String snapshot,
+      @Nullable String pool,
+      @Nullable String as,
+      @Nullable String libvirt,
+      boolean live,
+      boolean start,
+      boolean disksOnly,
+      boolean trustDefinition,
+      boolean interactive,
+      boolean dryRun,
+      @Nullable List<String> exclude,
+      boolean allowDamage,
+      boolean failback,
+      @Nullable Instant asOf,
+      boolean replace) {
+    this(
+        source,
+        snapshot,
+        pool,
+        as,
+        libvirt,
+        live,
+        start,
+        disksOnly,
+        trustDefinition,
+        interactive,
+        dryRun,
+        exclude,
+        allowDamage,
+        failback,
+        asOf,
+        replace,
+        false);
+  }
+
   public RestoreVm(
       String source,
       @Nullable String snapshot,
@@ -105,5 +147,164 @@ public record RestoreVm(
         allowDamage,
         false,
         null);
+  }
+
+  /// Starts a request for the latest snapshot of `source`.
+  public static Builder of(String source) {
+    return new Builder(
+        new RestoreVm(
+            source, null, null, null, null, false, false, false, false, false, false, null, false,
+            false, null, false));
+  }
+
+  public Builder toBuilder() {
+    return new Builder(this);
+  }
+
+  /// Sets the fields of a request by their names.
+  public static final class Builder {
+    private String source;
+    private @Nullable String snapshot;
+    private @Nullable String pool;
+    private @Nullable String as;
+    private @Nullable String libvirt;
+    private boolean live;
+    private boolean start;
+    private boolean disksOnly;
+    private boolean trustDefinition;
+    private boolean interactive;
+    private boolean dryRun;
+    private @Nullable List<String> exclude;
+    private boolean allowDamage;
+    private boolean failback;
+    private @Nullable Instant asOf;
+    private boolean replace;
+    private boolean toOriginal;
+
+    private Builder(RestoreVm from) {
+      source = from.source;
+      snapshot = from.snapshot;
+      pool = from.pool;
+      as = from.as;
+      libvirt = from.libvirt;
+      live = from.live;
+      start = from.start;
+      disksOnly = from.disksOnly;
+      trustDefinition = from.trustDefinition;
+      interactive = from.interactive;
+      dryRun = from.dryRun;
+      exclude = from.exclude;
+      allowDamage = from.allowDamage;
+      failback = from.failback;
+      asOf = from.asOf;
+      replace = from.replace;
+      toOriginal = from.toOriginal;
+    }
+
+    public Builder source(String value) {
+      source = value;
+      return this;
+    }
+
+    public Builder snapshot(@Nullable String value) {
+      snapshot = value;
+      return this;
+    }
+
+    public Builder pool(@Nullable String value) {
+      pool = value;
+      return this;
+    }
+
+    public Builder as(@Nullable String value) {
+      as = value;
+      return this;
+    }
+
+    public Builder libvirt(@Nullable String value) {
+      libvirt = value;
+      return this;
+    }
+
+    public Builder live(boolean value) {
+      live = value;
+      return this;
+    }
+
+    public Builder start(boolean value) {
+      start = value;
+      return this;
+    }
+
+    public Builder disksOnly(boolean value) {
+      disksOnly = value;
+      return this;
+    }
+
+    public Builder trustDefinition(boolean value) {
+      trustDefinition = value;
+      return this;
+    }
+
+    public Builder interactive(boolean value) {
+      interactive = value;
+      return this;
+    }
+
+    public Builder dryRun(boolean value) {
+      dryRun = value;
+      return this;
+    }
+
+    public Builder exclude(@Nullable List<String> value) {
+      exclude = value;
+      return this;
+    }
+
+    public Builder allowDamage(boolean value) {
+      allowDamage = value;
+      return this;
+    }
+
+    public Builder failback(boolean value) {
+      failback = value;
+      return this;
+    }
+
+    public Builder asOf(@Nullable Instant value) {
+      asOf = value;
+      return this;
+    }
+
+    public Builder replace(boolean value) {
+      replace = value;
+      return this;
+    }
+
+    public Builder toOriginal(boolean value) {
+      toOriginal = value;
+      return this;
+    }
+
+    public RestoreVm build() {
+      return new RestoreVm(
+          source,
+          snapshot,
+          pool,
+          as,
+          libvirt,
+          live,
+          start,
+          disksOnly,
+          trustDefinition,
+          interactive,
+          dryRun,
+          exclude,
+          allowDamage,
+          failback,
+          asOf,
+          replace,
+          toOriginal);
+    }
   }
 }

@@ -202,23 +202,23 @@ final class VmRestore extends Action {
   private RestoreVm request(Session session, String from, boolean preview) {
     // An earlier @ belongs to the user's name.
     int at = from.indexOf('@', Math.max(from.lastIndexOf('/'), from.lastIndexOf(':')) + 1);
-    return new RestoreVm(
-        at < 0 ? from : from.substring(0, at),
-        at < 0 ? null : from.substring(at + 1),
-        pool,
-        name,
-        libvirt,
-        live,
-        start,
-        disksOnly,
-        trust,
-        !session.isRemote() && session.terminal().tty().in(),
-        preview,
-        exclude,
-        allowDamage,
-        failback,
-        asOf.time(session),
-        replace);
+    return RestoreVm.of(at < 0 ? from : from.substring(0, at))
+        .snapshot(at < 0 ? null : from.substring(at + 1))
+        .pool(pool)
+        .as(name)
+        .libvirt(libvirt)
+        .live(live)
+        .start(start)
+        .disksOnly(disksOnly)
+        .trustDefinition(trust)
+        .interactive(!session.isRemote() && session.terminal().tty().in())
+        .dryRun(preview)
+        .exclude(exclude)
+        .allowDamage(allowDamage)
+        .failback(failback)
+        .asOf(asOf.time(session))
+        .replace(replace)
+        .build();
   }
 
   private void createPool(Session session, String into) {

@@ -38,6 +38,18 @@ public interface Restores {
     LIVE
   }
 
+  /// Selects the disks that a restore writes.
+  enum Target {
+    NEW_DISKS,
+    /// The disks of the registered VM, matched by device; see [#placeOf].
+    EXISTING_DISKS,
+    /// Existing disks, matched by the snapshots that they share with the source. The VM gets the
+    /// source's definition.
+    FAILBACK,
+    /// The images of a VM whose disks are left in place, and its mirror.
+    ORIGINAL_IMAGES
+  }
+
   /// @param source the replicas' pool, as [Transport] reaches it
   /// @param vm the VM's name at the source
   /// @param snapshot null for the one that the VM was on at its last replication
@@ -47,7 +59,6 @@ public interface Restores {
   /// @param vmId chooses among the VMs of that name; null if there is only one
   /// @param exclude the devices of disks to restore the VM without
   /// @param allowDamage restore a damaged snapshot, with zeros in place of its damaged blocks
-  /// @param replace restore into the disks of the registered VM; see [#placeOf]
   record Spec(
       String source,
       String vm,
@@ -60,46 +71,133 @@ public interface Restores {
       @Nullable UUID vmId,
       List<String> exclude,
       boolean allowDamage,
-      boolean replace) {
-    /// A restore into new disks.
-    public Spec(
-        String source,
-        String vm,
-        @Nullable String snapshot,
-        String pool,
-        String name,
-        @Nullable String libvirt,
-        boolean trusted,
-        Mode mode,
-        @Nullable UUID vmId,
-        List<String> exclude,
-        boolean allowDamage) {
-      this(
-          source,
-          vm,
-          snapshot,
-          pool,
-          name,
-          libvirt,
-          trusted,
-          mode,
-          vmId,
-          exclude,
-          allowDamage,
-          false);
+      Target target) {
+    /// Starts a request that restores the latest snapshot into new disks, and defines the VM.
+    public static Builder of(String source, String vm, String pool) {
+      return new Builder(
+          new Spec(
+              source,
+              vm,
+              null,
+              pool,
+              vm,
+              null,
+              false,
+              Mode.DEFINE,
+              null,
+              List.of(),
+              false,
+              Target.NEW_DISKS));
     }
 
-    /// A restore of all disks, without damage.
-    public Spec(
-        String source,
-        String vm,
-        @Nullable String snapshot,
-        String pool,
-        String name,
-        @Nullable String libvirt,
-        boolean trusted,
-        Mode mode) {
-      this(source, vm, snapshot, pool, name, libvirt, trusted, mode, null, List.of(), false);
+    public boolean replace() {
+      return target == Target.EXISTING_DISKS;
+    }
+
+    public Builder toBuilder() {
+      return new Builder(this);
+    }
+
+    /// Sets the fields of a request by their names.
+    public static final class Builder {
+      private String source;
+      private final String vm;
+      private @Nullable String snapshot;
+      private String pool;
+      private String name;
+      private @Nullable String libvirt;
+      private boolean trusted;
+      private Mode mode;
+      private @Nullable UUID vmId;
+      private List<String> exclude;
+      private boolean allowDamage;
+      private Target target;
+
+      private Builder(Spec from) {
+        source = from.source;
+        vm = from.vm;
+        snapshot = from.snapshot;
+        pool = from.pool;
+        name = from.name;
+        libvirt = from.libvirt;
+        trusted = from.trusted;
+        mode = from.mode;
+        vmId = from.vmId;
+        exclude = from.exclude;
+        allowDamage = from.allowDamage;
+        target = from.target;
+      }
+
+      public Builder source(String value) {
+        source = value;
+        return this;
+      }
+
+      public Builder snapshot(@Nullable String value) {
+        snapshot = value;
+        return this;
+      }
+
+      public Builder pool(String value) {
+        pool = value;
+        return this;
+      }
+
+      public Builder name(String value) {
+        name = value;
+        return this;
+      }
+
+      public Builder libvirt(@Nullable String value) {
+        libvirt = value;
+        return this;
+      }
+
+      public Builder trusted(boolean value) {
+        trusted = value;
+        return this;
+      }
+
+      public Builder mode(Mode value) {
+        mode = value;
+        return this;
+      }
+
+      public Builder vmId(@Nullable UUID value) {
+        vmId = value;
+        return this;
+      }
+
+      public Builder exclude(List<String> value) {
+        exclude = value;
+        return this;
+      }
+
+      public Builder allowDamage(boolean value) {
+        allowDamage = value;
+        return this;
+      }
+
+      public Builder target(Target value) {
+        target = value;
+        return this;
+      }
+
+      public Spec build() {
+        return new Spec(
+            source,
+            vm,
+            snapshot,
+            pool,
+            name,
+            libvirt,
+            trusted,
+            mode,
+            vmId,
+            exclude,
+            allowDamage,
+            target);
+      }
     }
   }
 

@@ -63,24 +63,28 @@ public final class RestoreHandlers {
               "use `replace` or restore into new disks, and select a backup as VM@ID")
           : ApiException.usage("`asOf` needs a backup repository", "write: repo::NAME/VM");
     }
+    if (request.toOriginal()) {
+      throw ApiException.usage("`toOriginal` is not available for this VM", "omit `toOriginal`");
+    }
     Restores.Place place = place(request, vm, context);
     String pool = place.pool();
     Restores.Spec spec =
-        new Restores.Spec(
-            source.isRepository()
-                ? backup(request, source.pool(), vm, pool, context).toString()
-                : new Destination(source.host(), source.port(), source.pool(), null).toString(),
-            vm,
-            source.isRepository() ? null : request.snapshot(),
-            pool,
-            Objects.requireNonNullElse(request.as(), vm),
-            place.libvirt(),
-            request.trustDefinition(),
-            mode(request),
-            parts.size() == 1 ? null : vmId(parts.getLast()),
-            devices(request.exclude()),
-            request.allowDamage(),
-            request.replace());
+        Restores.Spec.of(
+                source.isRepository()
+                    ? backup(request, source.pool(), vm, pool, context).toString()
+                    : new Destination(source.host(), source.port(), source.pool(), null).toString(),
+                vm,
+                pool)
+            .snapshot(source.isRepository() ? null : request.snapshot())
+            .name(Objects.requireNonNullElse(request.as(), vm))
+            .libvirt(place.libvirt())
+            .trusted(request.trustDefinition())
+            .mode(mode(request))
+            .vmId(parts.size() == 1 ? null : vmId(parts.getLast()))
+            .exclude(devices(request.exclude()))
+            .allowDamage(request.allowDamage())
+            .target(request.replace() ? Restores.Target.EXISTING_DISKS : Restores.Target.NEW_DISKS)
+            .build();
     Restores restores = Restores.of(context.varve());
     Links links = new Links(context, spec, request.interactive());
     if (request.failback()) {

@@ -170,19 +170,14 @@ class RestoreSafeguardsTest {
   }
 
   private Restores.Spec spec(String as, boolean replace, String... exclude) {
-    return new Restores.Spec(
-        "vault",
-        "web",
-        null,
-        "main",
-        as,
-        libvirt.uri(),
-        trusted,
-        Restores.Mode.DEFINE,
-        null,
-        List.of(exclude),
-        allowDamage,
-        replace);
+    return Restores.Spec.of("vault", "web", "main")
+        .name(as)
+        .libvirt(libvirt.uri())
+        .trusted(trusted)
+        .exclude(List.of(exclude))
+        .allowDamage(allowDamage)
+        .target(replace ? Restores.Target.EXISTING_DISKS : Restores.Target.NEW_DISKS)
+        .build();
   }
 
   private void replace() {

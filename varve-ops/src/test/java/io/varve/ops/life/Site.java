@@ -110,18 +110,7 @@ final class Site implements AutoCloseable {
   GuestState trial(String vm, @Nullable UUID id) throws IOException {
     Restores restores = Restores.of(spare.varve);
     Restores.Spec spec =
-        new Restores.Spec(
-            VAULT,
-            vm,
-            null,
-            "main",
-            vm,
-            spare.libvirt.uri(),
-            false,
-            Restores.Mode.DEFINE,
-            id,
-            List.of(),
-            false);
+        Restores.Spec.of(VAULT, vm, "main").libvirt(spare.libvirt.uri()).vmId(id).build();
     List<Restores.Disk> selected = restores.preview(spec, direct()).disks();
     if (trials.containsKey(selected)) {
       return trials.get(selected);

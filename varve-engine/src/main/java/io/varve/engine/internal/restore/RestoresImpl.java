@@ -33,6 +33,7 @@ import io.varve.engine.vm.RunningVm;
 import io.varve.engine.vm.StoredVm;
 import io.varve.engine.vm.VmDisk;
 import io.varve.engine.vm.VmGoneException;
+import io.varve.engine.vm.VmRollbacks.Spec;
 import io.varve.engine.vm.VmState;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -194,19 +195,18 @@ public final class RestoresImpl implements Restores {
   }
 
   private static Spec decode(Args args) {
-    return new Spec(
-        args.text("source"),
-        args.text("vm"),
-        null,
-        args.text("pool"),
-        args.text("name"),
-        args.textOrNull("libvirt"),
-        args.flag("trusted"),
-        Mode.valueOf(args.text("mode")),
-        null,
-        args.textOrNull("exclude") == null ? List.of() : args.list("exclude"),
-        Boolean.parseBoolean(args.textOrNull("allow-damage")),
-        Boolean.parseBoolean(args.textOrNull("replace")));
+    return Spec.of(args.text("source"), args.text("vm"), args.text("pool"))
+        .name(args.text("name"))
+        .libvirt(args.textOrNull("libvirt"))
+        .trusted(args.flag("trusted"))
+        .mode(Mode.valueOf(args.text("mode")))
+        .exclude(args.textOrNull("exclude") == null ? List.of() : args.list("exclude"))
+        .allowDamage(Boolean.parseBoolean(args.textOrNull("allow-damage")))
+        .target(
+            Boolean.parseBoolean(args.textOrNull("replace"))
+                ? Target.EXISTING_DISKS
+                : Target.NEW_DISKS)
+        .build();
   }
 
   @Override

@@ -66,18 +66,12 @@ public final class TemporaryRestores {
     String pool = Objects.requireNonNull(spec.pool());
     String name = Names.withSuffix(spec.vm(), "-verify-%.8s".formatted(context.newId()));
     Restores.Spec restore =
-        new Restores.Spec(
-            backups.select(spec, snapshot),
-            spec.vm(),
-            null,
-            pool,
-            name,
-            spec.libvirt(),
-            false,
-            Restores.Mode.DISKS_ONLY,
-            null,
-            spec.exclude(),
-            false);
+        Restores.Spec.of(backups.select(spec, snapshot), spec.vm(), pool)
+            .name(name)
+            .libvirt(spec.libvirt())
+            .mode(Restores.Mode.DISKS_ONLY)
+            .exclude(spec.exclude())
+            .build();
     Restores.Transport transport = backups.transport(restore);
     // The preview refuses a name that is taken, so the record never names another disk.
     List<Restores.Disk> planned = restores.preview(restore, transport).disks();

@@ -133,18 +133,12 @@ class RestorePointTest {
   }
 
   private Restores.Spec spec(String snapshot) {
-    return new Restores.Spec(
-        "vault",
-        "shop",
-        snapshot,
-        "p",
-        restoreAs,
-        null,
-        false,
-        Restores.Mode.DEFINE,
-        wantedVm,
-        excluded,
-        false);
+    return Restores.Spec.of("vault", "shop", "p")
+        .snapshot(snapshot)
+        .name(restoreAs)
+        .vmId(wantedVm)
+        .exclude(excluded)
+        .build();
   }
 
   private RestorePoint select(String snapshot) {
