@@ -48,6 +48,18 @@ enum Call {
   POOL_XML("virStoragePoolGetXMLDesc", 2),
   /// `int virStoragePoolFree(virStoragePoolPtr pool)`
   FREE_POOL("virStoragePoolFree", 1),
+  /// `virNetworkPtr virNetworkLookupByName(virConnectPtr conn, const char *name)`
+  LOOKUP_NETWORK("virNetworkLookupByName", 2),
+  /// `char *virNetworkGetXMLDesc(virNetworkPtr network, unsigned int flags)`, for [#FREE]
+  NETWORK_XML("virNetworkGetXMLDesc", 2),
+  /// `int virNetworkIsActive(virNetworkPtr net)`
+  NETWORK_ACTIVE("virNetworkIsActive", 1),
+  /// `virNetworkPtr virNetworkCreateXML(virConnectPtr conn, const char *xmlDesc)`
+  CREATE_TRANSIENT_NETWORK("virNetworkCreateXML", 2),
+  /// `int virNetworkDestroy(virNetworkPtr network)`
+  DESTROY_NETWORK("virNetworkDestroy", 1),
+  /// `int virNetworkFree(virNetworkPtr network)`
+  FREE_NETWORK("virNetworkFree", 1),
   /// `virDomainPtr virDomainDefineXML(virConnectPtr conn, const char *xml)`
   DEFINE("virDomainDefineXML", 2),
   /// `virDomainPtr virDomainCreateXML(virConnectPtr conn, const char *xmlDesc, unsigned int flags)`

@@ -206,6 +206,11 @@ public final class LibvirtConnection implements AutoCloseable {
     }
   }
 
+  /// The daemon's virtual networks; valid until this connection is closed.
+  public LibvirtNetworks networks() {
+    return new LibvirtNetworks(library, pointer());
+  }
+
   /// Stores a definition, for a new domain or in place of the one that the domain of this name and
   /// UUID has. A domain that runs has it from its next start on.
   public void define(String xml) throws LibvirtException {

@@ -25,6 +25,9 @@ public final class LibvirtException extends IOException {
   /// `VIR_ERR_NO_DOMAIN`
   public static final int NO_DOMAIN = 42;
 
+  /// `VIR_ERR_NO_NETWORK`
+  static final int NO_NETWORK = 43;
+
   /// `VIR_ERR_AUTH_FAILED`
   public static final int AUTH_FAILED = 45;
 
@@ -33,6 +36,9 @@ public final class LibvirtException extends IOException {
 
   /// `VIR_ERR_OPERATION_INVALID`: not in this state, such as an order to a domain that is off.
   public static final int OPERATION_INVALID = 55;
+
+  /// `VIR_ERR_CONFIG_UNSUPPORTED`
+  public static final int CONFIG_UNSUPPORTED = 67;
 
   /// `VIR_ERR_ARGUMENT_UNSUPPORTED`: among others, no channel for a guest agent.
   public static final int ARGUMENT_UNSUPPORTED = 74;
