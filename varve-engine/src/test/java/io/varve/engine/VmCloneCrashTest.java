@@ -19,6 +19,8 @@ import io.varve.engine.vm.FakeVm;
 import io.varve.engine.vm.FakeVmLink;
 import io.varve.engine.vm.VmFile;
 import io.varve.engine.vm.VmGoneException;
+import io.varve.testkit.Effort;
+import io.varve.testkit.Extended;
 import io.varve.testkit.MemoryFolder;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -118,6 +120,31 @@ class VmCloneCrashTest {
   private void assertSnapshots(int count) {
     for (String disk : List.of("shop", "b")) {
       assertThat(bed.varve.snapshots().list(at(disk))).hasSize(count);
+    }
+  }
+
+  @Test
+  @Extended
+  void anInstantCloneThatSurvivesBecomesIndependent() throws IOException {
+    vm.shutDown();
+    VmTemplates.Setup setup = VmTemplates.Setup.EXACT_COPY.withStorage(null, true);
+    boolean died = true;
+    for (int cut = 0; died; cut += Effort.stride()) {
+      String name = clone + "-" + cut;
+      died =
+          bed.diesAt(
+              cut, varve -> VmTemplates.of(varve).clone("shop", null, List.of(name), false, setup));
+      recover();
+      bed.varve.jobs().runAll("p");
+
+      assertSnapshots(0);
+      if (vms().contains(name)) {
+        assertWhole(name, true);
+        assertThat(bed.varve.disks().show(at(name)).depth()).isOne();
+        assertThat(bed.varve.disks().show(at(name + "-b")).depth()).isOne();
+      } else {
+        assertAbsent(name);
+      }
     }
   }
 

@@ -22,4 +22,145 @@ public record CloneVm(
         @Nullable String firstAddress,
     @Doc("Reset the guest's identity with virt-sysprep, on a layer that the clones share.")
         boolean sysprep,
-    @Doc("Start the clones. Check `started` in the result.") boolean start) {}
+    @Doc("Start the clones. Check `started` in the result.") boolean start,
+    @Doc("Create fast clones that can start at once, and queue jobs that make them independent.")
+        boolean instant,
+    @Doc(
+            "The pool of the new disks; by default, those of the originals. Another pool needs"
+                + " `full`.")
+        @Nullable String targetPool,
+    @Doc(
+            "Number the clones after the highest existing `NAME-NNN`. `firstAddress` stays that of"
+                + " `NAME-001`.")
+        boolean continueSeries) {
+  /// For one fast clone that is an exact copy.
+  public static Builder of(String vm, @Nullable String snapshot, String name) {
+    return new Builder(vm, snapshot, name);
+  }
+
+  public CloneVm(
+      String vm,
+      @Nullable String snapshot,
+      String name,
+      boolean full,
+      @Nullable Integer count,
+      @Nullable String userData,
+      @Nullable String sshKeys,
+      @Nullable String networkConfig,
+      @Nullable String firstAddress,
+      boolean sysprep,
+      boolean start) {
+    this(
+        vm,
+        snapshot,
+        name,
+        full,
+        count,
+        userData,
+        sshKeys,
+        networkConfig,
+        firstAddress,
+        sysprep,
+        start,
+        false,
+        null,
+        false);
+  }
+
+  /// Sets the fields by name.
+  public static final class Builder {
+    private final String vm;
+    private final @Nullable String snapshot;
+    private final String name;
+    private boolean full;
+    private @Nullable Integer count;
+    private @Nullable String userData;
+    private @Nullable String sshKeys;
+    private @Nullable String networkConfig;
+    private @Nullable String firstAddress;
+    private boolean sysprep;
+    private boolean start;
+    private boolean instant;
+    private @Nullable String targetPool;
+    private boolean continueSeries;
+
+    private Builder(String vm, @Nullable String snapshot, String name) {
+      this.vm = vm;
+      this.snapshot = snapshot;
+      this.name = name;
+    }
+
+    public Builder full(boolean value) {
+      full = value;
+      return this;
+    }
+
+    public Builder count(@Nullable Integer value) {
+      count = value;
+      return this;
+    }
+
+    public Builder userData(@Nullable String value) {
+      userData = value;
+      return this;
+    }
+
+    public Builder sshKeys(@Nullable String value) {
+      sshKeys = value;
+      return this;
+    }
+
+    public Builder networkConfig(@Nullable String value) {
+      networkConfig = value;
+      return this;
+    }
+
+    public Builder firstAddress(@Nullable String value) {
+      firstAddress = value;
+      return this;
+    }
+
+    public Builder sysprep(boolean value) {
+      sysprep = value;
+      return this;
+    }
+
+    public Builder start(boolean value) {
+      start = value;
+      return this;
+    }
+
+    public Builder instant(boolean value) {
+      instant = value;
+      return this;
+    }
+
+    public Builder targetPool(@Nullable String value) {
+      targetPool = value;
+      return this;
+    }
+
+    public Builder continueSeries(boolean value) {
+      continueSeries = value;
+      return this;
+    }
+
+    public CloneVm build() {
+      return new CloneVm(
+          vm,
+          snapshot,
+          name,
+          full,
+          count,
+          userData,
+          sshKeys,
+          networkConfig,
+          firstAddress,
+          sysprep,
+          start,
+          instant,
+          targetPool,
+          continueSeries);
+    }
+  }
+}

@@ -1,11 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.api.vm;
 
+import com.fasterxml.jackson.annotation.JsonInclude;
 import io.varve.api.Doc;
+import io.varve.api.job.Job;
 import java.util.List;
 
 @Doc("The VMs that were created.")
 public record ClonedVms(
     @Doc("The clones.") List<ClonedVm> clones,
     @Doc("What their guests have in common with the original's, one phrase each.")
-        List<String> shared) {}
+        List<String> shared,
+    @Doc("For instant clones, the jobs that copy their data.")
+        @JsonInclude(JsonInclude.Include.NON_EMPTY)
+        List<Job> jobResults) {}

@@ -118,6 +118,19 @@ public final class VmOperations {
           .creates()
           .returns(ClonedVms.class);
 
+  public static final Operation<FlattenVm, VmFlattening> FLATTEN =
+      Operation.post("flattenVm", VM + "/flatten", FlattenVm.class)
+          .requires(Permission.OPERATE, "Flattens the disks of a VM, making it independent")
+          .runs(Placement.OWNER)
+          .returns(VmFlattening.class);
+
+  public static final Operation<FlattenVm, VmFlattening> PREVIEW_FLATTEN =
+      Operation.post("previewVmFlattening", VM + "/flatten", FlattenVm.class)
+          .requires(Permission.VIEW, "Shows what flattening a VM would copy and free")
+          .runs(Placement.VM_HOST)
+          .when("dryRun")
+          .returns(VmFlattening.class);
+
   public static final Operation<DeleteVm, VmDeletion> DELETE =
       Operation.delete("deleteVm", VM + "/disks", DeleteVm.class)
           .requires(Permission.OPERATE, "Deletes a VM that is off, with its disks")

@@ -51,6 +51,20 @@ final class FlattenAction extends Action {
         session.call(
             dryRun ? CloneOperations.PREVIEW_FLATTEN : CloneOperations.FLATTEN,
             new FlattenClone(address.pool(), address.disk(), background));
+    answer(session, result, List.of(result));
+  }
+
+  /// Prints the flattening of each disk, and fails if a job has.
+  static void answer(Session session, Record result, List<Flattening> disks) {
+    session.answer(result, disks.stream().flatMap(disk -> lines(session, disk).stream()).toList());
+    if (disks.stream()
+        .flatMap(disk -> disk.jobResults().stream())
+        .anyMatch(job -> job.state() == JobState.FAILED)) {
+      session.exitWith(ExitCode.ERROR);
+    }
+  }
+
+  private static List<String> lines(Session session, Flattening result) {
     List<String> lines = new ArrayList<>();
     lines.add(
         "disk %s: reads %s of other disks; %s to be moved, %s to be allocated, %s to be freed"
@@ -61,9 +75,6 @@ final class FlattenAction extends Action {
                 session.size(result.grownBytes()),
                 session.size(result.freedBytes())));
     lines.addAll(JobText.queued(session, result.jobResults()));
-    session.answer(result, lines);
-    if (result.jobResults().stream().anyMatch(job -> job.state() == JobState.FAILED)) {
-      session.exitWith(ExitCode.ERROR);
-    }
+    return lines;
   }
 }

@@ -51,8 +51,10 @@ import picocli.CommandLine.Parameters;
     footerHeading = "%nExamples:%n",
     footer = {
       "  varve vm clone shop@clean test",
-      "  varve vm clone shop test --full",
+      "  varve vm clone shop test --full --pool ssd",
+      "  varve vm clone shop test --instant --start",
       "  varve vm clone shop@clean desk --count 20     # desk-001 to desk-020",
+      "  varve vm clone shop@clean desk --count 5 --continue     # desk-021 to desk-025",
       "  varve vm clone debian@v1 web --count 20 --cloud-init user-data.yaml --start",
       "  varve vm clone debian@v1 lab --sysprep --ssh-key id_ed25519.pub --start",
     })
@@ -69,11 +71,25 @@ final class VmClone extends Action {
   boolean full;
 
   @Option(
+      names = "--instant",
+      description = "a full clone that can start at once; a job copies the data")
+  boolean instant;
+
+  @Option(
+      names = "--pool",
+      paramLabel = "POOL",
+      description = "the pool of the new disks; another pool needs --full")
+  @Nullable String pool;
+
+  @Option(
       names = {"-n", "--count"},
       paramLabel = "N",
       defaultValue = "1",
       description = "create N clones, NEW-001 to NEW-N")
   int count;
+
+  @Option(names = "--continue", description = "number the clones after the highest existing NEW-N")
+  boolean continueSeries;
 
   @Option(names = "--cloud-init", paramLabel = "FILE", description = "user data for cloud-init")
   @Nullable Path userData;
@@ -95,7 +111,7 @@ final class VmClone extends Action {
   @Option(
       names = "--first-address",
       paramLabel = "CIDR",
-      description = "the first clone's $${address}, such as 192.0.2.10/24")
+      description = "the $${address} of the series' first clone, such as 192.0.2.10/24")
   @Nullable String firstAddress;
 
   @Option(names = "--sysprep", description = "reset the guest's identity with virt-sysprep")
@@ -109,22 +125,28 @@ final class VmClone extends Action {
     long start = System.nanoTime();
     VmSnapshots.Point point = source.contains("@") ? VmSnapshots.Point.of(source, null) : null;
     CloneVm request =
-        new CloneVm(
-            point == null ? source : point.vm(),
-            point == null ? null : point.snapshot(),
-            name,
-            full,
-            count,
-            userData == null ? null : read(userData),
-            keys(),
-            networkConfig == null ? null : read(networkConfig),
-            firstAddress,
-            sysprep,
-            startClones);
+        CloneVm.of(
+                point == null ? source : point.vm(), point == null ? null : point.snapshot(), name)
+            .full(full)
+            .instant(instant)
+            .targetPool(pool)
+            .count(count)
+            .continueSeries(continueSeries)
+            .userData(userData == null ? null : read(userData))
+            .sshKeys(keys())
+            .networkConfig(networkConfig == null ? null : read(networkConfig))
+            .firstAddress(firstAddress)
+            .sysprep(sysprep)
+            .start(startClones)
+            .build();
     ClonedVms made =
         session.call(point == null ? VmOperations.CLONE : VmOperations.CLONE_SNAPSHOT, request);
     List<String> lines = new ArrayList<>();
     made.clones().forEach(clone -> lines.addAll(lines(session, clone)));
+    if (!made.jobResults().isEmpty()) {
+      lines.add("'varve job run' or upkeep copies the data:");
+      lines.addAll(JobText.queued(session, made.jobResults()));
+    }
     if (!made.shared().isEmpty()) {
       lines.add("shared with %s:".formatted(request.vm()));
       lines.add("  " + String.join(", ", made.shared()));
@@ -185,7 +207,7 @@ final class VmClone extends Action {
         "vm %s: %s clone of %s, %s"
             .formatted(
                 clone.name(),
-                full ? "full" : "fast",
+                full || instant ? "full" : "fast",
                 source,
                 Count.of(clone.disks().size(), "disk")));
     Table files = new Table(Column.left("DISK"), Column.left("FILE"));

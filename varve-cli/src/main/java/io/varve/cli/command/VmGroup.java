@@ -48,6 +48,7 @@ import picocli.CommandLine.Parameters;
       VmDefine.class,
       VmTakeIn.class,
       VmClone.class,
+      VmFlatten.class,
       VmServe.class,
       VmMigrate.class,
       CopyGroup.ReplicateVm.class,

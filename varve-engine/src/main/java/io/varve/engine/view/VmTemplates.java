@@ -32,11 +32,26 @@ public interface VmTemplates {
   /// @param seeds returns the raw image of a clone's NoCloud seed, by the clone's name. It becomes
   ///   the clone's last disk, in place of any seed of the original
   /// @param needsDefinition refuse an original whose clones Varve could not start
+  /// @param pool the pool of the new disks; null for the pools of their originals
+  /// @param instant a job flattens each fast clone, and the VM can start meanwhile
   record Setup(
       @Nullable Function<String, byte[]> seeds,
       @Nullable Preparation preparation,
-      boolean needsDefinition) {
+      boolean needsDefinition,
+      @Nullable String pool,
+      boolean instant) {
     public static final Setup EXACT_COPY = new Setup(null, null, false);
+
+    public Setup(
+        @Nullable Function<String, byte[]> seeds,
+        @Nullable Preparation preparation,
+        boolean needsDefinition) {
+      this(seeds, preparation, needsDefinition, null, false);
+    }
+
+    public Setup withStorage(@Nullable String newPool, boolean isInstant) {
+      return new Setup(seeds, preparation, needsDefinition, newPool, isInstant);
+    }
   }
 
   /// Like [io.varve.engine.Vms#clone], with the same guarantees after a failure or a crash.

@@ -106,7 +106,7 @@ public final class CloneHandlers {
     return result(preview, JobResults.of(varve, job));
   }
 
-  private static Flattening result(FlattenPreview preview, @Nullable Job job) {
+  public static Flattening result(FlattenPreview preview, @Nullable Job job) {
     return new Flattening(
         preview.disk(),
         preview.layers(),

@@ -3,6 +3,7 @@ package io.varve.ops.vm;
 
 import io.varve.api.ApiException;
 import io.varve.api.export.AttachDisk;
+import io.varve.api.job.Job;
 import io.varve.api.vm.CloneVm;
 import io.varve.api.vm.ClonedVm;
 import io.varve.api.vm.ClonedVms;
@@ -14,20 +15,23 @@ import io.varve.engine.model.VmCloneOutcome;
 import io.varve.engine.serve.VhostSockets;
 import io.varve.engine.view.VmTemplates;
 import io.varve.image.words.ShellWord;
+import io.varve.ops.Addresses;
 import io.varve.ops.OperationContext;
 import io.varve.ops.Problems;
-import io.varve.ops.clone.CloneNames;
+import io.varve.ops.auth.Authorization;
 import io.varve.ops.disk.DiskResults;
 import io.varve.ops.export.ExportHandlers;
+import io.varve.ops.job.JobResults;
 import io.varve.ops.machine.VmResults;
 import io.varve.ops.seed.Seeds;
 import io.varve.ops.seed.Sysprep;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
-import java.util.Objects;
+import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /// Creates VMs from another VM.
@@ -35,20 +39,29 @@ final class VmCloning {
   private VmCloning() {}
 
   static ClonedVms create(CloneVm request, OperationContext context) {
-    List<String> names =
-        CloneNames.of(request.name(), Objects.requireNonNullElse(request.count(), 1));
-    Seeds seeds = Seeds.areNeeded(request) ? new Seeds(request, names, context::warn) : null;
+    if (request.targetPool() != null) {
+      Authorization.requirePool(context.caller(), request.targetPool());
+    }
+    CloneSeries series = CloneSeries.of(request, context);
+    List<String> names = series.added();
+    Seeds seeds = Seeds.areNeeded(request) ? new Seeds(request, series.all(), context::warn) : null;
     VmTemplates.Setup setup =
         new VmTemplates.Setup(
-            seeds == null ? null : seeds::image,
-            seeds != null && request.sysprep()
-                ? new Sysprep(context, seeds.needsCloudInit())
-                : null,
-            request.start());
+                seeds == null ? null : seeds::image,
+                seeds != null && request.sysprep()
+                    ? new Sysprep(context, seeds.needsCloudInit())
+                    : null,
+                request.start())
+            .withStorage(request.targetPool(), request.instant());
     List<ClonedVm> clones = new ArrayList<>();
     for (VmCloneOutcome clone :
         VmTemplates.of(context.varve())
-            .clone(request.vm(), request.snapshot(), names, request.full(), setup)) {
+            .clone(
+                request.vm(),
+                request.snapshot(),
+                names,
+                request.full() && !request.instant(),
+                setup)) {
       clone.disks().forEach(each -> context.concerns(each.disk().pool()));
       List<String> warnings = new ArrayList<>(clone.warnings());
       boolean served =
@@ -69,7 +82,22 @@ final class VmCloning {
               seeds == null ? null : seeds.address(clone.name()),
               started));
     }
-    return new ClonedVms(clones, shared(request, seeds));
+    return new ClonedVms(
+        clones, shared(request, seeds), request.instant() ? jobs(clones, context) : List.of());
+  }
+
+  /// The unfinished jobs that flatten the clones.
+  private static List<Job> jobs(List<ClonedVm> clones, OperationContext context) {
+    Set<String> disks = new HashSet<>();
+    clones.forEach(clone -> clone.disks().forEach(each -> disks.add(each.disk().address())));
+    return JobResults.of(
+        context.varve(),
+        disks.stream()
+            .map(Addresses::pool)
+            .distinct()
+            .flatMap(pool -> context.varve().jobs().list(pool, false).stream())
+            .filter(job -> disks.contains(job.subject()))
+            .toList());
   }
 
   private static List<String> shared(CloneVm request, @Nullable Seeds seeds) {

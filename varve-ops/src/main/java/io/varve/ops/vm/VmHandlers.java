@@ -92,6 +92,8 @@ public final class VmHandlers {
     handlers.add(VmOperations.PREVIEW_REVERT, VmHandlers::previewRevert);
     handlers.add(VmOperations.CLONE, VmCloning::create);
     handlers.add(VmOperations.CLONE_SNAPSHOT, VmCloning::create);
+    handlers.add(VmOperations.FLATTEN, VmFlattenings::run);
+    handlers.add(VmOperations.PREVIEW_FLATTEN, VmFlattenings::preview);
     handlers.add(VmOperations.DELETE, (q, context) -> VmDeleting.of(q, context).run());
     handlers.add(VmOperations.PREVIEW_DELETE, (q, context) -> VmDeleting.of(q, context).preview());
     handlers.add(VmOperations.DELETE_SNAPSHOT, (q, context) -> VmDeleting.of(q, context).run());

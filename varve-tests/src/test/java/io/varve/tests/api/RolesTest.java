@@ -59,7 +59,7 @@ class RolesTest extends ApiTest {
           attachDisk attachDiskToVm awaitJob awaitJobs cancelJob cancelOperation checkDisk
           cloneCurrentVm cloneDisk cloneSnapshot cloneVm copyDisk copySnapshot createDisk
           createSnapshot deleteDisk deleteDisks deleteSnapshot deleteSnapshots deleteVm
-          deleteVmSnapshot detachDisk detachDiskFromVm discardRange downloadFiles flattenClone
+          deleteVmSnapshot detachDisk detachDiskFromVm discardRange downloadFiles flattenClone flattenVm
           forgetCopy holdSnapshot listFiles pauseJob previewRevert probeIo promoteClone readDisk
           releaseSnapshot remarkSnapshot removeSchedule renameDisk renameSnapshot resetIo resizeDisk
           resumeJob resumeVm revertDisk revertVm runJob runJobs sendDisks setJob setSchedule
@@ -71,7 +71,7 @@ class RolesTest extends ApiTest {
           """
           planDiskDeletion previewDiskDeletion previewFlatten previewResize previewSnapshotDeletion
           previewSnapshotDeletions previewVmDeletion previewVmRevert previewVmSnapshotDeletion
-          selectSnapshots
+          selectSnapshots previewVmFlattening
           """);
 
   private static final List<Operation<?, ?>> OPERATIONS = SampleRequests.OPERATIONS;

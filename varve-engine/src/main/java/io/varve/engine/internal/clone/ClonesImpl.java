@@ -161,6 +161,29 @@ public final class ClonesImpl implements Clones {
     return queueFlatten(tx, made.disk().address(), disk, taken);
   }
 
+  /// Queues the job that flattens a fast clone, unless it has one or is independent. The job copies
+  /// into a temporary snapshot of the clone, because locking its active layer would keep its VM
+  /// from starting.
+  public void flattenLater(DiskAddress clone) {
+    operations.onDisk(
+        clone,
+        found -> {
+          DiskRow disk = found.disk();
+          UUID lowest =
+              context.read(tx ->
+                  FlattenPlan.lowest(Family.of(tx.layersOfFamily(disk.family())), disk)
+                      .orElse(null));
+          if (lowest == null) {
+            return false;
+          }
+          if (lowest.equals(disk.activeLayer())) {
+            diskSnapshots.takeForClone(found, disk.name());
+          }
+          context.read(tx -> queueFlatten(tx, found.address(), disk, lowest));
+          return true;
+        });
+  }
+
   private String requireStorage(ResolvedDisk found, DiskAddress source) {
     SnapshotRow row = resolver.storageSnapshot(found.disk(), source);
     if (row.kind() != SnapshotKind.STORAGE) {

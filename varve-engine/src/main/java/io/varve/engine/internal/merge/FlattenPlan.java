@@ -40,7 +40,7 @@ public record FlattenPlan(MergeRange run, Set<UUID> branch) {
   }
 
   /// The disk's own lowest layer, if it is backed by a layer of another disk.
-  static Optional<UUID> lowest(Family family, DiskRow disk) {
+  public static Optional<UUID> lowest(Family family, DiskRow disk) {
     List<LayerRow> chain = Layers.chain(family, disk);
     int own = own(chain, disk);
     return own == 0 || own == chain.size()

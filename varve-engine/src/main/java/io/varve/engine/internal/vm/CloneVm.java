@@ -46,6 +46,7 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.UUID;
 import java.util.function.Supplier;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /// The journal entry of `vm clone`, and its recovery.
@@ -80,6 +81,8 @@ public final class CloneVm extends StepListOperation<CloneVm.Batch> {
   /// @param disks the IDs of the new disks: for each name, one for each source
   /// @param seeds the ID of each clone's seed disk; null if they get none
   /// @param prepared the ID of each source's temporary disk ([PreparedLayers]), or null
+  /// @param target the pool of the new disks; null for the pools of their sources
+  /// @param instant the fast clones are to be flattened
   record Batch(
       String vm,
       String address,
@@ -92,9 +95,22 @@ public final class CloneVm extends StepListOperation<CloneVm.Batch> {
       List<String> names,
       List<UUID> disks,
       @Nullable List<UUID> seeds,
-      @Nullable List<UUID> prepared) {
+      @Nullable List<UUID> prepared,
+      @Nullable UUID target,
+      boolean instant) {
+    /// True if the clones do not keep needing the snapshot.
+    boolean independent() {
+      return full || instant;
+    }
+
     List<UUID> temporaryDisks() {
       return prepared == null ? List.of() : prepared;
+    }
+
+    PoolDirectory poolFor(Context context, ResolvedDisk source) {
+      return target == null
+          ? source.poolDir()
+          : new PoolDirectory(context.read(tx -> tx.pool(target)).orElseThrow());
     }
 
     DiskAddress snapshotOf(ResolvedDisk disk) {
@@ -226,6 +242,14 @@ public final class CloneVm extends StepListOperation<CloneVm.Batch> {
     }
   }
 
+  /// Queues the jobs of instant clones.
+  void queueFlattening(Batch batch) {
+    for (ResolvedDisk disk : find(batch.instant ? batch.disks : List.of())) {
+      step("queue-flatten");
+      clones.flattenLater(address(disk));
+    }
+  }
+
   /// @param merge false leaves the merges queued
   void deleteSnapshot(Batch batch, boolean merge) {
     step("delete-snapshot");
@@ -276,7 +300,8 @@ public final class CloneVm extends StepListOperation<CloneVm.Batch> {
       kept |= recoverClone(batch, clone, state, crashed);
     }
     deleteTemporaryDisks(batch, false);
-    if (batch.taken && (batch.full || !kept) && hasSnapshot(batch)) {
+    queueFlattening(batch);
+    if (batch.taken && (batch.independent() || !kept) && hasSnapshot(batch)) {
       // After a crash, the merges must not delay the unrelated command that recovers.
       deleteSnapshotOrWarn(batch, !crashed);
     }
@@ -284,7 +309,10 @@ public final class CloneVm extends StepListOperation<CloneVm.Batch> {
 
   /// Recovers the operation that was interrupted with this one, which may still create its disk.
   private void recoverSteps(Batch batch) throws IOException {
-    for (UUID id : batch.sources.stream().map(Source::pool).distinct().toList()) {
+    for (UUID id :
+        Stream.concat(batch.sources.stream().map(Source::pool), Stream.ofNullable(batch.target))
+            .distinct()
+            .toList()) {
       Optional<PoolRow> pool = context.read(tx -> tx.pool(id));
       if (pool.isPresent()) {
         PoolDirectory poolDir = new PoolDirectory(pool.get());
@@ -330,7 +358,7 @@ public final class CloneVm extends StepListOperation<CloneVm.Batch> {
     }
     for (ResolvedDisk disk : own.reversed()) {
       step("delete-disk");
-      disks.delete(address(disk), false, Duration.ZERO);
+      disks.delete(address(disk), batch.instant, Duration.ZERO);
     }
     return false;
   }

@@ -30,13 +30,11 @@ import io.varve.engine.internal.state.StateFileCopy;
 import io.varve.engine.internal.tree.AutomaticNames;
 import io.varve.engine.internal.tree.FreeNames;
 import io.varve.engine.internal.tree.Layers;
-import io.varve.engine.internal.tree.Policy;
 import io.varve.engine.internal.tree.ResolvedDisk;
 import io.varve.engine.model.CloneOutcome;
 import io.varve.engine.model.VmCloneChange;
 import io.varve.engine.model.VmCloneOutcome;
 import io.varve.engine.model.VmSnapshotSpec;
-import io.varve.engine.policy.Verb;
 import io.varve.engine.serve.VhostSockets;
 import io.varve.engine.view.VmTemplates;
 import io.varve.engine.vm.NonFileDisk;
@@ -112,12 +110,14 @@ public record VmClones(
     disks.settle(vm);
     Original original = setup.seeds() == null ? original(vm) : withoutSeeds(original(vm));
     requireFree(names);
+    CloneStorage storage = CloneStorage.of(context, full, setup);
     for (ResolvedDisk disk : original.disks()) {
       if (setup.preparation() != null) {
         layers.requirePossible(disk);
       }
-      Policy.require(context, disk.poolDir(), full ? Verb.FULL_CLONE : Verb.FAST_CLONE);
-      names.forEach(name -> Names.check("disk", CloneDiskNames.of(vm, disk.disk().name(), name)));
+      storage.require(
+          disk,
+          names.stream().map(name -> CloneDiskNames.of(vm, disk.disk().name(), name)).toList());
     }
     // Refuses a definition that cannot be cloned before anything is created.
     VmCopy first = new VmCopy(names.getFirst(), Map.of(), original.left, List.of());
@@ -152,13 +152,16 @@ public record VmClones(
             names,
             newIds(names.size() * original.devices.size()),
             setup.seeds() == null ? null : newIds(names.size()),
-            setup.preparation() == null ? null : newIds(original.devices.size()));
+            setup.preparation() == null ? null : newIds(original.devices.size()),
+            storage.targetId(),
+            setup.instant());
     if (setup.seeds() != null) {
       List<String> seedNames =
           names.stream()
               .map(name -> Names.check("disk", batch.diskName(name, original.devices.size())))
               .toList();
-      new FreeNames(context).requireForDisks(original.disks().getFirst().poolDir(), seedNames);
+      new FreeNames(context)
+          .requireForDisks(storage.poolFor(original.disks().getFirst()), seedNames);
     }
     List<VmCloneOutcome> made = new ArrayList<>();
     operation.run(
@@ -279,7 +282,11 @@ public record VmClones(
       }
       if (registered.stream().anyMatch(entry -> entry.name().equals(name))) {
         throw new AlreadyExistsException(
-            ProblemCode.VM_EXISTS, "VM '" + name + "' already exists", "Choose another name.");
+            ProblemCode.VM_EXISTS,
+            "VM '" + name + "' already exists",
+            names.size() > 1
+                ? "Choose another name, or add --continue for the next numbers."
+                : "Choose another name.");
       }
     }
   }
@@ -342,9 +349,12 @@ public record VmClones(
     }
     if (preparation != null) {
       operation.deleteTemporaryDisks(batch, true);
+    }
+    operation.queueFlattening(batch);
+    if (preparation != null || batch.instant()) {
       outcomes.replaceAll(layers::refresh);
     }
-    return batch.taken() && batch.full() ? deleteSnapshot(batch, outcomes) : outcomes;
+    return batch.taken() && batch.independent() ? deleteSnapshot(batch, outcomes) : outcomes;
   }
 
   /// The UEFI variables of a deleted VM with this name may still exist, because `vm delete` without
@@ -372,7 +382,9 @@ public record VmClones(
     if (batch.full()) {
       for (int i = 0; i < names.size(); i++) {
         operation.step("disk");
-        made.add(clones.full(source, names.get(i), null, ids.get(i)));
+        made.add(
+            clones.full(
+                source, names.get(i), batch.poolFor(context, disk).row().name(), ids.get(i)));
       }
     } else {
       operation.step("disk");
@@ -413,7 +425,7 @@ public record VmClones(
     ResolvedDisk first = original.disks().getFirst();
     CloneOutcome seed =
         seeds.create(
-            first.poolDir(),
+            batch.poolFor(context, first),
             batch.diskName(name, original.devices.size()),
             batch.disksOf(name).getLast(),
             images.apply(name));
