@@ -151,6 +151,20 @@ class VmCloneTest {
     assertThat(made.files().getFirst()).hasContent("old");
   }
 
+  @Test
+  void aCloneHasTheDisksOfItsSnapshotUnderAnyName() throws IOException {
+    bed.withDisk("later", 16L * BLOCK);
+    vm.plug("vdc", file("later"));
+    bed.varve.snapshots().rename(at("b@one"), "other");
+
+    VmCloneOutcome made = make("one", false);
+    assertThat(made.disks())
+        .extracting(each -> each.snapshot())
+        .containsExactly("p/shop@one", "p/b@other");
+    assertThat(made.left()).containsExactly("vdc");
+    assertThat(made.files().getFirst()).hasContent("old");
+  }
+
   /// They are left of an earlier clone of that name.
   @Test
   void refusesToOverwriteUefiVariables() throws IOException {

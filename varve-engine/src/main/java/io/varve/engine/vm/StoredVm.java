@@ -4,6 +4,7 @@ package io.varve.engine.vm;
 import io.varve.engine.model.VmCloneChange;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /// The persistent definition of a VM. Changes apply from the VM's next start.
@@ -16,6 +17,11 @@ public interface StoredVm {
   /// @throws VmException if this VM cannot be cloned safely
   default List<VmCloneChange> previewCopy(VmCopy copy) throws VmException {
     return List.of();
+  }
+
+  /// The devices of the writable disks in a definition that a snapshot has saved.
+  default Set<String> writableDisks(String definition) throws VmException {
+    return Set.of();
   }
 
   /// Deletes the definition of a VM that is off, with its UEFI variables and TPM state unless

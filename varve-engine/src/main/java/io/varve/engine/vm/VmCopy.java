@@ -14,16 +14,28 @@ import org.jspecify.annotations.Nullable;
 /// @param left the devices to omit, because their files belong to the original
 /// @param files that belong to it alone, such as `uefi-vars`
 /// @param seed null to keep the original's
+/// @param snapshotDefinition the untrusted definition in the snapshot, which the device names refer
+///   to; null if they are the current ones
 public record VmCopy(
     String name,
     Map<String, Path> disks,
     Set<String> left,
     List<VmFile> files,
-    @Nullable Seed seed) {
+    @Nullable Seed seed,
+    @Nullable String snapshotDefinition) {
   /// A NoCloud seed to add as a virtio disk.
   ///
   /// @param replaces the devices that have a seed of the original
   public record Seed(Path file, Set<String> replaces) {}
+
+  public VmCopy(
+      String name,
+      Map<String, Path> disks,
+      Set<String> left,
+      List<VmFile> files,
+      @Nullable Seed seed) {
+    this(name, disks, left, files, seed, null);
+  }
 
   public VmCopy(String name, Map<String, Path> disks, Set<String> left, List<VmFile> files) {
     this(name, disks, left, files, null);

@@ -2,23 +2,17 @@
 package io.varve.vm.libvirt;
 
 import io.varve.engine.model.VmCloneChange;
-import io.varve.engine.vm.ServedDisk;
 import io.varve.engine.vm.VmCopy;
 import io.varve.engine.vm.VmException;
 import io.varve.engine.vm.VmFile;
-import java.nio.file.Path;
-import java.util.ArrayList;
 import java.util.List;
-import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
-import java.util.TreeMap;
-import java.util.stream.Stream;
 import org.w3c.dom.Element;
 
 /// Turns the definition of a domain into that of a clone, which shares nothing writable or
-/// exclusive with it. Identifiers are removed, and libvirt generates new ones. [DeviceCopy] handles
-/// the devices other than disks.
+/// exclusive with it. Identifiers are removed, and libvirt generates new ones. [CloneDisks] and
+/// [DeviceCopy] handle the devices.
 final class DomainCopy {
   private static final String QEMU = "http://libvirt.org/schemas/domain/qemu/1.0";
 
@@ -26,7 +20,7 @@ final class DomainCopy {
   private static final Set<String> SHAREABLE =
       Set.of(
           """
-          title description maxMemory memory currentMemory blkiotune memtune memoryBacking vcpu
+          description maxMemory memory currentMemory blkiotune memtune memoryBacking vcpu
           vcpus iothreads iothreadids defaultiothread cputune numatune resource idmap features cpu
           clock on_poweroff on_reboot on_crash on_lockfailure pm perf keywrap launchSecurity
           throttlegroups\
@@ -50,7 +44,7 @@ final class DomainCopy {
   static List<VmCloneChange> apply(Definition stored, Definition live, VmCopy copy)
       throws VmException {
     DomainCopy clone = new DomainCopy(stored.root(), copy);
-    clone.disks(stored, live);
+    new CloneDisks(stored, live, copy, clone.edits).apply();
     for (Element element : Xml.children(stored.root())) {
       clone.edit(element);
     }
@@ -64,7 +58,7 @@ final class DomainCopy {
     }
     switch (element.getLocalName()) {
       case "name" -> element.setTextContent(copy.name());
-      case "uuid", "hwuuid" -> domain.removeChild(element);
+      case "uuid", "hwuuid", "title" -> domain.removeChild(element);
       case "genid" -> element.setTextContent("");
       case "metadata" -> metadata(element);
       case "sysinfo" -> sysinfo(element);
@@ -95,7 +89,14 @@ final class DomainCopy {
   }
 
   /// Without an entry, the guest sees the UUID of its domain.
-  private static void sysinfo(Element sysinfo) {
+  private void sysinfo(Element sysinfo) {
+    for (Element entry : Xml.descendants(sysinfo, "system", "entry")) {
+      if (copy.seed() != null
+          && entry.getAttribute("name").equals("serial")
+          && entry.getTextContent().contains("ds=nocloud")) {
+        edits.drop(entry, "SMBIOS serial number", "it would override the seed");
+      }
+    }
     Xml.descendants(sysinfo, "system", "entry").stream()
         .filter(entry -> entry.getAttribute("name").equals("uuid"))
         .forEach(entry -> entry.getParentNode().removeChild(entry));
@@ -146,104 +147,5 @@ final class DomainCopy {
       label.setTextContent("");
       edits.changed(("seclabel " + model).strip(), "dynamic instead of static");
     }
-  }
-
-  private void disks(Definition stored, Definition live) throws VmException {
-    List<DefinedDisk> others = new ArrayList<>(stored.disks());
-    Map<String, Path> unplaced = new TreeMap<>(copy.disks());
-    // By source first: a pending edit may have moved a disk to another device.
-    for (DefinedDisk open : live.disks()) {
-      place(
-          open.device(), others.stream().filter(disk -> sameSource(disk, open)), others, unplaced);
-    }
-    for (String device : List.copyOf(unplaced.keySet())) {
-      place(device, others.stream().filter(disk -> disk.device().equals(device)), others, unplaced);
-    }
-    for (String device : unplaced.keySet()) {
-      edits.dropped("disk " + device, "cloned, but the stored definition does not have it");
-    }
-    VmCopy.Seed seed = copy.seed();
-    for (DefinedDisk disk : others) {
-      if (seed != null && seed.replaces().contains(disk.device())) {
-        edits.drop(disk.element(), "disk " + disk.device(), "the original's cloud-init seed");
-      } else if (disk.writable() && hasMedium(disk)) {
-        edits.drop(disk.element(), "disk " + disk.device(), "writable, and not cloned");
-      }
-    }
-    if (seed != null) {
-      addSeed(stored, seed.file());
-    }
-  }
-
-  /// The seed comes after all other virtio disks, so that the firmware does not try to boot it.
-  private void addSeed(Definition stored, Path file) throws VmException {
-    int last =
-        stored.disks().stream()
-            .map(DefinedDisk::device)
-            .filter(device -> device.matches("vd[a-z]"))
-            .mapToInt(device -> device.charAt(2))
-            .max()
-            .orElse('a' - 1);
-    if (last == 'z') {
-      throw new VmException(
-          "there is no device name after vdz for the seed", "Rename the disk vdz with virsh edit.");
-    }
-    Element disk = Xml.add(Xml.child(domain, "devices").orElseThrow(), "disk");
-    disk.setAttribute("device", "disk");
-    Element driver = Xml.add(disk, "driver");
-    driver.setAttribute("name", "qemu");
-    // The file system may not support direct I/O, or a migration may require it.
-    if (stored.disks().stream().anyMatch(each -> each.writable() && !each.isCached())) {
-      driver.setAttribute("cache", "none");
-    }
-    Element target = Xml.add(disk, "target");
-    target.setAttribute("dev", "vd" + (char) (last + 1));
-    target.setAttribute("bus", "virtio");
-    new DefinedDisk(disk).pointAt(file);
-
-    for (Element entry : Xml.descendants(domain, "sysinfo", "system", "entry")) {
-      if (entry.getAttribute("name").equals("serial")
-          && entry.getTextContent().contains("ds=nocloud")) {
-        edits.drop(entry, "SMBIOS serial number", "it would override the seed");
-      }
-    }
-  }
-
-  private void place(
-      String device,
-      Stream<DefinedDisk> matches,
-      List<DefinedDisk> others,
-      Map<String, Path> files) {
-    Optional<DefinedDisk> disk = matches.findFirst();
-    Path file = disk.isPresent() ? files.remove(device) : null;
-    if (file != null) {
-      others.remove(disk.orElseThrow());
-      pointAt(disk.orElseThrow(), file);
-    }
-  }
-
-  private void pointAt(DefinedDisk disk, Path file) {
-    if (disk.served().isPresent()) {
-      disk.giveBack(file);
-    } else if (disk.file().isEmpty()) {
-      Xml.remove(disk.element(), "source");
-    }
-    disk.pointAt(file);
-    for (Element label : Xml.descendants(disk.element(), "source", "seclabel")) {
-      if (!label.getAttribute("model").equals("dac") && Xml.child(label, "label").isPresent()) {
-        edits.drop(label, "seclabel of disk " + disk.device(), "it is the original's label");
-      }
-    }
-  }
-
-  private static boolean sameSource(DefinedDisk one, DefinedDisk other) {
-    return one.isOneOf(other.file().stream().toList())
-        || (one.served().isPresent()
-            && one.served().map(ServedDisk::name).equals(other.served().map(ServedDisk::name)));
-  }
-
-  private static boolean hasMedium(DefinedDisk disk) {
-    return !disk.element().getAttribute("device").equals("floppy")
-        || Xml.child(disk.element(), "source").isPresent();
   }
 }

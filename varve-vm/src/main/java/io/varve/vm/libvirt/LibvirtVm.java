@@ -36,6 +36,7 @@ import java.nio.file.Path;
 import java.time.InstantSource;
 import java.util.List;
 import java.util.Optional;
+import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /// A domain of libvirt, for one operation.
@@ -363,6 +364,11 @@ final class LibvirtVm implements RunningVm {
     @Override
     public List<VmCloneChange> previewCopy(VmCopy copy) throws VmException {
       return answer(() -> stored.previewCopy(copy));
+    }
+
+    @Override
+    public Set<String> writableDisks(String definition) throws VmException {
+      return stored.writableDisks(definition);
     }
 
     @Override

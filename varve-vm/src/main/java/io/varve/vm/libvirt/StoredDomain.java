@@ -12,6 +12,8 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Optional;
+import java.util.Set;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /// The persistent definition of a libvirt domain.
@@ -36,6 +38,14 @@ record StoredDomain(Domain domain, String uri) implements StoredVm {
     } catch (LibvirtException e) {
       throw Refusal.of(domain, e);
     }
+  }
+
+  @Override
+  public Set<String> writableDisks(String definition) throws VmException {
+    return CloneDisks.parse(definition).disks().stream()
+        .filter(DefinedDisk::writable)
+        .map(DefinedDisk::device)
+        .collect(Collectors.toSet());
   }
 
   @Override

@@ -65,6 +65,7 @@ class DomainCopyTest {
         with(
             """
             <uuid>11111111-2222-3333-4444-555555555555</uuid>
+            <title>The shop</title>
             <genid>66666666-2222-3333-4444-555555555555</genid>
             <metadata><v:lent xmlns:v='urn:varve'>vda</v:lent><a:b xmlns:a='urn:a'/></metadata>
             <sysinfo type='smbios'><system>
@@ -79,7 +80,7 @@ class DomainCopyTest {
     assertThat(clone.xml)
         .contains("<name>test</name>", "<genid/>", "/pool/new.qcow2", "<interface", "Ann", "urn:a")
         .contains(">/nvram/test_VARS.fd<")
-        .doesNotContain("55555555", "52:54", "/pool/a.qcow2", "shop_VARS", "lent");
+        .doesNotContain("55555555", "52:54", "/pool/a.qcow2", "shop_VARS", "lent", "The shop");
     assertThat(clone.changes).isEmpty();
   }
 

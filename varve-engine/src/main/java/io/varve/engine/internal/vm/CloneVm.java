@@ -113,10 +113,6 @@ public final class CloneVm extends StepListOperation<CloneVm.Batch> {
           : new PoolDirectory(context.read(tx -> tx.pool(target)).orElseThrow());
     }
 
-    DiskAddress snapshotOf(ResolvedDisk disk) {
-      return DiskAddress.parse(disk.address()).at(snapshot);
-    }
-
     /// One for each source, and then the seed.
     List<UUID> disksOf(String clone) {
       int first = names.indexOf(clone) * sources.size();
@@ -292,7 +288,7 @@ public final class CloneVm extends StepListOperation<CloneVm.Batch> {
     recoverSteps(batch);
     SavedVmState state = null;
     if (!find(batch.disks).isEmpty()) {
-      state = snapshots.state(find(batch.covered), batch.snapshot).orElse(null);
+      state = snapshots.firstState(find(batch.covered), batch.snapshot).orElse(null);
     }
 
     boolean kept = false;

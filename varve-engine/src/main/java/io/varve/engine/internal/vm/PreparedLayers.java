@@ -44,12 +44,17 @@ public record PreparedLayers(
   }
 
   /// Returns the prepared snapshot of each disk.
+  ///
+  /// @param sources the snapshot of each original
   List<DiskAddress> create(
-      CloneVm.Batch batch, List<ResolvedDisk> originals, VmTemplates.Preparation preparation)
+      CloneVm.Batch batch,
+      List<ResolvedDisk> originals,
+      List<DiskAddress> sources,
+      VmTemplates.Preparation preparation)
       throws IOException {
     List<Path> frozen = new ArrayList<>();
     for (ResolvedDisk disk : originals) {
-      frozen.add(snapshotFile(disk, batch.snapshotOf(disk)));
+      frozen.add(snapshotFile(disk, sources.get(frozen.size())));
     }
     preparation.check(frozen);
 
@@ -58,7 +63,7 @@ public record PreparedLayers(
       UUID id = batch.temporaryDisks().get(temporary.size());
       DiskView made =
           clones
-              .fast(batch.snapshotOf(disk), List.of("sysprep-" + id), List.of(id))
+              .fast(sources.get(temporary.size()), List.of("sysprep-" + id), List.of(id))
               .getFirst()
               .disk();
       VmClones.ownerLike(context, disk).giveTo(made.file());

@@ -2,25 +2,21 @@
 package io.varve.engine.internal.vm;
 
 import io.varve.engine.AlreadyExistsException;
+import io.varve.engine.BusyException;
 import io.varve.engine.DiskAddress;
 import io.varve.engine.InvalidRequestException;
 import io.varve.engine.Names;
-import io.varve.engine.NotFoundException;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
 import io.varve.engine.VarveException;
 import io.varve.engine.catalog.DiskRow;
 import io.varve.engine.internal.clone.ClonesImpl;
-import io.varve.engine.internal.lifecycle.MirrorRow;
 import io.varve.engine.internal.machine.CloneDiskNames;
-import io.varve.engine.internal.machine.Machine;
 import io.varve.engine.internal.machine.RegisteredVm;
 import io.varve.engine.internal.machine.ServedFiles;
 import io.varve.engine.internal.machine.VmConnector;
 import io.varve.engine.internal.machine.VmDisks;
 import io.varve.engine.internal.machine.VmFirmware;
-import io.varve.engine.internal.machine.VmMembership;
-import io.varve.engine.internal.machine.VmSession;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.Ownership;
 import io.varve.engine.internal.pool.PoolAccess;
@@ -35,17 +31,9 @@ import io.varve.engine.model.CloneOutcome;
 import io.varve.engine.model.VmCloneChange;
 import io.varve.engine.model.VmCloneOutcome;
 import io.varve.engine.model.VmSnapshotSpec;
-import io.varve.engine.serve.VhostSockets;
 import io.varve.engine.view.VmTemplates;
-import io.varve.engine.vm.NonFileDisk;
-import io.varve.engine.vm.RunningVm;
-import io.varve.engine.vm.ServedDisk;
-import io.varve.engine.vm.StoredVm;
 import io.varve.engine.vm.VmCopy;
-import io.varve.engine.vm.VmDisk;
-import io.varve.engine.vm.VmException;
 import io.varve.engine.vm.VmFile;
-import io.varve.engine.vm.VmGoneException;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.LinkOption;
@@ -77,38 +65,34 @@ public record VmClones(
     PreparedLayers layers)
     implements VmTemplates {
 
-  /// The VM that is cloned.
-  ///
-  /// @param devices its writable disks in pools, by device
-  /// @param inPools its disks in pools, including read-only ones; its snapshots cover all of them
-  /// @param left its other writable devices
-  /// @param served the protocol of those `devices` that come from the server
-  /// @param seeds the devices with a seed that the clones replace; they are not in `devices` or
-  ///   `left`
-  private record Original(
-      RegisteredVm entry,
-      Map<String, ResolvedDisk> devices,
-      List<ResolvedDisk> inPools,
-      Set<String> left,
-      Map<String, String> served,
-      Set<String> seeds) {
-    List<ResolvedDisk> disks() {
-      return List.copyOf(devices.values());
-    }
-  }
-
   @Override
   public List<VmCloneOutcome> clone(
       String vm, @Nullable String snapshot, List<String> names, boolean full, Setup setup) {
-    return Problems.guard(() -> make(vm, snapshot, names, full, setup));
+    return Problems.guard(() -> {
+      for (int attempt = 0; attempt < 2; attempt++) {
+        List<VmCloneOutcome> made = make(vm, snapshot, names, full, setup);
+        if (!made.isEmpty()) {
+          return made;
+        }
+      }
+      throw new BusyException(
+          ProblemCode.BUSY,
+          "the disks of VM '" + vm + "' changed while it was cloned",
+          "Run the command again.");
+    });
   }
 
+  private CloneOriginals originals() {
+    return new CloneOriginals(context, connector, servedFiles, disks, states, seeds);
+  }
+
+  /// Returns no clones if the snapshot that it takes has other disks than it expected.
   private List<VmCloneOutcome> make(
       String vm, @Nullable String snapshot, List<String> names, boolean full, Setup setup)
       throws IOException {
     connector.catalog().requireListed(vm);
     disks.settle(vm);
-    Original original = setup.seeds() == null ? original(vm) : withoutSeeds(original(vm));
+    CloneOriginal original = originals().find(vm, snapshot, setup.seeds() != null);
     requireFree(names);
     CloneStorage storage = CloneStorage.of(context, full, setup);
     for (ResolvedDisk disk : original.disks()) {
@@ -120,45 +104,43 @@ public record VmClones(
           names.stream().map(name -> CloneDiskNames.of(vm, disk.disk().name(), name)).toList());
     }
     // Refuses a definition that cannot be cloned before anything is created.
-    VmCopy first = new VmCopy(names.getFirst(), Map.of(), original.left, List.of());
+    VmCopy first = new VmCopy(names.getFirst(), Map.of(), original.left(), List.of());
     boolean stored =
-        withDefinition(
-            original,
-            false,
-            definition -> {
-              definition.previewCopy(first);
-              return true;
-            });
+        originals()
+            .withDefinition(
+                original.entry(),
+                false,
+                definition -> {
+                  definition.previewCopy(first);
+                  return true;
+                });
     if (setup.needsDefinition() && !stored) {
       throw new RefusedException(
           ProblemCode.VM_REFUSED,
           "VM '" + vm + "' has no stored definition, so Varve cannot start its clones",
           "Omit --start, and start them yourself.");
     }
-    if (snapshot != null) {
-      requireState(original, snapshot);
-    }
 
     CloneVm.Batch batch =
         new CloneVm.Batch(
             vm,
-            original.entry.guestAddress(),
+            original.entry().guestAddress(),
             stored,
             snapshot == null ? freeName(original, names.getFirst()) : snapshot,
             snapshot == null,
             full,
-            original.inPools.stream().map(disk -> disk.disk().id()).toList(),
+            original.inPools().stream().map(disk -> disk.disk().id()).toList(),
             original.disks().stream().map(CloneVm.Source::of).toList(),
             names,
-            newIds(names.size() * original.devices.size()),
+            newIds(names.size() * original.devices().size()),
             setup.seeds() == null ? null : newIds(names.size()),
-            setup.preparation() == null ? null : newIds(original.devices.size()),
+            setup.preparation() == null ? null : newIds(original.devices().size()),
             storage.targetId(),
             setup.instant());
     if (setup.seeds() != null) {
       List<String> seedNames =
           names.stream()
-              .map(name -> Names.check("disk", batch.diskName(name, original.devices.size())))
+              .map(name -> Names.check("disk", batch.diskName(name, original.devices().size())))
               .toList();
       new FreeNames(context)
           .requireForDisks(storage.poolFor(original.disks().getFirst()), seedNames);
@@ -173,97 +155,6 @@ public record VmClones(
 
   private List<UUID> newIds(int count) {
     return Stream.generate(context::newId).limit(count).toList();
-  }
-
-  /// The original's seed may have passwords, and cloud-init might prefer it to the clone's.
-  private Original withoutSeeds(Original original) throws IOException {
-    Set<String> found = new LinkedHashSet<>();
-    for (Map.Entry<String, ResolvedDisk> disk : original.devices.entrySet()) {
-      if (seeds.isSeed(disk.getValue())) {
-        found.add(disk.getKey());
-      }
-    }
-    try (VmSession session = connector.hypervisor(original.entry.name())) {
-      for (VmDisk device : servedFiles.withLocal(session.vm())) {
-        if (!device.writable()) {
-          ResolvedDisk disk = disks.disk(device);
-          if (disk == null ? seeds.isSeed(device.file()) : seeds.isSeed(disk)) {
-            found.add(device.device());
-          }
-        }
-      }
-    } catch (VmGoneException _) {
-      // Plain QEMU that is off has no other devices.
-    }
-    Map<String, ResolvedDisk> devices = new LinkedHashMap<>(original.devices);
-    Map<String, String> served = new LinkedHashMap<>(original.served);
-    Set<String> left = new LinkedHashSet<>(original.left);
-    Stream.of(devices.keySet(), served.keySet(), left).forEach(each -> each.removeAll(found));
-    if (devices.isEmpty()) {
-      throw VmDisks.noneInPools(original.entry.name(), List.of());
-    }
-    return new Original(original.entry, devices, original.inPools, left, served, found);
-  }
-
-  private Original original(String name) throws IOException {
-    RegisteredVm entry = connector.catalog().require(name);
-    if (entry.isMirrored()) {
-      return mirrored(entry);
-    }
-    Map<String, ResolvedDisk> devices = new LinkedHashMap<>();
-    List<ResolvedDisk> inPools = new ArrayList<>();
-    Set<String> left = new LinkedHashSet<>();
-    Map<String, String> served = new LinkedHashMap<>();
-    try (VmSession session = connector.hypervisor(name)) {
-      RunningVm vm = session.vm();
-      for (VmDisk disk : servedFiles.withLocal(vm)) {
-        ResolvedDisk found = disks.disk(disk);
-        if (found != null) {
-          inPools.add(found);
-        }
-        if (disk.writable() && found != null) {
-          devices.put(disk.device(), found);
-        } else if (disk.writable()) {
-          connector.catalog().requirePools(name);
-          disks.requireOutside(name, disk);
-          left.add(disk.device());
-        }
-      }
-      for (ServedDisk disk : vm.served()) {
-        if (devices.containsKey(disk.device())) {
-          served.put(disk.device(), disk.isVhost() ? VhostSockets.PROTOCOL : "nbd");
-        } else if (disk.writable()) {
-          left.add(disk.device());
-        }
-      }
-      vm.nonFileDisks().stream()
-          .filter(NonFileDisk::writable)
-          .forEach(disk -> left.add(disk.device()));
-    } catch (VmGoneException _) {
-      // Plain QEMU that is off. This fails if one of its disks has been deleted or renamed.
-      inPools.addAll(disks.found(disks.of(name)));
-      inPools.forEach(disk -> devices.put(disk.address(), disk));
-    }
-    if (devices.isEmpty()) {
-      throw VmDisks.noneInPools(name, List.of());
-    }
-    return new Original(
-        connector.catalog().require(name), devices, inPools, left, served, Set.of());
-  }
-
-  private Original mirrored(RegisteredVm entry) throws IOException {
-    Machine machine = disks.look(entry.name());
-    Set<String> left = new LinkedHashSet<>();
-    machine.excluded().forEach(disk -> left.add(disk.device()));
-    // A clone shares read-only disks and media with its original.
-    Map<String, ResolvedDisk> devices = new VmMembership(context).mirrors(entry);
-    machine.devices().stream()
-        .filter(each -> !each.writable())
-        .forEach(each -> devices.remove(each.device()));
-    devices
-        .values()
-        .removeIf(each -> MirrorRow.of(context, each.disk()).filter(MirrorRow::medium).isPresent());
-    return new Original(entry, devices, machine.found(), left, Map.of(), Set.of());
   }
 
   private void requireFree(List<String> names) throws IOException {
@@ -291,33 +182,30 @@ public record VmClones(
     }
   }
 
-  private void requireState(Original original, String snapshot) throws IOException {
-    for (ResolvedDisk disk : original.disks()) {
-      if (!states.has(disk, snapshot)) {
-        throw new NotFoundException(
-            ProblemCode.SNAPSHOT_NOT_FOUND,
-            "disk '%s' of VM '%s' has no snapshot '%s'"
-                .formatted(disk.address(), original.entry.name(), snapshot),
-            "List its snapshots: varve vm show " + original.entry.name());
-      }
-    }
-  }
-
-  private String freeName(Original original, String clone) throws IOException {
+  private String freeName(CloneOriginal original, String clone) throws IOException {
     Set<String> taken = new LinkedHashSet<>();
-    for (ResolvedDisk disk : original.inPools) {
+    for (ResolvedDisk disk : original.inPools()) {
       taken.addAll(states.names(disk));
     }
     return AutomaticNames.forClone(clone, context.config().clock().instant(), taken::contains);
   }
 
-  private List<VmCloneOutcome> make(Original original, CloneVm.Batch batch, Setup setup)
+  private List<VmCloneOutcome> make(CloneOriginal expected, CloneVm.Batch batch, Setup setup)
       throws IOException {
+    CloneOriginal original = expected;
     if (batch.taken()) {
       operation.step("snapshot");
       snapshotter.take(batch.vm(), batch.snapshot(), VmSnapshotSpec.PLAIN);
+      // Only a pull finds the disks that were attached, removed or renamed since the last one.
+      if (expected.entry().isMirrored()) {
+        original = originals().find(batch.vm(), batch.snapshot(), setup.seeds() != null);
+        if (!original.disks().stream().map(CloneVm.Source::of).toList().equals(batch.sources())) {
+          operation.deleteSnapshot(batch, true);
+          return List.of();
+        }
+      }
     }
-    SavedVmState state = states.state(original.inPools, batch.snapshot()).orElse(null);
+    SavedVmState state = states.firstState(original.inPools(), batch.snapshot()).orElse(null);
     if (state != null && hasFirmware(state)) {
       // The copies go beside the original's file, and recovery finds them there.
       connector
@@ -330,14 +218,13 @@ public record VmClones(
     }
 
     Preparation preparation = setup.preparation();
+    List<DiskAddress> frozen = original.snapshots(batch.snapshot());
     List<DiskAddress> sources =
-        preparation == null
-            ? original.disks().stream().map(batch::snapshotOf).toList()
-            : layers.create(batch, original.disks(), preparation);
+        preparation == null ? frozen : layers.create(batch, original.disks(), frozen, preparation);
     Map<String, List<CloneOutcome>> made = new LinkedHashMap<>();
-    for (Map.Entry<String, ResolvedDisk> disk : original.devices.entrySet()) {
-      made.put(
-          disk.getKey(), cloneDisk(batch, made.size(), disk.getValue(), sources.get(made.size())));
+    for (Map.Entry<String, ResolvedDisk> disk : original.devices().entrySet()) {
+      int i = made.size();
+      made.put(disk.getKey(), cloneDisk(batch, i, disk.getValue(), sources.get(i), frozen.get(i)));
     }
 
     List<VmCloneOutcome> outcomes = new ArrayList<>();
@@ -375,7 +262,8 @@ public record VmClones(
   /// @param index of the disk in [CloneVm.Batch#sources]
   /// @param source the snapshot of the disk, or its prepared layer
   private List<CloneOutcome> cloneDisk(
-      CloneVm.Batch batch, int index, ResolvedDisk disk, DiskAddress source) throws IOException {
+      CloneVm.Batch batch, int index, ResolvedDisk disk, DiskAddress source, DiskAddress origin)
+      throws IOException {
     List<String> names = batch.names().stream().map(name -> batch.diskName(name, index)).toList();
     List<UUID> ids = batch.names().stream().map(name -> batch.disksOf(name).get(index)).toList();
     List<CloneOutcome> made = new ArrayList<>();
@@ -395,12 +283,11 @@ public record VmClones(
     for (CloneOutcome clone : made) {
       owner.giveTo(clone.disk().file());
     }
-    String origin = disk.address() + "@" + batch.snapshot();
     return made.stream()
         .map(each ->
             new CloneOutcome(
                 each.disk(),
-                origin,
+                origin.toString(),
                 false,
                 each.copiedBytes(),
                 each.sharedBytes(),
@@ -416,7 +303,7 @@ public record VmClones(
   }
 
   private @Nullable CloneOutcome makeSeed(
-      Original original, CloneVm.Batch batch, String name, Setup setup) throws IOException {
+      CloneOriginal original, CloneVm.Batch batch, String name, Setup setup) throws IOException {
     Function<String, byte[]> images = setup.seeds();
     if (images == null) {
       return null;
@@ -426,7 +313,7 @@ public record VmClones(
     CloneOutcome seed =
         seeds.create(
             batch.poolFor(context, first),
-            batch.diskName(name, original.devices.size()),
+            batch.diskName(name, original.devices().size()),
             batch.disksOf(name).getLast(),
             images.apply(name));
     ownerLike(context, first).giveTo(seed.disk().file());
@@ -435,7 +322,7 @@ public record VmClones(
 
   /// @param own the disks of the new VM, by device
   private VmCloneOutcome makeVm(
-      Original original,
+      CloneOriginal original,
       CloneVm.Batch batch,
       String name,
       Map<String, CloneOutcome> own,
@@ -446,13 +333,15 @@ public record VmClones(
     Map<String, Path> opens = new LinkedHashMap<>();
     own.forEach((device, clone) -> opens.put(device, clone.disk().file()));
     Map<String, String> served = new LinkedHashMap<>();
-    original.served.forEach((device, protocol) ->
-        served.put(Objects.requireNonNull(own.get(device)).disk().address(), protocol));
+    original
+        .served()
+        .forEach((device, protocol) ->
+            served.put(Objects.requireNonNull(own.get(device)).disk().address(), protocol));
     List<CloneOutcome> all = new ArrayList<>(own.values());
     if (seed != null) {
       all.add(seed);
       // A VM migrates only if all its disks are served.
-      original.served.values().stream()
+      original.served().values().stream()
           .findFirst()
           .ifPresent(protocol -> served.put(seed.disk().address(), protocol));
     }
@@ -460,21 +349,24 @@ public record VmClones(
         new VmCopy(
             name,
             opens,
-            original.left,
+            original.left(),
             files,
-            seed == null ? null : new VmCopy.Seed(seed.disk().file(), original.seeds));
+            seed == null ? null : new VmCopy.Seed(seed.disk().file(), original.seeds()),
+            original.definition());
     List<VmCloneChange> changes = changes(original, copy);
+    List<String> warnings = new ArrayList<>(original.warnings());
+    if (files.isEmpty() && hasFirmware(state)) {
+      warnings.add("The UEFI variables were not copied: their location is unknown.");
+    }
     return new VmCloneOutcome(
         name,
         define(original, batch.addressOf(name), copy, all),
         List.copyOf(all),
         files.stream().map(VmFile::file).toList(),
-        List.copyOf(original.left),
+        List.copyOf(original.left()),
         changes,
         served,
-        files.isEmpty() && hasFirmware(state)
-            ? List.of("The UEFI variables were not copied: their location is unknown.")
-            : List.of());
+        List.copyOf(warnings));
   }
 
   private static boolean hasFirmware(@Nullable SavedVmState state) throws IOException {
@@ -497,20 +389,21 @@ public record VmClones(
   ///
   /// @param address null if the driver cannot predict it; the output asks the user to add the clone
   private @Nullable String define(
-      Original original, @Nullable String address, VmCopy copy, List<CloneOutcome> disks)
+      CloneOriginal original, @Nullable String address, VmCopy copy, List<CloneOutcome> disks)
       throws IOException {
     if (address == null) {
       return null;
     }
     operation.step("define");
     boolean defined =
-        withDefinition(
-            original,
-            false,
-            stored -> {
-              stored.copy(copy);
-              return true;
-            });
+        originals()
+            .withDefinition(
+                original.entry(),
+                false,
+                stored -> {
+                  stored.copy(copy);
+                  return true;
+                });
 
     operation.step("register");
     RegisteredVm entry = new RegisteredVm(copy.name(), address);
@@ -550,28 +443,14 @@ public record VmClones(
         Stream.concat(clone.warnings().stream(), Stream.of(warning)).toList());
   }
 
-  private List<VmCloneChange> changes(Original original, VmCopy copy) throws IOException {
+  private List<VmCloneChange> changes(CloneOriginal original, VmCopy copy) throws IOException {
     List<VmCloneChange> replaced =
-        original.seeds.stream()
+        original.seeds().stream()
             .map(device ->
                 new VmCloneChange(
                     VmCloneChange.Kind.DROPPED, "disk " + device, "the original's cloud-init seed"))
             .toList();
-    return withDefinition(original, replaced, stored -> stored.previewCopy(copy));
-  }
-
-  private interface DefinitionCall<T> {
-    T run(StoredVm stored) throws VmException;
-  }
-
-  /// @param none the result for plain QEMU and for transient domains
-  private <T> T withDefinition(Original original, T none, DefinitionCall<T> call)
-      throws IOException {
-    try (VmSession session = connector.hypervisor(original.entry.name())) {
-      StoredVm stored = session.vm().stored();
-      return stored == null ? none : call.run(stored);
-    } catch (VmGoneException _) {
-      return none;
-    }
+    return originals()
+        .withDefinition(original.entry(), replaced, stored -> stored.previewCopy(copy));
   }
 }

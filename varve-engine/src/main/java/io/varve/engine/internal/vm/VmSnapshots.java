@@ -332,6 +332,31 @@ public final class VmSnapshots {
         .map(Coverage::state);
   }
 
+  /// The saved states of the VM snapshots that have this name on any of these disks, in their
+  /// order.
+  List<SavedVmState> states(List<ResolvedDisk> disks, String name) throws IOException {
+    Map<UUID, SavedVmState> byMember = byMember();
+    return named(disks).stream()
+        .flatMap(disk -> Stream.ofNullable(disk.get(name)))
+        .flatMap(named -> Stream.ofNullable(byMember.get(named.id)))
+        .filter(SavedVmState::isOfWholeVm)
+        .distinct()
+        .toList();
+  }
+
+  /// Like [#state], also if the snapshot was renamed or deleted on some of the disks.
+  Optional<SavedVmState> firstState(List<ResolvedDisk> disks, String name) throws IOException {
+    return states(disks, name).stream().findFirst();
+  }
+
+  /// The current name of a disk's snapshot; empty if the disk does not have it.
+  Optional<String> nameOf(ResolvedDisk disk, UUID snapshot) throws IOException {
+    return named(disk).values().stream()
+        .filter(named -> named.id.equals(snapshot))
+        .map(Named::name)
+        .findFirst();
+  }
+
   /// The VM snapshot that a disk's snapshot belongs to.
   Optional<VmSnapshotView> of(DiskAddress address) throws IOException {
     SnapshotView snapshot =
