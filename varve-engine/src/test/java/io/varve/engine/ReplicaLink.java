@@ -161,7 +161,12 @@ final class ReplicaLink {
   }
 
   Restores.Plan failback(Varve engine, String vm) {
-    return read(reader -> Restores.of(engine).failback(spec(vm, vm), over(reader), false));
+    return read(reader ->
+        Restores.of(engine)
+            .restore(
+                spec(vm, vm).toBuilder().target(Restores.Target.FAILBACK).build(),
+                over(reader),
+                false));
   }
 
   private static Restores.Spec spec(String vm, String as) {

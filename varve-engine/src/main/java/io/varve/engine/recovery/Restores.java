@@ -44,7 +44,7 @@ public interface Restores {
     /// The disks of the registered VM, matched by device; see [#placeOf].
     EXISTING_DISKS,
     /// Existing disks, matched by the snapshots that they share with the source. The VM gets the
-    /// source's definition.
+    /// source's definition. It is neither live nor under another name, and never [Pending].
     FAILBACK,
     /// The images of a VM whose disks are left in place, and its mirror.
     ORIGINAL_IMAGES
@@ -280,12 +280,6 @@ public interface Restores {
   ///
   /// @param mayStart false leaves a VM that is off as it is, whatever the mode
   Plan restore(Spec spec, Transport transport, boolean mayStart);
-
-  /// Restores a VM into the disks that it had on this host, and copies only the changes. Their
-  /// present state stays as a snapshot. If it is interrupted, call it again.
-  ///
-  /// @param spec neither live, nor with another name, nor with damage allowed
-  Plan failback(Spec spec, Transport transport, boolean dryRun);
 
   Histories histories();
 

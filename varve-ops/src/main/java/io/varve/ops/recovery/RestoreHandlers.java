@@ -83,21 +83,25 @@ public final class RestoreHandlers {
             .vmId(parts.size() == 1 ? null : vmId(parts.getLast()))
             .exclude(devices(request.exclude()))
             .allowDamage(request.allowDamage())
-            .target(request.replace() ? Restores.Target.EXISTING_DISKS : Restores.Target.NEW_DISKS)
+            .target(target(request))
             .build();
     Restores restores = Restores.of(context.varve());
     Links links = new Links(context, spec, request.interactive());
-    if (request.failback()) {
-      if (request.live() || request.as() != null || request.allowDamage()) {
-        throw ApiException.usage(
-            "`failback` excludes `live`, `as` and `allowDamage`",
-            "omit them, or restore into new disks");
-      }
-      return of(spec, restores.failback(spec, links, request.dryRun()));
+    if (request.failback() && (request.live() || request.as() != null || request.allowDamage())) {
+      throw ApiException.usage(
+          "`failback` excludes `live`, `as` and `allowDamage`",
+          "omit them, or restore into new disks");
     }
     return of(
         spec,
         request.dryRun() ? restores.preview(spec, links) : restores.restore(spec, links, true));
+  }
+
+  private static Restores.Target target(RestoreVm request) {
+    if (request.failback()) {
+      return Restores.Target.FAILBACK;
+    }
+    return request.replace() ? Restores.Target.EXISTING_DISKS : Restores.Target.NEW_DISKS;
   }
 
   private static Restores.Place place(RestoreVm request, String vm, OperationContext context) {

@@ -7,6 +7,7 @@ import io.varve.engine.RefusedException;
 import io.varve.engine.catalog.DiskRow;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.row.RowType;
+import io.varve.engine.recovery.Restores;
 import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
@@ -74,21 +75,31 @@ public record RestoreRow(
     return new RestoreRow(vm, snapshot, disks, pausedGuest, domain, true, target);
   }
 
-  public RestoreRow withTarget(Target changed) {
-    return new RestoreRow(vm, snapshot, disks, pausedGuest, domain, historyOnly, changed);
+  public RestoreRow withTarget(Target changed, List<String> names) {
+    return new RestoreRow(vm, snapshot, names, pausedGuest, domain, historyOnly, changed);
   }
 
   public boolean replaces() {
     return target != Target.NEW_DISKS;
   }
 
-  /// @throws RefusedException if a request would continue this restore as the other kind
-  public void requireReplaces(boolean requested) {
-    if (requested != replaces()) {
+  /// @throws RefusedException if a request would continue this restore as another kind
+  public void requireContinuedBy(Restores.Target requested) {
+    String began =
+        switch (target) {
+          case NEW_DISKS ->
+              switch (requested) {
+                case NEW_DISKS, ORIGINAL_IMAGES -> null;
+                case EXISTING_DISKS -> "without --replace";
+                case FAILBACK -> "without --failback";
+              };
+          case EXISTING_VM, REPLACED_VM ->
+              requested == Restores.Target.EXISTING_DISKS ? null : "with --replace";
+        };
+    if (began != null) {
       throw new RefusedException(
           ProblemCode.CONFLICT,
-          "the unfinished restore of '%s' began %s --replace"
-              .formatted(vm, replaces() ? "with" : "without"),
+          "the unfinished restore of '%s' began %s".formatted(vm, began),
           "Continue it: varve vm restore --resume " + vm);
     }
   }

@@ -177,6 +177,11 @@ public final class TreeFetch {
     copies.put(snapshot, original);
   }
 
+  /// Leaves a snapshot out of [#missingHistory].
+  public void skip(UUID snapshot) {
+    deleted.add(snapshot);
+  }
+
   /// The snapshots that have no copy yet, parents first.
   public List<ReplicaSnapshot> missing() {
     return parentsFirst(targets.stream().flatMap(each -> each.from.snapshots().stream()).toList())

@@ -24,7 +24,6 @@ import org.jspecify.annotations.Nullable;
 /// variables or TPM state.
 ///
 /// @param machine null if only the disks are restored
-/// @param replacement null unless a registered VM is replaced
 record CompletenessCheck(
     Context context,
     ReplicaReader reader,
@@ -32,7 +31,7 @@ record CompletenessCheck(
     Restores.Spec spec,
     RestorePoint point,
     @Nullable StoredMachine machine,
-    @Nullable Replacement replacement) {
+    RestoreTarget target) {
   void run() throws IOException {
     ReplicaState state = point.state();
     if (state == null) {
@@ -42,7 +41,7 @@ record CompletenessCheck(
     List<String> present = state.disks().stream().map(ReplicaState.Member::device).toList();
     List<String> expected = new ArrayList<>(state.missingDisks());
     // A domain that stays keeps the disks that its snapshots leave out.
-    if (!present.contains("") && (replacement == null || replacement.vm().lacksDomain())) {
+    if (!present.contains("") && target.definesDomain()) {
       expected.addAll(definedDisks());
     }
     List<String> lacking = new DiskCoverage(present, expected).lacking(spec.exclude());
@@ -109,10 +108,7 @@ record CompletenessCheck(
       VmFactory.Summary summary = VmRestore.summarize(spec, definition);
       // A disk that was outside the pools then may have been adopted since.
       boolean local =
-          machine != null
-              && machine.localDefinition() != null
-              && replacement != null
-              && replacement.coversAllDisks();
+          machine != null && machine.localDefinition() != null && target.coversAllDisks();
       // A copy must not write to the disks of its original.
       boolean keepsOthers =
           local || (spec.trusted() && machine != null && machine.identity() != null);

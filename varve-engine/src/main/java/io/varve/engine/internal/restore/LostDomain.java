@@ -27,23 +27,23 @@ import org.jspecify.annotations.Nullable;
 ///   use that of the source
 /// @param files the recorded paths of its UEFI variables and TPM state
 record LostDomain(@Nullable String definition, List<VmFile> files) {
-  static LostDomain of(Replacement replacement) throws IOException {
-    Restores.Spec spec = replacement.spec();
+  static LostDomain of(
+      RestoreDependencies dependencies, Restores.Spec spec, ReplacedVm vm, RestorePoint point)
+      throws IOException {
     return new LostDomain(
-        spec.trusted() ? null : localDefinition(replacement),
-        replacement.dependencies().connector().catalog().paths().recordedFiles(spec.name()));
+        spec.trusted() ? null : localDefinition(dependencies, spec, vm, point),
+        dependencies.connector().catalog().paths().recordedFiles(spec.name()));
   }
 
-  private static @Nullable String localDefinition(Replacement replacement) throws IOException {
-    Context context = replacement.dependencies().context();
+  private static @Nullable String localDefinition(
+      RestoreDependencies dependencies, Restores.Spec spec, ReplacedVm vm, RestorePoint point)
+      throws IOException {
+    Context context = dependencies.context();
     List<SavedVmState> states = new ArrayList<>();
     List<Damage> damage = new ArrayList<>();
     for (String name :
-        replacement.vm().disks().stream()
-            .map(disk -> Objects.requireNonNull(disk.pool()))
-            .distinct()
-            .toList()) {
-      PoolDirectory poolDir = replacement.dependencies().replication().resolver().pool(name);
+        vm.disks().stream().map(disk -> Objects.requireNonNull(disk.pool())).distinct().toList()) {
+      PoolDirectory poolDir = dependencies.replication().resolver().pool(name);
       UUID pool = poolDir.row().id();
       if (context.read(tx -> ClusterRow.of(tx, pool).isPresent() || tx.members(pool).size() > 1)) {
         return null;
@@ -52,11 +52,11 @@ record LostDomain(@Nullable String definition, List<VmFile> files) {
       damage.addAll(new KnownDamage(context).all(poolDir));
     }
     states.sort(Comparator.comparingLong(state -> -state.record().takenMillis()));
-    UUID vm = replacement.vm().id();
+    UUID id = vm.id();
     for (SavedVmState state : states) {
-      if (vm.equals(state.record().vmId())
+      if (id.equals(state.record().vmId())
           && !state.isReceived()
-          && hasRestoredDevices(state, replacement)
+          && hasRestoredDevices(state, spec, point)
           && damage.stream().noneMatch(each -> each.file().startsWith(state.folder()))
           && state.bootDefinition() != null) {
         return state.bootDefinition();
@@ -66,14 +66,14 @@ record LostDomain(@Nullable String definition, List<VmFile> files) {
   }
 
   /// Any other pool disk in the definition would name a layer that is frozen by now.
-  private static boolean hasRestoredDevices(SavedVmState state, Replacement replacement)
-      throws IOException {
+  private static boolean hasRestoredDevices(
+      SavedVmState state, Restores.Spec spec, RestorePoint point) throws IOException {
     Set<String> restored =
-        replacement.point().disks().stream().map(Restores.Disk::device).collect(Collectors.toSet());
+        point.disks().stream().map(Restores.Disk::device).collect(Collectors.toSet());
     Set<String> saved =
         state.record().disks().stream()
             .map(StateRecord.Member::device)
-            .filter(device -> !replacement.spec().exclude().contains(device))
+            .filter(device -> !spec.exclude().contains(device))
             .collect(Collectors.toSet());
     return saved.equals(restored) && state.missingDisks().isEmpty();
   }

@@ -15,7 +15,6 @@ import io.varve.engine.internal.machine.VmCatalog;
 import io.varve.engine.internal.machine.VmConnector;
 import io.varve.engine.internal.machine.VmFirmware;
 import io.varve.engine.internal.machine.VmSession;
-import io.varve.engine.internal.mirror.MirrorRelease;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.Fence;
 import io.varve.engine.internal.pool.PoolDirectory;
@@ -59,7 +58,7 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /// The registered VM that a restore replaces. Its definition, if it has one, only gets other files.
-final class ReplacedVm {
+final class ReplacedVm implements DiskOwner {
   private final Context context;
   private final VmConnector connector;
   private final EngineServices services;
@@ -75,7 +74,6 @@ final class ReplacedVm {
     // Records the new name of a renamed domain.
     query(_ -> true, false);
     this.entry = connector.catalog().require(overlays.vm());
-    MirrorRelease.requireDomainGone(connector, entry, "replace it");
   }
 
   /// Refuses a VM that is unknown, or has no disks in reachable pools.
@@ -109,7 +107,13 @@ final class ReplacedVm {
     return connector.catalog().id(entry.name()).orElseThrow();
   }
 
-  String address() {
+  @Override
+  public String name() {
+    return entry.name();
+  }
+
+  @Override
+  public String address() {
     return entry.guestAddress();
   }
 
@@ -128,7 +132,8 @@ final class ReplacedVm {
         false);
   }
 
-  void requireOff() throws IOException {
+  @Override
+  public void requireOff() throws IOException {
     query(
         vm -> {
           if (vm.state() != VmState.OFF) {
@@ -173,12 +178,13 @@ final class ReplacedVm {
   }
 
   /// The VM's disks, including those that their pool no longer lists.
-  List<DiskAddress> disks() {
+  @Override
+  public List<DiskAddress> disks() {
     return entry.recordedDisks().stream().map(this::addressOf).toList();
   }
 
-  /// False for a disk that the restore has created again.
-  boolean had(ResolvedDisk disk) {
+  @Override
+  public boolean had(ResolvedDisk disk) {
     return connector.catalog().had(entry, disk.disk().id());
   }
 

@@ -5,9 +5,12 @@ import io.varve.engine.DiskData;
 import io.varve.engine.integrity.Integrity;
 import io.varve.engine.internal.machine.VmConnector;
 import io.varve.engine.internal.pool.Context;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.replication.ReplicationDependencies;
+import io.varve.engine.internal.replication.TreeFetch;
 import io.varve.engine.internal.schedule.EngineServices;
 import io.varve.engine.internal.snapshot.storage.DiskSnapshots;
+import io.varve.engine.replica.ReplicaReader;
 
 /// The services that a restore is built on.
 record RestoreDependencies(
@@ -17,4 +20,8 @@ record RestoreDependencies(
     EngineServices services,
     DiskData data,
     Integrity integrity,
-    DiskSnapshots diskSnapshots) {}
+    DiskSnapshots diskSnapshots) {
+  TreeFetch tree(ReplicaReader source, PoolDirectory poolDir) {
+    return new TreeFetch(replication, services, source, poolDir);
+  }
+}

@@ -3,6 +3,7 @@ package io.varve.engine.internal.restore;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import io.varve.engine.AlreadyExistsException;
 import io.varve.engine.DiskSession;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
@@ -64,6 +65,16 @@ record RestoreOverlays(PoolDirectory poolDir, String vm) {
 
   boolean exist() {
     return Files.exists(file(0));
+  }
+
+  /// Refuses a new restore that would take over the overlays of an unknown one.
+  void requireAbsent() {
+    if (exist()) {
+      throw new AlreadyExistsException(
+          ProblemCode.FILE_EXISTS,
+          folder() + " has a guest's writes from a restore that the pool does not list",
+          "Move that directory away, or restore under another name with --as NAME.");
+    }
   }
 
   /// The path becomes part of a URI, which libvirt and QEMU would unescape differently.

@@ -33,7 +33,6 @@ import io.varve.engine.vm.RunningVm;
 import io.varve.engine.vm.StoredVm;
 import io.varve.engine.vm.VmDisk;
 import io.varve.engine.vm.VmGoneException;
-import io.varve.engine.vm.VmRollbacks.Spec;
 import io.varve.engine.vm.VmState;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -121,18 +120,6 @@ public final class RestoresImpl implements Restores {
   }
 
   @Override
-  public Plan failback(Spec spec, Transport transport, boolean dryRun) {
-    return Problems.guard(() -> {
-      try (PoolLocks.Held lock = lock(spec.pool(), spec.name());
-          ReplicaReader reader = transport.connect()) {
-        return new VmRestore(dependencies, spec, transport, lock.fence(), reader)
-            .failback()
-            .run(dryRun);
-      }
-    });
-  }
-
-  @Override
   public Plan restore(Spec spec, Transport transport, boolean mayStart) {
     return Problems.guard(() -> {
       Plan plan;
@@ -144,6 +131,10 @@ public final class RestoresImpl implements Restores {
         try {
           plan = restore.run(plan, mayStart);
         } catch (IOException | VarveException e) {
+          if (!restore.isRecorded()) {
+            specs.delete(key(spec.pool(), spec.name()));
+            throw e;
+          }
           context
               .config()
               .progress()

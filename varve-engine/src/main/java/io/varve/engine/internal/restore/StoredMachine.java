@@ -53,7 +53,7 @@ record StoredMachine(
       Restores.Spec spec,
       Fence fence,
       RestoreLosses losses,
-      @Nullable Replacement replacement)
+      @Nullable LostDomain lost)
       throws IOException {
     String definition = definition(reader, state);
     if (state == null || definition == null) {
@@ -84,7 +84,7 @@ record StoredMachine(
         spec.name().equals(spec.vm())
             ? definition(reader, ownState(inventory, state, spec.vm()))
             : null,
-        replacement != null && replacement.vm().lacksDomain() ? LostDomain.of(replacement) : null);
+        lost);
   }
 
   /// The trusted definition that is used instead of the source's, or null.
@@ -142,7 +142,7 @@ record StoredMachine(
             disks,
             files,
             spec.trusted() || local != null,
-            spec.replace(),
+            spec.target() != Restores.Target.NEW_DISKS,
             local == null ? identity : local,
             spec.exclude(),
             lost == null ? null : lost.files())

@@ -13,15 +13,11 @@ import io.varve.engine.internal.lifecycle.RestoreRow.Target;
 import io.varve.engine.internal.machine.VmConnector;
 import io.varve.engine.internal.machine.VmSession;
 import io.varve.engine.internal.metadata.ClusterRow;
-import io.varve.engine.internal.mirror.MirrorRelease;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.Fence;
-import io.varve.engine.internal.pool.Ownership;
 import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.pool.Problems;
 import io.varve.engine.internal.pool.Waits;
-import io.varve.engine.internal.replication.ReplicationDependencies;
-import io.varve.engine.internal.replication.TreeFetch;
 import io.varve.engine.internal.schedule.EngineServices;
 import io.varve.engine.internal.tree.Policy;
 import io.varve.engine.model.VmCloneChange;
@@ -54,7 +50,7 @@ import java.util.UUID;
 import java.util.function.IntFunction;
 import org.jspecify.annotations.Nullable;
 
-/// One attempt to restore a VM, under the restore's lock.
+/// One attempt to restore a VM into a [RestoreTarget], under the restore's lock.
 ///
 /// Every step checks the current state, so an interrupted restore is simply run again. The files
 /// that the domain names show how far it got:
@@ -64,8 +60,6 @@ import org.jspecify.annotations.Nullable;
 /// | none | copy the disks, and define it; a live restore first defines it on [RestoreOverlays] |
 /// | on overlays | serve the replica, copy the disks, and run the [OverlaySwitch] |
 /// | on the disks | register it, and copy the remaining snapshots |
-///
-/// A registered VM is on its disks both before and after a [Replacement], so its row tells which.
 final class VmRestore implements OverlaySwitch.Host {
   private static final Duration RETRY = Duration.ofSeconds(1);
   private static final int VM_ATTEMPTS = 5;
@@ -75,8 +69,6 @@ final class VmRestore implements OverlaySwitch.Host {
       EnumSet.of(
           ProblemCode.IO_ERROR, ProblemCode.NO_SPACE, ProblemCode.BUSY, ProblemCode.DAMAGED_STREAM);
 
-  private final VmConnector connector;
-  private final ReplicationDependencies replication;
   private final EngineServices services;
   private final DiskData data;
   private final Context context;
@@ -92,8 +84,9 @@ final class VmRestore implements OverlaySwitch.Host {
   private final String address;
   private final ReplicaInventory inventory;
   private final RestoreLosses losses;
-  private final @Nullable Replacement replacement;
+  private final RestoreTarget target;
   private RestoreRow row;
+  private boolean recorded;
   private Map<UUID, DiskAddress> copies = Map.of();
 
   /// Reads the replica's inventory and the VM's small files.
@@ -104,8 +97,6 @@ final class VmRestore implements OverlaySwitch.Host {
       Fence fence,
       ReplicaReader reader)
       throws IOException {
-    this.connector = dependencies.connector();
-    this.replication = dependencies.replication();
     this.services = dependencies.services();
     this.data = dependencies.data();
     this.context = dependencies.context();
@@ -120,42 +111,52 @@ final class VmRestore implements OverlaySwitch.Host {
     Optional<RestoreRow> earlier =
         context.read(tx -> RestoreRow.ROWS.in(tx, poolDir.row().id()).get(spec.name()));
     this.resumed = earlier.isPresent();
-    earlier.ifPresent(begun -> begun.requireReplaces(spec.replace()));
-    this.replacement =
-        spec.replace()
-            ? Replacement.of(dependencies, spec, overlays, inventory, earlier.orElse(null))
-            : null;
-    this.point =
-        replacement != null
-            ? replacement.point()
-            : RestorePoint.select(inventory, spec, earlier.map(RestoreRow::snapshot).orElse(null));
+    this.recorded = resumed;
+    earlier.ifPresent(begun -> begun.requireContinuedBy(spec.target()));
+    RestoreTarget.Attempt attempt =
+        new RestoreTarget.Attempt(
+            dependencies, spec, overlays, reader, inventory, earlier.orElse(null));
+    this.target =
+        switch (spec.target()) {
+          case NEW_DISKS -> NewDisks.of(attempt);
+          case EXISTING_DISKS -> ExistingDisks.replacing(attempt);
+          case FAILBACK -> ExistingDisks.failingBack(attempt);
+          case ORIGINAL_IMAGES -> throw new UnsupportedOperationException();
+        };
+    this.point = target.point();
     this.machine =
         spec.mode() == Mode.DISKS_ONLY && !overlays.exist()
             ? null
             : StoredMachine.read(
-                reader, inventory, point.state(), spec, fence, losses, replacement);
+                reader, inventory, point.state(), spec, fence, losses, target.lostDomain());
     String identity = machine == null ? null : machine.identity();
     String domain = identity == null ? null : summarize(spec, identity).name();
+    Target stage =
+        earlier
+            .map(RestoreRow::target)
+            .orElse(Objects.requireNonNullElse(target.firstStage(), Target.EXISTING_VM));
     this.row =
         new RestoreRow(
             spec.name(),
             point.disks().getFirst().snapshot(),
-            point.disks().stream()
-                .map(disk -> spec.replace() ? disk.address(spec).toString() : disk.name())
-                .toList(),
+            diskNames(stage),
             earlier.filter(RestoreRow::pausedGuest).isPresent(),
             earlier.map(RestoreRow::domain).orElse(domain == null ? spec.name() : domain),
             earlier.filter(RestoreRow::historyOnly).isPresent(),
-            earlier
-                .map(RestoreRow::target)
-                .orElse(spec.replace() ? Target.EXISTING_VM : Target.NEW_DISKS));
+            stage);
     if (earlier.isPresent() && earlier.get().disks().size() != row.disks().size()) {
       throw new RefusedException(
           ProblemCode.CONFLICT,
           "the unfinished restore of '%s' began with other disks".formatted(spec.name()),
           "Repeat its --exclude options, or discard it: varve vm restore --abort " + spec.name());
     }
-    this.address = replacement == null ? address(spec, row.domain()) : replacement.vm().address();
+    this.address = Objects.requireNonNullElse(target.address(), address(spec, row.domain()));
+  }
+
+  private List<String> diskNames(Target stage) {
+    return point.disks().stream()
+        .map(disk -> stage == Target.NEW_DISKS ? disk.name() : disk.address(spec).toString())
+        .toList();
   }
 
   static String address(Restores.Spec spec, String domain) {
@@ -169,25 +170,22 @@ final class VmRestore implements OverlaySwitch.Host {
   /// Refuses what cannot succeed, before anything is changed.
   Restores.Plan plan() throws IOException {
     Policy.require(context, poolDir, Verb.STORAGE_SNAPSHOT);
-    if (machine == null && spec.mode() != Mode.DISKS_ONLY && definesDomain()) {
+    if (machine == null && spec.mode() != Mode.DISKS_ONLY && target.definesDomain()) {
       throw new RefusedException(
           ProblemCode.VM_REFUSED,
           "the replica of %s@%s has no libvirt definition".formatted(spec.vm(), point.name()),
-          spec.replace()
-              ? "Name an older snapshot, or define the domain first: varve vm define " + spec.name()
-              : "Restore its disks with --disks-only, and create the VM yourself.");
+          switch (spec.target()) {
+            case EXISTING_DISKS ->
+                "Name an older snapshot, or define the domain first: varve vm define "
+                    + spec.name();
+            case FAILBACK -> "Add --disks-only, which leaves the definition on this host as it is.";
+            case NEW_DISKS, ORIGINAL_IMAGES ->
+                "Restore its disks with --disks-only, and create the VM yourself.";
+          });
     }
-    if (replacement != null && row.target() == Target.EXISTING_VM) {
-      if (replacement.vm().isOnOverlays()) {
-        row = row.withTarget(Target.REPLACED_VM);
-      } else {
-        replacement.check();
-        requireUndamaged();
-      }
-    }
+    target.check(new SharedSteps(null, false));
     if (!resumed) {
-      new FreeRestoreNames(connector, context, overlays).require(row, machine != null);
-      new CompletenessCheck(context, reader, inventory, spec, point, machine, replacement).run();
+      new CompletenessCheck(context, reader, inventory, spec, point, machine, target).run();
     }
     if (spec.mode() == Mode.LIVE) {
       overlays.requireUsableSocket();
@@ -206,17 +204,14 @@ final class VmRestore implements OverlaySwitch.Host {
       Namesakes.of(reader, inventory, spec.source(), spec.vm(), point.vm().id())
           .forEach(context.config().progress()::warning);
     }
-    boolean defined = !definesDomain() || (machine != null && resumed && !domainFiles().isEmpty());
+    boolean defined =
+        !target.definesDomain() || (machine != null && resumed && !domainFiles().isEmpty());
     if (machine == null || defined) {
       return report(List.of());
     }
     List<VmCloneChange> changes = factory().preview(newVm(overlays::file));
     machine.requireFilesUsed(spec, changes);
     return report(changes);
-  }
-
-  private boolean definesDomain() throws IOException {
-    return replacement == null || replacement.vm().lacksDomain();
   }
 
   private Restores.Plan report(List<VmCloneChange> changes) {
@@ -244,27 +239,23 @@ final class VmRestore implements OverlaySwitch.Host {
     }
   }
 
-  /// The same selection, for disks that exist.
-  Failback failback() throws IOException {
-    new CompletenessCheck(context, reader, inventory, spec, point, machine, replacement).run();
-    return new Failback(replication, services, connector, spec, reader, point, machine);
-  }
-
   /// @return the plan, including the losses caused by damage
   Restores.Plan run(Restores.Plan plan, boolean mayStart) throws IOException {
     if (!resumed) {
       FirmwareUndo.of(context, overlays).delete();
     }
-    store(row);
-    context.step("restore", "begin");
-    if (replacement != null && row.target() == Target.EXISTING_VM) {
-      replace(replacement);
+    if (resumed || target.firstStage() != null) {
+      store(row);
     }
+    context.step("restore", "begin");
     if (!row.historyOnly()) {
-      restoreSelected(plan, mayStart);
+      target.write(new SharedSteps(plan, mayStart));
+      overlays.delete(fence);
       new RestoredIdentity(context, spec, point.vm()).recordGeneration(point.disks());
       FirmwareUndo.of(context, overlays).delete();
-      store(row.withHistoryOnly());
+      if (recorded) {
+        store(row.withHistoryOnly());
+      }
     }
     if (mayStart && spec.mode() == Mode.START) {
       factory().start();
@@ -296,61 +287,96 @@ final class VmRestore implements OverlaySwitch.Host {
     return row.historyOnly();
   }
 
-  /// Puts the VM on the restored disks, or on overlays.
-  private void replace(Replacement steps) throws IOException {
-    boolean live = spec.mode() == Mode.LIVE || overlays.exist();
-    new MirrorRelease(context, connector, replication.operations(), replication.revert())
-        .takeOver(spec.name(), "replace it");
-    steps.salvage(reader);
-    if (!live) {
-      fetch(reader);
+  /// False while no row lists the restore as unfinished.
+  boolean isRecorded() {
+    return recorded;
+  }
+
+  private final class SharedSteps implements RestoreTarget.Steps {
+    private final Restores.@Nullable Plan plan;
+    private final boolean mayStart;
+
+    /// @param plan null during the checks
+    SharedSteps(Restores.@Nullable Plan plan, boolean mayStart) {
+      this.plan = plan;
+      this.mayStart = mayStart;
     }
-    // A live restore starts the guest before any disk is reverted.
-    steps.vm().renewGenerationId();
-    steps.keepAndInstall(machine == null ? steps.firmwareOf(copies) : machine.files());
-    if (live) {
+
+    @Override
+    public @Nullable StoredMachine machine() {
+      return machine;
+    }
+
+    @Override
+    public RestoreRow row() {
+      return row;
+    }
+
+    @Override
+    public void advance(Target stage) {
+      store(row.withTarget(stage, diskNames(stage)));
+    }
+
+    @Override
+    public Map<UUID, DiskAddress> fetch() throws IOException {
+      fetchSelected(reader);
+      return copies;
+    }
+
+    @Override
+    public List<Path> revertAll() throws IOException {
+      return resetAll();
+    }
+
+    @Override
+    public List<Path> createOverlays() throws IOException {
       overlays.create(fence, point.disks());
+      return liveFiles();
     }
-    List<Path> files = live ? liveFiles() : resetAll();
-    context.step("restore", "define");
-    if (!definesDomain()) {
-      steps.pointAt(files, live);
-    } else if (live) {
-      factory().definePausing(newVm(files::get));
-    } else {
-      factory().define(newVm(files::get));
-      restoreAutostart(Objects.requireNonNull(machine));
+
+    @Override
+    public void define(List<Path> files) throws IOException {
+      if (overlays.exist()) {
+        factory().definePausing(newVm(files::get));
+      } else {
+        factory().define(newVm(files::get));
+      }
     }
-    steps.vm().recordFiles();
-    context.step("restore", "replaced");
-    store(row.withTarget(Target.REPLACED_VM));
+
+    @Override
+    public void complete() throws IOException {
+      restoreSelected(Objects.requireNonNull(plan), mayStart);
+    }
+
+    @Override
+    public void restoreAutostart() throws IOException {
+      VmRestore.this.restoreAutostart(Objects.requireNonNull(machine));
+    }
+  }
+
+  private boolean hasDomain() {
+    return machine != null || target.address() != null;
   }
 
   private void restoreSelected(Restores.Plan plan, boolean mayStart) throws IOException {
-    if (replacement != null && !overlays.exist()) {
-      replacement.vm().recordDisks();
-      overlays.delete(fence);
-      return;
-    }
-    List<Path> files = machine == null && replacement == null ? List.of() : domainFiles();
+    List<Path> files = hasDomain() ? domainFiles() : List.of();
     boolean onOverlays = files.stream().anyMatch(file -> file.startsWith(overlays.folder()));
     if (onOverlays || (files.isEmpty() && (spec.mode() == Mode.LIVE || overlays.exist()))) {
       live(plan, files.isEmpty(), mayStart && spec.mode() == Mode.LIVE);
     } else if (files.isEmpty()) {
-      fetch(reader);
+      fetchSelected(reader);
       List<Path> active = resetAll();
       if (machine != null) {
         factory().define(newVm(active::get));
       }
     }
     context.step("restore", "register");
-    if (machine != null || replacement != null) {
+    if (hasDomain()) {
       register();
     }
     if (machine != null && Files.notExists(overlays.definition())) {
       restoreAutostart(machine);
     }
-    overlays.delete(fence);
   }
 
   private void live(Restores.Plan plan, boolean define, boolean start) throws IOException {
@@ -379,7 +405,7 @@ final class VmRestore implements OverlaySwitch.Host {
   /// The first connection is busy with the guest's reads.
   private void fetchAnew() throws IOException {
     try (ReplicaReader bulk = transport.connect()) {
-      fetch(bulk);
+      fetchSelected(bulk);
     }
   }
 
@@ -402,7 +428,7 @@ final class VmRestore implements OverlaySwitch.Host {
   /// libvirt cannot switch a read-only disk while the VM runs, so those are copied first.
   private List<Path> liveFiles() throws IOException {
     List<Restores.Disk> readOnly = List.of();
-    if (machine != null && definesDomain()) {
+    if (machine != null && target.definesDomain()) {
       List<String> writable = summarize(spec, machine.effectiveDefinition()).disks();
       readOnly = point.disks().stream().filter(disk -> !writable.contains(disk.device())).toList();
     }
@@ -439,22 +465,11 @@ final class VmRestore implements OverlaySwitch.Host {
   }
 
   private RestoreFetch fetcher(ReplicaReader source, RestorePoint disks) throws IOException {
-    TreeFetch tree = new TreeFetch(replication, services, source, poolDir);
-    return new RestoreFetch(
-        context,
-        replacement == null ? tree : tree.into(replacement.targets()),
-        source,
-        spec,
-        disks,
-        losses);
+    return new RestoreFetch(context, target.tree(source), source, spec, disks, losses);
   }
 
-  private void fetch(ReplicaReader source) throws IOException {
-    RestoreFetch fetch = fetcher(source, point);
-    if (replacement != null) {
-      replacement.verifyBases(fetch.tree(), source);
-    }
-    copies = fetch.selected();
+  private void fetchSelected(ReplicaReader source) throws IOException {
+    copies = target.fetch(fetcher(source, point), source);
     context.step("restore", "fetched");
   }
 
@@ -475,13 +490,7 @@ final class VmRestore implements OverlaySwitch.Host {
           "@" + point.name() + " was deleted from the replica during the restore",
           "Undelete it there, or discard the restore: varve vm restore --abort " + spec.name());
     }
-    if (replacement != null) {
-      return replacement.revert(snapshot, overlays.exist());
-    }
-    services.snapshots().revert(snapshot, null);
-    Path active = services.disks().path(snapshot.diskOnly());
-    Ownership.of(poolDir.folder()).giveOwnerTo(active);
-    return active;
+    return target.revert(snapshot);
   }
 
   @Override
@@ -501,6 +510,7 @@ final class VmRestore implements OverlaySwitch.Host {
   private void store(RestoreRow changed) {
     context.write(tx -> RestoreRow.ROWS.in(tx, poolDir.row().id()).put(changed));
     row = changed;
+    recorded = true;
   }
 
   private void resumeIfPaused() throws IOException {
@@ -529,18 +539,13 @@ final class VmRestore implements OverlaySwitch.Host {
       }
       if (overlays.exist()) {
         vm.moved(layers);
-        if (replacement == null || !replacement.vm().resetErrorPolicy()) {
+        if (!target.resetErrorPolicy()) {
           factory().resetErrorPolicy(newVm(overlays::file));
         }
       }
     }
     resumeIfPaused();
-    if (replacement != null) {
-      replacement.vm().recordDisks();
-    } else if (connector.catalog().find(spec.name()).isEmpty()) {
-      new RestoredIdentity(context, spec, point.vm()).reserveId();
-      services.vms().add(spec.name(), address);
-    }
+    target.register(address);
   }
 
   private void restoreAutostart(StoredMachine stored) throws VmException {

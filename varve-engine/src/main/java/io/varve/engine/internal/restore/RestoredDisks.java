@@ -8,7 +8,6 @@ import io.varve.engine.integrity.ScrubSpec;
 import io.varve.engine.internal.integrity.KnownDamage;
 import io.varve.engine.internal.job.OperationRunner;
 import io.varve.engine.internal.lifecycle.PendingRemark;
-import io.varve.engine.internal.lifecycle.RestoreRow;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.LayerFiles;
 import io.varve.engine.internal.pool.Ownership;
@@ -24,8 +23,6 @@ import io.varve.engine.internal.tree.Policy;
 import io.varve.engine.internal.tree.ResolvedDisk;
 import io.varve.engine.internal.tree.Resolver;
 import io.varve.engine.model.Count;
-import io.varve.engine.model.SnapshotKindChoice;
-import io.varve.engine.model.VmSnapshotSpec;
 import io.varve.engine.policy.Verb;
 import io.varve.engine.recovery.Restores;
 import io.varve.engine.replica.ReplicaDisk;
@@ -36,7 +33,7 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
-import java.util.HashMap;
+import java.util.Collection;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -44,41 +41,14 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
 import java.util.UUID;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
-/// The steps that a [VmRestore] adds if it replaces a registered VM. Each is idempotent.
+/// The steps of a restore on disks that may exist already. Each is idempotent.
 ///
 /// The disks keep their ids, and with them their schedules, replicas and clones. The restored state
 /// becomes another branch of each.
-record Replacement(
-    RestoreDependencies dependencies, Restores.Spec spec, ReplacedVm vm, RestorePoint point) {
-  private static final String KEPT = "before-restore";
-
-  /// Selects the snapshot, and finds the disk of each replica.
-  static Replacement of(
-      RestoreDependencies dependencies,
-      Restores.Spec spec,
-      RestoreOverlays overlays,
-      ReplicaInventory inventory,
-      @Nullable RestoreRow earlier)
-      throws IOException {
-    ReplacedVm vm = new ReplacedVm(dependencies, overlays);
-    // An interrupted operation may have left the domain on a layer that has no row yet.
-    vm.finishOperations();
-    RestorePoint point =
-        RestorePoint.select(
-            inventory,
-            spec,
-            ReplicaVm.withId(inventory, spec, vm.id()),
-            earlier == null ? null : earlier.snapshot());
-    return new Replacement(
-        dependencies,
-        spec,
-        vm,
-        point.withDisks(
-            vm.match(inventory, point.disks(), earlier == null ? List.of() : earlier.disks())));
-  }
-
+record RestoredDisks(RestoreDependencies dependencies, Restores.Spec spec, RestorePoint point) {
   private Context context() {
     return dependencies.context();
   }
@@ -98,12 +68,8 @@ record Replacement(
     return targets;
   }
 
-  boolean coversAllDisks() {
-    return targets().values().containsAll(vm.disks());
-  }
-
   /// A rescan drops a disk that has no files.
-  private List<DiskAddress> existing() {
+  List<DiskAddress> existing() {
     return targets().values().stream().filter(this::exists).toList();
   }
 
@@ -111,21 +77,15 @@ record Replacement(
     return dependencies.replication().resolver().idOf(disk.toString()).isPresent();
   }
 
-  private Path activeFile(ResolvedDisk disk) {
+  Path activeFile(ResolvedDisk disk) {
     return disk.poolDir().file(Layers.active(context(), disk.disk()));
   }
 
-  /// Refuses what cannot succeed, and reports what is unreadable. Changes nothing.
-  void check() throws IOException {
-    vm.requireOff();
-    vm.requireSupported(spec.mode());
+  /// Refuses disks that cannot be reverted, and reports what is unreadable. Changes nothing.
+  void check() {
     for (DiskAddress disk : existing()) {
       operations().previewing(disk, this::check);
     }
-    vm.disks().stream()
-        .filter(disk -> !targets().containsValue(disk))
-        .forEach(disk ->
-            warn("%s is not part of @%s, and stays as it is".formatted(disk, point.name())));
   }
 
   private boolean check(ResolvedDisk disk) throws IOException {
@@ -171,10 +131,13 @@ record Replacement(
                 return true;
               });
     }
-    if (existing().stream().anyMatch(disk -> operations().opening(disk, this::lacksSnapshots))) {
-      // The restored snapshot needs a parent in the same tree.
-      keep();
-    }
+  }
+
+  /// The disks without a snapshot. The restored one needs a parent in the same tree.
+  List<DiskAddress> withoutSnapshots() {
+    return existing().stream()
+        .filter(disk -> operations().opening(disk, this::lacksSnapshots))
+        .toList();
   }
 
   private boolean lacksSnapshots(ResolvedDisk disk) {
@@ -239,99 +202,42 @@ record Replacement(
         .orElseThrow(() -> Resolver.noSnapshot(snapshot));
   }
 
-  /// @param files in the order of the disks
-  void pointAt(List<Path> files, boolean overlays) throws IOException {
-    Map<String, Path> byDevice = new HashMap<>();
-    for (int i = 0; i < files.size(); i++) {
-      byDevice.put(point.disks().get(i).device(), files.get(i));
-    }
-    if (overlays) {
-      vm.enterOverlays(byDevice);
-    } else {
-      vm.pointAt(byDevice);
-    }
+  /// Takes a snapshot of one disk.
+  void snapshot(DiskAddress disk, String name) {
+    operations()
+        .onDiskOfNobody(
+            disk,
+            found -> {
+              dependencies.diskSnapshots().take(found, name, PendingRemark.NONE);
+              return true;
+            });
   }
 
-  /// Keeps what the VM has as a snapshot, and gives it the restored UEFI variables and TPM state.
-  void keepAndInstall(List<VmFile> firmware) throws IOException {
-    boolean whole = keep();
-    context().step("restore", "firmware");
-    vm.saveFirmware();
-    vm.installFirmware(firmware, whole);
-    context().step("restore", "installed");
-  }
-
-  /// Returns true if it took a snapshot of the whole VM.
-  private boolean keep() throws IOException {
-    // The copy may have taken hours.
-    vm.requireOff();
-    List<DiskAddress> readable =
-        existing().stream()
-            .filter(disk ->
-                operations()
-                    .opening(disk, found -> vm.had(found) && Files.exists(activeFile(found))))
-            .toList();
-    List<DiskAddress> unsaved =
-        readable.stream().filter(disk -> !operations().opening(disk, this::isSaved)).toList();
-    boolean whole = !unsaved.isEmpty() && readable.containsAll(vm.disks());
-    String name = freeName();
-    if (whole) {
-      dependencies
-          .services()
-          .vms()
-          .snapshot(spec.name(), name, VmSnapshotSpec.FORCED.withKind(SnapshotKindChoice.STORAGE));
-      warn("the former state is kept as %s@%s".formatted(spec.name(), name));
-    } else {
-      for (DiskAddress disk : unsaved) {
-        operations()
-            .onDiskOfNobody(
-                disk,
-                found -> {
-                  dependencies.diskSnapshots().take(found, name, PendingRemark.NONE);
-                  return true;
-                });
-        warn("the former state is kept as " + disk.at(name));
-      }
-    }
-    return whole;
-  }
-
-  /// True if the disk equals the restored snapshot, or one that an earlier attempt has kept.
-  /// Retention may delete any other.
-  private boolean isSaved(ResolvedDisk disk) throws IOException {
-    for (SnapshotRow row : context().read(tx -> tx.snapshots(disk.disk().id()))) {
-      if ((row.name().startsWith(KEPT) || row.name().equals(point.name()))
-          && DiskChanges.equalsSnapshot(context(), disk, row)) {
-        return true;
-      }
-    }
-    return false;
-  }
-
-  private String freeName() {
+  /// A name that neither the source nor these or the other disks have for a snapshot.
+  String freeName(String prefix, Collection<DiskAddress> others) {
     Set<String> taken = new HashSet<>(point.snapshots());
-    for (DiskAddress disk : existing()) {
+    for (DiskAddress disk :
+        Stream.concat(existing().stream(), others.stream().filter(this::exists)).toList()) {
       UUID id = operations().look(disk).disk().id();
       context().read(tx -> tx.snapshots(id)).forEach(row -> taken.add(row.name()));
     }
-    return AutomaticNames.free(KEPT, taken::contains);
+    return AutomaticNames.free(prefix, taken::contains);
   }
 
   /// Reverts a disk, and returns its new active layer.
   ///
-  /// @param live the guest is on overlays, so the active layer has at most an unfinished copy of
-  ///   its writes. Otherwise, it may have been started since its state was kept
-  Path revert(DiskAddress snapshot, boolean live) throws IOException {
-    String name = freeName();
+  /// @param keepAs the name for its present state, if that has changes; null to discard them
+  /// @param known false if the restore has created the disk
+  Path revert(DiskAddress snapshot, @Nullable String keepAs, boolean known) throws IOException {
     ResolvedDisk before = operations().look(snapshot.diskOnly());
-    boolean inheritsOwner = Files.exists(activeFile(before)) && vm.had(before);
+    boolean inheritsOwner = known && Files.exists(activeFile(before));
     operations()
         .onDiskOfNobody(
             snapshot,
             found -> {
               SnapshotRow row = snapshotRow(found, snapshot);
               boolean keep =
-                  !live
+                  keepAs != null
                       && Files.exists(activeFile(found))
                       && !DiskChanges.isUnchanged(context(), found);
               dependencies
@@ -340,7 +246,7 @@ record Replacement(
                   .revert(
                       found,
                       context().read(tx -> Layers.require(tx, row.layer())),
-                      keep ? name : null);
+                      keep ? keepAs : null);
               return dependencies
                   .replication()
                   .reaper()
