@@ -43,6 +43,9 @@ function RepositoryRow({ repository }: { repository: Repository }) {
         <div className="muted small">
           {location}
           {lockedUntil && ` · locked until ${timestamp(lockedUntil)}`}
+          {repository.freeBytes != null && ` · ${size(repository.freeBytes)} free`}
+          {repository.fullAt && ` · full by ${timestamp(repository.fullAt)}`}
+          {repository.autoPrune && " · pruned automatically"}
           {rate > 0 && ` · at most ${size(rate)}/s`}
         </div>
         {problem && <Note tone="bad">{message(problem)}</Note>}

@@ -30,7 +30,9 @@ export function RepositoryDialog({ known }: { known?: Repository }) {
   const [accepted, acceptedInput] = useFlag();
   const [addressing, setAddressing] = useState("");
   const [recreate, recreateInput] = useFlag();
-  const needsPassword = !known || recreate;
+  const [prunes, prunesInput] = useFlag(known?.autoPrune);
+  const autoPrune = prunes === Boolean(known?.autoPrune) ? undefined : prunes;
+  const needsPassword = !known || recreate || autoPrune === true;
   const isBucket = location.startsWith("s3:");
   const hasKey = keyId !== "" || secret !== "";
   const locks = isBucket && !/^(none|0|)$/.test(lock);
@@ -54,6 +56,7 @@ export function RepositoryDialog({ known }: { known?: Repository }) {
           location,
           password: needsPassword ? password : undefined,
           recreate,
+          autoPrune,
           rate: rate || undefined,
           ...bucket,
         },
@@ -80,6 +83,7 @@ export function RepositoryDialog({ known }: { known?: Repository }) {
         location && !/\/\/[^/]*@/.test(location) ? location : "LOCATION",
         needsPassword && ["--password-file", "FILE"],
         recreate && "--recreate",
+        autoPrune !== undefined && (autoPrune ? "--auto-prune" : "--no-auto-prune"),
         option("--credentials", bucket.credentials && "FILE"),
         option("--region", bucket.region),
         option("--addressing", bucket.addressing),
@@ -111,6 +115,12 @@ export function RepositoryDialog({ known }: { known?: Repository }) {
           {...recreateInput}
         />
       )}
+      <Checkbox
+        label="Prune automatically"
+        description="Upkeep frees the space of deleted backups. This needs restic on the server, and stores the secret that opens the repository there."
+        name="autoPrune"
+        {...prunesInput}
+      />
       {needsPassword && (
         <>
           <TextInput

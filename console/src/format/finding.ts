@@ -18,6 +18,7 @@ const TITLES: Partial<Record<Schemas["FindingCode"], string>> = {
   "hypervisor-unreachable": "libvirt does not respond",
   "nobody-notified": "No alerts set up",
   "prune-advised": "Unused backup data",
+  "prune-blocked": "Repository not pruned",
   "snapshot-written": "Snapshot changed by another program",
   "start-unguarded": "VM starts are not checked",
   "upkeep-stopped": "Schedules are not running",

@@ -102,11 +102,13 @@ public final class BackupCheck {
     return new Result(backups.size(), readBytes, problems, damagedPacks, incomplete);
   }
 
-  /// @param complete the backups that were checked are intact, and nothing else refers to a blob
-  UnusedSpace.Usage usage(boolean complete) {
+  /// @param intact the backups that were checked have no problem
+  /// @param shared other snapshots may refer to blobs
+  UnusedSpace.Usage usage(boolean intact, boolean shared) {
     return new UnusedSpace.Usage(
         storedBytes,
-        complete ? Math.max(0, storedBytes - usedBytes) : 0,
+        intact && !shared ? Math.max(0, storedBytes - usedBytes) : 0,
+        shared,
         environment.clock().instant());
   }
 

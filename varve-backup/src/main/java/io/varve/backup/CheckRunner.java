@@ -57,7 +57,10 @@ record CheckRunner(
   /// @param storedBytes the size of all packs
   void measureIfDue(ResticRepository cached, long storedBytes) throws IOException {
     try {
-      if (home.unusedSpace(entry).isDue(storedBytes, connection.environment().clock().instant())) {
+      RepositoryDrive pruned =
+          entry.settings().autoPrune() ? RepositoryDrive.of(home, entry) : null;
+      if (home.unusedSpace(entry)
+          .isDue(storedBytes, pruned, connection.environment().clock().instant())) {
         run(cached, null, false, Set.of());
       }
     } catch (StoreException e) {
@@ -81,8 +84,7 @@ record CheckRunner(
             .withEarlierProblems(list.damage());
     if (selected == null && entry.settings().asOf() == null) {
       try {
-        home.unusedSpace(entry)
-            .record(check.usage(result.problems().isEmpty() && list.others() == 0));
+        home.unusedSpace(entry).record(check.usage(result.problems().isEmpty(), list.others() > 0));
       } catch (IOException e) {
         warn("the unused space was not recorded: " + e);
       }

@@ -28,7 +28,9 @@ record Connection(ObjectStore store, @Nullable S3Store bucket, Repository.Enviro
     S3Settings s3 = settings.s3();
     if (s3 == null) {
       return new Connection(
-          new DirectoryStore(Path.of(settings.location()), throttle), null, given);
+          new DirectoryStore(Path.of(settings.location()), throttle, settings.autoPrune()),
+          null,
+          given);
     }
     OutageRetry outages = new OutageRetry(given.clock(), given.progress(), given.warnings());
     S3Store bucket = new S3Store(s3, HttpProxy.of(s3, given.variables()), throttle, outages);

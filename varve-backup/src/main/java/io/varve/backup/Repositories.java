@@ -121,6 +121,11 @@ public final class Repositories {
     return new UnusedSpace(cache(entry));
   }
 
+  /// The size of the packs and index files that this home has seen or written.
+  public long storedBytes(Entry entry) throws IOException {
+    return inventory(entry).objects().sizes().values().stream().mapToLong(Long::longValue).sum();
+  }
+
   private static String key(Entry entry) {
     return RecordFolder.hashed(entry.name + " " + entry.id + " " + entry.settings.location());
   }
@@ -233,6 +238,9 @@ public final class Repositories {
             .put("lockSeconds", lock == null ? 0 : lock.toSeconds())
             .put("rate", settings.rate())
             .put("asOf", Objects.toString(settings.asOf(), null));
+    if (settings.prunePassword() != null) {
+      json.put("prunePassword", settings.prunePassword());
+    }
     S3Settings s3 = settings.s3();
     if (s3 != null) {
       json.putObject("s3")
@@ -269,6 +277,7 @@ public final class Repositories {
                     s3.path("virtualHosted").booleanValue(false)),
             lock == 0 ? null : Duration.ofSeconds(lock),
             Json.number(json, "rate", Long.MAX_VALUE),
-            json.hasNonNull("asOf") ? Json.time(json, "asOf") : null));
+            json.hasNonNull("asOf") ? Json.time(json, "asOf") : null,
+            Json.optionalText(json, "prunePassword")));
   }
 }

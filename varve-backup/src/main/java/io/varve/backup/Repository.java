@@ -125,6 +125,7 @@ public final class Repository implements AutoCloseable {
     try {
       Repository repository = new Repository(home, entry, connection);
       repository.verifyConfig(repair);
+      new ResticProcess(home, entry, environment).recover(repository.files);
       return repository;
     } catch (IOException | RuntimeException e) {
       connection.store().close();

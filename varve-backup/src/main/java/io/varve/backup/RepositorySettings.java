@@ -15,12 +15,14 @@ import org.jspecify.annotations.Nullable;
 /// @param lock the least time for which objects stay under Object Lock; null for none
 /// @param rate the limit for uploads in bytes per second; 0 for none
 /// @param asOf read the bucket as it was then, and write nothing; null for the present
+/// @param prunePassword the password for the `restic prune` that upkeep runs; null if it runs none
 public record RepositorySettings(
     String location,
     @Nullable S3Settings s3,
     @Nullable Duration lock,
     long rate,
-    @Nullable Instant asOf) {
+    @Nullable Instant asOf,
+    @Nullable String prunePassword) {
   /// Below this rate, uploads would time out.
   public static final long LOWEST_RATE = 64 << 10;
 
@@ -33,12 +35,37 @@ public record RepositorySettings(
     }
   }
 
+  /// Without automatic pruning.
+  public RepositorySettings(
+      String location,
+      @Nullable S3Settings s3,
+      @Nullable Duration lock,
+      long rate,
+      @Nullable Instant asOf) {
+    this(location, s3, lock, rate, asOf, null);
+  }
+
+  public boolean autoPrune() {
+    return prunePassword != null && asOf == null;
+  }
+
+  public RepositorySettings withPrunePassword(@Nullable String changed) {
+    return new RepositorySettings(location, s3, lock, rate, asOf, changed);
+  }
+
+  @Override
+  public String toString() {
+    return "RepositorySettings[" + location + "]";
+  }
+
   /// @param changed null keeps the present value
   public RepositorySettings withAsOf(@Nullable Instant changed) {
-    return changed == null ? this : new RepositorySettings(location, s3, lock, rate, changed);
+    return changed == null
+        ? this
+        : new RepositorySettings(location, s3, lock, rate, changed, prunePassword);
   }
 
   public RepositorySettings withRate(long changed) {
-    return new RepositorySettings(location, s3, lock, changed, asOf);
+    return new RepositorySettings(location, s3, lock, changed, asOf, prunePassword);
   }
 }

@@ -31,7 +31,39 @@ public record AddRepository(
     @Doc("Removes an earlier `asOf`.") @Nullable Boolean present,
     @Doc("Create it again if the location has lost it. Needs `password`.") boolean recreate,
     @Doc("For S3: `virtual` puts the bucket into the host name; `path` is the default.")
-        @Nullable String addressing) {
+        @Nullable String addressing,
+    @Doc(
+            "Whether upkeep runs `restic prune`. Turning it on needs `password`, which is then"
+                + " stored.")
+        @Nullable Boolean autoPrune) {
+  public AddRepository(
+      String repository,
+      String location,
+      @Nullable String password,
+      @Nullable String credentials,
+      @Nullable String certificates,
+      @Nullable String region,
+      @Nullable String lock,
+      @Nullable String rate,
+      @Nullable Instant asOf,
+      @Nullable Boolean present,
+      boolean recreate,
+      @Nullable String addressing) {
+    this(
+        repository,
+        location,
+        password,
+        credentials,
+        certificates,
+        region,
+        lock,
+        rate,
+        asOf,
+        present,
+        recreate,
+        addressing,
+        null);
+  }
 
   public AddRepository(
       String repository,
@@ -82,6 +114,28 @@ public record AddRepository(
         asOf,
         null,
         false);
+  }
+
+  /// A request without options.
+  public static AddRepository of(String repository, String location, @Nullable String password) {
+    return new AddRepository(repository, location, password, null, null, null, null, null, null);
+  }
+
+  public AddRepository withAutoPrune(@Nullable Boolean changed) {
+    return new AddRepository(
+        repository,
+        location,
+        password,
+        credentials,
+        certificates,
+        region,
+        lock,
+        rate,
+        asOf,
+        present,
+        recreate,
+        addressing,
+        changed);
   }
 
   @Override

@@ -15,4 +15,21 @@ public record BackupRepository(
         @Nullable Instant lockedUntil,
     @Doc("The limit for uploads in bytes per second; 0 for none.") long rate,
     @Doc("It is read as it was at this time.") @Nullable Instant asOf,
-    @Doc("Why Object Lock may not protect its backups.") @Nullable String problem) {}
+    @Doc("Why Object Lock may not protect its backups.") @Nullable String problem,
+    @Doc("Whether upkeep runs `restic prune`.") boolean autoPrune,
+    @Doc("Free space of its file system; null for a bucket or an absent drive.")
+        @Nullable Long freeBytes,
+    @Doc("When that is full if the past week continues; null if it is not filling.")
+        @Nullable Instant fullAt) {
+  public BackupRepository(
+      String name,
+      String location,
+      String id,
+      @Nullable String lock,
+      @Nullable Instant lockedUntil,
+      long rate,
+      @Nullable Instant asOf,
+      @Nullable String problem) {
+    this(name, location, id, lock, lockedUntil, rate, asOf, problem, false, null, null);
+  }
+}

@@ -32,10 +32,14 @@ public enum FindingCode {
   /// If a host failed now, it could not be fenced, a VM could not restart, or another host could
   /// not run a hook or reach a destination. Advice for a replication that only one host has.
   TAKEOVER_AT_RISK(AttentionKind.CLUSTER_PROBLEM),
-  /// Advice: a file system has less than 10 % and less than 50 GiB free.
+  /// Advice: a file system has less than 10 % and less than 50 GiB free, or that of a repository is
+  /// forecast to fill within 30 days.
   LOW_SPACE(AttentionKind.LOW_SPACE),
   /// Advice: no backup needs 40 % or more of a repository, and at least 64 MiB.
   PRUNE_ADVISED(AttentionKind.LOW_SPACE),
+  /// Upkeep should prune a repository, and restic is not installed. Advice if something else delays
+  /// the prune, such as a lock or the snapshots of another program.
+  PRUNE_BLOCKED(AttentionKind.LOW_SPACE),
   /// The timer is not running, or upkeep has not run for two hours. Without the timer, advice until
   /// work is overdue.
   UPKEEP_STOPPED(AttentionKind.SCHEDULE_FAILED),

@@ -198,7 +198,7 @@ public final class ResticRepository {
     return sizes;
   }
 
-  static String packKey(Id pack) {
+  public static String packKey(Id pack) {
     return "data/" + pack.toString().substring(0, 2) + "/" + pack;
   }
 

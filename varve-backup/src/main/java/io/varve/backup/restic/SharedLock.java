@@ -73,6 +73,29 @@ public final class SharedLock implements AutoCloseable {
     return lock;
   }
 
+  /// True if any process has a lock, which makes a prune fail.
+  public static boolean isLocked(ResticRepository repository) {
+    return repository.list(ResticRepository.LOCKS).values().stream().anyMatch(size -> size > 0);
+  }
+
+  /// Removes the exclusive locks of a restic process that is known to have ended.
+  public static void removeExclusive(ResticRepository repository, String host, long pid) {
+    repository
+        .list(ResticRepository.LOCKS)
+        .forEach((id, size) -> {
+          byte[] json = size == 0 ? null : repository.read(ResticRepository.LOCKS, id, size);
+          JsonNode lock =
+              json == null
+                  ? Json.object()
+                  : repository.parse("a lock", () -> Json.MAPPER.readTree(json));
+          if (lock.path("exclusive").asBoolean(false)
+              && lock.path("pid").asLong(0) == pid
+              && host.equals(lock.path("hostname").stringValue(null))) {
+            repository.delete(ResticRepository.LOCKS, id);
+          }
+        });
+  }
+
   private void removeIfAbandoned(Id id, JsonNode lock) {
     try {
       if (LockOwners.isAbandoned(lock, host, clock.instant())) {

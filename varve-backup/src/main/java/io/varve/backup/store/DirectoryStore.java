@@ -5,15 +5,20 @@ import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
 import io.varve.engine.StoreException;
 import io.varve.engine.file.AtomicFile;
+import io.varve.image.storage.NoSpaceException;
+import java.io.File;
 import java.io.IOException;
 import java.io.InputStream;
+import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
 import java.nio.file.AccessDeniedException;
 import java.nio.file.DirectoryStream;
+import java.nio.file.FileSystemException;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.nio.file.attribute.BasicFileAttributes;
+import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.HashMap;
 import java.util.List;
@@ -27,10 +32,26 @@ public final class DirectoryStore implements ObjectStore {
   private static final List<String> DIRECTORIES =
       List.of("data", "index", "keys", "locks", "snapshots");
 
+  private static final int RESERVE_PERCENT = 5;
+  private static final long LARGEST_RESERVE = 4L << 30;
+
+  /// With less free space, even a directory or an empty file may not fit.
+  private static final long EXHAUSTED = 64 << 10;
+
+  /// The temporary files of Varve and of restic.
+  private static final String TEMPORARY = "\\..*\\.new|\\p{XDigit}{64}-tmp-.*";
+
   private final Path root;
   private final Throttle throttle;
+  private final boolean reserve;
 
   public DirectoryStore(Path root, Throttle throttle) {
+    this(root, throttle, false);
+  }
+
+  /// @param reserve packs leave free space for a prune, which writes before it deletes
+  public DirectoryStore(Path root, Throttle throttle, boolean reserve) {
+    this.reserve = reserve;
     this.root = root;
     this.throttle = throttle;
   }
@@ -123,8 +144,12 @@ public final class DirectoryStore implements ObjectStore {
   @Override
   public void put(String key, ByteBuffer content) {
     requirePresent();
-    if (key.startsWith("data/")) {
+    boolean pack = key.startsWith("data/");
+    if (pack) {
       throttle.acquire(content.remaining());
+    }
+    if (pack && usesReserve(content.remaining())) {
+      throw full(null);
     }
     Path file = root.resolve(key);
     try {
@@ -133,6 +158,42 @@ public final class DirectoryStore implements ObjectStore {
     } catch (IOException e) {
       throw failure(e);
     }
+    if (pack && usesReserve(0)) {
+      // Concurrent uploads have counted on the same free space. No index has this pack yet.
+      delete(key);
+      throw full(null);
+    }
+  }
+
+  private boolean usesReserve(long additionalBytes) {
+    File folder = root.toFile();
+    long total = reserve ? folder.getTotalSpace() : 0;
+    // Some network file systems report no size.
+    return total > 0
+        && folder.getUsableSpace() - additionalBytes
+            < Math.min(total / 100 * RESERVE_PERCENT, LARGEST_RESERVE);
+  }
+
+  /// The keys of the packs and index files that are being written, or whose writer was interrupted.
+  public List<String> temporaryFiles() {
+    List<String> keys = new ArrayList<>();
+    for (String directory : List.of("data", "index")) {
+      if (Files.isDirectory(root.resolve(directory))) {
+        try (Stream<Path> files = Files.walk(root.resolve(directory), 2)) {
+          files
+              .filter(file -> String.valueOf(file.getFileName()).matches(TEMPORARY))
+              .forEach(file -> keys.add(root.relativize(file).toString()));
+        } catch (IOException e) {
+          throw failure(e);
+        } catch (UncheckedIOException e) {
+          // A running backup renames its temporary files.
+          if (!(e.getCause() instanceof NoSuchFileException)) {
+            throw failure(Objects.requireNonNull(e.getCause()));
+          }
+        }
+      }
+    }
+    return keys;
   }
 
   @Override
@@ -151,15 +212,28 @@ public final class DirectoryStore implements ObjectStore {
       return new StoreException(
           ProblemCode.ACCESS_DENIED, text + ": permission denied", "Check its permissions.", e);
     }
-    if (text.contains("No space left") || text.contains("quota exceeded")) {
-      return new StoreException(
-          ProblemCode.NO_SPACE,
-          "the file system of " + root + " is full",
-          "Free space there, or delete backups and run restic prune.",
-          e);
+    // Java reports no error number if it cannot create or rename a file.
+    File folder = root.toFile();
+    if (e instanceof NoSpaceException
+        || (e instanceof FileSystemException
+            && folder.getTotalSpace() > 0
+            && folder.getUsableSpace() < EXHAUSTED)) {
+      return full(e);
     }
     return new StoreException(
         ProblemCode.IO_ERROR, root + ": " + text, "Check that file system, then retry.", e);
+  }
+
+  private StoreException full(@Nullable IOException cause) {
+    return new StoreException(
+        ProblemCode.NO_SPACE,
+        "the file system of %s is full%s"
+            .formatted(root, cause == null ? ", except for the reserve for a prune" : ""),
+        reserve
+            ? "Free space there, or delete backups, which upkeep then prunes."
+            : "Deleted backups use space until a prune. Repeat 'varve repo add' with --auto-prune"
+                + " and the password, or run restic prune --max-repack-size 0.",
+        cause);
   }
 
   @Override

@@ -69,6 +69,9 @@ final class RepoGroup {
         "With --lock, every object stays under Object Lock in compliance mode for at least that"
             + " time. Nobody can delete it earlier, and it is billed until then.",
         "",
+        "Deleted backups use space until restic prunes the repository. With --auto-prune, upkeep"
+            + " does that when it is worthwhile, and checks the result.",
+        "",
         "Repeat the command to change a setting or the credentials. The value none removes"
             + " --lock, --region, --cacert or --as-of.",
       },
@@ -130,6 +133,12 @@ final class RepoGroup {
         description = "limit uploads to this many bytes per second; 0 for no limit")
     @Nullable String rate;
 
+    @Option(
+        names = "--auto-prune",
+        negatable = true,
+        description = "let upkeep run restic prune; stores the password on this host")
+    @Nullable Boolean autoPrune;
+
     @Mixin AsOf asOf = new AsOf();
 
     @Override
@@ -149,7 +158,8 @@ final class RepoGroup {
               present ? null : asOf.time(session),
               present ? true : null,
               recreate,
-              addressing);
+              addressing,
+              autoPrune);
       if (lock != null
           && remote
           && !lock.matches("none|0")
@@ -175,6 +185,9 @@ final class RepoGroup {
       if (asOf != null) {
         lines.add("  read-only, as of " + session.time(asOf));
         return lines;
+      }
+      if (repository.autoPrune()) {
+        lines.add("  upkeep frees the space of deleted backups with restic prune");
       }
       if (repository.lock() != null) {
         lines.add("  the server enforces Object Lock; the period is " + repository.lock());
@@ -255,14 +268,20 @@ final class RepoGroup {
               Column.left("NAME"),
               Column.left("LOCATION"),
               Column.left("LOCK"),
-              Column.left("LOCKED UNTIL"));
+              Column.left("LOCKED UNTIL"),
+              Column.left("PRUNE"),
+              Column.right("FREE"),
+              Column.left("FULL BY"));
       for (BackupRepository each : all) {
         Instant asOf = each.asOf();
         table.row(
             each.name(),
             each.location() + (asOf == null ? "" : " as of " + session.time(asOf)),
             Objects.requireNonNullElse(each.lock(), "-"),
-            locked(session, each));
+            locked(session, each),
+            each.autoPrune() ? "auto" : "manual",
+            each.freeBytes() == null ? "-" : session.size(each.freeBytes()),
+            each.fullAt() == null ? "-" : session.time(each.fullAt()));
       }
       session.answer(all, table, "no repositories yet: varve repo add --help");
       all.stream()

@@ -34,6 +34,8 @@ public record FailureCause(FailureCause.Step step, String problem, String target
     HOOK,
     /// The target is the repository, as a destination.
     OBJECT_LOCK,
+    /// The target is the repository, as a destination.
+    PRUNE,
     JOB,
     /// The rule for all domains.
     RULE,

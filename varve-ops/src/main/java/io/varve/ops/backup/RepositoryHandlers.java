@@ -6,8 +6,10 @@ import io.varve.api.backup.AddRepository;
 import io.varve.api.backup.AddedRepository;
 import io.varve.api.backup.BackupRepository;
 import io.varve.api.backup.NameRepository;
+import io.varve.backup.AutoPrune;
 import io.varve.backup.Repositories;
 import io.varve.backup.Repository;
+import io.varve.backup.RepositoryDrive;
 import io.varve.backup.RepositorySettings;
 import io.varve.backup.RepositorySetup;
 import io.varve.backup.store.HttpProxy;
@@ -26,6 +28,7 @@ import io.varve.image.words.ShellWord;
 import io.varve.ops.Fields;
 import io.varve.ops.OperationContext;
 import io.varve.ops.peer.Destination;
+import io.varve.ops.pool.SpaceHistory;
 import io.varve.ops.repository.RepositoryAccess;
 import io.varve.ops.repository.RepositoryLocks;
 import java.io.IOException;
@@ -44,6 +47,8 @@ final class RepositoryHandlers {
   private static final Duration LONGEST_LOCK = Duration.ofDays(3660);
 
   private static final Duration SHORTEST_LOCK = Duration.ofHours(1);
+
+  private static final int FORECAST_DAYS = 3650;
 
   /// Removes a setting.
   private static final String NONE = "none";
@@ -69,6 +74,7 @@ final class RepositoryHandlers {
           "a repository needs a password that is not empty",
           "put it into a file for --password-file, or into RESTIC_PASSWORD");
     }
+    settings = settings.withPrunePassword(prunePassword(request, known));
     RepositorySetup.Added added =
         RepositorySetup.add(
             name, settings, password, expected, RepositoryAccess.environment(context));
@@ -98,6 +104,9 @@ final class RepositoryHandlers {
     if (RepositoryLocks.isLocked(added.entry())) {
       RepositoryLocks.extend(context, added.entry());
     }
+    if (settings.autoPrune() && !AutoPrune.isResticInstalled(context.environment())) {
+      context.warn("upkeep cannot prune it until you install restic");
+    }
     S3Settings s3 = settings.s3();
     HttpProxy proxy = s3 == null ? null : HttpProxy.of(s3, context.environment());
     if (proxy != null) {
@@ -105,6 +114,22 @@ final class RepositoryHandlers {
           "%s is not stored; set that variable for the service varve-upkeep too".formatted(proxy));
     }
     return new AddedRepository(describe(added.entry(), context), added.created());
+  }
+
+  /// restic cannot use the master key that the home stores.
+  private static @Nullable String prunePassword(
+      AddRepository request, Repositories.@Nullable Entry known) {
+    String stored = known == null ? null : known.settings().prunePassword();
+    if (!Objects.requireNonNullElse(request.autoPrune(), stored != null)) {
+      return null;
+    }
+    String password = request.password() != null ? request.password() : stored;
+    if (password == null) {
+      throw ApiException.usage(
+          "`autoPrune` needs the repository's password, which restic asks for",
+          "put it into a file for --password-file, or into RESTIC_PASSWORD");
+    }
+    return password;
   }
 
   private static RepositorySettings settings(
@@ -253,6 +278,8 @@ final class RepositoryHandlers {
       throws IOException {
     RepositorySettings settings = entry.settings();
     Duration lock = settings.lock();
+    RepositoryDrive drive = RepositoryDrive.of(RepositoryAccess.of(context), entry);
+    Double days = drive == null ? null : SpaceHistory.daysLeft(context, entry);
     return new BackupRepository(
         entry.name(),
         settings.location(),
@@ -261,6 +288,11 @@ final class RepositoryHandlers {
         RepositoryAccess.of(context).lockedUntil(entry),
         settings.rate(),
         settings.asOf(),
-        RepositoryLocks.problem(context, entry));
+        RepositoryLocks.problem(context, entry),
+        settings.autoPrune(),
+        drive == null ? null : drive.freeBytes(),
+        days == null || days > FORECAST_DAYS
+            ? null
+            : context.clock().instant().plusSeconds(Math.round(days * 86_400)));
   }
 }

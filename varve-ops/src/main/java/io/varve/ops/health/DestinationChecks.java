@@ -150,7 +150,7 @@ record DestinationChecks(
           .from(cause(copy))
           .covering((on, cause) ->
               cause.target().equals(copy.to())
-                  && (cause.step() == Step.OBJECT_LOCK
+                  && (cause.step() == Step.OBJECT_LOCK || cause.step() == Step.PRUNE
                       ? isOutage(cause(copy))
                       : disk.equals(on) || cause.equals(cause(copy))));
     }
@@ -301,7 +301,11 @@ record DestinationChecks(
                         .to(
                             "Back up again, which uploads the lost chunks that the VM still has."
                                 + " Then list the backups that stay damaged"))
-                .affecting(sourcesOf(repository)));
+                .affecting(sourcesOf(repository))
+                .covering((_, cause) ->
+                    cause.is(ProblemCode.CORRUPT_IMAGE)
+                        && cause.step() == Step.PRUNE
+                        && cause.target().equals(RepositoryAccess.PREFIX + repository)));
   }
 
   /// While a destination is failing, that finding comes first. The loss stays recorded.

@@ -1,47 +1,121 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.ops.health;
 
+import io.varve.api.backup.BackupOperations;
 import io.varve.api.system.FindingCode;
 import io.varve.api.system.Fix;
 import io.varve.api.system.SubjectKind;
+import io.varve.backup.AutoPrune;
 import io.varve.backup.Repositories;
+import io.varve.backup.RepositoryDrive;
 import io.varve.backup.UnusedSpace;
 import io.varve.backup.store.S3Settings;
+import io.varve.engine.model.Count;
 import io.varve.image.words.ShellWord;
 import io.varve.ops.ByteSize;
 import io.varve.ops.OperationContext;
+import io.varve.ops.pool.LowSpaceCheck;
+import io.varve.ops.pool.SpaceHistory;
 import io.varve.ops.repository.RepositoryAccess;
 import io.varve.ops.repository.RepositoryLocks;
 import java.io.IOException;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 
-/// Advises a prune, from the last measurement of each repository's unused space.
+/// The space of repositories: what is free on their drives, and what a prune would free.
 record PruneCheck(OperationContext context, Findings found) {
+  private static final int HORIZON_DAYS = 30;
+
   void run() throws IOException {
     Repositories home = RepositoryAccess.of(context);
     for (String name : context.caller().isLimitedToPools() ? List.<String>of() : home.names()) {
       Repositories.Entry entry = home.get(name);
-      UnusedSpace.Usage usage = home.unusedSpace(entry).worthPruning();
-      // A prune would delete what a damaged or lost backup could still be recovered from.
-      if (usage != null
-          && entry.settings().asOf() == null
-          && home.checkProblem(entry) == null
-          && home.inventory(entry).losses().isEmpty()) {
-        found
-            .add(
-                FindingCode.PRUNE_ADVISED,
-                SubjectKind.REPOSITORY,
-                name,
-                "no backup needs %s of its %s"
-                    .formatted(
-                        ByteSize.human(usage.unusedBytes()), ByteSize.human(usage.storedBytes())),
-                fix(entry))
-            .advice();
+      if (entry.settings().asOf() == null) {
+        check(home, entry);
       }
     }
   }
 
-  private static Fix fix(Repositories.Entry entry) {
+  private void check(Repositories home, Repositories.Entry entry) throws IOException {
+    RepositoryDrive drive = RepositoryDrive.of(home, entry);
+    UnusedSpace space = home.unusedSpace(entry);
+    boolean automatic = entry.settings().autoPrune();
+    if (automatic && !AutoPrune.isResticInstalled(context.environment())) {
+      blocked(entry, AutoPrune.NO_RESTIC);
+    }
+    if (drive == null && entry.settings().s3() == null) {
+      // Nothing can be done about the space of an absent drive.
+      return;
+    }
+    boolean undamaged = AutoPrune.isUndamaged(home, entry);
+    UnusedSpace.Obstacle obstacle = automatic && undamaged ? space.obstacle() : null;
+    if (obstacle != null && !obstacle.equals(AutoPrune.NO_RESTIC)) {
+      blocked(entry, obstacle).advice();
+    }
+    boolean manual = undamaged && !automatic;
+    String shortage = drive == null ? null : shortage(entry, drive);
+    UnusedSpace.Usage usage = space.worthPruning();
+    if (shortage != null) {
+      Finding finding =
+          add(FindingCode.LOW_SPACE, entry, shortage, manual ? fix(entry, true) : list(entry))
+              .advice();
+      if (manual) {
+        finding.or(automate(entry)).or(list(entry));
+      }
+    } else if (usage != null && manual) {
+      String message =
+          "no backup needs %s of its %s"
+              .formatted(ByteSize.human(usage.unusedBytes()), ByteSize.human(usage.storedBytes()));
+      add(FindingCode.PRUNE_ADVISED, entry, message, fix(entry, false))
+          .or(automate(entry))
+          .advice();
+    }
+  }
+
+  private @Nullable String shortage(Repositories.Entry entry, RepositoryDrive drive)
+      throws IOException {
+    String free =
+        "%s free of %s"
+            .formatted(ByteSize.human(drive.freeBytes()), ByteSize.human(drive.totalBytes()));
+    if (LowSpaceCheck.isLow(drive.freeBytes(), drive.totalBytes())) {
+      return "its file system is nearly full: " + free;
+    }
+    Double days = SpaceHistory.daysLeft(context, entry);
+    return days == null || days > HORIZON_DAYS
+        ? null
+        : "its file system will be full in about %s: %s"
+            .formatted(Count.of(Math.max(1, Math.round(days)), "day"), free);
+  }
+
+  private Finding blocked(Repositories.Entry entry, UnusedSpace.Obstacle obstacle) {
+    return add(
+        FindingCode.PRUNE_BLOCKED,
+        entry,
+        "upkeep cannot prune it: " + obstacle.reason(),
+        FixCommand.manual(obstacle.cure()));
+  }
+
+  private Finding add(FindingCode code, Repositories.Entry entry, String message, Fix fix) {
+    return found.add(code, SubjectKind.REPOSITORY, entry.name(), message, fix);
+  }
+
+  private static Fix list(Repositories.Entry entry) {
+    return FixCommand.of(BackupOperations.LIST, "backup list")
+        .operand("repository", entry.name())
+        .to("Grow the file system, or keep fewer backups. List them");
+  }
+
+  private static Fix automate(Repositories.Entry entry) {
+    return FixCommand.shell("varve repo add")
+        .word(entry.name())
+        .word(entry.settings().location())
+        .flag("autoPrune")
+        .option("passwordFile", "FILE")
+        .to("Let upkeep prune it");
+  }
+
+  /// @param full repacking might not fit
+  private static Fix fix(Repositories.Entry entry, boolean full) {
     S3Settings s3 = entry.settings().s3();
     String options = "";
     String needs = "its password";
@@ -52,11 +126,13 @@ record PruneCheck(OperationContext context, Findings found) {
           s3.certificates() == null ? " and AWS_* variables" : ", AWS_* variables and --cacert";
     }
     return FixCommand.shell(
-            "restic -r %s%s prune --max-unused %d%% && %s"
+            "restic -r %s%s prune %s && %s"
                 .formatted(
                     ShellWord.of(entry.settings().location()),
                     options,
-                    UnusedSpace.TOLERATED_PERCENT,
+                    full
+                        ? "--max-repack-size 0"
+                        : "--max-unused " + UnusedSpace.TOLERATED_PERCENT + "%",
                     RepositoryLocks.isLocked(entry) ? "varve repo lock" : "varve backup check"))
         .word(entry.name())
         .to("Prune it between backups, with " + needs);

@@ -2,6 +2,9 @@
 package io.varve.ops.pool;
 
 import io.varve.api.system.SpaceSample;
+import io.varve.backup.Repositories;
+import io.varve.backup.RepositoryDrive;
+import io.varve.engine.VarveException;
 import io.varve.engine.file.AtomicFile;
 import io.varve.engine.model.PoolView;
 import io.varve.engine.view.EngineViews;
@@ -23,11 +26,12 @@ import java.util.function.ToDoubleFunction;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
 
-/// The space of a home's pools over time. It decides nothing about data.
+/// The space of a home's pools and directory repositories over time. It decides nothing about data.
 ///
-/// The file has a line for each sample: epoch seconds, pool ID, used bytes and free bytes. It is
-/// bounded by count instead of age, so that a wrong clock cannot erase it.
+/// The file has a line for each sample: epoch seconds, pool or repository ID, used bytes and free
+/// bytes. It is bounded by count instead of age, so that a wrong clock cannot erase it.
 public final class SpaceHistory {
   private static final String FILE = "space-history";
   private static final long INTERVAL_SECONDS = Duration.ofHours(6).toSeconds();
@@ -60,7 +64,7 @@ public final class SpaceHistory {
     return visible;
   }
 
-  /// Samples all pools if that is due. A failure is only a warning.
+  /// Samples all pools and repositories if that is due. A failure is only a warning.
   public static void sample(OperationContext context) {
     Path file = context.home().resolve(FILE);
     long now = context.clock().instant().getEpochSecond();
@@ -77,6 +81,7 @@ public final class SpaceHistory {
                   now, pool.id().toString(), pool.allocatedBytes(), folder.getUsableSpace()));
         }
       }
+      sampleRepositories(context, now, samples);
       Set<Long> kept =
           samples.reversed().stream()
               .map(Sample::time)
@@ -89,6 +94,27 @@ public final class SpaceHistory {
       }
     } catch (IOException e) {
       context.warn("cannot update %s: %s".formatted(file, e.getMessage()));
+    }
+  }
+
+  /// What upkeep will prune counts as free.
+  private static void sampleRepositories(OperationContext context, long now, List<Sample> samples)
+      throws IOException {
+    Repositories home = new Repositories(context.home());
+    for (String name : home.names()) {
+      try {
+        Repositories.Entry entry = home.get(name);
+        RepositoryDrive drive = RepositoryDrive.of(home, entry);
+        if (drive != null) {
+          long stored = home.storedBytes(entry);
+          long used =
+              entry.settings().autoPrune() ? home.unusedSpace(entry).neededBytes(stored) : stored;
+          samples.add(new Sample(now, entry.id(), used, drive.freeBytes() + stored - used));
+        }
+      } catch (VarveException | IOException e) {
+        context.warn(
+            "cannot measure the space of repository %s: %s".formatted(name, e.getMessage()));
+      }
     }
   }
 
@@ -117,22 +143,42 @@ public final class SpaceHistory {
   /// The days until each pool's file system is full if the past week continues, by pool. A pool is
   /// left out if it does not fill, or if its samples span less than a day.
   public static Map<String, Double> daysLeft(OperationContext context) throws IOException {
-    Instant now = context.clock().instant();
     Map<String, Double> days = new HashMap<>();
     list(context).stream()
-        .filter(each -> !each.time().isAfter(now) && each.time().isAfter(now.minus(FORECAST_BASIS)))
         .collect(Collectors.groupingBy(SpaceSample::pool))
-        .forEach((pool, week) -> {
-          if (Duration.between(week.getFirst().time(), week.getLast().time()).toDays() >= 1) {
-            // A file system that was enlarged once must not hide the pool's growth.
-            double perDay =
-                Math.max(slope(week, SpaceSample::usedBytes), -slope(week, SpaceSample::freeBytes));
-            if (perDay > 0) {
-              days.put(pool, week.getLast().freeBytes() / perDay);
-            }
-          }
-        });
+        .forEach((pool, samples) ->
+            days.compute(pool, (_, _) -> daysLeft(samples, context.clock().instant())));
     return days;
+  }
+
+  /// The same for the file system of a repository; null if it would be left out.
+  public static @Nullable Double daysLeft(OperationContext context, Repositories.Entry repository)
+      throws IOException {
+    return daysLeft(
+        read(context).stream()
+            .filter(each -> each.poolId.equals(repository.id()))
+            .map(each ->
+                new SpaceSample(
+                    repository.name(), Instant.ofEpochSecond(each.time), each.used, each.free))
+            .sorted(Comparator.comparing(SpaceSample::time))
+            .toList(),
+        context.clock().instant());
+  }
+
+  private static @Nullable Double daysLeft(List<SpaceSample> samples, Instant now) {
+    List<SpaceSample> week =
+        samples.stream()
+            .filter(
+                each -> !each.time().isAfter(now) && each.time().isAfter(now.minus(FORECAST_BASIS)))
+            .toList();
+    if (week.isEmpty()
+        || Duration.between(week.getFirst().time(), week.getLast().time()).toDays() < 1) {
+      return null;
+    }
+    // A file system that was enlarged once must not hide the growth.
+    double perDay =
+        Math.max(slope(week, SpaceSample::usedBytes), -slope(week, SpaceSample::freeBytes));
+    return perDay > 0 ? week.getLast().freeBytes() / perDay : null;
   }
 
   /// In bytes per day, by least squares, because retention makes the curve a sawtooth.

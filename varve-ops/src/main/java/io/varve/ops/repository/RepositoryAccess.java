@@ -2,6 +2,7 @@
 package io.varve.ops.repository;
 
 import io.varve.api.Permission;
+import io.varve.backup.AutoPrune;
 import io.varve.backup.Backup;
 import io.varve.backup.BackupList;
 import io.varve.backup.Repositories;
@@ -57,6 +58,12 @@ public final class RepositoryAccess {
     String host = Files.readString(Path.of("/proc/sys/kernel/hostname")).strip();
     return new Repository.Environment(
         context.clock(), host, context.environment(), context::progress, context::warn);
+  }
+
+  public static AutoPrune autoPrune(OperationContext context, Repositories.Entry entry)
+      throws IOException {
+    Authorization.require(context.caller(), Permission.ADMINISTER, "a backup repository");
+    return new AutoPrune(of(context), entry, environment(context));
   }
 
   /// Fails unless backups can be written to the repository.

@@ -5,8 +5,10 @@ import io.varve.backup.Inventory;
 import io.varve.backup.Repositories;
 import io.varve.backup.Repository;
 import io.varve.engine.Copies;
+import io.varve.engine.DamagedException;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
+import io.varve.engine.StoreException;
 import io.varve.engine.model.Keep;
 import io.varve.engine.model.Schedule;
 import io.varve.engine.model.ScheduleSubject;
@@ -14,7 +16,9 @@ import io.varve.engine.replica.BackupTarget;
 import io.varve.engine.replica.Replicas;
 import io.varve.engine.view.VmDirectory;
 import io.varve.engine.view.VmSchedules;
+import io.varve.engine.vm.VmBackup.Source;
 import io.varve.ops.OperationContext;
+import io.varve.ops.failover.VmRecords.Stored;
 import java.io.IOException;
 import java.time.ZoneId;
 import java.util.List;
@@ -29,7 +33,8 @@ public final class RepositoryTarget implements BackupTarget, AutoCloseable {
   public static final String KEEP_ALL = "all";
 
   private final OperationContext context;
-  private final Repository repository;
+  private final Repositories.Entry entry;
+  private Repository repository;
   private final Options options;
   private final String label;
   private @Nullable List<Schedule> schedules;
@@ -52,18 +57,47 @@ public final class RepositoryTarget implements BackupTarget, AutoCloseable {
 
   public RepositoryTarget(OperationContext context, String name, Options options)
       throws IOException {
-    Repositories.Entry entry = RepositoryAccess.writable(context, name);
+    Repositories.Entry stored = RepositoryAccess.writable(context, name);
     Long rate = options.rate;
     this.context = context;
     this.options = options;
     this.label = RepositoryAccess.PREFIX + name;
-    this.repository =
-        RepositoryAccess.connect(
-            context, rate == null ? entry : entry.with(entry.settings().withRate(rate)), true);
+    this.entry = rate == null ? stored : stored.with(stored.settings().withRate(rate));
+    this.repository = RepositoryAccess.connect(context, entry, true);
   }
 
   @Override
   public Stored store(Source source) throws IOException {
+    try {
+      return write(source);
+    } catch (StoreException e) {
+      if (e.code() != ProblemCode.NO_SPACE || !pruneAfter(e)) {
+        throw e;
+      }
+      return write(source);
+    }
+  }
+
+  /// Returns true if the backup may fit now. The failed write has released its lock.
+  private boolean pruneAfter(StoreException full) throws IOException {
+    RepositoryAccess.of(context).unusedSpace(entry).recordFull();
+    try {
+      if (RepositoryAccess.autoPrune(context, entry).runIfDue() == null) {
+        return false;
+      }
+    } catch (StoreException | DamagedException e) {
+      context.warn("%s was not pruned: %s".formatted(label, e.reason()));
+      full.addSuppressed(e);
+      return false;
+    }
+    // It has cached the index from before the prune.
+    try (Repository _ = repository) {
+      repository = RepositoryAccess.connect(context, entry, true);
+    }
+    return true;
+  }
+
+  private Stored write(Source source) throws IOException {
     Repository.Written written =
         repository.write(source, retention(source), options.repair, ZoneId.systemDefault());
     options.results.accept(written);

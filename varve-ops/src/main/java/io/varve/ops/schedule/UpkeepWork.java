@@ -16,6 +16,7 @@ import io.varve.engine.replica.Replicas;
 import io.varve.engine.view.EngineViews;
 import io.varve.engine.view.VmDirectory;
 import io.varve.engine.view.VmSchedules;
+import io.varve.ops.ByteSize;
 import io.varve.ops.OperationContext;
 import io.varve.ops.Problems;
 import io.varve.ops.copy.FollowedReplication;
@@ -49,8 +50,8 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
-/// The steps of upkeep that may take hours: pulls, transfers, Object Lock, jobs, checksums and boot
-/// tests. One thread submits them to a [WorkQueue], and waits for it.
+/// The steps of upkeep that may take hours: pulls, transfers, Object Lock, prunes, jobs, checksums
+/// and boot tests. One thread submits them to a [WorkQueue], and waits for it.
 final class UpkeepWork implements AutoCloseable {
   /// Five minutes. Scrubs and boot tests compete with transfers and merges for I/O, and can wait.
   private static final int CHECK_PATIENCE = 60;
@@ -77,6 +78,9 @@ final class UpkeepWork implements AutoCloseable {
   /// Only one thread at a time plans transfers.
   private final Object planning = new Object();
 
+  /// By repository. A prune deletes objects, so their locks are not extended meanwhile.
+  private final Map<String, Object> repositories = new ConcurrentHashMap<>();
+
   /// The last result of each job.
   private final Map<UUID, JobView> jobs = new LinkedHashMap<>();
 
@@ -99,7 +103,12 @@ final class UpkeepWork implements AutoCloseable {
     List<Task> tasks = pulls(due);
     tasks.addAll(transfers(_ -> true));
     for (String name : pool == null ? RepositoryAccess.of(context).names() : List.<String>of()) {
-      tasks.add(maintenance("lock", name, WorkQueue.SLOW, () -> extendLocks(name)));
+      tasks.add(
+          maintenance(
+              "lock", name, WorkQueue.SLOW, () -> exclusively(name, () -> extendLocks(name))));
+      if (isPruned(name)) {
+        tasks.add(pruning(name));
+      }
     }
     tasks.addAll(jobTasks());
     tasks.add(maintenance("scrub", "checksums", CHECK_PATIENCE, this::scrub));
@@ -288,6 +297,55 @@ final class UpkeepWork implements AutoCloseable {
         List.of(),
         patience,
         () -> log.attempt(subject, work));
+  }
+
+  private void exclusively(String repository, WorkQueue.Step step) throws IOException {
+    synchronized (repositories.computeIfAbsent(repository, _ -> new Object())) {
+      step.run();
+    }
+  }
+
+  private boolean isPruned(String repository) {
+    try {
+      return RepositoryAccess.of(context).get(repository).settings().autoPrune();
+    } catch (VarveException | IOException _) {
+      // The step that extends its locks reports the unreadable record.
+      return false;
+    }
+  }
+
+  /// It has the lane of the repository's backups, which therefore wait for it and it for them.
+  private Task pruning(String repository) {
+    String to = Destination.ofRepository(repository).toString();
+    return new Task(
+        to,
+        Kind.MAINTENANCE,
+        List.of(to),
+        List.of(),
+        WorkQueue.SLOW,
+        () -> log.attempt(to, () -> prune(repository, to)));
+  }
+
+  private void prune(String repository, String to) throws IOException {
+    // This worker may still have the lock of its last backup.
+    replication.disconnect();
+    try {
+      Repositories.Entry entry = RepositoryAccess.of(context).get(repository);
+      exclusively(
+          repository,
+          () -> {
+            Long bytes = RepositoryAccess.autoPrune(context, entry).runIfDue();
+            if (bytes != null) {
+              String text = "pruned and checked; %s freed".formatted(ByteSize.human(bytes));
+              log.report(
+                  new UpkeepEvent(UpkeepEvent.Kind.NOTE, to, List.of(), text, "", 0, List.of()));
+            }
+          });
+    } catch (CancelledException e) {
+      throw e;
+    } catch (VarveException e) {
+      log.failed(to, FailureCause.of(FailureCause.Step.PRUNE, e.code()).at(to), "", e);
+    }
   }
 
   /// It covers the objects that `restic prune` has written.

@@ -181,6 +181,7 @@ final class WorkQueue {
       return busy == 0;
     }
     return busy < TRANSFERS_PER_LANE
+        && count(inLane.and(each -> each.task.kind == Kind.MAINTENANCE)) == 0
         && count(inLane.and(each -> ticks - each.started < SLOW)) == 0
         && count(each -> each.task.kind != Kind.MAINTENANCE)
             < TRANSFERS - (busy == 0 ? 0 : RESERVED)

@@ -18,11 +18,16 @@ import io.varve.api.hook.SetHook;
 import io.varve.api.metrics.Gauge;
 import io.varve.api.metrics.MetricsOperations;
 import io.varve.api.metrics.ReadMetrics;
+import io.varve.api.schedule.UpkeepReport;
+import io.varve.api.system.AttentionItem;
+import io.varve.api.system.FindingCode;
+import io.varve.engine.DiskAddress;
 import io.varve.testkit.Effort;
 import io.varve.testkit.FaultyProxy;
 import io.varve.testkit.Restic;
 import io.varve.testkit.S3Server;
 import io.varve.testkit.ToolRun;
+import java.io.ByteArrayInputStream;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -89,6 +94,43 @@ class S3BackupIT {
       server.request("GET", "/").ok();
     }
     return time;
+  }
+
+  @Test
+  void upkeepLocksWhatItsPruneWritesUnlessTheHostHasNoPeriod() throws IOException {
+    String location = server.bucket("pruned", true) + "/varve";
+    AddRepository automatic =
+        AddRepository.of(BackupBed.REPO, location, Restic.PASSWORD).withAutoPrune(true);
+    bed.add(server, location, "3d", null);
+    bed.ops.call(BackupOperations.ADD_REPOSITORY, automatic);
+    bed.createDisk("big", 72 * MIB);
+    bed.write("big", 0, 72 * MIB);
+    String before = bed.content("main/big");
+    bed.backUp("big", "1", null, false);
+    Instant unpruned = boundary();
+    bed.ops
+        .varve()
+        .data()
+        .write(
+            DiskAddress.disk("main", "big"),
+            MIB,
+            new ByteArrayInputStream(new byte[71 * MIB]),
+            71 * MIB);
+    bed.backUp("big");
+
+    bed.add(server, location, "none", null);
+    assertThat(bed.upkeep().findings())
+        .extracting(AttentionItem::code)
+        .contains(FindingCode.PRUNE_BLOCKED);
+
+    bed.add(server, location, "3d", null);
+    UpkeepReport report = bed.upkeep();
+    assertThat(report.ok()).as("%s", report).isTrue();
+    assertThat(report.events()).anyMatch(event -> event.subject().equals(BackupBed.PLACE));
+    assertThat(bed.check(true).problems()).isEmpty();
+    server.restic(location).run("check").ok();
+    bed.restore("big", null, "earlier", false, unpruned);
+    assertThat(bed.content("main/earlier")).isEqualTo(before);
   }
 
   @Test

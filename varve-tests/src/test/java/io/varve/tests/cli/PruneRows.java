@@ -4,10 +4,11 @@ package io.varve.tests.cli;
 import io.varve.api.system.FindingCode;
 import io.varve.api.system.Fix;
 import java.io.IOException;
+import java.nio.file.Path;
 import java.util.List;
 import java.util.Random;
 
-/// The row of [FindingTableIT] for a repository's unused space.
+/// The rows of [FindingTableIT] for a repository's unused space.
 final class PruneRows {
   static final List<FindingRow> ALL =
       List.of(
@@ -15,7 +16,15 @@ final class PruneRows {
                   FindingCode.PRUNE_ADVISED,
                   "an expired backup",
                   PruneRows::expire,
-                  PruneRows::prune)
+                  PruneRows::prune,
+                  PruneRows::automate)
+              .with(FindingRow.Trait.ADVICE),
+          FindingRow.row(
+                  FindingCode.PRUNE_BLOCKED,
+                  "a snapshot of another program",
+                  PruneRows::share,
+                  FindingRow.byHand(
+                      bed -> bed.ok("repo add store " + bed.folder + "/store --no-auto-prune")))
               .with(FindingRow.Trait.ADVICE));
 
   private PruneRows() {}
@@ -30,6 +39,23 @@ final class PruneRows {
     bed.ok("disk write p/lab 0 --pattern 0x01 --length 65M");
     bed.contents.put("p/lab", 1);
     bed.ok("backup create p/lab store");
+  }
+
+  private static void automate(FindingBed bed, Fix fix) throws IOException {
+    bed.ok(
+        fix.command()
+            .replace("varve ", "")
+            .replace("FILE", bed.secret("correct-horse").toString()));
+    bed.ok("upkeep");
+  }
+
+  private static void share(FindingBed bed) throws IOException {
+    Path password = bed.secret("correct-horse");
+    bed.repository(bed.folder + "/store --auto-prune");
+    FindingBed.shell(
+        "restic --no-cache -r %s/store -p %s backup %2$s".formatted(bed.folder, password));
+    bed.ok("backup check store");
+    bed.ok("upkeep");
   }
 
   private static void prune(FindingBed bed, Fix fix) throws IOException {

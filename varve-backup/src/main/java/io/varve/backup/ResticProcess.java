@@ -1,0 +1,151 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.backup;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import io.varve.backup.restic.Json;
+import io.varve.backup.restic.ResticRepository;
+import io.varve.backup.restic.SharedLock;
+import io.varve.backup.store.S3Settings;
+import io.varve.engine.DamagedException;
+import io.varve.engine.StoreException;
+import io.varve.engine.file.RecordFolder;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.concurrent.CancellationException;
+import java.util.concurrent.TimeUnit;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/// Runs the `restic` program on a repository. The home records the process, because one that is
+/// killed leaves an exclusive lock that would block every backup.
+record ResticProcess(
+    Repositories home, Repositories.Entry entry, Repository.Environment environment) {
+  private static final String RECORD = "restic-process";
+  private static final String OUTPUT = "restic-output";
+  private static final String CERTIFICATES = "restic-cacert";
+
+  /// Other variables could make restic use another repository, password or account.
+  private static final String INHERITED = "(?i)(https?|no)_proxy|TMPDIR|SSL_CERT_(FILE|DIR)";
+
+  private record Started(long pid, String time) {
+    static Started of(ProcessHandle process) {
+      return new Started(
+          process.pid(), process.info().startInstant().map(Instant::toString).orElse(""));
+    }
+  }
+
+  /// Null if it is not installed.
+  static @Nullable Path program(Map<String, String> variables) {
+    return Stream.of(variables.getOrDefault("PATH", "/usr/local/bin:/usr/bin:/bin").split(":"))
+        .filter(folder -> folder.startsWith("/"))
+        .map(folder -> Path.of(folder, "restic"))
+        .filter(file -> Files.isRegularFile(file) && Files.isExecutable(file))
+        .findFirst()
+        .orElse(null);
+  }
+
+  private RecordFolder folder() {
+    return new RecordFolder(home.cache(entry), "");
+  }
+
+  /// Call [#recover] afterwards, whatever the result.
+  ///
+  /// @return restic's error; null if it succeeded
+  @Nullable String run(Path program, List<String> arguments) throws IOException {
+    Process process = command(program, arguments).start();
+    try {
+      process.getOutputStream().close();
+      Started started = Started.of(process.toHandle());
+      folder()
+          .write(
+              RECORD, Json.object().put("pid", started.pid).put("time", started.time).toString());
+      while (!process.waitFor(1, TimeUnit.SECONDS)) {
+        environment.progress().progress("prune", 0, 0);
+      }
+    } catch (InterruptedException _) {
+      Thread.currentThread().interrupt();
+      throw new CancellationException("the prune was interrupted");
+    } finally {
+      // A prune may be interrupted at any time.
+      process.destroyForcibly().onExit().join();
+    }
+    return process.exitValue() == 0 ? null : error(process.exitValue());
+  }
+
+  private String error(int exitCode) throws IOException {
+    List<String> lines =
+        new String(Files.readAllBytes(folder().file(OUTPUT)), UTF_8).strip().lines().toList();
+    return lines.stream()
+        .filter(line -> line.startsWith("Fatal:"))
+        .findFirst()
+        .or(() -> lines.stream().filter(line -> !line.startsWith("warning:")).findFirst())
+        .orElse("exit code " + exitCode)
+        .replaceAll("\\p{Cntrl}", " ");
+  }
+
+  private ProcessBuilder command(Path program, List<String> arguments) throws IOException {
+    RepositorySettings settings = entry.settings();
+    List<String> words = new ArrayList<>(List.of(program.toString(), "--no-cache", "--quiet"));
+    ProcessBuilder builder = new ProcessBuilder(words);
+    Map<String, String> variables = builder.environment();
+    variables.clear();
+    variables.putAll(environment.variables());
+    variables.keySet().removeIf(name -> !name.matches(INHERITED));
+    variables.put("RESTIC_PASSWORD", Objects.requireNonNull(settings.prunePassword()));
+    S3Settings s3 = settings.s3();
+    if (s3 == null) {
+      // With an absolute path, restic would write under the mount point of a removed drive.
+      builder.directory(Path.of(settings.location()).toFile());
+      words.addAll(List.of("--repo", "."));
+    } else {
+      words.addAll(List.of("--repo", settings.location(), "-o", "s3.region=" + s3.region()));
+      words.addAll(List.of("-o", "s3.bucket-lookup=" + (s3.virtualHosted() ? "dns" : "path")));
+      variables.put("AWS_ACCESS_KEY_ID", s3.credentials().keyId());
+      variables.put("AWS_SECRET_ACCESS_KEY", s3.credentials().secret());
+      variables.put("AWS_SESSION_TOKEN", Objects.toString(s3.credentials().token(), ""));
+      if (s3.certificates() != null) {
+        folder().write(CERTIFICATES, s3.certificates());
+        words.addAll(List.of("--cacert", folder().file(CERTIFICATES).toString()));
+      }
+    }
+    if (settings.rate() != 0) {
+      words.addAll(List.of("--limit-upload", Long.toString(settings.rate() >> 10)));
+    }
+    words.addAll(arguments);
+    // A file lets restic finish if Varve is killed.
+    folder().write(OUTPUT, "");
+    return builder.redirectErrorStream(true).redirectOutput(folder().file(OUTPUT).toFile());
+  }
+
+  /// Cleans up after an interrupted prune. A restore needs no lock, so a failure is a warning.
+  void recover(ResticRepository files) throws IOException {
+    try {
+      if (entry.settings().asOf() == null) {
+        removeAbandonedLock(files);
+      }
+    } catch (StoreException | DamagedException e) {
+      environment.warnings().accept("the lock of an interrupted prune stays: " + e.reason());
+    }
+  }
+
+  /// Removes the lock of the recorded process if that has ended, and no other.
+  private void removeAbandonedLock(ResticRepository files) throws IOException {
+    Started started =
+        Inventory.read(
+            folder(),
+            RECORD,
+            json -> new Started(Json.number(json, "pid", Long.MAX_VALUE), Json.text(json, "time")));
+    if (started != null
+        && ProcessHandle.of(started.pid).map(Started::of).filter(started::equals).isEmpty()) {
+      SharedLock.removeExclusive(files, environment.host(), started.pid);
+      folder().delete(RECORD);
+    }
+  }
+}
