@@ -44,7 +44,11 @@ public record RestoreVm(
         @Doc(
             "Write the disks of a VM that were left in place back to their original images, and"
                 + " create those that are lost. Check the paths with `dryRun` first.")
-        boolean toOriginal) {
+        boolean toOriginal,
+    @Doc(
+            "Connect the VM to other networks or bridges, each as `OLD=NEW`. `NEW` is a libvirt"
+                + " network or a bridge of this host.")
+        @Nullable List<String> network) {
   public RestoreVm(
       String source,
       @Nullable String snapshot,
@@ -79,7 +83,8 @@ public record RestoreVm(
         failback,
         asOf,
         replace,
-        false);
+        false,
+        null);
   }
 
   public RestoreVm(
@@ -180,6 +185,7 @@ public record RestoreVm(
     private @Nullable Instant asOf;
     private boolean replace;
     private boolean toOriginal;
+    private @Nullable List<String> network;
 
     private Builder(RestoreVm from) {
       source = from.source;
@@ -199,6 +205,7 @@ public record RestoreVm(
       asOf = from.asOf;
       replace = from.replace;
       toOriginal = from.toOriginal;
+      network = from.network;
     }
 
     public Builder source(String value) {
@@ -286,6 +293,11 @@ public record RestoreVm(
       return this;
     }
 
+    public Builder network(@Nullable List<String> value) {
+      network = value;
+      return this;
+    }
+
     public RestoreVm build() {
       return new RestoreVm(
           source,
@@ -304,7 +316,8 @@ public record RestoreVm(
           failback,
           asOf,
           replace,
-          toOriginal);
+          toOriginal,
+          network);
     }
   }
 }

@@ -90,6 +90,9 @@ public enum FindingCode {
   DEFINITION_WRONG(AttentionKind.VM_PROBLEM),
   /// The UEFI variables or the TPM state of a protected VM are gone.
   FIRMWARE_LOST(AttentionKind.VM_PROBLEM),
+  /// The host lacks a network or a bridge that a VM needs to start. Advice if the network is only
+  /// inactive.
+  NETWORK_MISSING(AttentionKind.VM_PROBLEM),
   /// libvirt has a snapshot of a VM's disks that has not been taken in.
   FOREIGN_SNAPSHOT(AttentionKind.VM_PROBLEM),
   /// A disk has an overlay that libvirt has no record of, or that is in use. Advice until work is

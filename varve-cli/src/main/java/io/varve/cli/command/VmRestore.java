@@ -49,6 +49,10 @@ import picocli.CommandLine.Parameters;
       "A replica is not trusted: host paths, host devices, the emulator, QEMU arguments and"
           + " security labels are left out of the definition, and listed.",
       "",
+      "The host is checked before anything is copied. A machine type, CPU model, emulator or"
+          + " firmware that it lacks is replaced by an equivalent, and listed. A missing network is"
+          + " a warning, and is refused with --start and --live; --network selects another one.",
+      "",
       "With --live the VM starts at once. It reads from the replica through this command until"
           + " the copy is complete, and then switches to the pool's files. If the command is"
           + " interrupted, the guest pauses and loses nothing; varve serve or --resume continues.",
@@ -120,6 +124,12 @@ final class VmRestore extends Action {
       description = "replace damaged blocks with zeros and lost UEFI or TPM state with defaults")
   boolean allowDamage;
 
+  @Option(
+      names = "--network",
+      paramLabel = "OLD=NEW",
+      description = "connect the VM to another libvirt network or bridge; repeatable")
+  List<String> networks = new ArrayList<>();
+
   @Option(names = "--libvirt", paramLabel = "URI", description = "default: qemu:///system")
   @Nullable String libvirt;
 
@@ -144,7 +154,12 @@ final class VmRestore extends Action {
     if (Stream.of(source, resume, abort).filter(Objects::nonNull).count() + (list ? 1 : 0) != 1
         || (pool == null ? source != null && !replace : list)
         || (source == null
-            && (dryRun || replace || allowDamage || asOf.text != null || !exclude.isEmpty()))) {
+            && (dryRun
+                || replace
+                || allowDamage
+                || asOf.text != null
+                || !exclude.isEmpty()
+                || !networks.isEmpty()))) {
       throw new UsageException(
           "vm restore needs a source and --pool or --replace, or only one of --list, --resume and"
               + " --abort",
@@ -215,6 +230,7 @@ final class VmRestore extends Action {
         .dryRun(preview)
         .exclude(exclude)
         .allowDamage(allowDamage)
+        .network(networks)
         .failback(failback)
         .asOf(asOf.time(session))
         .replace(replace)

@@ -59,6 +59,8 @@ public interface Restores {
   /// @param vmId chooses among the VMs of that name; null if there is only one
   /// @param exclude the devices of disks to restore the VM without
   /// @param allowDamage restore a damaged snapshot, with zeros in place of its damaged blocks
+  /// @param networks the new names of the VM's networks and bridges, by their old ones
+  /// @param sharedNetworks `networks` is for several VMs, so this one need not have them all
   record Spec(
       String source,
       String vm,
@@ -71,7 +73,9 @@ public interface Restores {
       @Nullable UUID vmId,
       List<String> exclude,
       boolean allowDamage,
-      Target target) {
+      Target target,
+      Map<String, String> networks,
+      boolean sharedNetworks) {
     /// Starts a request that restores the latest snapshot into new disks, and defines the VM.
     public static Builder of(String source, String vm, String pool) {
       return new Builder(
@@ -87,7 +91,9 @@ public interface Restores {
               null,
               List.of(),
               false,
-              Target.NEW_DISKS));
+              Target.NEW_DISKS,
+              Map.of(),
+              false));
     }
 
     public boolean replace() {
@@ -112,6 +118,8 @@ public interface Restores {
       private List<String> exclude;
       private boolean allowDamage;
       private Target target;
+      private Map<String, String> networks;
+      private boolean sharedNetworks;
 
       private Builder(Spec from) {
         source = from.source;
@@ -126,6 +134,8 @@ public interface Restores {
         exclude = from.exclude;
         allowDamage = from.allowDamage;
         target = from.target;
+        networks = from.networks;
+        sharedNetworks = from.sharedNetworks;
       }
 
       public Builder source(String value) {
@@ -183,6 +193,16 @@ public interface Restores {
         return this;
       }
 
+      public Builder networks(Map<String, String> value) {
+        networks = value;
+        return this;
+      }
+
+      public Builder sharedNetworks(boolean value) {
+        sharedNetworks = value;
+        return this;
+      }
+
       public Spec build() {
         return new Spec(
             source,
@@ -196,7 +216,9 @@ public interface Restores {
             vmId,
             exclude,
             allowDamage,
-            target);
+            target,
+            networks,
+            sharedNetworks);
       }
     }
   }

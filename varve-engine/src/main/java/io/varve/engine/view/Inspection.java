@@ -52,6 +52,9 @@ public interface Inspection {
       /// A read-only drive names a missing file. The target is its device.
       MEDIUM_MISSING,
       FIRMWARE_LOST,
+      /// The host lacks a network or a bridge that its definition names.
+      NETWORK_MISSING,
+      NETWORK_INACTIVE,
       /// The target is the directory of the server's sockets.
       SERVER_DOWN,
       /// The hypervisor could start it with an outdated definition.

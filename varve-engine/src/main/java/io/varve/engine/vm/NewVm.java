@@ -20,6 +20,8 @@ import org.jspecify.annotations.Nullable;
 /// @param formerFiles null unless it is a VM of this host that has lost its definition. Its UEFI
 ///   variables then keep their path, and `replace` may overwrite these files
 /// @param newGeneration its disks may have gone back in time, so its generation ID is renewed
+/// @param networks null unless the definition may come from another host. It is then adapted to
+///   this one, and these are the new names of its networks and bridges, by their old ones
 public record NewVm(
     String definition,
     Map<String, Path> disks,
@@ -29,7 +31,8 @@ public record NewVm(
     @Nullable String identity,
     List<String> excluded,
     @Nullable List<VmFile> formerFiles,
-    boolean newGeneration) {
+    boolean newGeneration,
+    @Nullable Map<String, String> networks) {
   public NewVm(
       String definition,
       Map<String, Path> disks,
@@ -39,7 +42,7 @@ public record NewVm(
       @Nullable String identity,
       List<String> excluded,
       @Nullable List<VmFile> formerFiles) {
-    this(definition, disks, files, trusted, replace, identity, excluded, formerFiles, false);
+    this(definition, disks, files, trusted, replace, identity, excluded, formerFiles, false, null);
   }
 
   public NewVm(
@@ -71,6 +74,30 @@ public record NewVm(
   /// Returns a copy with [#newGeneration].
   public NewVm withNewGeneration() {
     return new NewVm(
-        definition, disks, files, trusted, replace, identity, excluded, formerFiles, true);
+        definition,
+        disks,
+        files,
+        trusted,
+        replace,
+        identity,
+        excluded,
+        formerFiles,
+        true,
+        networks);
+  }
+
+  /// Returns a copy that is adapted to this host; see [#networks].
+  public NewVm adapted(Map<String, String> names) {
+    return new NewVm(
+        definition,
+        disks,
+        files,
+        trusted,
+        replace,
+        identity,
+        excluded,
+        formerFiles,
+        newGeneration,
+        Map.copyOf(names));
   }
 }

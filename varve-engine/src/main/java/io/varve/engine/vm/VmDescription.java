@@ -13,6 +13,7 @@ import org.jspecify.annotations.Nullable;
 /// @param countedLayers by device
 /// @param chains by device, its files, the top one first; empty if the hypervisor does not report
 ///   them
+/// @param networks those of its stored definition
 public record VmDescription(
     VmState state,
     @Nullable VmIdentity identity,
@@ -24,7 +25,35 @@ public record VmDescription(
     List<DiskReference> references,
     StoredDevices storedDevices,
     Map<String, Integer> countedLayers,
-    Map<String, List<Path>> chains) {
+    Map<String, List<Path>> chains,
+    List<VmNetwork> networks) {
+  /// A VM without networks.
+  public VmDescription(
+      VmState state,
+      @Nullable VmIdentity identity,
+      boolean defined,
+      @Nullable ManagedSave managedSave,
+      List<VmDisk> disks,
+      List<ServedDisk> served,
+      List<NonFileDisk> nonFileDisks,
+      List<DiskReference> references,
+      StoredDevices storedDevices,
+      Map<String, Integer> countedLayers,
+      Map<String, List<Path>> chains) {
+    this(
+        state,
+        identity,
+        defined,
+        managedSave,
+        disks,
+        served,
+        nonFileDisks,
+        references,
+        storedDevices,
+        countedLayers,
+        chains,
+        List.of());
+  }
 
   public int countedLayers(VmDisk disk) {
     return countedLayers.getOrDefault(disk.device(), 0);

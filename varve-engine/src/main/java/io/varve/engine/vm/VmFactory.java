@@ -41,6 +41,17 @@ public interface VmFactory {
   /// @throws VmException if [#define] would refuse
   List<VmCloneChange> preview(NewVm vm) throws VmException;
 
+  /// The networks and bridges that would keep the VM from starting.
+  ///
+  /// @param vm what [#define] will store; null for the definition that is stored now
+  default List<VmNetwork.Fault> networkFaults(@Nullable NewVm vm) throws VmException {
+    return List.of();
+  }
+
+  /// Records that the VM's disks were restored, so that no earlier save of a VM with its identity
+  /// counts for [StoredVm#isSavedToFile]. Idempotent.
+  default void supersedeSave() throws VmException {}
+
   /// Checks that the VM can be started from saved memory. Changes nothing, and the VM may be
   /// running.
   ///

@@ -72,6 +72,12 @@ public interface VmLink {
     return List.of();
   }
 
+  /// Why a VM of the hypervisor that an address refers to cannot start with a network.
+  default Optional<VmNetwork.Fault> networkFault(String where, VmNetwork network)
+      throws VmException {
+    return Optional.empty();
+  }
+
   /// A drive in the stored definition of any VM of a hypervisor.
   record DomainFile(VmIdentity vm, DiskReference reference) {}
 

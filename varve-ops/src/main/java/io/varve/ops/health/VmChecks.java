@@ -144,6 +144,8 @@ final class VmChecks {
                     fault.problem(),
                     FixCommand.manual(fault.cure()))
                 .asConsequence();
+        case NETWORK_MISSING -> network(fault);
+        case NETWORK_INACTIVE -> network(fault).advice();
         case FIRMWARE_LOST ->
             found
                 .add(
@@ -181,6 +183,14 @@ final class VmChecks {
                 .advice();
       }
     }
+  }
+
+  private Finding network(VmFault fault) {
+    return found.add(
+        FindingCode.NETWORK_MISSING,
+        ScheduleSubject.vm(fault.vm()),
+        fault.problem(),
+        FixCommand.manual(fault.cure()));
   }
 
   /// It can stay for long, so it hides the VM's other problems only while it causes them: until a
@@ -222,6 +232,7 @@ final class VmChecks {
       case NO_DEFINITION, DEFINITIONS_DIFFER, DISK_DETACHED, MEDIUM_MISSING, FIRMWARE_LOST ->
           isProtected(fault.vm());
       case FOREIGN_SNAPSHOT, FOREIGN_OVERLAY, DISPLACED, CHAIN_CHANGED -> true;
+      case NETWORK_MISSING, NETWORK_INACTIVE -> true;
       case START_HAZARD, STORAGE_POOL -> !context.caller().isLimitedToPools();
     };
   }

@@ -24,7 +24,9 @@ import java.io.Closeable;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
+import java.util.TreeMap;
 import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 
@@ -56,6 +58,9 @@ public final class RestoreHandlers {
     if (request.disksOnly() && (request.live() || request.start())) {
       throw ApiException.usage("`disksOnly` restores no VM that could start", "omit `disksOnly`");
     }
+    if (request.disksOnly() && !networks(request.network()).isEmpty()) {
+      throw ApiException.usage("`disksOnly` restores no VM that has networks", "omit `network`");
+    }
     if (source.isRepository() ? request.failback() || parts.size() > 1 : request.asOf() != null) {
       throw source.isRepository()
           ? ApiException.usage(
@@ -83,14 +88,14 @@ public final class RestoreHandlers {
             .vmId(parts.size() == 1 ? null : vmId(parts.getLast()))
             .exclude(devices(request.exclude()))
             .allowDamage(request.allowDamage())
+            .networks(networks(request.network()))
             .target(target(request))
             .build();
     Restores restores = Restores.of(context.varve());
     Links links = new Links(context, spec, request.interactive());
-    if (request.failback() && (request.live() || request.as() != null || request.allowDamage())) {
+    if (request.failback() && (request.live() || request.as() != null)) {
       throw ApiException.usage(
-          "`failback` excludes `live`, `as` and `allowDamage`",
-          "omit them, or restore into new disks");
+          "`failback` excludes `live` and `as`", "omit them, or restore into new disks");
     }
     return of(
         spec,
@@ -168,6 +173,21 @@ public final class RestoreHandlers {
       throw ApiException.usage("`exclude` takes the name of one device", "write: `exclude` vdb");
     }
     return devices;
+  }
+
+  /// The new names of networks and bridges, by their old ones.
+  static Map<String, String> networks(@Nullable List<String> pairs) {
+    Map<String, String> names = new TreeMap<>();
+    for (String pair : Objects.requireNonNullElse(pairs, List.<String>of())) {
+      String[] parts = pair.split("=", 2);
+      if (!pair.matches("[^=/\\p{Cc}]{1,100}=[^=/\\p{Cc}]{1,100}")
+          || names.put(parts[0], parts[1]) != null) {
+        throw ApiException.usage(
+            "`network` takes OLD=NEW, once for each old network or bridge",
+            "write: `network` office=default");
+      }
+    }
+    return names;
   }
 
   private static Mode mode(RestoreVm request) {

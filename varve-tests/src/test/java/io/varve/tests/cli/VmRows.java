@@ -70,6 +70,14 @@ final class VmRows {
               RUN.then(VmRows::assertRecovered),
               RUN),
           row(
+              FindingCode.NETWORK_MISSING,
+              "not defined",
+              bed -> {
+                bed.protect("none", "web");
+                bed.libvirt.virsh("attach-interface", "web", "network", "office", "--config");
+              },
+              byHand(bed -> bed.libvirt.virsh("detach-interface", "web", "network", "--config"))),
+          row(
               FindingCode.FIRMWARE_LOST,
               "for longer than the retention",
               bed -> {

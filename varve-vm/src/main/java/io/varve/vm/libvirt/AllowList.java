@@ -303,7 +303,7 @@ final class AllowList {
     };
   }
 
-  private static boolean isPackagedEmulator(String program) {
+  static boolean isPackagedEmulator(String program) {
     String packaged = "/usr/(bin|libexec)/(qemu-system-\\w+|qemu-kvm|kvm)";
     try {
       return program.matches(packaged)

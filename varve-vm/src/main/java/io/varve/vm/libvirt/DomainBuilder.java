@@ -43,9 +43,11 @@ final class DomainBuilder {
   private final List<VmCloneChange> changes = new ArrayList<>();
   private final Map<Path, Copy> copies = new LinkedHashMap<>();
   private final List<VmFile> unplaced;
+  private boolean keepsFirmware;
 
   DomainBuilder(NewVm vm) throws VmException {
     this.vm = vm;
+    this.keepsFirmware = vm.trusted();
     this.unplaced = new ArrayList<>(vm.files());
     try {
       Definition stored = Definition.parse(vm.definition());
@@ -231,6 +233,26 @@ final class DomainBuilder {
     changes.removeIf(change -> List.of(kinds).contains(change.item().split("[ :]", 2)[0]));
   }
 
+  boolean isTrusted() {
+    return vm.trusted();
+  }
+
+  /// The firmware is chosen by the machine type of the original.
+  void useMachine(String machine) {
+    Stream.of(original, built.root())
+        .flatMap(domain -> Xml.descendants(domain, "os", "type").stream())
+        .forEach(type -> type.setAttribute("machine", machine));
+  }
+
+  /// Makes [#firmware] choose one of this host's, although the definition is trusted.
+  void discardFirmware() {
+    keepsFirmware = false;
+    for (Element os : Xml.children(built.root(), "os")) {
+      os.removeAttribute("firmware");
+      List.of("firmware", "loader", "nvram").forEach(name -> Xml.remove(os, name));
+    }
+  }
+
   /// Where a domain that is defined again had its UEFI variables.
   Optional<Path> formerVariables(StateFolders folders) throws LibvirtException {
     List<VmFile> former = vm.formerFiles();
@@ -267,7 +289,7 @@ final class DomainBuilder {
     if (variables == null && DefinedFiles.hasVariables(original)) {
       lacks(Kind.UEFI, "the firmware's defaults");
     }
-    if (!(vm.trusted()
+    if (!(keepsFirmware
         ? firmware.keep(built.root(), variables)
         : firmware.choose(original, built.root(), variables))) {
       return;
@@ -328,7 +350,7 @@ final class DomainBuilder {
         .toList();
   }
 
-  private void change(VmCloneChange.Kind kind, String item, String detail) {
+  void change(VmCloneChange.Kind kind, String item, String detail) {
     changes.add(new VmCloneChange(kind, AllowList.printable(item), detail));
   }
 

@@ -44,7 +44,8 @@ record DomainDevices(Domain domain) {
             .map(it -> new StoredDevices(served(it), it.nonFileDisks()))
             .orElse(StoredDevices.NONE),
         counted,
-        chains);
+        chains,
+        stored.map(HostNetworks::of).orElse(List.of()));
   }
 
   private Optional<Definition> stored() throws LibvirtException {

@@ -11,6 +11,7 @@ import io.varve.engine.vm.VariablesFile;
 import io.varve.engine.vm.VmException;
 import io.varve.engine.vm.VmFactory;
 import io.varve.engine.vm.VmFile;
+import io.varve.engine.vm.VmNetwork;
 import io.varve.engine.vm.VmState;
 import io.varve.ffi.libvirt.LibvirtConnection;
 import io.varve.ffi.libvirt.LibvirtDomain;
@@ -21,6 +22,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.UUID;
 import java.util.function.Consumer;
@@ -71,6 +73,33 @@ final class DomainFactory implements VmFactory {
   @Override
   public List<VmCloneChange> preview(NewVm vm) throws VmException {
     return call("define", connection -> build(connection, vm).changes());
+  }
+
+  @Override
+  public List<VmNetwork.Fault> networkFaults(@Nullable NewVm vm) throws VmException {
+    return call(
+        "check the networks of",
+        connection -> {
+          HostNetworks networks = new HostNetworks(address.uri(), connection);
+          if (vm == null) {
+            Optional<Existing> existing = existing(connection);
+            return existing.isEmpty() ? List.of() : networks.faults(existing.get().definition());
+          }
+          Definition definition = new DomainBuilder(vm).definition();
+          networks.rename(definition, Objects.requireNonNullElse(vm.networks(), Map.of()));
+          return networks.faults(definition);
+        });
+  }
+
+  @Override
+  public void supersedeSave() throws VmException {
+    onDomain(
+        "inspect",
+        domain -> {
+          if (domain.state() == VmState.OFF) {
+            DomainLog.supersedeSave(address.uri(), domain.name(), domain.calls().uuid());
+          }
+        });
   }
 
   @Override
@@ -298,6 +327,7 @@ final class DomainFactory implements VmFactory {
     String uuid =
         existing.isPresent() ? existing.get().uuid() : freeUuid(connection, builder, vm.identity());
     builder.identify(name, uuid);
+    Optional<HostAdaptation> host = adapt(connection, builder, vm);
     StateFolders folders = StateFolders.of(address.uri(), connection);
     List<FirmwareStore> own =
         existing.isEmpty()
@@ -312,6 +342,9 @@ final class DomainFactory implements VmFactory {
             .orElse(builder.formerVariables(folders).orElse(folders.variables(name))),
         connection.libraryVersion() >= QCOW2_VARIABLES);
     builder.tpm(folders, uuid);
+    if (host.isPresent()) {
+      host.get().verify();
+    }
     if (!builder.copies().isEmpty() && existing.filter(Existing::running).isPresent()) {
       throw new VmException(
           "domain '" + name + "' is using its UEFI variables or TPM state",
@@ -322,6 +355,24 @@ final class DomainFactory implements VmFactory {
     }
     requirePlaces(builder, folders, existing.isPresent());
     return builder;
+  }
+
+  /// Empty unless the definition may come from another host.
+  private Optional<HostAdaptation> adapt(
+      LibvirtConnection connection, DomainBuilder builder, NewVm vm)
+      throws VmException, LibvirtException {
+    Map<String, String> networks = vm.networks();
+    if (networks == null) {
+      return Optional.empty();
+    }
+    new HostNetworks(address.uri(), connection)
+        .rename(builder.definition(), networks)
+        .forEach(each -> builder.change(each.kind(), each.item(), each.detail()));
+    Optional<HostAdaptation> host = HostAdaptation.of(connection, builder);
+    if (host.isPresent()) {
+      host.get().adapt();
+    }
+    return host;
   }
 
   private static String freeUuid(

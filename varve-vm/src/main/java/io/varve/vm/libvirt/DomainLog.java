@@ -8,7 +8,9 @@ import io.varve.image.storage.FileState;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.file.Files;
+import java.nio.file.LinkOption;
 import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.Optional;
@@ -24,10 +26,24 @@ record DomainLog(Path file) {
           "^[-0-9 :.+]+: (?:shutting down, reason=(\\w+)|starting up)|^-uuid (\\S+)",
           Pattern.MULTILINE);
 
+  /// Varve appends this line. The domain's next run cancels it.
+  private static final String RESTORED =
+      "varve: the disks were restored, which supersedes the save above";
+
   /// True if the log shows that the domain's last run ended in a save. False if this user cannot
   /// read it.
   static boolean endsInSave(String uri, String domain, String uuid) throws VmException {
     return query(uri, domain, log -> log.endsInSave(uuid), false);
+  }
+
+  /// True if the domain's disks were restored after its last run.
+  static boolean endsInRestore(String uri, String domain) throws VmException {
+    return query(uri, domain, DomainLog::endsInRestore, false);
+  }
+
+  /// A restored domain has the name and the UUID of its original, and so continues its log.
+  static void supersedeSave(String uri, String domain, String uuid) throws VmException {
+    query(uri, domain, log -> log.supersedeSave(uuid), false);
   }
 
   /// libvirt's reason for the end of the domain's last run, such as `migrated`. A failed start is
@@ -47,7 +63,7 @@ record DomainLog(Path file) {
       return Files.isReadable(file) ? query.of(new DomainLog(file)) : unreadable;
     } catch (IOException e) {
       throw new VmException(
-          "cannot read libvirt's log of '%s': %s".formatted(domain, e.getMessage()),
+          "cannot use libvirt's log of '%s': %s".formatted(domain, e.getMessage()),
           "Run Varve as root, or as the user of that libvirt daemon.",
           e);
     }
@@ -68,6 +84,33 @@ record DomainLog(Path file) {
     return ending(uuid, false).equals("saved");
   }
 
+  boolean endsInRestore() throws IOException {
+    String tail = tail();
+    int line = tail.lastIndexOf("\n" + RESTORED + "\n");
+    return line >= 0 && !EVENT.matcher(tail).find(line);
+  }
+
+  /// Returns false if there was no save to supersede.
+  boolean supersedeSave(String uuid) throws IOException {
+    if (!endsInSave(uuid) || endsInRestore()) {
+      return false;
+    }
+    Files.writeString(
+        file,
+        "\n" + RESTORED + "\n",
+        StandardOpenOption.APPEND,
+        StandardOpenOption.DSYNC,
+        LinkOption.NOFOLLOW_LINKS);
+    return true;
+  }
+
+  private String tail() throws IOException {
+    try (InputStream in = Files.newInputStream(file)) {
+      in.skipNBytes(Math.max(0, Files.size(file) - TAIL_BYTES));
+      return new String(in.readAllBytes(), ISO_8859_1);
+    }
+  }
+
   String lastStop(String uuid) throws IOException {
     return ending(uuid, true);
   }
@@ -77,16 +120,12 @@ record DomainLog(Path file) {
     String reason = "";
     boolean stopped = false;
     boolean own = true;
-    try (InputStream in = Files.newInputStream(file)) {
-      in.skipNBytes(Math.max(0, Files.size(file) - TAIL_BYTES));
-      for (Matcher event = EVENT.matcher(new String(in.readAllBytes(), ISO_8859_1));
-          event.find(); ) {
-        stopped = event.group(1) != null;
-        if (stopped && !(skipFailedStarts && event.group(1).equals("failed"))) {
-          reason = event.group(1);
-        }
-        own = event.group(2) == null ? own : event.group(2).equals(uuid);
+    for (Matcher event = EVENT.matcher(tail()); event.find(); ) {
+      stopped = event.group(1) != null;
+      if (stopped && !(skipFailedStarts && event.group(1).equals("failed"))) {
+        reason = event.group(1);
       }
+      own = event.group(2) == null ? own : event.group(2).equals(uuid);
     }
     return stopped && own ? reason : "";
   }

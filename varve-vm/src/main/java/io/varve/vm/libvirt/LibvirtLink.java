@@ -10,6 +10,7 @@ import io.varve.engine.vm.VmIdentity;
 import io.varve.engine.vm.VmLink;
 import io.varve.engine.vm.VmLink.DomainFile;
 import io.varve.engine.vm.VmLink.StoragePool;
+import io.varve.engine.vm.VmNetwork;
 import io.varve.ffi.libvirt.LibvirtConnection;
 import io.varve.ffi.libvirt.LibvirtDomain;
 import io.varve.ffi.libvirt.LibvirtException;
@@ -154,6 +155,13 @@ public final class LibvirtLink implements VmLink {
     String uri = DomainAddress.parse(where).uri();
     return list(
         where, "storage pools", connection -> new DaemonInventory(uri, connection).storagePools());
+  }
+
+  @Override
+  public Optional<VmNetwork.Fault> networkFault(String where, VmNetwork network)
+      throws VmException {
+    String uri = DomainAddress.parse(where).uri();
+    return list(where, "networks", connection -> new HostNetworks(uri, connection).fault(network));
   }
 
   private <T> T list(String where, String what, Query<T> query) throws VmException {

@@ -420,7 +420,8 @@ final class LibvirtVm implements RunningVm {
           !calls.hasManagedSave()
               && (calls.isStoppedBySave()
                   || (!calls.hasRun()
-                      && DomainLog.endsInSave(daemon.uri(), domain.name(), calls.uuid()))));
+                      && DomainLog.endsInSave(daemon.uri(), domain.name(), calls.uuid())))
+              && !DomainLog.endsInRestore(daemon.uri(), domain.name()));
     }
 
     @Override

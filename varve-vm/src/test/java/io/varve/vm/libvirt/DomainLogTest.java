@@ -31,6 +31,18 @@ class DomainLogTest {
   }
 
   @Test
+  void aRestoreSupersedesOnlyTheSaveBeforeIt() throws IOException {
+    DomainLog log = new DomainLog(Files.writeString(folder.resolve("log"), SAVE));
+
+    assertThat(log.supersedeSave("successor")).isFalse();
+    assertThat(log.supersedeSave("own")).isTrue();
+    assertThat(log.supersedeSave("own")).isFalse();
+    assertThat(log.endsInRestore()).isTrue();
+    Files.writeString(log.file(), Files.readString(log.file()) + SAVE);
+    assertThat(log.endsInRestore()).isFalse();
+  }
+
+  @Test
   void aFailedStartDoesNotHideAMigration() throws IOException {
     String migrated = START + STOP + "migrated\n";
     DomainLog log = new DomainLog(folder.resolve("log"));

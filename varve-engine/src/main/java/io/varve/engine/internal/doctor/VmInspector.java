@@ -32,6 +32,7 @@ import io.varve.engine.vm.VmDescription;
 import io.varve.engine.vm.VmDisk;
 import io.varve.engine.vm.VmException;
 import io.varve.engine.vm.VmGoneException;
+import io.varve.engine.vm.VmNetwork;
 import io.varve.engine.vm.VmState;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -61,6 +62,9 @@ final class VmInspector {
 
   private final Set<String> hookChecked = new HashSet<>();
   private final Set<String> storageChecked = new HashSet<>();
+
+  /// By the address of a hypervisor, and a network.
+  private final Map<List<Object>, Optional<VmNetwork.Fault>> networks = new HashMap<>();
 
   /// @param reread ignore what the host view has cached
   VmInspector(Context context, VmConnector connector, boolean reread) {
@@ -103,6 +107,9 @@ final class VmInspector {
   }
 
   private void inspect(RegisteredVm vm, HostView.Observation seen) throws IOException {
+    for (VmNetwork network : seen.description().networks()) {
+      network(vm, network);
+    }
     if (vm.isMirrored()) {
       // Its definition and its disks belong to another tool.
       formerDisks(vm, Set.of());
@@ -162,6 +169,24 @@ final class VmInspector {
           lost.cure(),
           "");
     }
+  }
+
+  private void network(RegisteredVm vm, VmNetwork network) throws VmException {
+    List<Object> key = List.of(hypervisorOf(vm), network);
+    Optional<VmNetwork.Fault> known = networks.get(key);
+    if (known == null) {
+      known = VmConnector.networkFault(vm.guestAddress(), network);
+      networks.put(key, known);
+    }
+    known.ifPresent(fault ->
+        add(
+            vm,
+            fault.inactive() ? Kind.NETWORK_INACTIVE : Kind.NETWORK_MISSING,
+            fault.problem() + ", so the VM would not start",
+            fault.inactive()
+                ? fault.cure()
+                : fault.cure() + " Or connect the VM to another network with virsh edit.",
+            ""));
   }
 
   private void sources(RegisteredVm vm, VmDescription description) throws IOException {

@@ -16,6 +16,7 @@ import io.varve.engine.vm.VmGoneException;
 import io.varve.engine.vm.VmIdentity;
 import io.varve.engine.vm.VmLink.DomainFile;
 import io.varve.engine.vm.VmLink.StoragePool;
+import io.varve.engine.vm.VmNetwork;
 import io.varve.image.storage.FileKey;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -67,6 +68,12 @@ public final class VmConnector {
   /// See [io.varve.engine.vm.VmLink#storagePools].
   public static List<StoragePool> storagePools(String address) throws VmException {
     return VmLinks.of(address).storagePools(address.substring(address.indexOf(':') + 1));
+  }
+
+  /// See [io.varve.engine.vm.VmLink#networkFault].
+  public static Optional<VmNetwork.Fault> networkFault(String address, VmNetwork network)
+      throws VmException {
+    return VmLinks.of(address).networkFault(address.substring(address.indexOf(':') + 1), network);
   }
 
   /// Deletes a VM's stored definition from its hypervisor, if it has one.

@@ -40,8 +40,12 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.UUID;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /// Implements [Restores]. The pool records that a restore is unfinished, and the home how to reach
@@ -181,8 +185,22 @@ public final class RestoresImpl implements Restores {
         .with("trusted", spec.trusted())
         .with("mode", spec.mode())
         .withList("exclude", spec.exclude())
+        .with(
+            "networks",
+            spec.networks().entrySet().stream()
+                .map(each -> each.getKey() + "=" + each.getValue())
+                .collect(Collectors.joining("/")))
+        .with("shared-networks", spec.sharedNetworks())
         .with("allow-damage", spec.allowDamage())
         .with("replace", spec.replace());
+  }
+
+  /// The name of a network may contain spaces, but no slash.
+  private static Map<String, String> networks(Args args) {
+    return Stream.of(Objects.requireNonNullElse(args.textOrNull("networks"), "").split("/"))
+        .map(pair -> pair.split("=", 2))
+        .filter(pair -> pair.length == 2)
+        .collect(Collectors.toMap(pair -> pair[0], pair -> pair[1]));
   }
 
   private static Spec decode(Args args) {
@@ -192,6 +210,8 @@ public final class RestoresImpl implements Restores {
         .trusted(args.flag("trusted"))
         .mode(Mode.valueOf(args.text("mode")))
         .exclude(args.textOrNull("exclude") == null ? List.of() : args.list("exclude"))
+        .networks(networks(args))
+        .sharedNetworks(Boolean.parseBoolean(args.textOrNull("shared-networks")))
         .allowDamage(Boolean.parseBoolean(args.textOrNull("allow-damage")))
         .target(
             Boolean.parseBoolean(args.textOrNull("replace"))

@@ -15,6 +15,7 @@ import io.varve.engine.replica.ReplicaDisk;
 import io.varve.engine.replica.ReplicaInventory;
 import io.varve.engine.replica.ReplicaReader;
 import io.varve.engine.replica.ReplicaState;
+import io.varve.engine.vm.FirmwareStore;
 import io.varve.engine.vm.NewVm;
 import io.varve.engine.vm.VmFile;
 import io.varve.image.storage.FileStorage;
@@ -100,19 +101,24 @@ record StoredMachine(
   List<String> usedFiles(List<VmCloneChange> changes) {
     return files.stream()
         .map(VmFile::name)
-        .filter(name ->
-            changes.stream()
-                .noneMatch(
-                    each -> each.kind() == VmCloneChange.Kind.DROPPED && each.item().equals(name)))
+        .filter(name -> changes.stream().noneMatch(each -> loses(each, name)))
         .toList();
   }
 
-  /// Refuses to replace a VM by one without the saved UEFI variables or TPM state.
+  /// An encrypted TPM state is unreadable without its secret.
+  private static boolean loses(VmCloneChange change, String file) {
+    return change.kind() == VmCloneChange.Kind.DROPPED
+        && (change.item().equals(file)
+            || (FirmwareStore.Kind.TPM.includes(file)
+                && change.item().startsWith("tpm: backend: encryption")));
+  }
+
+  /// Refuses to define a VM without the saved UEFI variables or TPM state.
   void requireFilesUsed(Restores.Spec spec, List<VmCloneChange> changes) {
     List<String> used = usedFiles(changes);
     List<String> dropped =
         files.stream().map(VmFile::name).filter(name -> !used.contains(name)).toList();
-    if (!dropped.isEmpty() && spec.replace() && !spec.allowDamage()) {
+    if (!dropped.isEmpty() && !spec.allowDamage()) {
       throw new RefusedException(
           ProblemCode.VM_REFUSED,
           "the new domain of VM '%s' could not use %s, so the guest may not boot"
@@ -146,7 +152,8 @@ record StoredMachine(
             local == null ? identity : local,
             spec.exclude(),
             lost == null ? null : lost.files())
-        .withNewGeneration();
+        .withNewGeneration()
+        .adapted(spec.networks());
   }
 
   /// A state with the VM's own identity, or null. The replica of a copy also has the snapshots that

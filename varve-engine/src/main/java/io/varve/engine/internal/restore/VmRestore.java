@@ -206,12 +206,15 @@ final class VmRestore implements OverlaySwitch.Host {
     }
     boolean defined =
         !target.definesDomain() || (machine != null && resumed && !domainFiles().isEmpty());
+    HostCheck host = new HostCheck(context, spec, reader, inventory, point.disks(), resumed);
     if (machine == null || defined) {
-      return report(List.of());
+      return report(host.keeping(isOfLibvirt() ? address : null));
     }
-    List<VmCloneChange> changes = factory().preview(newVm(overlays::file));
-    machine.requireFilesUsed(spec, changes);
-    return report(changes);
+    return report(host.defining(address, machine, newVm(overlays::file)));
+  }
+
+  private boolean isOfLibvirt() {
+    return hasDomain() && spec.mode() != Mode.DISKS_ONLY && address.startsWith("libvirt:");
   }
 
   private Restores.Plan report(List<VmCloneChange> changes) {
@@ -251,6 +254,9 @@ final class VmRestore implements OverlaySwitch.Host {
     if (!row.historyOnly()) {
       target.write(new SharedSteps(plan, mayStart));
       overlays.delete(fence);
+      if (isOfLibvirt()) {
+        factory().supersedeSave();
+      }
       new RestoredIdentity(context, spec, point.vm()).recordGeneration(point.disks());
       FirmwareUndo.of(context, overlays).delete();
       if (recorded) {
