@@ -8,7 +8,7 @@ import { BootTestTag } from "../protection/BootTests";
 import { Destinations } from "../protection/Destinations";
 import { ConsistencyTag, StatusTag } from "../subject/tags";
 import { Bytes, Tag, Time } from "../ui/page";
-import { isUnprotected, type Row, rowName } from "./rows";
+import { exposure, isUnprotected, type Row, rowName } from "./rows";
 
 type Props = {
   row: Row;
@@ -53,6 +53,7 @@ export function SubjectRow({ row, copies, trouble, selected, onSelect }: Props) 
         ) : (
           unprotected && <Tag tone="warn">not protected</Tag>
         )}
+        {!trouble && exposure(row) && <Tag tone="warn">{exposure(row)}</Tag>}
         {kind === "vm" && <div className="muted small wide-only">{row.disks.join(", ")}</div>}
         <div className="narrow-only">
           {state}{" "}

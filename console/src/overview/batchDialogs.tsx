@@ -192,8 +192,8 @@ export function ProtectManyDialog({ rows }: Props) {
   }
   const vms = rows.filter((row) => !reasonToSkip(row));
   const isNew = (row: Row) => row.disks.length === 0;
-  const [pool, poolField] = usePoolChoice();
   const [leaveDisks, leaveDisksInput] = useFlag();
+  const [pool, poolField] = usePoolChoice({ mirrors: leaveDisks });
   const [keep, keepInput] = useText("7d");
   const known =
     useProtectionDestinations(
@@ -214,7 +214,7 @@ export function ProtectManyDialog({ rows }: Props) {
       vm: row.name,
       keep: scheduled ? undefined : keep,
       to: added.length > 0 ? [...new Set([...row.protection.to, ...followed, ...added])] : [],
-      pool: isNew(row) ? pool : undefined,
+      pool: (isNew(row) && pool) || undefined,
       leaveDisks: isNew(row) && leaveDisks,
     };
   }

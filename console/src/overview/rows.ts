@@ -14,6 +14,12 @@ export const rowName = ({ name }: Row) => name.replace(/^[\w+]+:\/\/[^#]*#/, "")
 export const isUnprotected = ({ kind, protection }: Row) =>
   kind !== "disk" && !protection.keep && protection.to.length === 0;
 
+/** Why a VM with a schedule or a destination would be lost with its disks, if it would. */
+export function exposure(row: Row) {
+  if (!row.redundancy || row.redundancy.otherStorage || isUnprotected(row)) return undefined;
+  return row.redundancy.sameStorage.length > 0 ? "copies on the same drive" : "snapshots only";
+}
+
 /** The temporary clones of boot tests are left out. */
 export function domainRows(domains: Schemas["Domain"][]): Row[] {
   return domains
@@ -30,6 +36,7 @@ export function domainRows(domains: Schemas["Domain"][]): Row[] {
         snapshotBytes: null,
         problem: null,
         bootTest: null,
+        redundancy: null,
         protection: { keep: null, to: [], testBoot: null, destKeep: null },
       }),
     )

@@ -44,7 +44,8 @@ type Props = { vm?: Schemas["Vm"]; current?: Schemas["Protection"] | undefined }
 /** Protects a registered VM or changes its protection. Without one, it brings in a domain. */
 export function ProtectDialog({ vm, current }: Props) {
   const [domain, domainField] = useDomainChoice("vm", !vm);
-  const [pool, poolField] = usePoolChoice();
+  const [leaveDisks, leaveDisksInput] = useFlag();
+  const [pool, poolField] = usePoolChoice({ mirrors: leaveDisks });
   const pools = vm ? disksOf(vm).map((disk) => diskPath(disk).pool) : [];
   const adopts = pools.length === 0;
   const [keep, keepInput] = useText(current?.keep ?? "7d");
@@ -81,7 +82,6 @@ export function ProtectDialog({ vm, current }: Props) {
     ],
     initial: "same",
   });
-  const [leaveDisks, leaveDisksInput] = useFlag();
   const [bitmaps, bitmapsInput] = useFlag();
   const [changedBitmaps, changedBitmapsField] = useOptionalFlag(BITMAPS);
   const mirrored = leaveDisks || Boolean(vm?.mirrored);
@@ -100,7 +100,7 @@ export function ProtectDialog({ vm, current }: Props) {
     testBoot: testBoot === oldTestBoot ? undefined : testBoot,
     pattern: tests && pattern && pattern !== oldPattern ? pattern : undefined,
     takeIn: leaveDisks || takeIn === "same" ? undefined : takeIn,
-    pool: adopts ? pool : undefined,
+    pool: (adopts && pool) || undefined,
     exclude,
     leaveDisks,
     bitmaps: (leaveDisks && bitmaps) || changedBitmaps,

@@ -5,7 +5,9 @@ import type { ReactNode } from "react";
 import type { Schemas } from "../api/client";
 import { place } from "../format/place";
 import { interval, retention } from "../format/policy";
+import { exposure } from "../overview/rows";
 import { Time } from "../ui/page";
+import { Note } from "../ui/states";
 import { BootTestTag } from "./BootTests";
 import { Destinations } from "./Destinations";
 import { copiesQuery } from "./queries";
@@ -26,6 +28,7 @@ function Part(props: { label: string; setting: string | null; children: ReactNod
 export function ProtectionSummary({ row }: { row: Schemas["OverviewRow"] }) {
   const { protection, newestSnapshot, bootTest } = row;
   const copies = useQuery(copiesQuery).data?.copies;
+  const beside = row.redundancy?.sameStorage ?? [];
   const history = protection.destKeep ? `; keeps ${retention(protection.destKeep)}` : "";
   return (
     <section className="card" aria-label="Protection">
@@ -57,6 +60,19 @@ export function ProtectionSummary({ row }: { row: Schemas["OverviewRow"] }) {
           )}
         </Part>
       </dl>
+      {beside.length > 0 ? (
+        <Note tone="warn">
+          The copies in {beside.map(place).join(", ")} are on the same file system as its disks, and
+          would be lost with them.
+        </Note>
+      ) : (
+        exposure(row) && (
+          <Note tone="warn">
+            It has snapshots only, which would be lost with its disks. Add a destination on other
+            storage.
+          </Note>
+        )
+      )}
     </section>
   );
 }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.api.pool;
 
+import com.fasterxml.jackson.annotation.JsonInclude;
 import io.varve.api.Doc;
 import java.util.List;
 import java.util.UUID;
@@ -24,4 +25,46 @@ public record Pool(
     @Doc("Its storage; null in lists, and if the pool is unreachable.") @Nullable Storage store,
     @Doc("The operations that it supports.") Capabilities verbs,
     @Doc("Why it cannot be used now.") @Nullable String problem,
-    @Doc("How long deleted snapshots and disks stay recoverable.") long undeleteSeconds) {}
+    @Doc("How long deleted snapshots and disks stay recoverable.") long undeleteSeconds,
+    @Doc("It is there for replicas or mirrors, so no default puts a VM there. Only in lists.")
+        @JsonInclude(JsonInclude.Include.NON_NULL)
+        @Nullable Boolean backup) {
+  public Pool(
+      UUID id,
+      String name,
+      PoolKind kind,
+      String path,
+      QuorumProfile profile,
+      CompactionSettings compaction,
+      List<String> hosts,
+      List<String> witnesses,
+      int disks,
+      int snapshots,
+      int layers,
+      long allocatedBytes,
+      boolean extendedL2,
+      @Nullable Storage store,
+      Capabilities verbs,
+      @Nullable String problem,
+      long undeleteSeconds) {
+    this(
+        id,
+        name,
+        kind,
+        path,
+        profile,
+        compaction,
+        hosts,
+        witnesses,
+        disks,
+        snapshots,
+        layers,
+        allocatedBytes,
+        extendedL2,
+        store,
+        verbs,
+        problem,
+        undeleteSeconds,
+        null);
+  }
+}

@@ -11,6 +11,7 @@ import io.varve.api.protection.Status;
 import io.varve.api.recovery.Verification;
 import io.varve.api.system.OverviewRow;
 import io.varve.api.system.PoolSummary;
+import io.varve.api.system.Redundancy;
 import io.varve.api.system.SystemRequest;
 import io.varve.cli.ExitCode;
 import io.varve.cli.text.Table;
@@ -21,7 +22,9 @@ import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
+import java.util.TreeMap;
 import java.util.stream.Stream;
 import picocli.CommandLine.Command;
 
@@ -56,6 +59,7 @@ final class StatusAction extends Action {
       }
     }
     status.attention().forEach(item -> lines.addAll(FindingText.lines(item)));
+    lines.addAll(redundancy(status));
     List<String> unprotected =
         Stream.concat(
                 status.vms().stream()
@@ -84,6 +88,38 @@ final class StatusAction extends Action {
     } else if (!status.ok()) {
       lines.forEach(session::note);
     }
+  }
+
+  /// Advice for the VMs whose copies would be lost with their disks.
+  private static List<String> redundancy(Status status) {
+    Map<String, List<String>> beside = new TreeMap<>();
+    List<String> alone = new ArrayList<>();
+    for (OverviewRow vm : status.vms()) {
+      Redundancy copies = vm.redundancy();
+      if (copies != null) {
+        copies
+            .sameStorage()
+            .forEach(to -> beside.computeIfAbsent(to, _ -> new ArrayList<>()).add(vm.name()));
+        if (!copies.otherStorage()
+            && copies.sameStorage().isEmpty()
+            && vm.protection().keep() != null) {
+          alone.add(vm.name());
+        }
+      }
+    }
+    List<String> lines = new ArrayList<>();
+    beside.forEach((to, vms) ->
+        lines.add(
+            "note: %s is on the same file system as the disks of %s, and would be lost with them"
+                .formatted(to, String.join(", ", vms))));
+    if (!alone.isEmpty()) {
+      lines.add(
+          "snapshots only, which would be lost with their disks: " + String.join(", ", alone));
+      lines.add(
+          "  add a copy on other storage: varve vm protect %s --to DESTINATION"
+              .formatted(ShellWord.of(alone.getFirst())));
+    }
+    return lines;
   }
 
   /// Omits the domains that a rule for all domains excepts.

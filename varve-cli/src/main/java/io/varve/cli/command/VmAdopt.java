@@ -35,7 +35,10 @@ final class VmAdopt extends Action {
   @Parameters(paramLabel = "DOMAIN", description = "name of the VM in libvirt, or URI#NAME")
   String domain = "";
 
-  @Option(names = "--pool", paramLabel = "POOL", description = "needed if there are several")
+  @Option(
+      names = "--pool",
+      paramLabel = "POOL",
+      description = "needed if there are several, or if the only one is used for backups")
   @Nullable String pool;
 
   @Option(

@@ -106,7 +106,8 @@ final class VmProtect extends Action {
       names = "--pool",
       paramLabel = "POOL",
       description =
-          "the pool for disks that are not in one yet; required if there are several pools")
+          "the pool for disks that are not in one yet; required if there are several pools,"
+              + " and to move disks into one that is used for backups")
   @Nullable String pool;
 
   @Option(

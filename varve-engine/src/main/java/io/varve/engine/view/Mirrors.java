@@ -8,6 +8,7 @@ import java.util.Collections;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /// Protects libvirt VMs whose disks stay where they are. Each snapshot of such a VM first pulls its
@@ -110,6 +111,18 @@ public interface Mirrors {
 
   /// Empty unless the VM is registered and has mirrors.
   Optional<Settings> settings(String vm);
+
+  /// Which disks of a pool are copies.
+  ///
+  /// @param disks the number of all of them
+  /// @param sources by the address of each mirror of a disk: where the VM has it, or an empty text
+  /// @param media the addresses of the mirrors of media
+  record Contents(int disks, int replicas, Map<String, String> sources, Set<String> media) {
+    public static final Contents NONE = new Contents(0, 0, Map.of(), Set.of());
+  }
+
+  /// Reads only the pool's metadata.
+  Contents contents(String pool);
 
   /// Empty if there is no such domain.
   Optional<Domain> domain(String address);

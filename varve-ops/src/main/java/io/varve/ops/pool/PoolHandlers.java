@@ -33,6 +33,7 @@ import io.varve.ops.Handlers;
 import io.varve.ops.NameFilter;
 import io.varve.ops.OperationContext;
 import io.varve.ops.cluster.Cluster;
+import io.varve.ops.health.CopyPlacement;
 import io.varve.ops.sharing.PoolDirectory;
 import io.varve.ops.sharing.RootSquash;
 import java.io.IOException;
@@ -82,8 +83,11 @@ public final class PoolHandlers {
         context.varve().pools().list().stream()
             .filter(pool -> filter.matches(pool.name()))
             .toList();
+    CopyPlacement placement = new CopyPlacement(context, pools);
     return new PoolList(
-        pools.stream().map(PoolResults::of).toList(),
+        pools.stream()
+            .map(pool -> PoolResults.of(pool, placement.isBackupPool(pool.name())))
+            .toList(),
         LowSpaceCheck.of(pools.stream().map(PoolView::path)));
   }
 

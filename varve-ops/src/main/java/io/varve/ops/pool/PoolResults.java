@@ -15,12 +15,17 @@ import io.varve.engine.policy.Verb;
 import io.varve.engine.policy.Verdict;
 import io.varve.ops.Enums;
 import java.util.Objects;
+import org.jspecify.annotations.Nullable;
 
 /// Converts the engine's pools to results.
 final class PoolResults {
   private PoolResults() {}
 
   static Pool of(PoolView pool) {
+    return of(pool, null);
+  }
+
+  static Pool of(PoolView pool, @Nullable Boolean backup) {
     CompactionPolicy compaction = pool.compaction();
     StoreView store = pool.store();
     return new Pool(
@@ -46,7 +51,8 @@ final class PoolResults {
             capability(pool, Verb.FAST_CLONE),
             capability(pool, Verb.FULL_CLONE)),
         pool.problem(),
-        pool.undeleteFor().toSeconds());
+        pool.undeleteFor().toSeconds(),
+        backup);
   }
 
   private static Storage storage(StoreView store) {

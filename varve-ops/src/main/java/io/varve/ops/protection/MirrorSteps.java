@@ -20,6 +20,7 @@ import io.varve.ops.relocate.RelocateHandlers;
 import io.varve.ops.vm.VmAddresses;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
@@ -216,6 +217,13 @@ record MirrorSteps(
 
   List<String> disks() {
     return preview.disks().stream().map(Mirrors.Disk::mirror).toList();
+  }
+
+  /// Where the VM has its disks, by their mirrors. Media are left out.
+  Map<String, String> sources() {
+    return preview.disks().stream()
+        .filter(disk -> disk.kind() != VmBackup.Kind.MEDIUM)
+        .collect(Collectors.toMap(Mirrors.Disk::mirror, Mirrors.Disk::source));
   }
 
   void add(ProtectionPlan plan) {

@@ -32,6 +32,7 @@ import io.varve.ops.Addresses;
 import io.varve.ops.ByteSize;
 import io.varve.ops.Enums;
 import io.varve.ops.OperationContext;
+import io.varve.ops.health.CopyPlacement;
 import io.varve.ops.health.UpkeepFailure;
 import io.varve.ops.hook.Failure;
 import io.varve.ops.io.SystemdUnit;
@@ -45,6 +46,7 @@ import java.io.IOException;
 import java.util.ArrayList;
 import java.util.LinkedHashSet;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
 import java.util.function.Supplier;
@@ -63,6 +65,9 @@ final class ProtectionPlanner {
 
   /// The addresses that the VM's disks have once they are all adopted.
   private final Set<String> disks = new LinkedHashSet<>();
+
+  /// See [MirrorSteps#sources]; empty unless its disks stay in place.
+  private Map<String, String> sources = Map.of();
 
   private final boolean inUpkeep;
 
@@ -102,15 +107,15 @@ final class ProtectionPlanner {
       }
       List<String> alone = exclusions.notAdopted(context, known);
       adoption =
-          RelocateHandlers.adopt(new AdoptVm(domain, pool(), null, alone, false, true), context);
+          RelocateHandlers.adopt(new AdoptVm(domain, target, null, alone, false, true), context);
       // The domain may be registered under another name, and have exclusions there.
       known = registered(Objects.requireNonNull(adoption.vm()));
       List<String> all = exclusions.notAdopted(context, known);
       if (!all.equals(alone)) {
         adoption =
-            RelocateHandlers.adopt(new AdoptVm(domain, pool(), null, all, false, true), context);
+            RelocateHandlers.adopt(new AdoptVm(domain, target, null, all, false, true), context);
       }
-      adopt = new AdoptVm(domain, pool(), null, all, false, false);
+      adopt = new AdoptVm(domain, target, null, all, false, false);
     }
 
     ProtectionPlan plan =
@@ -155,6 +160,7 @@ final class ProtectionPlanner {
   private ProtectionPlan plan(MirrorSteps mirrors) throws IOException {
     ProtectionPlan plan = new ProtectionPlan(mirrors.preview().vm());
     disks.addAll(mirrors.disks());
+    sources = mirrors.sources();
     pools().forEach(context::concerns);
     mirrors.add(plan);
     ProtectionRecords current = ProtectionRecords.of(varve, plan.vm());
@@ -189,6 +195,10 @@ final class ProtectionPlanner {
       timer(plan, context);
       plan.attempt(ProtectionPart.SNAPSHOT, "take a snapshot if one is due", () -> snapshot(plan));
       new ReplicaSteps(context, plan, pools(), disks.size()).add(request.to(), current.to());
+      StorageAdvice.noteRedundancy(
+          plan,
+          new CopyPlacement(context)
+              .of(sources.isEmpty() ? disks : sources.keySet(), sources, _ -> destinations));
     }
     history.add(keep, division);
     history.noteFormerDestinations(current);
@@ -208,13 +218,19 @@ final class ProtectionPlanner {
                 && ReplicaSteps.wanted(request.to(), current.to()).isEmpty()));
   }
 
-  /// The requested pool, or the only one that is no destination.
+  /// The requested pool, or the only one that is no destination, unless it is a backup pool. Null
+  /// leaves the choice to the adoption.
   private @Nullable String pool() {
+    if (request.pool() != null) {
+      return request.pool();
+    }
     List<String> others =
         EngineViews.of(varve).poolNames().stream()
             .filter(name -> !request.to().contains(name))
             .toList();
-    return request.pool() == null && others.size() == 1 ? others.getFirst() : request.pool();
+    return others.size() == 1 && !new CopyPlacement(context).isBackupPool(others.getFirst())
+        ? others.getFirst()
+        : null;
   }
 
   private boolean changesOnlyDisks() {

@@ -77,11 +77,6 @@ record ReplicaSteps(OperationContext context, ProtectionPlan plan, List<String> 
             });
       }
     }
-    if (wanted.isEmpty()) {
-      plan.notes.add(
-          "a snapshot is lost with its disk; replicate it too: varve vm protect %s --to HOST:POOL"
-              .formatted(plan.vm()));
-    }
   }
 
   /// Adds destinations, and leaves their first transfers to upkeep.

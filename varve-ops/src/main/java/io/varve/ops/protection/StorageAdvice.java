@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.ops.protection;
 
+import io.varve.api.system.Redundancy;
 import io.varve.engine.model.PoolKind;
 import io.varve.engine.model.PoolView;
 import io.varve.engine.model.QuorumProfile;
@@ -16,7 +17,8 @@ import java.util.List;
 import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
-/// Refuses to protect a VM in a pool without storage snapshots, and recommends a set-up that works.
+/// Refuses to protect a VM in a pool without storage snapshots, and recommends a set-up that works
+/// and has a copy on other storage.
 final class StorageAdvice {
   private StorageAdvice() {}
 
@@ -40,6 +42,19 @@ final class StorageAdvice {
           : ProtectionPlan.failure(
               refused + ": " + storage.reason(),
               quorum(pool, OwnerHosts.of(context).isShared(pool.name())));
+    }
+  }
+
+  static void noteRedundancy(ProtectionPlan plan, Redundancy copies) {
+    for (String to : copies.sameStorage()) {
+      plan.notes.add(
+          "%s is on the same file system as the VM's disks, and would be lost with them"
+              .formatted(to));
+    }
+    if (!copies.otherStorage() && copies.sameStorage().isEmpty()) {
+      plan.notes.add(
+          "snapshots only, which would be lost with the VM's disks; add a copy on other storage: varve vm protect %s --to DESTINATION"
+              .formatted(ShellWord.of(plan.vm())));
     }
   }
 

@@ -18,11 +18,13 @@ import io.varve.engine.model.VmAdoptSpec;
 import io.varve.engine.view.EngineViews;
 import io.varve.engine.view.Hypervisors;
 import io.varve.engine.view.Mirrors;
+import io.varve.image.words.ShellWord;
 import io.varve.ops.Addresses;
 import io.varve.ops.BitmapWarnings;
 import io.varve.ops.Handlers;
 import io.varve.ops.OperationContext;
 import io.varve.ops.auth.Authorization;
+import io.varve.ops.health.CopyPlacement;
 import io.varve.ops.hook.HookCoverage;
 import io.varve.ops.machine.UncoveredDisks;
 import io.varve.ops.vm.VmAddresses;
@@ -69,11 +71,20 @@ public final class RelocateHandlers {
 
   private static String pool(AdoptVm request, OperationContext context) {
     String pool = request.pool();
-    if (pool == null && EngineViews.of(context.varve()).poolNames().size() > 1) {
+    List<String> all = EngineViews.of(context.varve()).poolNames();
+    boolean onlyBackups =
+        pool == null && all.size() == 1 && new CopyPlacement(context).isBackupPool(all.getFirst());
+    if (pool == null && (all.size() > 1 || onlyBackups)) {
       pool =
           Hypervisors.of(context.varve())
               .poolOf(VmAddresses.LIBVIRT + request.domain())
               .orElse(null);
+    }
+    if (pool == null && onlyBackups) {
+      throw ApiException.usage(
+          "`pool` is missing, and the only pool, %s, is used for backups".formatted(all.getFirst()),
+          "to back the VM up there, run: varve vm protect %s --leave-disks --keep 7d; to move its disks, give `pool`"
+              .formatted(ShellWord.of(request.domain())));
     }
     return poolOrOnly(pool, context);
   }

@@ -29,6 +29,7 @@ import io.varve.ops.NameFilter;
 import io.varve.ops.OperationContext;
 import io.varve.ops.Page;
 import io.varve.ops.health.Checks;
+import io.varve.ops.health.CopyPlacement;
 import io.varve.ops.health.Gaps;
 import io.varve.ops.health.Inventory;
 import io.varve.ops.health.ProtectionIndex;
@@ -57,6 +58,7 @@ public final class Overviews {
   private final Inventory inventory;
   private final SnapshotHistory history;
   private final ProtectionIndex protection;
+  private final CopyPlacement placement;
   private final boolean withSpace;
 
   /// By the disk's address; a disk is missing if its figure is unknown.
@@ -70,6 +72,7 @@ public final class Overviews {
     this.inventory = Inventory.read(context, context.varve().pools().list());
     this.history = new SnapshotHistory(context, figures, inventory.time());
     this.protection = new ProtectionIndex(inventory);
+    this.placement = new CopyPlacement(context, inventory.pools());
     this.withSpace = withSpace;
     for (PoolView pool : inventory.pools()) {
       if (withSpace && pool.problem() == null) {
@@ -221,7 +224,13 @@ public final class Overviews {
             .orElse(null),
         inventory.owners().hostOf(addresses),
         protection.of(vm.name(), addresses),
-        protection.bootTest(vm.name(), addresses));
+        protection.bootTest(vm.name(), addresses),
+        placement.of(
+            addresses,
+            disk ->
+                inventory.replicas().getOrDefault(disk, List.of()).stream()
+                    .map(CopyView::to)
+                    .toList()));
   }
 
   private OverviewRow row(DiskView disk) {

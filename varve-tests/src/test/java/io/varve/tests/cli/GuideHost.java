@@ -111,6 +111,7 @@ final class GuideHost implements GuideIT.Host, Closeable {
             .replace(libvirt.images().getParent().toString(), "/var/log/libvirt/qemu")
             // These depend on the machine that runs the test.
             .replaceAll("(?m)^.* no systemd timer.*\n", "")
+            .replaceAll("(?m)^.* is on the same file system as .*\n", "")
             .replaceAll("(?m)^note: .* is nearly full.*\n  cure: .*\n", "")
             .replaceAll("(?m)^.* is nearly full.*\n", ""));
   }

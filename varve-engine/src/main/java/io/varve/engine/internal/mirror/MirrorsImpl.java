@@ -5,8 +5,10 @@ import io.varve.engine.DiskAddress;
 import io.varve.engine.NotFoundException;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
+import io.varve.engine.catalog.DiskRow;
 import io.varve.engine.internal.lifecycle.GenerationRow;
 import io.varve.engine.internal.lifecycle.MirrorRow;
+import io.varve.engine.internal.lifecycle.ReplicaRow;
 import io.varve.engine.internal.machine.RecordedDisk;
 import io.varve.engine.internal.machine.RegisteredVm;
 import io.varve.engine.internal.machine.RemovedVms;
@@ -29,6 +31,7 @@ import io.varve.engine.vm.VmGoneException;
 import io.varve.engine.vm.VmIdentity;
 import java.io.IOException;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
@@ -49,6 +52,33 @@ public record MirrorsImpl(MirrorDisks mirrors, VmProtection protection) implemen
   @Override
   public Optional<Mirrors.Settings> settings(String vm) {
     return Problems.guard(() -> catalog().find(vm).map(RegisteredVm::mirrors));
+  }
+
+  @Override
+  public Mirrors.Contents contents(String pool) {
+    return Problems.guard(() -> {
+      UUID id = new Resolver(mirrors.context()).pool(pool).row().id();
+      return mirrors
+          .context()
+          .read(tx -> {
+            Map<String, String> sources = new HashMap<>();
+            Set<String> media = new HashSet<>();
+            int replicas = 0;
+            List<DiskRow> disks = tx.disksOfPool(id);
+            for (DiskRow disk : disks) {
+              String address = pool + "/" + disk.name();
+              MirrorRow mirror = MirrorRow.ROWS.in(tx, id).get(disk.id()).orElse(null);
+              if (mirror == null) {
+                replicas += ReplicaRow.of(tx, disk).isPresent() ? 1 : 0;
+              } else if (mirror.medium()) {
+                media.add(address);
+              } else {
+                sources.put(address, Objects.requireNonNullElse(mirror.source(), ""));
+              }
+            }
+            return new Mirrors.Contents(disks.size(), replicas, sources, media);
+          });
+    });
   }
 
   @Override

@@ -1,0 +1,195 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.ops.health;
+
+import io.varve.api.system.Redundancy;
+import io.varve.backup.Repositories;
+import io.varve.backup.RepositoryDrive;
+import io.varve.engine.DamagedException;
+import io.varve.engine.NotFoundException;
+import io.varve.engine.StoreException;
+import io.varve.engine.VarveException;
+import io.varve.engine.model.PoolView;
+import io.varve.engine.view.EngineViews;
+import io.varve.engine.view.Mirrors;
+import io.varve.ops.Addresses;
+import io.varve.ops.OperationContext;
+import io.varve.ops.peer.Destination;
+import io.varve.ops.repository.RepositoryAccess;
+import java.io.IOException;
+import java.nio.file.FileStore;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.TreeSet;
+import java.util.function.Function;
+import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
+
+/// Compares the file systems of disks and of their copies. The results only choose advice and
+/// defaults, so storage that cannot be examined counts as other storage. For one request.
+public final class CopyPlacement {
+  private final OperationContext context;
+  private final Map<String, PoolView> pools = new HashMap<>();
+  private final Map<String, Mirrors.Contents> contents = new HashMap<>();
+  private final Map<String, Optional<String>> destinations = new HashMap<>();
+
+  /// By device number.
+  private final Map<Object, String> fileSystems = new HashMap<>();
+
+  private @Nullable Set<String> followedPools;
+
+  public CopyPlacement(OperationContext context) {
+    this(context, EngineViews.of(context.varve()).poolsWithoutSpace());
+  }
+
+  public CopyPlacement(OperationContext context, List<PoolView> all) {
+    this.context = context;
+    all.stream()
+        .filter(pool -> pool.problem() == null)
+        .forEach(pool -> pools.put(pool.name(), pool));
+  }
+
+  /// For disks that exist.
+  ///
+  /// @param to returns the destinations of a disk
+  public Redundancy of(List<String> disks, Function<String, List<String>> to) {
+    Map<String, String> sources = new HashMap<>();
+    List<String> own = new ArrayList<>();
+    for (String disk : disks) {
+      Mirrors.Contents pool = contents(Addresses.pool(disk));
+      if (!pool.media().contains(disk)) {
+        own.add(disk);
+        Optional.ofNullable(pool.sources().get(disk))
+            .ifPresent(source -> sources.put(disk, source));
+      }
+    }
+    return of(own, sources, to);
+  }
+
+  /// @param sources where the VM has the disks that are mirrors
+  public Redundancy of(
+      Collection<String> disks, Map<String, String> sources, Function<String, List<String>> to) {
+    Set<String> same = new TreeSet<>();
+    boolean allCovered = !disks.isEmpty();
+    for (String disk : disks) {
+      String pool = Addresses.pool(disk);
+      String source = sources.get(disk);
+      Optional<String> original = source == null ? ofDestination(pool) : ofPath(source);
+      boolean covered = source != null && !isSame(original, ofDestination(pool));
+      for (String destination : to.apply(disk)) {
+        if (isSame(original, ofDestination(destination))) {
+          same.add(destination);
+        } else {
+          covered = true;
+        }
+      }
+      allCovered &= covered;
+    }
+    return new Redundancy(allCovered, List.copyOf(same));
+  }
+
+  /// True if a pool is there for copies: it has only replicas, or it receives this host's replicas
+  /// or mirrors from another file system, and has no more disks of its own than those.
+  public boolean isBackupPool(String pool) {
+    Mirrors.Contents found = contents(pool);
+    long mirrors =
+        found.sources().values().stream()
+            .filter(source -> !isSame(ofPath(source), ofDestination(pool)))
+            .count();
+    long copies = found.replicas() + mirrors;
+    long own = found.disks() - found.media().size() - copies;
+    return own <= copies
+        && (mirrors > 0 || (own == 0 && copies > 0) || followedPools().contains(pool));
+  }
+
+  private Set<String> followedPools() {
+    if (followedPools == null) {
+      // The checks report a pool that cannot be read.
+      followedPools =
+          context.varve().copies().list((_, _) -> {}).stream()
+              .map(copy -> Destination.parse(copy.to()))
+              .filter(to -> to.host() == null && !to.isRepository())
+              .map(Destination::pool)
+              .collect(Collectors.toSet());
+    }
+    return followedPools;
+  }
+
+  private Mirrors.Contents contents(String pool) {
+    return contents.computeIfAbsent(
+        pool,
+        _ -> {
+          try {
+            return pools.containsKey(pool)
+                ? EngineViews.of(context.varve()).mirrors().contents(pool)
+                : Mirrors.Contents.NONE;
+          } catch (StoreException | DamagedException | NotFoundException _) {
+            // The checks report that too.
+            return Mirrors.Contents.NONE;
+          }
+        });
+  }
+
+  private static boolean isSame(Optional<String> one, Optional<String> other) {
+    return one.isPresent() && one.equals(other);
+  }
+
+  private Optional<String> ofDestination(String text) {
+    return destinations.computeIfAbsent(
+        text,
+        _ -> {
+          Destination to = Destination.parse(text);
+          if (to.isRepository()) {
+            return ofRepository(to.repository());
+          }
+          return Optional.ofNullable(to.host() == null ? pools.get(to.pool()) : null)
+              .flatMap(pool -> ofPath(pool.path().toString()));
+        });
+  }
+
+  private Optional<String> ofRepository(String name) {
+    try {
+      Repositories home = RepositoryAccess.of(context);
+      Repositories.Entry entry = home.get(name);
+      return RepositoryDrive.of(home, entry) == null
+          ? Optional.empty()
+          : ofPath(entry.settings().location());
+    } catch (IOException | VarveException _) {
+      // The checks report the unreadable record.
+      return Optional.empty();
+    }
+  }
+
+  /// Empty for a block device, a network disk and a missing file.
+  private Optional<String> ofPath(String text) {
+    Path path = text.startsWith("/") ? Path.of(text) : null;
+    if (path == null || !(Files.isRegularFile(path) || Files.isDirectory(path))) {
+      return Optional.empty();
+    }
+    try {
+      Object device = Files.getAttribute(path, "unix:dev");
+      if (!fileSystems.containsKey(device)) {
+        fileSystems.put(device, identity(path, device));
+      }
+      return Optional.ofNullable(fileSystems.get(device));
+    } catch (IOException _) {
+      return Optional.empty();
+    }
+  }
+
+  /// Each btrfs subvolume and ZFS dataset has a device number of its own.
+  private static String identity(Path path, Object device) throws IOException {
+    FileStore store = Files.getFileStore(path);
+    return switch (store.type()) {
+      case "btrfs" -> store.name();
+      case "zfs" -> "zfs " + store.name().replaceFirst("/.*", "");
+      default -> device.toString();
+    };
+  }
+}
