@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal;
 
+import io.varve.engine.internal.vm.VmGroupsImpl;
+import io.varve.engine.view.VmGroups;
 import io.varve.engine.Clones;
 import io.varve.engine.Copies;
 import io.varve.engine.Diffs;
@@ -83,6 +85,7 @@ public final class Engine
         VmRollbacks.Provider,
         VmIntakes.Provider,
         VmTemplates.Provider,
+        VmGroups.Provider,
         Integrity.Provider,
         EngineViews,
         DiskHost.Provider,
@@ -103,6 +106,7 @@ public final class Engine
   private final Jobs jobs;
   private final Space space;
   private final VmsImpl vms;
+  private final VmGroupsImpl groups;
   private final Schedules schedules;
   private final Copies copies;
   private final EngineServices services;
@@ -172,6 +176,7 @@ public final class Engine
             parts.snapshotViews());
     VmsImpl vmsImpl = parts.vms();
     this.vms = vmsImpl;
+    this.groups = new VmGroupsImpl(vmsImpl, parts.journal());
     this.guests =
         new GuestHostImpl(
             parts.context(),
@@ -201,6 +206,7 @@ public final class Engine
             snapshotsImpl::listComplete,
             atOwner::takeDisk,
             atOwner::takeVm,
+            groups,
             new DefinitionEdits(context, parts.connector(), snapshots),
             new NextStartGuard(context, parts.connector()),
             new MirrorUpkeep(parts.mirrorDisks(), parts.vmProtection()));
@@ -304,6 +310,11 @@ public final class Engine
   @Override
   public VmTemplates templates() {
     return vms.clones();
+  }
+
+  @Override
+  public VmGroups groups() {
+    return groups;
   }
 
   @Override

@@ -17,6 +17,8 @@ import org.jspecify.annotations.Nullable;
 /// @param history applies only to the schedule of a VM
 /// @param at the local time at which a snapshot is due, on the first day of each interval; null for
 ///   the start of the interval
+/// @param group the schedules of VMs that have the same label take their snapshots at one instant;
+///   null for none. It has no spaces
 public record Schedule(
     ScheduleSubject subject,
     Keep keep,
@@ -25,7 +27,8 @@ public record Schedule(
     boolean quiesce,
     @Nullable Duration freezeTimeout,
     HistoryPolicy history,
-    @Nullable LocalTime at) {
+    @Nullable LocalTime at,
+    @Nullable String group) {
   public static final int USUAL_STOP = 90;
 
   /// @throws IllegalArgumentException unless the percentage is 1 to 100, and the timeout is one
@@ -35,6 +38,9 @@ public record Schedule(
       throw new IllegalArgumentException(stopAt + "% is out of range: use 1% to 100%");
     }
     VmSnapshotSpec.requireFreezeTimeout(freezeTimeout);
+    if (group != null && !group.matches("\\S+")) {
+      throw new IllegalArgumentException("the label of a group must be one word");
+    }
     if (at != null && every.unit().isTimeBased()) {
       throw new IllegalArgumentException(
           "a time of day needs daily or rarer snapshots, not one every " + every.words());
@@ -55,8 +61,16 @@ public record Schedule(
     this(subject, keep, every, stopAt, quiesce, freezeTimeout, HistoryPolicy.NONE, null);
   }
 
+  public Schedule(ScheduleSubject subject, Keep keep, Cadence every, int stopAt, boolean quiesce, @Nullable Duration freezeTimeout, HistoryPolicy history, @Nullable LocalTime at) {
+    this(subject, keep, every, stopAt, quiesce, freezeTimeout, history, at, null);
+  }
+
+  public Schedule withGroup(@Nullable String changed) {
+    return new Schedule(subject, keep, every, stopAt, quiesce, freezeTimeout, history, at, changed);
+  }
+
   public Schedule withHistory(HistoryPolicy changed) {
-    return new Schedule(subject, keep, every, stopAt, quiesce, freezeTimeout, changed, at);
+    return new Schedule(subject, keep, every, stopAt, quiesce, freezeTimeout, changed, at, group);
   }
 
   /// True if a schedule names its snapshots like this. Among the snapshots that no user took, that
@@ -66,7 +80,7 @@ public record Schedule(
   }
 
   public Schedule withTime(@Nullable LocalTime changed) {
-    return new Schedule(subject, keep, every, stopAt, quiesce, freezeTimeout, history, changed);
+    return new Schedule(subject, keep, every, stopAt, quiesce, freezeTimeout, history, changed, group);
   }
 
   /// Returns the first time after `time` at which a snapshot is due.

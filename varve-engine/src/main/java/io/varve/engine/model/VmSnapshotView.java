@@ -20,6 +20,7 @@ import org.jspecify.annotations.Nullable;
 /// @param excluded addresses of the VM's current disks that are not part of it
 /// @param detached addresses of disks that are part of it, and that the VM no longer has
 /// @param kind null if it has a `problem`, or if the kind differs between its disks
+/// @param group the VMs that got it at one instant, by their names at that time; empty for one VM
 public record VmSnapshotView(
     String name,
     Instant created,
@@ -33,7 +34,12 @@ public record VmSnapshotView(
     boolean current,
     List<String> excluded,
     List<String> detached,
-    @Nullable SnapshotKind kind) {
+    @Nullable SnapshotKind kind,
+    List<String> group) {
+  public VmSnapshotView(String name, Instant created, @Nullable Consistency asked, @Nullable Consistency reached, long memoryBytes, List<String> files, @Nullable String program, @Nullable String problem, @Nullable String parent, boolean current, List<String> excluded, List<String> detached, @Nullable SnapshotKind kind) {
+    this(name, created, asked, reached, memoryBytes, files, program, problem, parent, current, excluded, detached, kind, List.of());
+  }
+
   public VmSnapshotView(
       String name,
       Instant created,
@@ -104,7 +110,7 @@ public record VmSnapshotView(
         here,
         excluded,
         detached,
-        kind);
+        kind, group);
   }
 
   /// Returns a copy for a VM whose disks have changed since.
@@ -122,7 +128,7 @@ public record VmSnapshotView(
         current,
         notInIt,
         notInVm,
-        kind);
+        kind, group);
   }
 
   /// Returns a copy with the kind that it has on its disks.
@@ -140,6 +146,11 @@ public record VmSnapshotView(
         current,
         excluded,
         detached,
-        found);
+        found, group);
+  }
+
+  /// Returns a copy that is part of a group snapshot of these VMs.
+  public VmSnapshotView withGroup(List<String> vms) {
+    return new VmSnapshotView(name, created, asked, reached, memoryBytes, files, program, problem, parent, current, excluded, detached, kind, vms);
   }
 }

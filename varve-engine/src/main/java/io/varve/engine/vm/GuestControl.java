@@ -38,6 +38,11 @@ public interface GuestControl {
     throw notReached();
   }
 
+  /// Like [#pause], for a guest that is resumed as it is.
+  default void suspend() throws VmException {
+    pause();
+  }
+
   /// Resets the guest, like its reset button. A paused VM stays paused.
   default void reset() throws VmException {
     throw notReached();

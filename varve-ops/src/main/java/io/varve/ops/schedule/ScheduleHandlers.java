@@ -135,7 +135,7 @@ public final class ScheduleHandlers {
               request.every() == null ? base.every() : Cadence.parse(request.every()),
               request.stopAt() == null ? base.stopAt() : percent(request.stopAt()),
               quiesce,
-              timeout == null && quiesce ? base.freezeTimeout() : timeout);
+              timeout == null && quiesce ? base.freezeTimeout() : timeout).withGroup(before == null ? null : before.group());
       if (request.at() != null) {
         return merged.withTime(time(request.at()));
       }

@@ -109,6 +109,12 @@ final class QmpVm implements RunningVm {
   }
 
   @Override
+  public void suspend() throws VmException {
+    Preconditions.requireNoMigration(monitor);
+    monitor.ask("stop");
+  }
+
+  @Override
   public void reset() throws VmException {
     GuestReset.run(monitor);
   }

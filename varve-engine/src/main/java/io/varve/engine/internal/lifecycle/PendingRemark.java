@@ -31,6 +31,8 @@ public final class PendingRemark {
   private static final String TAKEN = "taken";
   private static final String VM = "vm";
   private static final String VM_DISKS = "vm-disks";
+  private static final String GROUP = "group";
+  private static final String GROUP_VMS = "group-vms";
   private static final String REPLICA_OF = "replica-of";
   private static final String SENDER = "sender";
 
@@ -111,6 +113,12 @@ public final class PendingRemark {
             .with(SENDER, sender));
   }
 
+  /// Also records the snapshot as part of a group snapshot.
+  public PendingRemark in(RemarkRow.Group group) {
+    return new PendingRemark(
+        Args.decode(values.encode()).with(GROUP, group.id()).withList(GROUP_VMS, group.vms()));
+  }
+
   /// Extends a VM's schedule to the disks that it has gained since the run began.
   public PendingRemark withVmDisks(List<UUID> disks) {
     return values.textOrNull(VM) == null
@@ -157,7 +165,10 @@ public final class PendingRemark {
     Args values = Args.decode(encoded);
     RemarkRow.Mark mark = mark(tx, values, disk, name);
     String description = Objects.requireNonNullElse(values.textOrNull(DESCRIPTION), "");
-    new RemarkRow(snapshot, disk.id(), description, values.textOrNull(EXPIRES), mark)
+    UUID groupId = values.idOrNull(GROUP);
+    RemarkRow.Group group =
+        groupId == null ? null : new RemarkRow.Group(groupId, values.list(GROUP_VMS));
+    new RemarkRow(snapshot, disk.id(), description, values.textOrNull(EXPIRES), mark, group)
         .store(tx, disk.pool());
 
     String source = values.textOrNull(REPLICA_OF);

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.lifecycle;
 
+import java.util.List;
 import io.varve.engine.catalog.CatalogTx;
 import io.varve.engine.catalog.DiskRow;
 import io.varve.engine.internal.row.FieldReader;
@@ -15,13 +16,14 @@ import org.jspecify.annotations.Nullable;
 ///
 /// @param disk the disk that had the snapshot when the row was written
 /// @param expires an ISO 8601 instant. It is kept as text so that upkeep can report an invalid one
+/// @param group null unless it was taken at one instant with the snapshots of other VMs
 public record RemarkRow(
-    UUID snapshot, UUID disk, String description, @Nullable String expires, Mark mark) {
+    UUID snapshot, UUID disk, String description, @Nullable String expires, Mark mark, @Nullable Group group) {
   public static final RowType<RemarkRow> ROWS =
       RowType.<RemarkRow>of(
               "remark",
               RemarkRow::snapshot,
-              (row, out) ->
+              (row, out) -> {
                   out.id(row.snapshot)
                       .id(row.disk)
                       .text(row.description)
@@ -30,7 +32,11 @@ public record RemarkRow(
                       .text(row.mark.name)
                       .number(StoredValues.millis(row.mark.taken))
                       .number(row.mark.sequence)
-                      .text(row.mark.vm),
+                      .text(row.mark.vm);
+                if (row.group != null) {
+                  out.id(row.group.id).texts(row.group.vms);
+                }
+              },
               in ->
                   new RemarkRow(
                       in.id(),
@@ -42,8 +48,24 @@ public record RemarkRow(
                           in.text(),
                           StoredValues.time(in.numberOrNull()),
                           in.number(),
-                          in.text())))
+                          in.text()), Group.read(in)))
           .ownedBy(RemarkRow::snapshot);
+
+  public RemarkRow(UUID snapshot, UUID disk, String description, @Nullable String expires, Mark mark) {
+    this(snapshot, disk, description, expires, mark, null);
+  }
+
+  /// A snapshot of several VMs.
+  ///
+  /// @param vms their names at that time
+  public record Group(UUID id, List<String> vms) {
+    private static @Nullable Group read(FieldReader in) {
+      UUID id = in.idOrNull();
+      return id == null
+          ? null
+          : new Group(id, in.texts().stream().map(StoredValues::printable).toList());
+    }
+  }
 
   /// Who took a snapshot, and may therefore delete it. The names are stored.
   public enum Origin {
@@ -102,15 +124,15 @@ public record RemarkRow(
   }
 
   public RemarkRow withDescription(String text) {
-    return new RemarkRow(snapshot, disk, text.strip(), expires, mark);
+    return new RemarkRow(snapshot, disk, text.strip(), expires, mark, group);
   }
 
   public RemarkRow withExpiry(@Nullable Instant time) {
-    return new RemarkRow(snapshot, disk, description, time == null ? null : time.toString(), mark);
+    return new RemarkRow(snapshot, disk, description, time == null ? null : time.toString(), mark, group);
   }
 
   public RemarkRow withMark(Mark changed) {
-    return new RemarkRow(snapshot, disk, description, expires, changed);
+    return new RemarkRow(snapshot, disk, description, expires, changed, group);
   }
 
   /// Stores this row, or deletes it if it is empty.

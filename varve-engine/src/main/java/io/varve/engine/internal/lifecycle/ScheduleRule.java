@@ -20,7 +20,7 @@ public final class ScheduleRule {
   public static String encode(Schedule schedule, CreatorRights rights) {
     Duration timeout = schedule.freezeTimeout();
     HistoryPolicy history = schedule.history();
-    return "keep=%s every=%s stop=%d%s%s%s%s%s%s"
+    return "keep=%s every=%s stop=%d%s%s%s%s%s%s%s"
         .formatted(
             schedule.keep(),
             schedule.every(),
@@ -30,6 +30,7 @@ public final class ScheduleRule {
             timeout == null ? "" : " freeze-timeout=" + timeout.toSeconds(),
             history.destKeep() == null ? "" : " dest-keep=" + history.destKeep(),
             history.offload() ? " offload=yes" : "",
+            schedule.group() == null ? "" : " group=" + schedule.group(),
             rights.pools() == null ? "" : " pools=" + rights.encode());
   }
 
@@ -67,6 +68,7 @@ public final class ScheduleRule {
         timeout == null ? null : Duration.ofSeconds(Integer.parseInt(timeout)),
         new HistoryPolicy(
             destKeep == null ? null : Keep.parse(destKeep), "yes".equals(values.get("offload"))),
-        at == null ? null : LocalTime.MIDNIGHT.plusSeconds(Integer.parseInt(at)));
+        at == null ? null : LocalTime.MIDNIGHT.plusSeconds(Integer.parseInt(at)),
+        values.get("group"));
   }
 }

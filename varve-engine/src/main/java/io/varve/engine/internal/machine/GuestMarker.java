@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.machine;
 
+import java.nio.file.StandardOpenOption;
 import io.varve.engine.Pause;
 import io.varve.engine.internal.pool.Ownership;
 import io.varve.engine.vm.RunningVm;
@@ -33,6 +34,8 @@ import org.jspecify.annotations.Nullable;
 /// performs the recovery actions that it lists. The file is emptied and never deleted, so that all
 /// processes lock the same one.
 ///
+/// A snapshot of several VMs has such markers in the home, and its own watchdog process.
+///
 /// The journal cannot replace this file: the server recovers a disk before it opens it, and a guest
 /// needs its disks in order to thaw or resume.
 public final class GuestMarker implements Closeable {
@@ -41,7 +44,7 @@ public final class GuestMarker implements Closeable {
   private static final int ATTEMPTS = 120;
 
   /// A recovery action that the guest needs after an interrupted snapshot. The names are stored.
-  enum Duty {
+  public enum Duty {
     /// Its hypervisor may still be switching layers or saving memory.
     SETTLE,
     /// Like `SETTLE`, and the guest must be resumed because it was running before.
@@ -58,8 +61,11 @@ public final class GuestMarker implements Closeable {
   }
 
   private static Path file(GuestAddress vm) {
-    UUID name = UUID.nameUUIDFromBytes(vm.guest().getBytes(StandardCharsets.UTF_8));
-    return vm.socket().resolveSibling(name + SUFFIX);
+    return vm.socket().resolveSibling(fileName(vm.guest()));
+  }
+
+  private static String fileName(String guest) {
+    return UUID.nameUUIDFromBytes(guest.getBytes(StandardCharsets.UTF_8)) + SUFFIX;
   }
 
   /// Locks the marker, waiting for a server that is recovering the guest. Returns null if another
@@ -70,6 +76,17 @@ public final class GuestMarker implements Closeable {
       Ownership server = Ownership.of(vm.socket());
       server.giveTo(Files.createFile(file));
     }
+    return await(file);
+  }
+
+  /// Like [#take(GuestAddress)], in a folder that the caller owns.
+  public static @Nullable GuestMarker take(Path folder, String guest) throws IOException {
+    Path file = folder.resolve(fileName(guest));
+    Files.write(file, new byte[0], StandardOpenOption.CREATE, StandardOpenOption.APPEND);
+    return await(file);
+  }
+
+  private static @Nullable GuestMarker await(Path file) throws IOException {
     GuestMarker marker = take(file);
     for (int i = 0; marker == null && i < ATTEMPTS; i++) {
       Pause.REAL.pause(RETRY_INTERVAL);
@@ -91,24 +108,24 @@ public final class GuestMarker implements Closeable {
     }
   }
 
-  private boolean isSet() throws IOException {
+  public boolean isSet() throws IOException {
     return Files.size(file) > 0;
   }
 
   /// Fills an empty marker. Needs no flush, because a guest does not outlive the host.
-  void set(String guest, Set<Duty> duties) throws IOException {
+  public void set(String guest, Set<Duty> duties) throws IOException {
     StringBuilder text = new StringBuilder(guest);
     duties.forEach(duty -> text.append('\n').append(duty.name()));
     fd.pwrite(0, ByteBuffer.wrap(text.toString().getBytes(StandardCharsets.UTF_8)));
   }
 
-  void clear() throws IOException {
+  public void clear() throws IOException {
     fd.ftruncate(0);
   }
 
   /// Performs the recorded recovery actions, and clears the marker. Returns false if the guest has
   /// not thawed yet.
-  boolean discharge(RunningVm guest) throws IOException {
+  public boolean discharge(RunningVm guest) throws IOException {
     if (!isSet()) {
       return true;
     }
@@ -146,6 +163,24 @@ public final class GuestMarker implements Closeable {
           }
         });
     return released;
+  }
+
+  /// True if the guest needs a recovery action that no process is working on.
+  public static boolean isAbandoned(Path folder, String guest) throws IOException {
+    Path file = folder.resolve(fileName(guest));
+    return Files.exists(file) && isAbandoned(file);
+  }
+
+  /// Like [#isAbandoned(Path, String)], for any guest.
+  public static boolean isAnyAbandoned(Path folder) throws IOException {
+    try (var files = Files.newDirectoryStream(folder, "*" + SUFFIX)) {
+      for (Path file : files) {
+        if (isAbandoned(file)) {
+          return true;
+        }
+      }
+      return false;
+    }
   }
 
   /// Like [#releaseAll], for one guest.

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.schedule;
 
+import io.varve.engine.internal.vm.VmGroupsImpl;
 import io.varve.engine.Clones;
 import io.varve.engine.Diffs;
 import io.varve.engine.DiskAddress;
@@ -27,6 +28,7 @@ public record EngineServices(
     SnapshotLister snapshotLister,
     DiskSnapshotter diskSnapshotter,
     VmSnapshotter vmSnapshotter,
+    VmGroupsImpl groups,
     DefinitionEdits edits,
     NextStartGuard nextStart,
     MirrorUpkeep mirrors) {

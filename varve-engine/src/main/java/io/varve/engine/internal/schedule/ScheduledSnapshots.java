@@ -1,6 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.schedule;
 
+import io.varve.engine.view.VmGroups;
+import io.varve.engine.RefusedException;
+import java.util.function.Function;
+import java.util.concurrent.atomic.AtomicBoolean;
 import io.varve.engine.AlreadyExistsException;
 import io.varve.engine.BusyException;
 import io.varve.engine.CancelledException;
@@ -115,15 +119,19 @@ final class ScheduledSnapshots {
 
   void run(List<ScheduleTarget> units, Instant now) {
     List<ResolvedDisk> unchanged = new ArrayList<>();
-    for (Batch batch : batches(units, now)) {
+    List<Batch> batches = batches(units, now);
+    for (List<Batch> group : groups(batches)) {
+      if (takeGroup(group, now)) {
+        batches.removeAll(group);
+      }
+    }
+    for (Batch batch : batches) {
       events.attempt(
           batch.units,
           batch.label(),
           "no snapshot",
           () -> {
-            if (batch.disks.stream()
-                    .allMatch(disk -> services.disks().isUnchanged(ScheduleTarget.address(disk)))
-                && !isEdited(batch)) {
+            if (isUnchanged(batch)) {
               events.add(
                   Kind.UNCHANGED, batch.label(), List.of(), "unchanged since its last snapshot");
               unchanged.addAll(batch.disks);
@@ -140,6 +148,106 @@ final class ScheduledSnapshots {
         .forEach((poolDir, disks) ->
             events.attempt(
                 poolDir, "the run of its schedules was not recorded", () -> recordRun(disks, now)));
+  }
+
+  private boolean isUnchanged(Batch batch) {
+    return batch.disks.stream()
+            .allMatch(disk -> services.disks().isUnchanged(ScheduleTarget.address(disk)))
+        && !isEdited(batch);
+  }
+
+  /// The VMs that are due together, and whose schedules have the same group.
+  private static List<List<Batch>> groups(List<Batch> batches) {
+    Map<String, List<Batch>> groups = new LinkedHashMap<>();
+    for (Batch batch : batches) {
+      String label = batch.units.getFirst().schedule().group();
+      if (label != null && batch.vm() != null) {
+        groups.computeIfAbsent(label, _ -> new ArrayList<>()).add(batch);
+      }
+    }
+    return groups.values().stream().filter(group -> group.size() > 1).toList();
+  }
+
+  /// False if each VM must be handled separately: none has changed, or the group snapshot failed.
+  private boolean takeGroup(List<Batch> due, Instant now) {
+    String name = freeName(due.stream().flatMap(batch -> batch.disks.stream()).toList(), now);
+    Map<String, Batch> members = new LinkedHashMap<>();
+    for (Batch batch : due) {
+      members.put(Objects.requireNonNull(batch.vm()).name(), new Batch(batch.units, batch.disks, name));
+    }
+    AtomicBoolean taken = new AtomicBoolean();
+    Runnable snapshot =
+        () -> {
+          takeGroup(members, name, now);
+          taken.set(true);
+        };
+    for (Batch batch : members.values()) {
+      Runnable inner = snapshot;
+      snapshot = () -> events.withHooks(batch.label(), batch.target(), inner);
+    }
+    Runnable withHooks = snapshot;
+    events.attempt(
+        due.stream().flatMap(batch -> batch.units.stream()).toList(),
+        due.getFirst().label(),
+        "no snapshot at one instant of " + String.join(", ", members.keySet()),
+        () -> {
+          if (!due.stream().allMatch(this::isUnchanged)) {
+            withHooks.run();
+          }
+        });
+    return taken.get();
+  }
+
+  private void takeGroup(Map<String, Batch> members, String name, Instant now) {
+    members.forEach((vm, batch) -> {
+      if (batch.disks.size() < ScheduleTarget.disksOf(Objects.requireNonNull(batch.vm())).size()) {
+        throw new RefusedException(
+            ProblemCode.VM_REFUSED,
+            "the schedule of VM '%s' does not cover all its disks".formatted(vm),
+            "Give all its disks the same schedule: varve schedule list");
+      }
+    });
+    Function<VmSnapshotSpec, VmGroups.Outcome> take =
+        spec ->
+            services
+                .groups()
+                .take(
+                    List.copyOf(members.keySet()),
+                    name,
+                    spec,
+                    vm -> remark(Objects.requireNonNull(members.get(vm)), now));
+    Batch all =
+        new Batch(members.values().stream().flatMap(batch -> batch.units.stream()).toList(), List.of(), name);
+    boolean quiesce =
+        wantsQuiesce(all)
+            && members.values().stream()
+                .anyMatch(batch -> Objects.requireNonNull(batch.vm()).status() == VmStatus.RUNNING);
+    VmGroups.Outcome outcome;
+    String why = "its file systems were not frozen";
+    try {
+      outcome = take.apply(new VmSnapshotSpec(quiesce, false, freezeTimeout(all)));
+    } catch (AlreadyExistsException | BusyException | CancelledException e) {
+      throw e;
+    } catch (VarveException e) {
+      if (!quiesce) {
+        throw e;
+      }
+      why = e.reason();
+      outcome = take.apply(VmSnapshotSpec.PLAIN);
+    }
+    for (VmSnapshotOutcome member : outcome.members()) {
+      Batch batch = Objects.requireNonNull(members.get(member.vm()));
+      if (quiesce && member.reached() == Consistency.CRASH) {
+        events.failed(
+            batch.label(),
+            "not-quiesced",
+            "@%s is only crash-consistent: %s".formatted(name, why),
+            "Check the guest agents of " + String.join(", ", members.keySet()));
+      }
+      reportNotes(batch, member);
+      events.add(Kind.TAKEN, batch.label(), List.of(name), "took @" + name);
+      reportIncomplete(batch);
+    }
   }
 
   /// The disks are snapshotted even if the VM's firmware state cannot be saved.
@@ -291,6 +399,10 @@ final class ScheduledSnapshots {
               .formatted(batch.name, e.reason()),
           e.cure());
     }
+    reportNotes(batch, outcome);
+  }
+
+  private void reportNotes(Batch batch, VmSnapshotOutcome outcome) {
     if (!outcome.left().isEmpty()) {
       events.add(
           Kind.NOTE,

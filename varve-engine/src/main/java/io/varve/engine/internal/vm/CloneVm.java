@@ -501,6 +501,10 @@ public final class CloneVm extends StepListOperation<CloneVm.Batch> {
 
   /// Resolves disk IDs, omitting the disks that do not exist.
   private List<ResolvedDisk> find(List<UUID> ids) {
+    return find(context, ids);
+  }
+
+  static List<ResolvedDisk> find(Context context, List<UUID> ids) {
     return context.read(tx -> {
       List<ResolvedDisk> found = new ArrayList<>();
       for (UUID id : ids) {

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.vm;
 
+import io.varve.engine.internal.lifecycle.RemarkRow;
 import io.varve.engine.DiskAddress;
 import io.varve.engine.NotFoundException;
 import io.varve.engine.ProblemCode;
@@ -83,6 +84,7 @@ public final class VmSnapshots {
         views.add(
             view(state, named.name, null, memory)
                 .withKind(kind)
+                .withGroup(groupNames(coverage.disks.getFirst(), named.name))
                 .withDisks(
                     coverage.excluded.stream().map(ResolvedDisk::address).toList(),
                     coverage.detached));
@@ -201,6 +203,17 @@ public final class VmSnapshots {
             view.on(
                 StateLine.common(lines, excluded, view.name()), view.name().equals(currentName)))
         .collect(Collectors.toCollection(ArrayList::new));
+  }
+
+  /// The group snapshot that a disk's snapshot is part of.
+  Optional<RemarkRow.Group> group(ResolvedDisk disk, String name) {
+    return context.read(tx ->
+        tx.snapshot(disk.disk().id(), name)
+            .map(row -> RemarkRow.of(tx, disk.disk(), row.id()).group()));
+  }
+
+  private List<String> groupNames(ResolvedDisk disk, String name) {
+    return group(disk, name).map(RemarkRow.Group::vms).orElse(List.of());
   }
 
   /// True if this disk has a snapshot of that name.
@@ -359,8 +372,8 @@ public final class VmSnapshots {
 
   /// The VM snapshot that a disk's snapshot belongs to.
   Optional<VmSnapshotView> of(DiskAddress address) throws IOException {
-    SnapshotView snapshot =
-        snapshotViews.show(new Resolver(context).disk(address.diskOnly()), address);
+    ResolvedDisk owner = new Resolver(context).disk(address.diskOnly());
+    SnapshotView snapshot = snapshotViews.show(owner, address);
     Optional<SavedVmState> state = states.of(snapshot.id());
     if (state.isEmpty()) {
       return Optional.empty();
@@ -376,6 +389,7 @@ public final class VmSnapshots {
     }
     return Optional.of(
         view(state.get(), record.name(), null, memoryInside(disks, record.name(), snapshot.kind()))
-            .withKind(snapshot.kind()));
+            .withKind(snapshot.kind())
+            .withGroup(groupNames(owner, snapshot.name())));
   }
 }

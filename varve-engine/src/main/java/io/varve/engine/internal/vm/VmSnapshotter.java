@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.vm;
 
+import io.varve.engine.internal.journal.Steps;
 import io.varve.engine.DiskAddress;
 import io.varve.engine.Names;
 import io.varve.engine.ProblemCode;
@@ -156,9 +157,26 @@ public record VmSnapshotter(
     return operations.onDisks(
         included,
         found -> {
+          SnapshotKind kind = check(machine, found, snapshot, spec, remark);
+          if (kind == SnapshotKind.COMPUTE) {
+            SwitchOutcome outcome =
+                computeSnapshots.take(name, found, snapshot, spec, machine, remark);
+            return outcome(name, found, snapshot, machine, outcome);
+          }
+
+          SwitchOutcome outcome =
+              machine.runs()
+                  ? takeRunning(machine, found, snapshot, spec, remark)
+                  : takeOffline(name, found, snapshot, machine.atRest(), remark, () -> {});
+          return outcome(name, found, snapshot, machine, outcome);
+        });
+  }
+
+  /// Refuses a snapshot of locked disks that cannot be taken, and returns its kind.
+  SnapshotKind check(Machine machine, List<ResolvedDisk> found, String snapshot, VmSnapshotSpec spec, PendingRemark remark) throws IOException {
           disks.requireUnchanged(machine);
           new DriftGuard(context, connector).requireNone(machine);
-          SnapshotKind kind = kinds().choose(name, found, spec.kind(), remark.isUnattended());
+          SnapshotKind kind = kinds().choose(machine.name(), found, spec.kind(), remark.isUnattended());
           for (ResolvedDisk disk : found) {
             new FreeNames(context).require(disk, snapshot);
           }
@@ -171,18 +189,7 @@ public record VmSnapshotter(
           List<PoolDirectory> poolDirs =
               found.stream().map(ResolvedDisk::poolDir).distinct().toList();
           poolDirs.forEach(poolDir -> FreeSpaceGuard.requireForLayer(context, poolDir));
-          if (kind == SnapshotKind.COMPUTE) {
-            SwitchOutcome outcome =
-                computeSnapshots.take(name, found, snapshot, spec, machine, remark);
-            return outcome(name, found, snapshot, machine, outcome);
-          }
-
-          SwitchOutcome outcome =
-              machine.runs()
-                  ? takeRunning(machine, found, snapshot, spec, remark)
-                  : takeOffline(name, found, snapshot, machine.atRest(), remark);
-          return outcome(name, found, snapshot, machine, outcome);
-        });
+    return kind;
   }
 
   SnapshotKinds kinds() {
@@ -235,7 +242,7 @@ public record VmSnapshotter(
     }
   }
 
-  private List<LiveDisk> live(Machine machine, VmSession writer, List<ResolvedDisk> found)
+  List<LiveDisk> live(Machine machine, VmSession writer, List<ResolvedDisk> found)
       throws IOException {
     List<LiveDisk> live = new ArrayList<>();
     for (ResolvedDisk disk : found) {
@@ -245,19 +252,20 @@ public record VmSnapshotter(
     return live;
   }
 
-  private SwitchOutcome takeOffline(
+  SwitchOutcome takeOffline(
       String name,
       List<ResolvedDisk> found,
       String snapshot,
       Consistency reached,
-      PendingRemark remark)
+      PendingRemark remark,
+      Steps.Work whileLocked)
       throws IOException {
     VmStateCapture.Draft state = vmStateCapture.ofOff(name, found, snapshot, reached);
-    takeSnapshot.takeAll(found, snapshot, remark, state);
+    takeSnapshot.takeAll(found, snapshot, remark, state, whileLocked);
     return new SwitchOutcome(0, false, Duration.ZERO, state.troubles());
   }
 
-  private VmSnapshotOutcome outcome(
+  VmSnapshotOutcome outcome(
       String name,
       List<ResolvedDisk> found,
       String snapshot,

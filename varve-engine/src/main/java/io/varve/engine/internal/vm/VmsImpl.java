@@ -121,6 +121,7 @@ public record VmsImpl(
   @Override
   public void recover() {
     Problems.guard(() -> {
+      GroupPause.releaseAbandoned(context);
       disks.settleAll();
       return EngineCall.withCachedRows(() -> {
         catalog().publisher().converge(null);

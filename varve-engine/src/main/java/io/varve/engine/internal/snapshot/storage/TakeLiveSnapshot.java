@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.snapshot.storage;
 
+import java.time.Duration;
 import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.internal.journal.Journal;
 import io.varve.engine.internal.journal.StepListOperation;
@@ -148,6 +149,49 @@ public final class TakeLiveSnapshot extends StepListOperation<TakeLiveSnapshot.T
                     layers.subList(served.size(), layers.size()),
                     request);
     return take(guest, ready, switcher, name, spec, true, false, remark);
+  }
+
+  /// The switch of one VM, for which everything has been prepared.
+  @FunctionalInterface
+  public interface PreparedSwitch {
+    SwitchOutcome run() throws IOException;
+  }
+
+  /// Runs the switch of a VM together with those of others, while their guests are paused.
+  @FunctionalInterface
+  public interface Rendezvous {
+    SwitchOutcome join(PreparedSwitch own) throws IOException;
+  }
+
+  /// Takes a snapshot of a whole VM, whose guest the rendezvous freezes and pauses.
+  ///
+  /// @param server the writer of `served`; unused if that is empty
+  public SwitchOutcome takeInGroup(
+      VmSession guest,
+      List<LiveDisk> files,
+      VmSession server,
+      List<LiveDisk> served,
+      String name,
+      VmSnapshotSpec spec,
+      PendingRemark remark,
+      Rendezvous rendezvous)
+      throws IOException {
+    List<Ready> ready = new ArrayList<>(ready(server, served));
+    ready.addAll(ready(guest, files));
+    Switcher switcher =
+        (layers, _) ->
+            rendezvous.join(() -> {
+              SwitchOutcome first = switchPlain(guest, layers.subList(served.size(), layers.size()));
+              return switchPlain(server, layers.subList(0, served.size())).and(first.troubles());
+            });
+    return take(guest, ready, switcher, name, spec, true, false, remark);
+  }
+
+  private static SwitchOutcome switchPlain(VmSession writer, List<NewLayer> layers)
+      throws IOException {
+    return layers.isEmpty()
+        ? new SwitchOutcome(0, false, Duration.ZERO)
+        : writer.vm().switchTo(layers, SwitchOrder.PLAIN);
   }
 
   /// Takes a snapshot of a single disk of a VM.

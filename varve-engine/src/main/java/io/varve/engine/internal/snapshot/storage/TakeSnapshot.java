@@ -158,10 +158,12 @@ public final class TakeSnapshot extends StepListOperation<TakeSnapshot.Taken> {
 
   /// Atomically takes a snapshot of each disk, with an unused name. The caller holds the locks of
   /// all families.
+  ///
+  /// @param whileLocked runs before the commit point, while no VM can open the disks
   public void takeAll(
-      List<ResolvedDisk> disks, String name, PendingRemark remark, StateSource source)
+      List<ResolvedDisk> disks, String name, PendingRemark remark, StateSource source, Steps.Work whileLocked)
       throws IOException {
-    takeAll(disks, new ArrayList<>(), name, remark, source);
+    takeAll(disks, new ArrayList<>(), name, remark, source, whileLocked);
   }
 
   private boolean takeAll(
@@ -169,7 +171,8 @@ public final class TakeSnapshot extends StepListOperation<TakeSnapshot.Taken> {
       List<Ready> open,
       String name,
       PendingRemark remark,
-      StateSource source)
+      StateSource source,
+      Steps.Work whileLocked)
       throws IOException {
     if (open.size() < disks.size()) {
       return ready(
@@ -179,7 +182,7 @@ public final class TakeSnapshot extends StepListOperation<TakeSnapshot.Taken> {
           remark,
           ready -> {
             open.add(ready);
-            return takeAll(disks, open, name, remark, source);
+            return takeAll(disks, open, name, remark, source, whileLocked);
           });
     }
     String group =
@@ -204,6 +207,7 @@ public final class TakeSnapshot extends StepListOperation<TakeSnapshot.Taken> {
         steps -> {
           steps.step(null, () -> source.begin(state, snapshots, when));
           open.forEach(each -> each.overlay(steps));
+          steps.step(null, whileLocked);
           open.forEach(each -> each.freeze(steps));
           // The commit point follows the freezes, because only a seal reveals later writes.
           steps.step(null, () -> steps.group().decide(true, IntentGroup.Left::args));
