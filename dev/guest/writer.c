@@ -6,12 +6,17 @@
 //                             NAP microseconds pass between two numbers
 //
 // Each write is durable before the next one begins, unless the environment has "lazy".
+//
+// With "turn=first" and "turn=second", two guests whose second serial ports are connected write each
+// number in that order, each after the other's write is durable.
 #define _GNU_SOURCE
 #include <fcntl.h>
+#include <poll.h>
 #include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <termios.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -74,6 +79,31 @@ static uint64_t microseconds(void) {
   return now.tv_sec * 1000000u + now.tv_nsec / 1000u;
 }
 
+static int open_peer(void) {
+  struct termios settings;
+  int peer = open("/dev/ttyS1", O_RDWR | O_NOCTTY);
+  if (peer < 0 || tcgetattr(peer, &settings) != 0) {
+    printf("cannot open the second serial port: %m\n");
+    exit(1);
+  }
+  cfmakeraw(&settings);
+  tcsetattr(peer, TCSAFLUSH, &settings);
+  return peer;
+}
+
+// Sends the low byte of the number written, until the peer has sent that of the awaited one. The
+// peer misses what is sent before it has opened its port.
+static void take_turn(int peer, uint8_t written, uint8_t awaited) {
+  struct pollfd input = {.fd = peer, .events = POLLIN};
+  for (uint8_t heard; write(peer, &written, 1) == 1;) {
+    while (poll(&input, 1, 500) > 0 && read(peer, &heard, 1) == 1) {
+      if (heard == awaited) return;
+    }
+  }
+  printf("cannot reach the other guest: %m\n");
+  exit(1);
+}
+
 int main(int count, char **words) {
   static uint64_t block[WORDS] __attribute__((aligned(BLOCK)));
   uint64_t ring = strtoull(words[1], NULL, 10), number = UINT64_MAX, told = 0, slowest = 0;
@@ -92,8 +122,11 @@ int main(int count, char **words) {
     uint64_t last = last_number(file[i], ring);
     if (last < number) number = last;
   }
+  const char *turn = getenv("turn");
+  int peer = turn ? open_peer() : -1;
   printf("writing after %lu\n", number);
   for (;;) {
+    if (turn) take_turn(peer, number, number + (strcmp(turn, "second") == 0));
     number++;
     for (int i = 0; i < files; i++) {
       fill(block, number, i, ring);

@@ -25,6 +25,10 @@ public record Problem(
     return new Problem("about:blank", title(status), status, detail, code, fix, exitCode);
   }
 
+  public Problem withDetail(String changed) {
+    return new Problem(type, title, status, changed, code, cure, exitCode);
+  }
+
   private static String title(int status) {
     return switch (status) {
       case 400 -> "Bad Request";

@@ -17,6 +17,13 @@ public final class ProtectionOperations {
           .registersVm()
           .returns(ProtectionReport.class);
 
+  public static final Operation<ProtectVmGroup, GroupProtection> PROTECT_GROUP =
+      Operation.post("protectVmGroup", "/vm-group/protection", ProtectVmGroup.class)
+          .requires(Permission.ADMINISTER, "Protects several VMs with snapshots at one instant")
+          .runs(Placement.OWNER)
+          .registersVm()
+          .returns(GroupProtection.class);
+
   public static final Operation<UnprotectVm, ProtectionReport> UNPROTECT =
       Operation.delete("unprotectVm", "/protections/{vm}", UnprotectVm.class)
           .requires(Permission.ADMINISTER, "Ends the protection of a VM, and keeps its data")

@@ -30,6 +30,12 @@ public record Vm(
         @JsonInclude(JsonInclude.Include.NON_NULL)
         @Nullable Boolean mirrored) {
 
+  public Vm withStatus(VmStatus changed) {
+    return new Vm(
+        name, address, changed, program, disks, snapshots, excluded, problem, cure, host, id,
+        mirrored);
+  }
+
   public Vm withHost(@Nullable String other) {
     return new Vm(
         name, address, status, program, disks, snapshots, excluded, problem, cure, other, id,

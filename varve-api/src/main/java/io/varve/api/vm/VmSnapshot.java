@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.api.vm;
 
+import com.fasterxml.jackson.annotation.JsonInclude;
 import io.varve.api.Doc;
 import io.varve.api.snapshot.KindOfSnapshot;
 import java.time.Instant;
@@ -23,4 +24,7 @@ public record VmSnapshot(
     @Doc("Current disks of the VM that are not part of it.") List<String> excludedDisks,
     @Doc("Disks that are part of it and that the VM no longer has.") List<String> detachedDisks,
     @Doc("Null if it has a `problem`, or if the kind differs between its disks.")
-        @Nullable KindOfSnapshot kind) {}
+        @Nullable KindOfSnapshot kind,
+    @Doc("The VMs that got it at one instant, by their names at that time; absent for one VM.")
+        @JsonInclude(JsonInclude.Include.NON_NULL)
+        @Nullable List<String> group) {}

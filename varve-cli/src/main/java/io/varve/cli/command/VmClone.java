@@ -3,8 +3,11 @@ package io.varve.cli.command;
 
 import io.varve.api.disk.DiskCopy;
 import io.varve.api.vm.CloneVm;
+import io.varve.api.vm.CloneVmGroup;
 import io.varve.api.vm.ClonedVm;
+import io.varve.api.vm.ClonedVmGroup;
 import io.varve.api.vm.ClonedVms;
+import io.varve.api.vm.VmGroupOperations;
 import io.varve.api.vm.VmOperations;
 import io.varve.cli.ExitCode;
 import io.varve.cli.UsageException;
@@ -55,16 +58,21 @@ import picocli.CommandLine.Parameters;
       "  varve vm clone shop test --instant --start",
       "  varve vm clone shop@clean desk --count 20     # desk-001 to desk-020",
       "  varve vm clone shop@clean desk --count 5 --continue     # desk-021 to desk-025",
+      "  varve vm clone app,db@release-7 test     # test-app and test-db",
       "  varve vm clone debian@v1 web --count 20 --cloud-init user-data.yaml --start",
       "  varve vm clone debian@v1 lab --sysprep --ssh-key id_ed25519.pub --start",
     })
 final class VmClone extends Action {
   private static final int MAX_FILE = 1 << 20;
 
-  @Parameters(index = "0", paramLabel = "VM[@SNAP]")
+  @Parameters(index = "0", paramLabel = "VM[,VM...][@SNAP]")
   String source = "";
 
-  @Parameters(index = "1", paramLabel = "NEW", description = "name of the clone and its disks")
+  @Parameters(
+      index = "1",
+      paramLabel = "NEW",
+      description =
+          "name of the clone and its disks; for a list of VMs, a list of names or one prefix")
   String name = "";
 
   @Option(names = "--full", description = "copy all data, for an independent clone")
@@ -124,9 +132,10 @@ final class VmClone extends Action {
   void run(Session session) throws IOException {
     long start = System.nanoTime();
     VmSnapshots.Point point = source.contains("@") ? VmSnapshots.Point.of(source, null) : null;
+    VmListArgument list = VmListArgument.of(session, point == null ? source : point.vm());
+    list.refuse(firstAddress != null, "--first-address");
     CloneVm request =
-        CloneVm.of(
-                point == null ? source : point.vm(), point == null ? null : point.snapshot(), name)
+        CloneVm.of(list.single(), point == null ? null : point.snapshot(), name)
             .full(full)
             .instant(instant)
             .targetPool(pool)
@@ -139,16 +148,59 @@ final class VmClone extends Action {
             .sysprep(sysprep)
             .start(startClones)
             .build();
-    ClonedVms made =
-        session.call(point == null ? VmOperations.CLONE : VmOperations.CLONE_SNAPSHOT, request);
+    if (list.isList()) {
+      ClonedVmGroup made = session.call(VmGroupOperations.CLONE, forGroup(list.vms(), request));
+      answer(session, made, list.vms(), made.vms(), start);
+    } else {
+      ClonedVms made =
+          session.call(point == null ? VmOperations.CLONE : VmOperations.CLONE_SNAPSHOT, request);
+      answer(session, made, list.vms(), List.of(made), start);
+    }
+  }
+
+  private static CloneVmGroup forGroup(List<String> vms, CloneVm each) {
+    return new CloneVmGroup(
+        vms,
+        each.snapshot(),
+        List.of(each.name().split(",", -1)),
+        each.full(),
+        each.instant(),
+        each.targetPool(),
+        each.count(),
+        each.continueSeries(),
+        each.userData(),
+        each.sshKeys(),
+        each.networkConfig(),
+        each.sysprep(),
+        each.start());
+  }
+
+  /// @param made the clones of each of `vms`
+  private void answer(
+      Session session, Record result, List<String> vms, List<ClonedVms> made, long start) {
     List<String> lines = new ArrayList<>();
-    made.clones().forEach(clone -> lines.addAll(lines(session, clone)));
+    for (int i = 0; i < vms.size(); i++) {
+      lines.addAll(lines(session, vms.get(i), made.get(i)));
+    }
+    List<ClonedVm> clones = made.stream().flatMap(each -> each.clones().stream()).toList();
+    lines.add(
+        "%s in %s".formatted(Count.of(clones.size(), "VM"), Elapsed.human(Elapsed.since(start))));
+    session.answer(result, lines);
+    if (startClones && !clones.stream().allMatch(ClonedVm::started)) {
+      session.exitWith(ExitCode.ERROR);
+    }
+  }
+
+  private List<String> lines(Session session, String vm, ClonedVms made) {
+    String origin = source.contains("@") ? vm + source.substring(source.indexOf('@')) : vm;
+    List<String> lines = new ArrayList<>();
+    made.clones().forEach(clone -> lines.addAll(lines(session, origin, clone)));
     if (!made.jobResults().isEmpty()) {
       lines.add("'varve job run' or upkeep copies the data:");
       lines.addAll(JobText.queued(session, made.jobResults()));
     }
     if (!made.shared().isEmpty()) {
-      lines.add("shared with %s:".formatted(request.vm()));
+      lines.add("shared with %s:".formatted(vm));
       lines.add("  " + String.join(", ", made.shared()));
       if (!sysprep) {
         lines.add(
@@ -158,13 +210,7 @@ final class VmClone extends Action {
                     + " /var/lib/cloud/seed; then add --sysprep");
       }
     }
-    lines.add(
-        "%s in %s"
-            .formatted(Count.of(made.clones().size(), "VM"), Elapsed.human(Elapsed.since(start))));
-    session.answer(made, lines);
-    if (startClones && !made.clones().stream().allMatch(ClonedVm::started)) {
-      session.exitWith(ExitCode.ERROR);
-    }
+    return lines;
   }
 
   private @Nullable String keys() throws IOException {
@@ -201,14 +247,14 @@ final class VmClone extends Action {
     }
   }
 
-  private List<String> lines(Session session, ClonedVm clone) {
+  private List<String> lines(Session session, String origin, ClonedVm clone) {
     List<String> lines = new ArrayList<>();
     lines.add(
         "vm %s: %s clone of %s, %s"
             .formatted(
                 clone.name(),
                 full || instant ? "full" : "fast",
-                source,
+                origin,
                 Count.of(clone.disks().size(), "disk")));
     Table files = new Table(Column.left("DISK"), Column.left("FILE"));
     for (DiskCopy disk : clone.disks()) {

@@ -3,11 +3,16 @@ package io.varve.cli.command;
 
 import io.varve.api.Operation;
 import io.varve.api.disk.DiskDeletionPreview;
+import io.varve.api.vm.DeleteGroupSnapshot;
 import io.varve.api.vm.DeleteVm;
 import io.varve.api.vm.DeleteVmSnapshot;
+import io.varve.api.vm.GroupDeletion;
+import io.varve.api.vm.GroupDeletionPreview;
 import io.varve.api.vm.VmDeletion;
 import io.varve.api.vm.VmDeletionPreview;
+import io.varve.api.vm.VmGroupOperations;
 import io.varve.api.vm.VmOperations;
+import io.varve.cli.UsageException;
 import io.varve.engine.model.Count;
 import java.io.IOException;
 import java.util.ArrayList;
@@ -26,7 +31,8 @@ import picocli.CommandLine.Parameters;
       "VM@NAME deletes that snapshot from all disks; the VM may be running. VM deletes its disks in"
           + " pools with all their snapshots and saved memory, and unregisters it. Its schedule,"
           + " replication and boot tests end. Replicas, backups, disks outside pools and fast"
-          + " clones stay. To only unregister a VM, use 'varve vm remove'.",
+          + " clones stay. To only unregister a VM, use 'varve vm remove'. A list such as app,db"
+          + " needs @NAME.",
       "",
       "During a grace period (--grace, or the pool's setting), 'varve disk undelete' and 'varve"
           + " snapshot undelete' restore disks and snapshots. --undefine also deletes the libvirt"
@@ -36,6 +42,7 @@ import picocli.CommandLine.Parameters;
     footerHeading = "%nExamples:%n",
     footer = {
       "  varve vm delete shop@before-upgrade",
+      "  varve vm delete app,db@release-7",
       "  varve vm delete shop --dry-run",
       "  varve vm delete shop --undefine --grace 7d",
     })
@@ -50,19 +57,49 @@ final class VmDelete extends Action {
 
   @Override
   void run(Session session) throws Exception {
-    if (what.contains("@")) {
-      VmSnapshots.Point point = VmSnapshots.Point.of(what, null);
+    VmSnapshots.Point point = what.contains("@") ? VmSnapshots.Point.of(what, null) : null;
+    VmListArgument list = VmListArgument.of(session, point == null ? what : point.vm());
+    if (list.isList()) {
+      if (point == null) {
+        throw new UsageException(
+            "a list of VMs needs @NAME, and only that snapshot is deleted",
+            "to delete the VMs, run the command for each");
+      }
+      list.refuse(undefine, "--undefine");
+      runForGroup(
+          session,
+          new DeleteGroupSnapshot(list.vms(), point.snapshot(), choice.grace(), choice.background));
+    } else if (point != null) {
       run(
           session,
           VmOperations.PREVIEW_DELETE_SNAPSHOT,
           VmOperations.DELETE_SNAPSHOT,
-          new DeleteVmSnapshot(point.vm(), point.snapshot(), choice.grace(), choice.background));
+          new DeleteVmSnapshot(list.single(), point.snapshot(), choice.grace(), choice.background));
     } else {
       run(
           session,
           VmOperations.PREVIEW_DELETE,
           VmOperations.DELETE,
-          new DeleteVm(what, choice.grace(), choice.background, undefine));
+          new DeleteVm(list.single(), choice.grace(), choice.background, undefine));
+    }
+  }
+
+  private void runForGroup(Session session, DeleteGroupSnapshot request) throws IOException {
+    if (choice.dryRun) {
+      GroupDeletionPreview preview =
+          session.call(VmGroupOperations.PREVIEW_DELETE_SNAPSHOT, request);
+      List<String> lines = new ArrayList<>();
+      preview.vms().forEach(vm -> lines.addAll(lines(session, vm)));
+      lines.add("nothing was changed");
+      session.answer(preview, lines);
+    } else if (!session.asks()
+        || session.confirmed(
+            session.call(VmGroupOperations.PREVIEW_DELETE_SNAPSHOT, request).vms().stream()
+                .map(vm -> question(session, vm))
+                .collect(Collectors.joining(" ")))) {
+      GroupDeletion deletion = session.call(VmGroupOperations.DELETE_SNAPSHOT, request);
+      session.answer(
+          deletion, deletion.vms().stream().flatMap(vm -> lines(session, vm).stream()).toList());
     }
   }
 
@@ -76,11 +113,18 @@ final class VmDelete extends Action {
       answer(session, session.call(preview, request));
     } else if (!session.asks()
         || session.confirmed(question(session, session.call(preview, request)))) {
-      answer(session, session.call(delete, request));
+      VmDeletion deletion = session.call(delete, request);
+      session.answer(deletion, lines(session, deletion));
     }
   }
 
   private static void answer(Session session, VmDeletionPreview preview) {
+    List<String> lines = lines(session, preview);
+    lines.add("nothing was changed");
+    session.answer(preview, lines);
+  }
+
+  private static List<String> lines(Session session, VmDeletionPreview preview) {
     List<String> lines = new ArrayList<>();
     for (DiskDeletionPreview disk : preview.previews()) {
       lines.addAll(
@@ -95,8 +139,7 @@ final class VmDelete extends Action {
       lines.add("  would end: " + ended(preview.ended()));
     }
     lines.addAll(VmText.excluded("would not be deleted", preview.excluded()));
-    lines.add("nothing was changed");
-    session.answer(preview, lines);
+    return lines;
   }
 
   private String question(Session session, VmDeletionPreview preview) {
@@ -140,7 +183,7 @@ final class VmDelete extends Action {
             notes);
   }
 
-  private static void answer(Session session, VmDeletion deletion) {
+  private static List<String> lines(Session session, VmDeletion deletion) {
     List<String> lines = new ArrayList<>(DeletionText.lines(session, deletion.report()));
     if (deletion.snapshot() == null) {
       lines.add("vm %s: deleted".formatted(deletion.vm()));
@@ -153,7 +196,7 @@ final class VmDelete extends Action {
       lines.add("    " + deletion.undefineCommand());
     }
     lines.addAll(VmText.excluded("not deleted", deletion.excluded()));
-    session.answer(deletion, lines);
+    return lines;
   }
 
   private static String ended(List<String> parts) {

@@ -1,10 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.cli.command;
 
+import io.varve.api.protection.GroupProtection;
 import io.varve.api.protection.HostProtection;
 import io.varve.api.protection.ListHostRules;
 import io.varve.api.protection.ProtectHost;
 import io.varve.api.protection.ProtectVm;
+import io.varve.api.protection.ProtectVmGroup;
 import io.varve.api.protection.ProtectionOperations;
 import io.varve.api.protection.ProtectionReport;
 import io.varve.api.protection.ProtectionStep;
@@ -48,6 +50,10 @@ import picocli.CommandLine.Parameters;
       "A retention counts snapshots, and is not a period: 1y keeps one, and 12m one for each of"
           + " twelve months. The plan counts what a new retention deletes, and a terminal asks"
           + " first.",
+      "",
+      "A list such as app,db gives these VMs the same settings, and takes their scheduled snapshots"
+          + " at one instant. A VM stays in that group until --off, or until it is in another"
+          + " list.",
     },
     footerHeading = "%nExamples:%n",
     footer = {
@@ -55,6 +61,7 @@ import picocli.CommandLine.Parameters;
       "  varve vm protect shop --keep 24h,7d --to varve@nas:vault --test-boot 1w",
       "  varve vm protect shop --keep 24h --to varve@nas:vault --dest-keep 24h,30d",
       "  varve vm protect shop --keep 7d --leave-disks --at 02:00",
+      "  varve vm protect app,db --keep 24h,7d --quiesce",
       "  varve vm protect --all --except 'test-*' --keep 7d",
       "  varve vm protect shop --show",
       "  varve vm protect shop --keep 24h --unset at",
@@ -64,7 +71,8 @@ final class VmProtect extends Action {
   @Parameters(
       paramLabel = "VM",
       arity = "0..1",
-      description = "a registered VM, or a libvirt domain as NAME or URI#NAME")
+      description =
+          "a registered VM, or a libvirt domain as NAME or URI#NAME; or a list, as app,db")
   String vm = "";
 
   @Option(
@@ -213,6 +221,12 @@ final class VmProtect extends Action {
       throw new UsageException(
           "--off ends all protection, and takes no settings", "to end one part, use --unset");
     }
+    VmListArgument list = VmListArgument.of(session, vm);
+    if (list.isList()) {
+      runForGroup(session, list);
+      return;
+    }
+    vm = list.single();
     if (show) {
       if (off || hasSettings) {
         throw new UsageException("--show changes nothing, and takes no settings", "omit --show");
@@ -248,6 +262,61 @@ final class VmProtect extends Action {
     if (!report.ok()) {
       session.exitWith(ExitCode.ERROR);
     }
+  }
+
+  private void runForGroup(Session session, VmListArgument list) throws IOException {
+    list.refuse(show, "--show");
+    list.refuse(leaveDisks, "--leave-disks");
+    list.refuse(bitmaps != null, "--bitmaps");
+    list.refuse(plainMirror, "--plain-mirror");
+    list.refuse(!exclude.isEmpty(), "--exclude");
+    list.refuse(!forgetDisk.isEmpty(), "--forget-disk");
+    if (!dryRun && (off || !session.json())) {
+      List<ProtectionReport> plans = callForGroup(session, list, true).vms();
+      if (!off) {
+        plans.forEach(plan -> session.also(steps(plan, false)));
+        session.terminal().flush();
+      }
+      if (asks(session) && !confirmed(session, plans)) {
+        return;
+      }
+    }
+    GroupProtection group = callForGroup(session, list, dryRun);
+    List<String> lines = new ArrayList<>();
+    group.vms().forEach(each -> lines.addAll(describe(each, off)));
+    if (dryRun) {
+      lines.add("nothing was changed");
+    }
+    session.answer(group, lines);
+    if (!group.ok()) {
+      session.exitWith(ExitCode.ERROR);
+    }
+  }
+
+  private GroupProtection callForGroup(Session session, VmListArgument list, boolean planOnly) {
+    if (off) {
+      List<ProtectionReport> ended =
+          list.vms().stream()
+              .map(each ->
+                  session.call(ProtectionOperations.UNPROTECT, new UnprotectVm(each, planOnly)))
+              .toList();
+      return new GroupProtection(ended.stream().allMatch(ProtectionReport::ok), ended);
+    }
+    return session.call(
+        ProtectionOperations.PROTECT_GROUP,
+        new ProtectVmGroup(
+            list.vms(),
+            keep,
+            to,
+            destKeep,
+            testBoot,
+            pattern,
+            pool,
+            takeIn,
+            at,
+            quiesce,
+            unset,
+            planOnly));
   }
 
   private List<String> describe(ProtectionReport report, boolean ended) {

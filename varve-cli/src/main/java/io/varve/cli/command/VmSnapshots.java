@@ -7,18 +7,25 @@ import io.varve.api.pool.PoolKind;
 import io.varve.api.snapshot.KindOfSnapshot;
 import io.varve.api.snapshot.RequestedKind;
 import io.varve.api.vm.DefinitionChange;
+import io.varve.api.vm.GroupRevertPreview;
 import io.varve.api.vm.RevertVm;
+import io.varve.api.vm.RevertVmGroup;
 import io.varve.api.vm.RevertedVm;
+import io.varve.api.vm.RevertedVmGroup;
 import io.varve.api.vm.SnapshotVm;
+import io.varve.api.vm.SnapshotVmGroup;
+import io.varve.api.vm.TakenGroupSnapshot;
 import io.varve.api.vm.TakenVmSnapshot;
 import io.varve.api.vm.Vm;
 import io.varve.api.vm.VmDetails;
+import io.varve.api.vm.VmGroupOperations;
 import io.varve.api.vm.VmOperations;
 import io.varve.api.vm.VmRequest;
 import io.varve.api.vm.VmRevertPreview;
 import io.varve.cli.UsageException;
 import io.varve.cli.text.Elapsed;
 import io.varve.engine.DiskAddress;
+import io.varve.engine.model.Count;
 import io.varve.ops.Enums;
 import io.varve.ops.vm.VmAddresses;
 import java.io.IOException;
@@ -68,15 +75,20 @@ final class VmSnapshots {
         "Each snapshot includes the UEFI variables, the TPM state and the VM's definition. Disks"
             + " outside pools are left out and listed in the output. Each disk has the snapshot as"
             + " DISK@NAME.",
+        "",
+        "A list such as app,db takes all these VMs at one instant, or none. Their guests are paused"
+            + " together, and with --quiesce all are frozen first. They must be on one host, with"
+            + " their disks in pools that take storage snapshots.",
       },
       footerHeading = "%nExamples:%n",
       footer = {
         "  varve vm snapshot shop@before-upgrade",
         "  varve vm snapshot shop@nightly --quiesce",
         "  varve vm snapshot shop@lunch --memory",
+        "  varve vm snapshot app,db@release-7",
       })
   static final class Take extends Action {
-    @Parameters(index = "0", paramLabel = "VM@NAME")
+    @Parameters(index = "0", paramLabel = "VM[,VM...]@NAME")
     String snapshot = "";
 
     @Parameters(index = "1", arity = "0..1", hidden = true)
@@ -101,7 +113,7 @@ final class VmSnapshots {
         names = "--force",
         description =
             "take it even if libvirt could not start the VM afterwards, or if its UEFI variables or"
-                + " TPM state cannot be saved")
+                + " TPM state cannot be saved; for a list, also without disks outside pools")
     boolean force;
 
     @Mixin FreezeTimeout freezeTimeout = new FreezeTimeout();
@@ -110,7 +122,13 @@ final class VmSnapshots {
 
     @Override
     void run(Session session) {
-      Point point = Point.of(snapshot, name);
+      Point given = Point.of(snapshot, name);
+      VmListArgument list = VmListArgument.of(session, given.vm());
+      if (list.isList()) {
+        runForGroup(session, list, given.snapshot());
+        return;
+      }
+      Point point = new Point(list.single(), given.snapshot());
       if (memory && !session.json()) {
         VmDetails vm = session.call(VmOperations.SHOW, new VmRequest(point.vm()));
         VmText.announcePause(session, point.vm(), vm.memoryPauseBytes());
@@ -129,6 +147,31 @@ final class VmSnapshots {
                   force,
                   kind == RequestedKind.AUTO ? null : kind));
       session.answer(taken, VmText.taken(taken));
+      noteDepth(session, taken);
+    }
+
+    private void runForGroup(Session session, VmListArgument list, String snapshotName) {
+      list.refuse(memory, "--memory");
+      list.refuse(kind == RequestedKind.COMPUTE, "--kind compute");
+      TakenGroupSnapshot taken =
+          session.call(
+              VmGroupOperations.SNAPSHOT,
+              new SnapshotVmGroup(
+                  list.vms(),
+                  snapshotName,
+                  quiesce,
+                  freezeTimeout.text(),
+                  remark.expires,
+                  remark.text,
+                  force));
+      List<String> lines = new ArrayList<>();
+      taken.vms().forEach(vm -> lines.addAll(VmText.taken(vm)));
+      lines.add("%s at one instant".formatted(Count.of(taken.vms().size(), "VM")));
+      session.answer(taken, lines);
+      taken.vms().forEach(vm -> noteDepth(session, vm));
+    }
+
+    private static void noteDepth(Session session, TakenVmSnapshot taken) {
       taken
           .snapshots()
           .forEach(each -> VmDepth.note(session, DiskAddress.parseDisk(each.snapshot().disk())));
@@ -153,15 +196,19 @@ final class VmSnapshots {
         "The UEFI variables and the TPM state are reverted with the disks, and a VM generation ID"
             + " is renewed. --resume checks the definition before it stops the guest, and then sets"
             + " the guest's clock through its agent.",
+        "",
+        "With a list such as app,db, all VMs are checked first, and no guest runs on its old state"
+            + " once the first is reverted.",
       },
       footerHeading = "%nExamples:%n",
       footer = {
         "  varve vm revert shop@before-upgrade --dry-run",
         "  varve vm revert shop@before-upgrade --keep-as broken",
         "  varve vm revert shop@monday --restart --yes",
+        "  varve vm revert app,db@release-7 --restart",
       })
   static final class Revert extends Action {
-    @Parameters(index = "0", paramLabel = "VM@NAME")
+    @Parameters(index = "0", paramLabel = "VM[,VM...]@NAME")
     String snapshot = "";
 
     @Parameters(index = "1", arity = "0..1", hidden = true)
@@ -207,7 +254,13 @@ final class VmSnapshots {
 
     @Override
     void run(Session session) throws Exception {
-      Point point = Point.of(snapshot, name);
+      Point given = Point.of(snapshot, name);
+      VmListArgument list = VmListArgument.of(session, given.vm());
+      if (list.isList()) {
+        runForGroup(session, list, given.snapshot());
+        return;
+      }
+      Point point = new Point(list.single(), given.snapshot());
       // The merges run after the result is printed, because they may take long.
       RevertVm request =
           new RevertVm(
@@ -232,13 +285,45 @@ final class VmSnapshots {
       JobText.finish(session, reverted.jobResults(), background);
     }
 
+    private void runForGroup(Session session, VmListArgument list, String snapshotName)
+        throws IOException {
+      list.refuse(resume, "--resume");
+      RevertVmGroup request =
+          new RevertVmGroup(
+              list.vms(), snapshotName, restart, keepAs, true, definition, trust, fetchFrom);
+      GroupRevertPreview preview = session.call(VmGroupOperations.PREVIEW_REVERT, request);
+      List<String> planned = preview.vms().stream().flatMap(vm -> planned(vm).stream()).toList();
+      if (dryRun) {
+        session.answer(preview, planned);
+      } else if (preview.vms().stream().noneMatch(VmRevertPreview::needsConfirmation)
+          || session.confirmed(
+              preview.vms().stream().map(this::question).collect(Collectors.joining(" ")))) {
+        RevertedVmGroup reverted = session.call(VmGroupOperations.REVERT, request);
+        session.answer(
+            reverted,
+            reverted.vms().stream()
+                .flatMap(vm -> lines(session, vm, snapshotName).stream())
+                .toList());
+        JobText.finish(
+            session,
+            reverted.vms().stream().flatMap(vm -> vm.jobResults().stream()).toList(),
+            background);
+      }
+    }
+
     private void preview(Session session, RevertVm request) {
       VmRevertPreview preview = session.call(VmOperations.PREVIEW_REVERT, request);
+      List<String> lines = planned(preview);
+      VmText.announcePause(session, request.vm(), preview.memoryPauseBytes());
+      session.answer(preview, lines);
+    }
+
+    /// @throws ApiException if the revert would be refused
+    private List<String> planned(VmRevertPreview preview) {
       Problem refusal = preview.refusal();
       if (refusal != null) {
         throw new ApiException(refusal);
       }
-      VmText.announcePause(session, request.vm(), preview.memoryPauseBytes());
       List<String> lines = new ArrayList<>();
       lines.add(
           "vm %s: would be reverted to @%s; %s"
@@ -277,7 +362,7 @@ final class VmSnapshots {
             "  what was written since the last snapshot "
                 + RevertText.fate(preview.recoverableSeconds()));
       }
-      session.answer(preview, lines);
+      return lines;
     }
 
     static List<String> changes(List<DefinitionChange> changes) {

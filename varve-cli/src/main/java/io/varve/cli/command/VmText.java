@@ -52,6 +52,7 @@ final class VmText {
           false,
           List.of(),
           List.of(),
+          null,
           null);
 
   private VmText() {}
@@ -307,7 +308,8 @@ final class VmText {
         line.marks() + "@" + state.name(),
         session.time(state.created()),
         what(state.reached())
-            + (state.asked() == state.reached() ? "" : " (requested: " + what(state.asked()) + ")"),
+            + (state.asked() == state.reached() ? "" : " (requested: " + what(state.asked()) + ")")
+            + group(state),
         state.memoryBytes() == 0 ? "-" : session.size(state.memoryBytes()),
         state.problem() != null ? "! " + state.problem() : way(resumable));
   }
@@ -319,7 +321,12 @@ final class VmText {
   /// The consistency of the VM snapshot that a disk's snapshot belongs to.
   static String state(VmSnapshot snapshot) {
     return consistency(
-        Objects.requireNonNull(snapshot.asked()), Objects.requireNonNull(snapshot.reached()));
+            Objects.requireNonNull(snapshot.asked()), Objects.requireNonNull(snapshot.reached()))
+        + group(snapshot);
+  }
+
+  private static String group(VmSnapshot snapshot) {
+    return snapshot.group() == null ? "" : "; group " + String.join(",", snapshot.group());
   }
 
   /// Announces that a guest will be paused while this much memory is copied, if any is.

@@ -155,6 +155,7 @@ class VmTextTest {
         current,
         List.of(),
         List.of(),
+        null,
         null);
   }
 

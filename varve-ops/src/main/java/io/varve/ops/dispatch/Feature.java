@@ -28,6 +28,7 @@ import io.varve.ops.sharing.SharingHandlers;
 import io.varve.ops.snapshot.SnapshotHandlers;
 import io.varve.ops.system.SystemHandlers;
 import io.varve.ops.token.TokenHandlers;
+import io.varve.ops.vm.GroupHandlers;
 import io.varve.ops.vm.VmHandlers;
 
 /// The packages of handlers. Each is loaded on first use, so a command loads only its own.
@@ -59,7 +60,10 @@ enum Feature {
 
   void register(Handlers handlers) {
     switch (this) {
-      case VM -> VmHandlers.register(handlers);
+      case VM -> {
+        VmHandlers.register(handlers);
+        GroupHandlers.register(handlers);
+      }
       case RELOCATE -> RelocateHandlers.register(handlers);
       case CLONE -> CloneHandlers.register(handlers);
       case DATA -> DataHandlers.register(handlers);

@@ -133,6 +133,10 @@ final class RequestAudit {
 
   /// For a restore, the VM that it creates: by default the last name of `POOL/VM#ID`.
   private @Nullable String vm() {
+    if (RecordFields.value(request, "vms") instanceof List<?> vms && !vms.isEmpty()) {
+      return vms.stream().limit(NAMED).map(String::valueOf).collect(Collectors.joining(","))
+          + (vms.size() > NAMED ? ",..." : "");
+    }
     String source = field("source");
     return source != null && request instanceof RestoreVm restore
         ? Objects.requireNonNullElse(

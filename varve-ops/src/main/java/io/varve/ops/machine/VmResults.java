@@ -82,7 +82,8 @@ public final class VmResults {
         snapshot.current(),
         snapshot.excluded(),
         snapshot.detached(),
-        snapshot.kind() == null ? null : Enums.convert(snapshot.kind(), KindOfSnapshot.class));
+        snapshot.kind() == null ? null : Enums.convert(snapshot.kind(), KindOfSnapshot.class),
+        snapshot.group().isEmpty() ? null : snapshot.group());
   }
 
   public static List<ExcludedDisk> excluded(List<io.varve.engine.model.ExcludedDisk> disks) {

@@ -210,6 +210,10 @@ record PolicyResolver(OperationContext context) {
             "the schedule of %s applies, and keeps %s".formatted(each.subject(), each.keep()));
       }
     }
+    Schedule own = found.records.schedule();
+    if (own != null && own.group() != null) {
+      notes.add("its scheduled snapshots are taken at one instant for " + own.group());
+    }
     Membership membership = found.membership;
     return new VmPolicy(
         Objects.requireNonNull(found.vm),

@@ -17,6 +17,7 @@ public final class ProtectionHandlers {
 
   public static void register(Handlers handlers) {
     handlers.add(ProtectionOperations.PROTECT, PolicyChange::protect);
+    handlers.add(ProtectionOperations.PROTECT_GROUP, GroupPolicy::protect);
     handlers.add(ProtectionOperations.UNPROTECT, ProtectionEnd::unprotect);
     handlers.add(
         ProtectionOperations.SHOW_POLICY,

@@ -62,7 +62,8 @@ record RequestScope(List<SharedPool> pools, List<DiskOwner> owners) {
             && names.containsAll(destinations)
             && !hasHostPath(request);
 
-    values(request, List.of("vm")).forEach(vm -> pools.addAll(EngineViews.of(varve).poolsOfVm(vm)));
+    values(request, List.of("vm", "vms"))
+        .forEach(vm -> pools.addAll(EngineViews.of(varve).poolsOfVm(vm)));
     pools.addAll(pools.isEmpty() ? names : destinations);
     return new RequestScope(
         shared.stream().filter(each -> pools.contains(each.name())).toList(),
@@ -134,10 +135,10 @@ record RequestScope(List<SharedPool> pools, List<DiskOwner> owners) {
 
   private static List<DiskOwner> owners(Varve varve, Record request) {
     Owners owners = Owners.of(varve);
-    String vm = text(request, "vm");
+    List<String> vms = values(request, List.of("vm", "vms"));
     try {
-      return vm != null
-          ? owners.ofVm(vm)
+      return !vms.isEmpty()
+          ? vms.stream().flatMap(vm -> owners.ofVm(vm).stream()).toList()
           : disks(request).stream().flatMap(disk -> Stream.ofNullable(owners.of(disk))).toList();
     } catch (NotFoundException | InvalidRequestException _) {
       // The handler reports it, or creates what is missing.

@@ -74,7 +74,9 @@ public final class Router {
     if (Boolean.TRUE.equals(RecordFields.value(request, "dryRun"))) {
       placement = placement.readOnly();
     }
-    return placement == Placement.VM_HOST && !(RecordFields.value(request, "vm") instanceof String)
+    return placement == Placement.VM_HOST
+            && !(RecordFields.value(request, "vm") instanceof String)
+            && RecordFields.value(request, "vms") == null
         ? Placement.LOCAL
         : placement;
   }

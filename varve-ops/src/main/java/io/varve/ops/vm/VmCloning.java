@@ -39,10 +39,13 @@ final class VmCloning {
   private VmCloning() {}
 
   static ClonedVms create(CloneVm request, OperationContext context) {
+    return create(request, CloneSeries.of(request, context), context);
+  }
+
+  static ClonedVms create(CloneVm request, CloneSeries series, OperationContext context) {
     if (request.targetPool() != null) {
       Authorization.requirePool(context.caller(), request.targetPool());
     }
-    CloneSeries series = CloneSeries.of(request, context);
     List<String> names = series.added();
     Seeds seeds = Seeds.areNeeded(request) ? new Seeds(request, series.all(), context::warn) : null;
     VmTemplates.Setup setup =

@@ -3,7 +3,6 @@ package io.varve.ops.vm;
 
 import io.varve.api.snapshot.RequestedKind;
 import io.varve.api.vm.AddVm;
-import io.varve.api.vm.Consistency;
 import io.varve.api.vm.DefineVm;
 import io.varve.api.vm.DefinedVm;
 import io.varve.api.vm.ListVms;
@@ -35,7 +34,6 @@ import io.varve.engine.view.EngineViews;
 import io.varve.engine.view.Hypervisors;
 import io.varve.engine.view.VmDirectory;
 import io.varve.engine.vm.VmRollbacks;
-import io.varve.ops.Addresses;
 import io.varve.ops.BitmapWarnings;
 import io.varve.ops.Enums;
 import io.varve.ops.Fields;
@@ -50,7 +48,6 @@ import io.varve.ops.machine.VmResults;
 import io.varve.ops.recovery.VerificationHandlers;
 import io.varve.ops.sharing.OwnerHosts;
 import io.varve.ops.snapshot.Remarks;
-import io.varve.ops.snapshot.SnapshotResults;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -197,18 +194,7 @@ public final class VmHandlers {
     VmMoves.fetch(context, request.vm(), false);
     VmSnapshotOutcome taken =
         context.varve().vms().snapshot(request.vm(), request.name(), spec, Set.of(), remark);
-    taken.disks().forEach(each -> context.concerns(Addresses.pool(each.disk())));
-    return new TakenVmSnapshot(
-        taken.vm(),
-        taken.name(),
-        Enums.convert(spec.asked(), Consistency.class),
-        Enums.convert(taken.reached(), Consistency.class),
-        taken.pause().toNanos() / 1000,
-        SnapshotResults.taken(context.varve(), taken.disks()),
-        taken.left(),
-        VmResults.excluded(taken.excluded()),
-        taken.troubles(),
-        EngineViews.of(context.varve()).mirrors().settings(taken.vm()).isPresent() ? true : null);
+    return VmSnapshotResults.of(taken, spec, context);
   }
 
   private static VmRevertPreview previewRevert(RevertVm request, OperationContext context)

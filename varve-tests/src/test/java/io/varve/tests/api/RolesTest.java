@@ -45,7 +45,7 @@ class RolesTest extends ApiTest {
           completeMigration announceMigration describeMigratingVm confirmArrival
           unregisterMigratedVm handOverDisks
           acceptDamage listHooks removeHook scrub setHook setScrubSchedule showVmDefinition testHook
-          defineVm takeInVm
+          defineVm takeInVm protectVmGroup
           scheduleVerification unscheduleVerification restoreVm resumeRestore abortRestore
           addRepository listRepositories removeRepository lockRepository
           createBackups listBackups checkBackups deleteBackup
@@ -60,6 +60,7 @@ class RolesTest extends ApiTest {
           cloneCurrentVm cloneDisk cloneSnapshot cloneVm copyDisk copySnapshot createDisk
           createSnapshot deleteDisk deleteDisks deleteSnapshot deleteSnapshots deleteVm
           deleteVmSnapshot detachDisk detachDiskFromVm discardRange downloadFiles flattenClone flattenVm
+          snapshotVmGroup revertVmGroup cloneVmGroup deleteVmGroupSnapshot
           forgetCopy holdSnapshot listFiles pauseJob previewRevert probeIo promoteClone readDisk
           releaseSnapshot remarkSnapshot removeSchedule renameDisk renameSnapshot resetIo resizeDisk
           resumeJob resumeVm revertDisk revertVm runJob runJobs sendDisks setJob setSchedule
@@ -71,7 +72,7 @@ class RolesTest extends ApiTest {
           """
           planDiskDeletion previewDiskDeletion previewFlatten previewResize previewSnapshotDeletion
           previewSnapshotDeletions previewVmDeletion previewVmRevert previewVmSnapshotDeletion
-          selectSnapshots previewVmFlattening
+          selectSnapshots previewVmFlattening previewVmGroupRevert previewVmGroupSnapshotDeletion
           """);
 
   private static final List<Operation<?, ?>> OPERATIONS = SampleRequests.OPERATIONS;

@@ -141,6 +141,7 @@ class OffloadTest {
             null,
             null,
             null,
+            null,
             null);
     UpkeepReporter events =
         new UpkeepReporter(

@@ -158,10 +158,19 @@ public final class TakeSnapshot extends StepListOperation<TakeSnapshot.Taken> {
 
   /// Atomically takes a snapshot of each disk, with an unused name. The caller holds the locks of
   /// all families.
-  ///
+  public void takeAll(
+      List<ResolvedDisk> disks, String name, PendingRemark remark, StateSource source)
+      throws IOException {
+    takeAll(disks, name, remark, source, () -> {});
+  }
+
   /// @param whileLocked runs before the commit point, while no VM can open the disks
   public void takeAll(
-      List<ResolvedDisk> disks, String name, PendingRemark remark, StateSource source, Steps.Work whileLocked)
+      List<ResolvedDisk> disks,
+      String name,
+      PendingRemark remark,
+      StateSource source,
+      Steps.Work whileLocked)
       throws IOException {
     takeAll(disks, new ArrayList<>(), name, remark, source, whileLocked);
   }

@@ -1,0 +1,25 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.api.vm;
+
+import io.varve.api.Doc;
+import io.varve.api.Secret;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+@Doc("Clones several VMs from one snapshot.")
+public record CloneVmGroup(
+    @Doc("The VMs, which must be on one host.") List<String> vms,
+    @Doc("The snapshot; without one, a group snapshot is taken first.") @Nullable String snapshot,
+    @Doc("A name for the clone of each VM, or one prefix: `test` gives `test-app` and `test-db`.")
+        List<String> names,
+    @Doc("Copy all data, for independent clones.") boolean full,
+    @Doc("Create fast clones, and queue jobs that make them independent.") boolean instant,
+    @Doc("The pool of the new disks. Another pool needs `full`.") @Nullable String targetPool,
+    @Doc("Create this many numbered clones of each VM.") @Nullable Integer count,
+    @Doc("Number the clones after the highest existing one.") boolean continueSeries,
+    @Doc("The text of cloud-init's user data.") @Secret @Nullable String userData,
+    @Doc("Public SSH keys, one per line.") @Secret @Nullable String sshKeys,
+    @Doc("The text of cloud-init's network configuration, with `${name}`.") @Secret
+        @Nullable String networkConfig,
+    @Doc("Reset the guests' identities with virt-sysprep.") boolean sysprep,
+    @Doc("Start the clones, in the order of `vms`.") boolean start) {}

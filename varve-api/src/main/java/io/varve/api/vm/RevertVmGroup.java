@@ -1,0 +1,23 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.api.vm;
+
+import io.varve.api.AdminOnly;
+import io.varve.api.Doc;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+@Doc(
+    "Reverts several VMs to a snapshot. All are checked first, and their guests are paused"
+        + " meanwhile.")
+public record RevertVmGroup(
+    @Doc("The VMs, which must be on one host.") List<String> vms,
+    @Doc("The snapshot.") String snapshot,
+    @Doc("Reset the running guests and boot them from the snapshot.") boolean restart,
+    @Doc("First save the current state of each VM as a snapshot with this name.")
+        @Nullable String keepAs,
+    @Doc("Queue the resulting merges and return.") boolean background,
+    @Doc("Also restore the libvirt definitions that were stored with the snapshot.") @AdminOnly
+        boolean restoreDefinition,
+    @Doc("Keep host paths and devices in a definition from a replica or a shared pool.") @AdminOnly
+        boolean trustDefinition,
+    @Doc("Where to fetch a snapshot that a VM lacks.") @Nullable String fetchFrom) {}

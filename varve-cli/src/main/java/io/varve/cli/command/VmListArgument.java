@@ -1,0 +1,34 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.cli.command;
+
+import io.varve.api.vm.ResolveVmList;
+import io.varve.api.vm.VmGroupOperations;
+import io.varve.cli.UsageException;
+import java.util.List;
+
+/// An argument that names one VM, or several with commas between them.
+record VmListArgument(List<String> vms) {
+  static VmListArgument of(Session session, String text) {
+    return new VmListArgument(
+        text.contains(",")
+            ? session.call(VmGroupOperations.RESOLVE, new ResolveVmList(text)).vms()
+            : List.of(text));
+  }
+
+  boolean isList() {
+    return vms.size() > 1;
+  }
+
+  /// The VM, if this is not a list.
+  String single() {
+    return vms.getFirst();
+  }
+
+  /// Refuses an option that has no meaning for a list.
+  void refuse(boolean given, String option) {
+    if (given && isList()) {
+      throw new UsageException(
+          option + " needs a single VM", "omit it, or run the command for each VM");
+    }
+  }
+}

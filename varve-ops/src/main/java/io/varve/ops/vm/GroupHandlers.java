@@ -1,0 +1,196 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.ops.vm;
+
+import io.varve.api.ApiException;
+import io.varve.api.Problem;
+import io.varve.api.vm.DeleteGroupSnapshot;
+import io.varve.api.vm.DeleteVmSnapshot;
+import io.varve.api.vm.GroupDeletion;
+import io.varve.api.vm.GroupDeletionPreview;
+import io.varve.api.vm.GroupRevertPreview;
+import io.varve.api.vm.RevertVm;
+import io.varve.api.vm.RevertVmGroup;
+import io.varve.api.vm.RevertedVm;
+import io.varve.api.vm.RevertedVmGroup;
+import io.varve.api.vm.SnapshotVmGroup;
+import io.varve.api.vm.TakenGroupSnapshot;
+import io.varve.api.vm.VmDeletion;
+import io.varve.api.vm.VmDeletionPreview;
+import io.varve.api.vm.VmGroupOperations;
+import io.varve.api.vm.VmRevertPreview;
+import io.varve.api.vm.VmStatus;
+import io.varve.engine.NotFoundException;
+import io.varve.engine.ProblemCode;
+import io.varve.engine.Varve;
+import io.varve.engine.VarveException;
+import io.varve.engine.model.SnapshotRemark;
+import io.varve.engine.model.VmSnapshotSpec;
+import io.varve.engine.model.VmView;
+import io.varve.engine.view.VmGroups;
+import io.varve.engine.vm.VmRollbacks;
+import io.varve.ops.BitmapWarnings;
+import io.varve.ops.Enums;
+import io.varve.ops.Handlers;
+import io.varve.ops.OperationContext;
+import io.varve.ops.failover.VmMoves;
+import io.varve.ops.job.QueuedJobs;
+import io.varve.ops.snapshot.Remarks;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+
+/// The handlers of [VmGroupOperations]. Each checks all VMs before it changes one.
+public final class GroupHandlers {
+  private GroupHandlers() {}
+
+  public static void register(Handlers handlers) {
+    handlers.add(VmGroupOperations.RESOLVE, VmLists::resolve);
+    handlers.add(VmGroupOperations.SNAPSHOT, GroupHandlers::snapshot);
+    handlers.add(VmGroupOperations.REVERT, GroupHandlers::revert);
+    handlers.add(VmGroupOperations.PREVIEW_REVERT, GroupHandlers::previewRevert);
+    handlers.add(VmGroupOperations.CLONE, (q, context) -> new GroupCloning(q, context).run());
+    handlers.add(VmGroupOperations.DELETE_SNAPSHOT, GroupHandlers::delete);
+    handlers.add(VmGroupOperations.PREVIEW_DELETE_SNAPSHOT, GroupHandlers::previewDelete);
+  }
+
+  private static TakenGroupSnapshot snapshot(SnapshotVmGroup request, OperationContext context) {
+    VmLists.check(request.vms());
+    SnapshotRemark remark = Remarks.parse(context, request.expires(), request.description());
+    Duration timeout = FreezeTimeouts.parse(request.freezeTimeout(), request.quiesce());
+    VmSnapshotSpec spec = new VmSnapshotSpec(request.quiesce(), false, timeout, request.force());
+    VmGroups.Outcome taken =
+        VmGroups.of(context.varve()).snapshot(request.vms(), request.name(), spec, remark);
+    return new TakenGroupSnapshot(
+        request.name(),
+        taken.pause().toNanos() / 1000,
+        taken.members().stream().map(each -> VmSnapshotResults.of(each, spec, context)).toList());
+  }
+
+  /// The merges wait until all guests run again.
+  private static RevertVm revertOf(String vm, RevertVmGroup group) {
+    return new RevertVm(
+        vm,
+        group.snapshot(),
+        group.restart(),
+        group.keepAs(),
+        true,
+        false,
+        group.restoreDefinition(),
+        group.trustDefinition(),
+        group.fetchFrom());
+  }
+
+  private static GroupRevertPreview previewRevert(RevertVmGroup request, OperationContext context)
+      throws IOException {
+    VmLists.check(request.vms());
+    List<VmRevertPreview> previews = new ArrayList<>();
+    for (String vm : request.vms()) {
+      VmMoves.requireReachable(context, vm);
+      previews.add(new VmReverts(revertOf(vm, request), context).preview());
+    }
+    VmLists.warnUnlessTogether(request.vms(), request.snapshot(), context);
+    return new GroupRevertPreview(previews);
+  }
+
+  private static void requireAllowed(VmRevertPreview preview) {
+    Problem refusal = preview.refusal();
+    if (refusal != null) {
+      throw new ApiException(refusal);
+    }
+  }
+
+  /// A guest that has been reverted must not meet one that has not, so all are paused meanwhile.
+  private static RevertedVmGroup revert(RevertVmGroup request, OperationContext context)
+      throws IOException {
+    VmLists.check(request.vms());
+    context.varve().vms().recover();
+    previewRevert(request, context).vms().forEach(GroupHandlers::requireAllowed);
+    Map<String, VmReverts> reverts = new LinkedHashMap<>();
+    for (String vm : request.vms()) {
+      VmReverts revert = new VmReverts(revertOf(vm, request), context).withSnapshot();
+      // A snapshot that had to be fetched can only be checked now.
+      requireAllowed(revert.preview());
+      reverts.put(vm, revert);
+    }
+    Map<String, RevertedVm> done = new LinkedHashMap<>();
+    VmGroups.of(context.varve())
+        .whilePaused(
+            request.vms(),
+            vm -> {
+              try {
+                VmReverts revert = Objects.requireNonNull(reverts.get(vm));
+                BitmapWarnings bitmaps = revert.bitmaps();
+                done.put(vm, revert.run());
+                bitmaps.report(context);
+              } catch (VarveException | ApiException e) {
+                throw VmLists.stoppedAt(vm, e, List.copyOf(done.keySet()), "were reverted");
+              }
+            });
+    return new RevertedVmGroup(
+        done.values().stream().map(each -> resumed(each, request.background(), context)).toList());
+  }
+
+  /// Runs the merges of a revert, and updates its result for the guest that runs again.
+  private static RevertedVm resumed(
+      RevertedVm paused, boolean background, OperationContext context) {
+    Varve varve = context.varve();
+    VmView now = VmRollbacks.of(varve).inspect(paused.vm().name());
+    return new RevertedVm(
+        paused.vm().withStatus(Enums.convert(now.status(), VmStatus.class)),
+        paused.jobs(),
+        QueuedJobs.run(varve, paused.jobs(), background),
+        paused.effect(),
+        paused.resumable(),
+        paused.externalStorage(),
+        paused.activeFiles(),
+        paused.recoverable(),
+        paused.durationMicros(),
+        paused.definitionChanges());
+  }
+
+  private static VmDeleting deleting(
+      String vm, DeleteGroupSnapshot group, OperationContext context) {
+    return VmDeleting.of(
+        new DeleteVmSnapshot(vm, group.snapshot(), group.grace(), group.background()), context);
+  }
+
+  /// Accepts VMs without the snapshot, so that an interrupted delete can be repeated.
+  private static GroupDeletionPreview previewDelete(
+      DeleteGroupSnapshot request, OperationContext context) {
+    VmLists.check(request.vms());
+    List<VmDeletionPreview> previews = new ArrayList<>();
+    List<NotFoundException> missing = new ArrayList<>();
+    for (String vm : request.vms()) {
+      try {
+        previews.add(deleting(vm, request, context).preview());
+      } catch (NotFoundException e) {
+        if (e.code() != ProblemCode.SNAPSHOT_NOT_FOUND) {
+          throw e;
+        }
+        missing.add(e);
+      }
+    }
+    if (previews.isEmpty()) {
+      throw missing.getFirst();
+    }
+    missing.forEach(each -> context.warn(each.reason()));
+    return new GroupDeletionPreview(previews);
+  }
+
+  private static GroupDeletion delete(DeleteGroupSnapshot request, OperationContext context) {
+    List<VmDeletion> done = new ArrayList<>();
+    for (VmDeletionPreview member : previewDelete(request, context).vms()) {
+      try {
+        done.add(deleting(member.vm(), request, context).run());
+      } catch (VarveException | ApiException e) {
+        throw VmLists.stoppedAt(
+            member.vm(), e, done.stream().map(VmDeletion::vm).toList(), "have lost the snapshot");
+      }
+    }
+    return new GroupDeletion(done);
+  }
+}

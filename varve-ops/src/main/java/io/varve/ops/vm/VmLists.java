@@ -1,0 +1,112 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.ops.vm;
+
+import io.varve.api.ApiException;
+import io.varve.api.Permission;
+import io.varve.api.Problem;
+import io.varve.api.vm.ResolveVmList;
+import io.varve.api.vm.VmNames;
+import io.varve.engine.view.EngineViews;
+import io.varve.engine.view.Hypervisors;
+import io.varve.engine.view.VmDirectory;
+import io.varve.engine.view.VmGroups;
+import io.varve.ops.OperationContext;
+import io.varve.ops.Problems;
+import java.util.Collections;
+import java.util.List;
+import java.util.Optional;
+import org.jspecify.annotations.Nullable;
+
+/// Lists of VMs in requests.
+public final class VmLists {
+  private VmLists() {}
+
+  /// @throws ApiException unless the list has a bounded number of different names
+  public static void check(List<String> vms) {
+    if (vms.isEmpty() || vms.size() > VmGroups.MAX_MEMBERS) {
+      throw ApiException.usage(
+          "a list needs 1 to %d VMs, not %d".formatted(VmGroups.MAX_MEMBERS, vms.size()),
+          "write a list such as app,db");
+    }
+    for (String vm : vms) {
+      if (vm.isEmpty()) {
+        throw ApiException.usage("the list has an empty name", "write a list such as app,db");
+      }
+      if (Collections.frequency(vms, vm) > 1) {
+        throw ApiException.usage("the list names '%s' twice".formatted(vm), "name each VM once");
+      }
+    }
+  }
+
+  static VmNames resolve(ResolveVmList request, OperationContext context) {
+    String text = request.list();
+    if (!text.contains(",")) {
+      return new VmNames(List.of(text));
+    }
+    String single = registeredAs(text, context).orElseGet(() -> unregistered(text, context));
+    if (single != null) {
+      context.warn(
+          "'%s' is the name of a libvirt domain, so it is not read as a list".formatted(text));
+      return new VmNames(List.of(single));
+    }
+    List<String> vms = List.of(text.split(",", -1));
+    check(vms);
+    return new VmNames(vms);
+  }
+
+  /// The name in Varve, which has no comma, of the domain with this name.
+  private static Optional<String> registeredAs(String domain, OperationContext context) {
+    VmDirectory directory = VmDirectory.of(context.varve());
+    return directory.list().stream()
+        .map(VmDirectory.Listing::name)
+        .filter(
+            vm -> directory.guest(vm).filter(guest -> isAt(guest.address(), domain)).isPresent())
+        .findFirst();
+  }
+
+  private static @Nullable String unregistered(String domain, OperationContext context) {
+    if (!context.caller().has(Permission.ADMINISTER)) {
+      return null;
+    }
+    boolean exists =
+        domain.contains("#")
+            ? EngineViews.of(context.varve())
+                .mirrors()
+                .domain(VmAddresses.LIBVIRT + domain)
+                .isPresent()
+            : Hypervisors.of(context.varve()).unregistered().stream()
+                .anyMatch(address -> isAt(address, domain));
+    return exists ? domain : null;
+  }
+
+  private static boolean isAt(String address, String domain) {
+    return address.equals(VmAddresses.LIBVIRT + domain) || address.endsWith("#" + domain);
+  }
+
+  /// Warns if the snapshots of one name were taken separately.
+  static void warnUnlessTogether(List<String> vms, String snapshot, OperationContext context) {
+    if (vms.size() > 1 && !VmGroups.of(context.varve()).isGroupSnapshot(vms, snapshot)) {
+      context.warn(
+          "@%s is not recorded as one snapshot of %s, so their states may not match"
+              .formatted(snapshot, String.join(",", vms)));
+    }
+  }
+
+  /// The failure of an operation that handles its VMs in turn, with what it has done.
+  ///
+  /// @param done such as `were reverted`
+  public static ApiException stoppedAt(
+      String vm, Exception failure, List<String> finished, String done) {
+    Problem problem = Problems.of(failure);
+    return new ApiException(
+        problem.withDetail(
+            "VM '%s': %s. %s"
+                .formatted(
+                    vm,
+                    problem.detail(),
+                    finished.isEmpty()
+                        ? "No other VM was changed"
+                        : "Only these %s: %s".formatted(done, String.join(", ", finished)))),
+        failure);
+  }
+}

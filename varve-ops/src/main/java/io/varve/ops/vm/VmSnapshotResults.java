@@ -1,0 +1,34 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.ops.vm;
+
+import io.varve.api.vm.Consistency;
+import io.varve.api.vm.TakenVmSnapshot;
+import io.varve.engine.model.VmSnapshotOutcome;
+import io.varve.engine.model.VmSnapshotSpec;
+import io.varve.engine.view.EngineViews;
+import io.varve.ops.Addresses;
+import io.varve.ops.Enums;
+import io.varve.ops.OperationContext;
+import io.varve.ops.machine.VmResults;
+import io.varve.ops.snapshot.SnapshotResults;
+
+/// Converts a new snapshot of a VM to its result.
+final class VmSnapshotResults {
+  private VmSnapshotResults() {}
+
+  static TakenVmSnapshot of(
+      VmSnapshotOutcome taken, VmSnapshotSpec spec, OperationContext context) {
+    taken.disks().forEach(each -> context.concerns(Addresses.pool(each.disk())));
+    return new TakenVmSnapshot(
+        taken.vm(),
+        taken.name(),
+        Enums.convert(spec.asked(), Consistency.class),
+        Enums.convert(taken.reached(), Consistency.class),
+        taken.pause().toNanos() / 1000,
+        SnapshotResults.taken(context.varve(), taken.disks()),
+        taken.left(),
+        VmResults.excluded(taken.excluded()),
+        taken.troubles(),
+        EngineViews.of(context.varve()).mirrors().settings(taken.vm()).isPresent() ? true : null);
+  }
+}

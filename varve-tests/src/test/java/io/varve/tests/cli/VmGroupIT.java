@@ -1,0 +1,143 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.tests.cli;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.varve.testkit.LibvirtDaemon;
+import java.io.IOException;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.List;
+import java.util.Map;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import tools.jackson.databind.JsonNode;
+
+/// The commands that take a list, on libvirt domains without a guest operating system.
+@Tag("interop")
+@Tag("libvirt")
+class VmGroupIT {
+  private static LibvirtDaemon daemon;
+  private LibvirtBed bed;
+  private Cli varve;
+
+  @BeforeAll
+  static void startDaemon() throws IOException {
+    daemon = LibvirtDaemon.start();
+  }
+
+  @AfterAll
+  static void stopDaemon() throws IOException {
+    daemon.close();
+  }
+
+  @BeforeEach
+  void start() throws IOException {
+    bed = new LibvirtBed(daemon);
+    varve = bed.cli;
+    for (String vm : List.of("app", "db")) {
+      bed.define(vm, "<devices>" + bed.diskXml(vm, "vda") + "</devices>");
+    }
+  }
+
+  @AfterEach
+  void end() throws IOException {
+    bed.close();
+  }
+
+  private JsonNode snapshots(String vm) {
+    return varve.ok("vm", "show", vm, "--json").json().get("snapshots");
+  }
+
+  private String state(String vm) throws IOException {
+    return bed.virsh("domstate", vm).strip();
+  }
+
+  @Test
+  void aGroupIsSnapshottedClonedRevertedAndLosesItsSnapshot() throws IOException {
+    bed.virsh("start", "app");
+    bed.start("db");
+
+    varve.ok("vm", "snapshot", "app,db@one");
+    assertThat(List.of(state("app"), state("db"))).containsExactly("running", "paused");
+    assertThat(varve.ok("vm", "show", "db").out()).contains("group app,db");
+
+    varve.refused(1, "vm", "snapshot", "app,db@two", "--quiesce");
+    varve.refused(1, "vm", "revert", "app,db@one", "--yes");
+    assertThat(state("app")).isEqualTo("running");
+
+    bed.virsh("resume", "db");
+    varve.ok("vm", "revert", "app,db@one", "--restart", "--yes");
+    assertThat(List.of(state("app"), state("db"))).containsOnly("running");
+
+    varve.ok("vm", "clone", "app,db", "test", "--instant", "--start");
+    varve.ok("job", "run");
+    assertThat(varve.ok("vm", "flatten", "test-db", "--json").json().get("disks")).isEmpty();
+    assertThat(state("test-db")).isEqualTo("running");
+    varve.refused(1, "vm", "clone", "app,db@one", "other,test-db");
+    assertThat(bed.virsh("list", "--all", "--name")).doesNotContain("other");
+
+    varve.refused(2, "vm", "delete", "app,db", "--yes");
+    varve.ok("vm", "delete", "app,db@one", "--yes");
+    assertThat(List.of(snapshots("app"), snapshots("db"), snapshots("test-db")))
+        .allMatch(JsonNode::isEmpty);
+  }
+
+  @Test
+  void aServedMemberSwitchesWithTheOthers() throws IOException {
+    try (TypedServer _ = bed.serve("--group", bed.group())) {
+      varve.ok("vm", "serve", "db");
+      bed.virsh("start", "app");
+      bed.virsh("start", "db");
+
+      varve.ok("vm", "snapshot", "app,db@one");
+
+      assertThat(List.of(state("app"), state("db"))).containsOnly("running");
+      assertThat(snapshots("db").at("/0/group")).hasSize(2);
+      bed.virsh("destroy", "db");
+    }
+  }
+
+  @Test
+  void aProtectedGroupGetsItsScheduledSnapshotsAtOneInstant() throws IOException {
+    bed.virsh("start", "app");
+    varve.refused(1, "vm", "protect", "app," + daemon.uri() + "#none", "--keep", "3h");
+    assertThat(snapshots("app")).isEmpty();
+
+    varve.ok("vm", "protect", "app,db", "--keep", "3h");
+    varve.ok("vm", "protect", "db", "--keep", "4h");
+    Instant later = Instant.now().plus(Duration.ofHours(1));
+    new Cli(bed.folder.resolve("home"), Map.of(), () -> later).ok("upkeep");
+
+    assertThat(snapshots("db").at("/1/group")).hasSize(2);
+    assertThat(snapshots("db").at("/1/name")).isEqualTo(snapshots("app").at("/1/name"));
+    varve.ok("vm", "protect", "app,db", "--off");
+    assertThat(varve.ok("schedule", "list", "-H").out()).isEmpty();
+  }
+
+  @Test
+  void aDomainWithACommaWinsAndOtherListsAreRefusedByName() throws IOException {
+    String outside =
+        "<disk type='file'><source file='%s'/><target dev='vdb'/></disk>"
+            .formatted(bed.image("scratch"));
+    bed.define("web", "<devices>" + bed.diskXml("web", "vda") + outside + "</devices>");
+    assertThat(varve.refused(1, "vm", "snapshot", "app,web@one").err()).contains("'web'");
+    assertThat(varve.refused(1, "vm", "snapshot", "app,none@one").err()).contains("'none'");
+    varve.refused(2, "vm", "snapshot", "app,app@one");
+    varve.refused(2, "vm", "snapshot", "app,@one");
+    varve.refused(2, "vm", "snapshot", "app,db@one", "--memory");
+
+    daemon.define("app,db", bed.disk("both"));
+    varve.refused(1, "vm", "snapshot", "app,db@one");
+    varve.ok("vm", "add", "both", "--libvirt", daemon.uri() + "#app,db");
+    varve.ok("vm", "snapshot", "app,db@one");
+
+    assertThat(snapshots("both")).hasSize(1);
+    assertThat(snapshots("app")).isEmpty();
+    varve.ok("vm", "snapshot", "app,web@one", "--force");
+  }
+}
