@@ -9,9 +9,14 @@ import java.util.List;
 /// An argument that names one VM, or several with commas between them.
 record VmListArgument(List<String> vms) {
   static VmListArgument of(Session session, String text) {
+    return of(session, text, false);
+  }
+
+  /// @param domains the command also accepts a libvirt domain that is not registered
+  static VmListArgument of(Session session, String text, boolean domains) {
     return new VmListArgument(
         text.contains(",")
-            ? session.call(VmGroupOperations.RESOLVE, new ResolveVmList(text)).vms()
+            ? session.call(VmGroupOperations.RESOLVE, new ResolveVmList(text, domains)).vms()
             : List.of(text));
   }
 

@@ -221,7 +221,7 @@ final class VmProtect extends Action {
       throw new UsageException(
           "--off ends all protection, and takes no settings", "to end one part, use --unset");
     }
-    VmListArgument list = VmListArgument.of(session, vm);
+    VmListArgument list = VmListArgument.of(session, vm, true);
     if (list.isList()) {
       runForGroup(session, list);
       return;

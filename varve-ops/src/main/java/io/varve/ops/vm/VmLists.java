@@ -6,6 +6,8 @@ import io.varve.api.Permission;
 import io.varve.api.Problem;
 import io.varve.api.vm.ResolveVmList;
 import io.varve.api.vm.VmNames;
+import io.varve.engine.NotFoundException;
+import io.varve.engine.ProblemCode;
 import io.varve.engine.view.EngineViews;
 import io.varve.engine.view.Hypervisors;
 import io.varve.engine.view.VmDirectory;
@@ -15,7 +17,6 @@ import io.varve.ops.Problems;
 import java.util.Collections;
 import java.util.List;
 import java.util.Optional;
-import org.jspecify.annotations.Nullable;
 
 /// Lists of VMs in requests.
 public final class VmLists {
@@ -43,11 +44,17 @@ public final class VmLists {
     if (!text.contains(",")) {
       return new VmNames(List.of(text));
     }
-    String single = registeredAs(text, context).orElseGet(() -> unregistered(text, context));
-    if (single != null) {
-      context.warn(
-          "'%s' is the name of a libvirt domain, so it is not read as a list".formatted(text));
-      return new VmNames(List.of(single));
+    Optional<String> registered = registeredAs(text, context);
+    if (registered.isPresent() || isUnregistered(text, context)) {
+      String reason = "'%s' is the name of a libvirt domain".formatted(text);
+      if (registered.isEmpty() && !request.domains()) {
+        throw new NotFoundException(
+            ProblemCode.VM_NOT_FOUND,
+            reason + ", which is not registered",
+            "For a list, change the order of its names. For the domain: see varve vm adopt --help");
+      }
+      context.warn(reason + ", so it is not read as a list");
+      return new VmNames(List.of(registered.orElse(text)));
     }
     List<String> vms = List.of(text.split(",", -1));
     check(vms);
@@ -64,19 +71,14 @@ public final class VmLists {
         .findFirst();
   }
 
-  private static @Nullable String unregistered(String domain, OperationContext context) {
+  private static boolean isUnregistered(String domain, OperationContext context) {
     if (!context.caller().has(Permission.ADMINISTER)) {
-      return null;
+      return false;
     }
-    boolean exists =
-        domain.contains("#")
-            ? EngineViews.of(context.varve())
-                .mirrors()
-                .domain(VmAddresses.LIBVIRT + domain)
-                .isPresent()
-            : Hypervisors.of(context.varve()).unregistered().stream()
-                .anyMatch(address -> isAt(address, domain));
-    return exists ? domain : null;
+    return domain.contains("#")
+        ? EngineViews.of(context.varve()).mirrors().domain(VmAddresses.LIBVIRT + domain).isPresent()
+        : Hypervisors.of(context.varve()).unregistered().stream()
+            .anyMatch(address -> isAt(address, domain));
   }
 
   private static boolean isAt(String address, String domain) {

@@ -20,6 +20,7 @@ import tools.jackson.databind.JsonNode;
 /// The commands that take a list, on libvirt domains without a guest operating system.
 @Tag("interop")
 @Tag("libvirt")
+@Tag("slow")
 class VmGroupIT {
   private static LibvirtDaemon daemon;
   private LibvirtBed bed;
