@@ -78,6 +78,8 @@ module io.varve.ops {
       tools.jackson.databind;
   opens io.varve.ops.hook to
       tools.jackson.databind;
+  opens io.varve.ops.protection to
+      tools.jackson.databind;
   opens io.varve.ops.sharing to
       tools.jackson.databind;
   opens io.varve.ops.token to

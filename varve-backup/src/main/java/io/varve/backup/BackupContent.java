@@ -24,6 +24,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.stream.IntStream;
+import org.jspecify.annotations.Nullable;
 
 /// One disk of a backup. Random reads go through a cache of chunks, and sequential ones read ahead.
 /// Thread-safe.
@@ -127,14 +128,16 @@ final class BackupContent implements SnapshotContent {
     }
   }
 
-  private int[] dataChunks(int first) {
-    return IntStream.range(first, chunks.count())
-        .filter(each -> chunks.get(each) != null)
-        .toArray();
+  private boolean hasData(int chunk) {
+    return chunks.get(chunk) != null;
   }
 
-  /// Passes the chunks with data to `sink` in order, and downloads ahead of it.
-  private void stream(int first, ChunkSink sink) throws IOException {
+  private int[] dataChunks() {
+    return IntStream.range(0, chunks.count()).filter(this::hasData).toArray();
+  }
+
+  /// Passes chunks with data to `sink` in order, and downloads ahead of it.
+  private void stream(int[] wanted, ChunkSink sink) throws IOException {
     record Batch(int[] chunks, Map<Id, byte[]> fetched) {}
     Tasks.Sink<Batch> deliver =
         batch -> {
@@ -146,7 +149,6 @@ final class BackupContent implements SnapshotContent {
             }
           }
         };
-    int[] wanted = dataChunks(first);
     try (Tasks<Batch> tasks =
         new Tasks<>("download", PARALLEL_BATCHES, PARALLEL_BATCHES, deliver, () -> {})) {
       for (int at = 0; at < wanted.length; at += batchChunks()) {
@@ -191,7 +193,7 @@ final class BackupContent implements SnapshotContent {
 
   private void readAll(ChunkSink sink) {
     try {
-      stream(0, sink);
+      stream(dataChunks(), sink);
     } catch (IOException e) {
       throw new UncheckedIOException(e);
     }
@@ -199,28 +201,41 @@ final class BackupContent implements SnapshotContent {
 
   /// Fails if a chunk is in no index. Reads no data.
   private void requireIndexed() {
-    for (int chunk : dataChunks(0)) {
+    for (int chunk : dataChunks()) {
       if (!blobs.isIndexed(Objects.requireNonNull(chunks.get(chunk)))) {
         content(chunk, Map.of());
       }
     }
   }
 
-  /// The whole disk.
-  SnapshotChanges changes(String fingerprint) {
+  /// The chunks that differ from those of a base.
+  ///
+  /// @param base not larger, and with the same chunk size; null for the whole disk
+  SnapshotChanges changes(String fingerprint, @Nullable ChunkList base) {
     requireIndexed();
-    long dataBytes = Arrays.stream(dataChunks(0)).mapToLong(chunks::length).sum();
+    int[] changed =
+        IntStream.range(0, chunks.count())
+            .filter(each ->
+                !Objects.equals(
+                    chunks.get(each), base == null || each >= base.count() ? null : base.get(each)))
+            .toArray();
+    long dataBytes = Arrays.stream(changed).filter(this::hasData).mapToLong(chunks::length).sum();
     return new SnapshotChanges() {
+      /// The index in `changed` of the next chunk to pass on.
+      private int next;
+
       @Override
       public Summary summary() {
-        return new Summary(size(), 0, dataBytes, fingerprint);
+        return new Summary(size(), base == null ? 0 : base.size(), dataBytes, fingerprint);
       }
 
       @Override
       public void transfer(long from, DiffReader.Receiver sink) throws IOException {
+        int first = chunks.chunkAt(from);
         stream(
-            chunks.chunkAt(from),
+            Arrays.stream(changed).filter(each -> each >= first && hasData(each)).toArray(),
             (chunk, content) -> {
+              passHoles(chunk, from, sink);
               int skip = Math.clamp(from - chunks.start(chunk), 0, content.length);
               if (skip < content.length) {
                 sink.data(
@@ -228,6 +243,16 @@ final class BackupContent implements SnapshotContent {
                     ByteBuffer.wrap(content).slice(skip, content.length - skip));
               }
             });
+        passHoles(chunks.count(), from, sink);
+      }
+
+      private void passHoles(int end, long from, DiffReader.Receiver sink) throws IOException {
+        for (; next < changed.length && changed[next] < end; next++) {
+          int chunk = changed[next];
+          if (!hasData(chunk) && chunks.start(chunk) >= from) {
+            sink.zero(chunks.start(chunk), chunks.length(chunk));
+          }
+        }
       }
 
       @Override

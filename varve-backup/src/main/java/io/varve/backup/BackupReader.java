@@ -11,11 +11,14 @@ import io.varve.engine.StoreException;
 import io.varve.engine.replica.ReplicaDisk;
 import io.varve.engine.replica.ReplicaInventory;
 import io.varve.engine.replica.ReplicaReader;
+import io.varve.engine.replica.ReplicaSnapshot;
 import io.varve.engine.replica.ReplicaState;
 import io.varve.engine.replica.SnapshotChanges;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.util.ArrayList;
+import java.util.Collections;
+import java.util.HashMap;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -33,6 +36,11 @@ final class BackupReader implements ReplicaReader {
 
   /// The last tree that was read, and its id.
   private Map<String, Tree> tree = Map.of();
+
+  private record Relative(Backup backup, Manifest.Disk disk) {}
+
+  /// By the ids of their snapshots.
+  private final Map<UUID, Relative> relatives = new HashMap<>();
 
   BackupReader(
       ResticRepository repository, BlobReader blobs, List<Backup> backups, Repository owner) {
@@ -76,6 +84,51 @@ final class BackupReader implements ReplicaReader {
     }
     return new ReplicaInventory(
         List.copyOf(disks.values()), List.copyOf(states.values()).reversed());
+  }
+
+  @Override
+  public @Nullable String settings(String disk) {
+    return newestFirst.stream()
+        .map(Backup::manifest)
+        .filter(each -> each.disks().stream().anyMatch(stored -> stored.name().equals(disk)))
+        .findFirst()
+        .map(Manifest::settings)
+        .orElse(null);
+  }
+
+  @Override
+  public synchronized List<ReplicaSnapshot> relatives(String disk) {
+    Manifest.Disk own =
+        newestFirst.stream()
+            .flatMap(each -> each.manifest().disks().stream())
+            .filter(each -> each.name().equals(disk))
+            .findFirst()
+            .orElse(null);
+    List<ReplicaSnapshot> found = new ArrayList<>();
+    if (own == null || own.families().isEmpty()) {
+      return found;
+    }
+    for (Backup backup : owner.list().backups()) {
+      for (Manifest.Disk other : backup.manifest().disks()) {
+        if (!backup.manifest().source().equals(newestFirst.getFirst().manifest().source())
+            && other.chunkSize() == own.chunkSize()
+            && other.snapshot().size() <= own.snapshot().size()
+            && !Collections.disjoint(other.families(), own.families())) {
+          relatives.put(other.snapshot().id(), new Relative(backup, other));
+          found.add(other.snapshot());
+        }
+      }
+    }
+    return found;
+  }
+
+  private synchronized @Nullable ChunkList chunksOfRelative(@Nullable UUID snapshot) {
+    Relative found = relatives.get(snapshot);
+    if (found == null) {
+      return null;
+    }
+    Tree files = tree(found.backup);
+    return repository.parse(found.backup.label(), () -> ChunkList.of(found.disk, files));
   }
 
   private synchronized Tree tree(Backup backup) {
@@ -142,10 +195,10 @@ final class BackupReader implements ReplicaReader {
         ProblemCode.SNAPSHOT_NOT_FOUND, "no backup has the snapshot " + snapshot, "");
   }
 
-  /// Always the whole snapshot, which replaces all content of any base.
+  /// Unless the base is one of the [#relatives], the whole snapshot, which replaces all content.
   @Override
   public SnapshotChanges changes(String disk, @Nullable UUID base, UUID snapshot) {
-    return open(disk, snapshot).changes("backup " + snapshot);
+    return open(disk, snapshot).changes("backup " + snapshot, chunksOfRelative(base));
   }
 
   @Override

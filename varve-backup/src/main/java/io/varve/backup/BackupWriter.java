@@ -25,6 +25,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.UUID;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /// Writes one backup: packs, then indexes, then the snapshot file. A failure at any point leaves no
@@ -71,7 +72,13 @@ final class BackupWriter {
     }
   }
 
-  Manifest manifest(UUID id, long sequence, long generation, @Nullable Keep keep) {
+  /// @param previous the source's newest backup
+  Manifest manifest(UUID id, @Nullable Backup previous, long generation, @Nullable Keep keep) {
+    long sequence = previous == null ? 0 : previous.manifest().sequence();
+    String settings =
+        source.settings() != null || previous == null
+            ? source.settings()
+            : previous.manifest().settings();
     List<Manifest.Disk> disks = new ArrayList<>();
     for (BackupTarget.Disk disk : source.disks()) {
       Earlier base = bases.get(disk.name());
@@ -84,15 +91,18 @@ final class BackupWriter {
               generation,
               base == null ? ChunkList.chunkSizeFor(own.size()) : base.disk.chunkSize(),
               Manifest.portable(
-                  own.id(),
-                  own.origin(),
-                  own.name(),
-                  own.created(),
-                  own.size(),
-                  own.description())));
+                  own.id(), own.origin(), own.name(), own.created(), own.size(), own.description()),
+              Stream.concat(
+                      Stream.of(disk.family()),
+                      base == null ? Stream.empty() : base.disk.families().stream())
+                  .distinct()
+                  .limit(Manifest.Disk.MAX_FAMILIES)
+                  .toList(),
+              disk.isClone()));
     }
     Manifest manifest =
-        new Manifest(source.name(), id, sequence, keep, isScheduled(), disks, source.state());
+        new Manifest(
+            source.name(), id, sequence, keep, isScheduled(), disks, source.state(), settings);
     try {
       // A backup that could not be listed must not be written.
       return Manifest.decode(manifest.encode());

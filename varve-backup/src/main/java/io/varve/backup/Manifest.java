@@ -8,6 +8,7 @@ import io.varve.engine.model.Keep;
 import io.varve.engine.model.Schedule;
 import io.varve.engine.replica.ReplicaSnapshot;
 import io.varve.engine.replica.ReplicaState;
+import io.varve.engine.replica.Replicas;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
@@ -31,6 +32,7 @@ import tools.jackson.databind.node.ObjectNode;
 /// @param keep the retention of that source's backups; null keeps all
 /// @param scheduled a schedule took the snapshot, so only other such backups expire this one
 /// @param state null for a disk without a VM
+/// @param settings see [Replicas.Settings]; null if none were stored
 public record Manifest(
     String name,
     UUID source,
@@ -38,7 +40,8 @@ public record Manifest(
     @Nullable Keep keep,
     boolean scheduled,
     List<Disk> disks,
-    @Nullable ReplicaState state) {
+    @Nullable ReplicaState state,
+    @Nullable String settings) {
   static final String FILE = "varve.json";
 
   private static final int FORMAT = 1;
@@ -49,13 +52,20 @@ public record Manifest(
   /// @param file its raw image in the tree
   /// @param id of the disk at the source
   /// @param snapshot without a parent
+  /// @param families disks that have one of these ids in common shared data at the source. A
+  ///   restored disk keeps those of its earlier backups
+  /// @param isClone it was a fast clone
   public record Disk(
       String name,
       String file,
       UUID id,
       long generation,
       int chunkSize,
-      ReplicaSnapshot snapshot) {}
+      ReplicaSnapshot snapshot,
+      List<UUID> families,
+      boolean isClone) {
+    static final int MAX_FAMILIES = 8;
+  }
 
   /// The snapshot's name on the first disk.
   public String snapshot() {
@@ -63,7 +73,25 @@ public record Manifest(
   }
 
   Manifest withKeep(@Nullable Keep changed) {
-    return new Manifest(name, source, sequence, changed, scheduled, disks, state);
+    return new Manifest(name, source, sequence, changed, scheduled, disks, state, settings);
+  }
+
+  /// Without what describes the host, and not the snapshot.
+  Manifest content() {
+    List<Disk> plain =
+        disks.stream()
+            .map(it ->
+                new Disk(
+                    it.name,
+                    it.file,
+                    it.id,
+                    it.generation,
+                    it.chunkSize,
+                    it.snapshot,
+                    List.of(),
+                    false))
+            .toList();
+    return new Manifest(name, source, sequence, keep, scheduled, plain, state, null);
   }
 
   public Instant taken() {
@@ -83,7 +111,7 @@ public record Manifest(
   }
 
   Manifest withSequence(long changed) {
-    return new Manifest(name, source, changed, keep, scheduled, disks, state);
+    return new Manifest(name, source, changed, keep, scheduled, disks, state, settings);
   }
 
   ObjectNode encode() {
@@ -99,7 +127,8 @@ public record Manifest(
     }
     ArrayNode list = json.putArray("disks");
     for (Disk disk : disks) {
-      list.addObject()
+      ObjectNode entry = list.addObject();
+      entry
           .put("name", disk.name)
           .put("file", disk.file)
           .put("id", disk.id.toString())
@@ -112,9 +141,16 @@ public record Manifest(
           .put("name", disk.snapshot.name())
           .put("created", disk.snapshot.created().toString())
           .put("description", disk.snapshot.description());
+      if (!disk.families.isEmpty()) {
+        ArrayNode families = entry.put("clone", disk.isClone).putArray("families");
+        disk.families.forEach(id -> families.addObject().put("id", id.toString()));
+      }
     }
     if (state != null) {
       encode(state, json.putObject("state"));
+    }
+    if (settings != null) {
+      json.put("settings", settings);
     }
     return json;
   }
@@ -155,6 +191,10 @@ public record Manifest(
     if (disks.isEmpty()) {
       throw new IllegalArgumentException("it has no disk");
     }
+    String settings = Json.optionalText(json, "settings");
+    if (settings != null && settings.length() > Replicas.Settings.MAX_BYTES) {
+      throw new IllegalArgumentException("the settings of its host are too long");
+    }
     String keep = Json.optionalText(json, "keep");
     String snapshot = disks.values().iterator().next().snapshot.name();
     return new Manifest(
@@ -164,7 +204,8 @@ public record Manifest(
         keep == null ? null : Keep.parse(keep),
         json.path("scheduled").booleanValue(Schedule.isSnapshotName(snapshot)),
         List.copyOf(disks.values()),
-        json.hasNonNull("state") ? state(json.path("state"), disks) : null);
+        json.hasNonNull("state") ? state(json.path("state"), disks) : null,
+        settings);
   }
 
   private static Disk disk(JsonNode json) {
@@ -186,7 +227,13 @@ public record Manifest(
             name(snapshot, "name"),
             Json.time(snapshot, "created"),
             size,
-            printable(snapshot, "description")));
+            printable(snapshot, "description")),
+        json.path("families")
+            .valueStream()
+            .limit(Disk.MAX_FAMILIES)
+            .map(each -> id(each, "id"))
+            .toList(),
+        json.path("clone").booleanValue(false));
   }
 
   /// A restored snapshot is not automatic, so that no retention deletes it.

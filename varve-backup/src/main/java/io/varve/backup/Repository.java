@@ -323,12 +323,13 @@ public final class Repository implements AutoCloseable {
     Keep keep = rule.choose(current);
     BackupWriter writer = new BackupWriter(files, environment, source, history);
     long sequence = previous == null ? 0 : previous.manifest().sequence();
-    Manifest manifest = writer.manifest(id, sequence, generation, keep);
+    Manifest manifest = writer.manifest(id, previous, generation, keep);
     boolean same =
         previous != null
             && previous.manifest().equals(manifest)
             && current != null
             && Objects.equals(keep, current.keep());
+    boolean isStored = previous != null && previous.manifest().content().equals(manifest.content());
     Backup backup;
     long uploaded;
     List<Backup> expired = new ArrayList<>();
@@ -372,7 +373,7 @@ public final class Repository implements AutoCloseable {
                 files, manifest, tree, environment.clock.instant(), environment.host);
         inventory.add(backup, source.disks().stream().map(BackupTarget.Disk::address).toList());
         if (previous != null && snapshots(previous).equals(snapshots(backup))) {
-          // Only a name or the retention has changed.
+          // Only a name, the retention or the host's settings have changed.
           losses.delete(history.removeLast());
         }
         history.add(backup);
@@ -415,7 +416,7 @@ public final class Repository implements AutoCloseable {
     return new Written(
         backup,
         new BackupTarget.Stored(
-            !backup.equals(previous),
+            !backup.equals(previous) && (same || !isStored),
             writer.bytes(uploaded),
             notes,
             generation,

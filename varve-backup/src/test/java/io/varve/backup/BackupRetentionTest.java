@@ -148,9 +148,11 @@ class BackupRetentionTest {
         vm == null ? disk : VM,
         state,
         List.of(
-            new BackupTarget.Disk("a", "p/a", disk, generation, snapshot, List.copyOf(history))),
+            new BackupTarget.Disk(
+                "a", "p/a", disk, generation, snapshot, List.copyOf(history), disk, false)),
         new EmptyDisk(),
-        takeOver);
+        takeOver,
+        null);
   }
 
   private Repository.Written write(BackupTarget.Source source, Repository.Retention rule) {

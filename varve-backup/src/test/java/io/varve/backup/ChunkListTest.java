@@ -67,6 +67,8 @@ class ChunkListTest {
         id,
         0,
         list.chunkSize(),
-        Manifest.portable(id, id, "s", Instant.EPOCH, list.size(), ""));
+        Manifest.portable(id, id, "s", Instant.EPOCH, list.size(), ""),
+        List.of(),
+        false);
   }
 }

@@ -94,7 +94,7 @@ class VmRetentionTest {
       DiskRow disk = tx.disksNamed("b").getFirst();
       ReplicaRow.ROWS
           .in(tx, disk.pool())
-          .put(new ReplicaRow(disk.id(), null, id, null, null, null));
+          .put(new ReplicaRow(disk.id(), null, id, null, null, null, null));
     });
   }
 

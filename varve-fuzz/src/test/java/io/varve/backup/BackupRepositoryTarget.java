@@ -87,9 +87,11 @@ public final class BackupRepositoryTarget implements FuzzTarget {
             Map.of(ReplicaState.DEFINITION, 9L),
             id);
     List<Manifest.Disk> disks =
-        List.of(new Manifest.Disk("disk", "vda.raw", id, 1, CHUNK, snapshot));
+        List.of(new Manifest.Disk("disk", "vda.raw", id, 1, CHUNK, snapshot, List.of(id), true));
     String manifest =
-        new Manifest("vm", id, 1, Keep.parse("7d,4w"), false, disks, state).encode().toString();
+        new Manifest("vm", id, 1, Keep.parse("7d,4w"), false, disks, state, "{}")
+            .encode()
+            .toString();
     String file =
         "{\"time\":\"%s\",\"tree\":\"%s\",\"tags\":[\"varve\"]"
             .formatted(NOW, PlainRepository.TREE_ID);

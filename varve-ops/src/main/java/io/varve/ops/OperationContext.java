@@ -3,6 +3,7 @@ package io.varve.ops;
 
 import io.varve.api.Problem;
 import io.varve.engine.Varve;
+import io.varve.engine.model.VmView;
 import io.varve.ops.auth.Caller;
 import io.varve.ops.cluster.Cluster;
 import java.io.InputStream;
@@ -57,6 +58,11 @@ public interface OperationContext {
 
   /// Passes a part of the result to a caller in this process, before the handler returns.
   void event(Record event);
+
+  /// What a destination stores about a VM's host; null to leave that as it is.
+  ///
+  /// @param followed the destination is part of the VM's protection
+  @Nullable String hostSettings(VmView vm, String to, boolean followed);
 
   /// Names a pool that the request affects, so that callers who are limited to it see the audit
   /// record. The dispatcher does this for the request's `pool` and `disk` fields.

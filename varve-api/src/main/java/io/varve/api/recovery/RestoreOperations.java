@@ -15,6 +15,12 @@ public final class RestoreOperations {
           .runs(Placement.QUORUM)
           .returns(RestoredVm.class);
 
+  public static final Operation<RestoreHost, RestoredHost> RESTORE_HOST =
+      Operation.post("restoreHost", "/host-restores", RestoreHost.class)
+          .requires(Permission.ADMINISTER, "Restores all VMs of a lost host, and their settings")
+          .runs(Placement.QUORUM)
+          .returns(RestoredHost.class);
+
   public static final Operation<ListRestores, List<PendingRestore>> LIST =
       Operation.get("listRestores", "/restores", ListRestores.class)
           .requires(Permission.VIEW, "Lists unfinished restores")

@@ -6,6 +6,7 @@ import io.varve.api.pool.ListPools;
 import io.varve.api.pool.PoolOperations;
 import io.varve.api.recovery.ListRestores;
 import io.varve.api.recovery.PendingRestore;
+import io.varve.api.recovery.RestoreHost;
 import io.varve.api.recovery.RestoreOperations;
 import io.varve.api.recovery.RestoreRequest;
 import io.varve.api.recovery.RestoreVm;
@@ -42,6 +43,10 @@ import picocli.CommandLine.Parameters;
       "",
       "A backup is repo::NAME/VM. Only that backup is restored, without other snapshots.",
       "",
+      "With --all, SOURCE is a repository or a pool of replicas. The command shows one plan, then"
+          + " restores each VM with its networks and its protection, and continues past a VM that"
+          + " fails. --start starts those that were running. Repeat it to do what is left.",
+      "",
       "--replace restores over a registered VM that is off, such as one that has lost its files. It"
           + " keeps its identity, definition and protection, and what is readable stays as a"
           + " snapshot.",
@@ -63,6 +68,7 @@ import picocli.CommandLine.Parameters;
       "  varve vm restore usb/shop@monday --pool main --as shop-monday",
       "  varve vm restore nas:vault/shop --pool main --pool-dir /srv/varve",
       "  varve vm restore repo::offsite/shop --replace --start",
+      "  varve vm restore repo::offsite --all --pool main --start --take-over",
       "  varve vm restore --resume shop",
     })
 final class VmRestore extends Action {
@@ -147,10 +153,16 @@ final class VmRestore extends Action {
 
   @Mixin AsOf asOf = new AsOf();
 
+  @Mixin VmRestoreAll host = new VmRestoreAll();
+
   private boolean announced;
 
   @Override
   void run(Session session) throws IOException {
+    if (host.all || host.hasOptions()) {
+      restoreAll(session);
+      return;
+    }
     if (Stream.of(source, resume, abort).filter(Objects::nonNull).count() + (list ? 1 : 0) != 1
         || (pool == null ? source != null && !replace : list)
         || (source == null
@@ -237,6 +249,32 @@ final class VmRestore extends Action {
         .build();
   }
 
+  private void restoreAll(Session session) throws IOException {
+    if (!host.all
+        || source == null
+        || pool == null
+        || Stream.of(name, resume, abort).anyMatch(Objects::nonNull)
+        || Stream.of(live, disksOnly, failback, replace, list, !exclude.isEmpty())
+            .anyMatch(it -> it)) {
+      throw new UsageException(
+          "the restore of a host needs a source, --all and --pool, and no option for a single VM",
+          "write: varve vm restore repo::NAME --all --pool POOL");
+    }
+    RestoreHost request =
+        host.complete(
+            session,
+            RestoreHost.of(source, pool)
+                .start(start)
+                .libvirt(libvirt)
+                .trustDefinition(trust)
+                .allowDamage(allowDamage)
+                .asOf(asOf.time(session))
+                .interactive(!session.isRemote() && session.terminal().tty().in())
+                .dryRun(dryRun));
+    createPool(session, pool);
+    VmRestoreAll.run(session, request);
+  }
+
   private void createPool(Session session, String into) {
     if (directory == null
         || !session.call(PoolOperations.LIST, new ListPools(into)).pools().isEmpty()) {
@@ -288,13 +326,7 @@ final class VmRestore extends Action {
       extras.add("TPM state");
     }
     lines.add("  with " + String.join(", ", extras));
-    for (RestoredDisk disk : vm.disks()) {
-      disk.damaged()
-          .forEach(range ->
-              lines.add(
-                  "! %s: %d damaged bytes at offset %d read as zeros"
-                      .formatted(disk.disk(), range.length(), range.offset())));
-    }
+    lines.addAll(remarks(vm));
     if (!announced) {
       lines.addAll(VmText.changes(vm.changes()));
     }
@@ -303,6 +335,19 @@ final class VmRestore extends Action {
       lines.add("  start it: " + VmAddresses.virsh(address, "start"));
     }
     session.answer(vm, lines);
+  }
+
+  /// What a user must know about the restored disks.
+  static List<String> remarks(RestoredVm vm) {
+    List<String> lines = new ArrayList<>();
+    for (RestoredDisk disk : vm.disks()) {
+      disk.damaged()
+          .forEach(range ->
+              lines.add(
+                  "! %s: %d damaged bytes at offset %d read as zeros"
+                      .formatted(disk.disk(), range.length(), range.offset())));
+    }
+    return lines;
   }
 
   private static void list(Session session) {

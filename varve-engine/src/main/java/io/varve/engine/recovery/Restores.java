@@ -3,6 +3,7 @@ package io.varve.engine.recovery;
 
 import io.varve.engine.DiskAddress;
 import io.varve.engine.Varve;
+import io.varve.engine.VarveException;
 import io.varve.engine.model.VmCloneChange;
 import io.varve.engine.replica.ReplicaReader;
 import io.varve.engine.replica.SnapshotContent;
@@ -291,6 +292,41 @@ public interface Restores {
 
   /// The pool of a registered VM's first disk, and its libvirt daemon.
   default Place placeOf(String vm) {
+    throw new UnsupportedOperationException();
+  }
+
+  /// A VM in a source, or a disk without one.
+  ///
+  /// @param key its [Spec#vmId]
+  /// @param id its permanent id; null if the source does not record one
+  /// @param point null if it has none that is early enough, or with a `problem`
+  /// @param settings see [io.varve.engine.replica.Replicas.Settings]
+  /// @param cloneDepth the number of other disks that back it
+  record Stored(
+      String name,
+      UUID key,
+      @Nullable UUID id,
+      @Nullable Point point,
+      @Nullable VarveException problem,
+      @Nullable String settings,
+      int cloneDepth) {}
+
+  /// The snapshot that a restore would select.
+  ///
+  /// @param domain it has the definition of a libvirt domain
+  /// @param missingDisks the devices of that domain's other writable disks
+  record Point(
+      String snapshot,
+      Instant taken,
+      List<Disk> disks,
+      boolean domain,
+      List<String> missingDisks) {}
+
+  /// Lists what a source can restore, by name. Former disks of its VMs are not listed.
+  ///
+  /// @param source names it in messages
+  /// @param before selects the last snapshots that were taken until then; null for the current ones
+  default List<Stored> survey(ReplicaReader reader, String source, @Nullable Instant before) {
     throw new UnsupportedOperationException();
   }
 

@@ -17,25 +17,31 @@ public interface BackupTarget {
   /// @param state without memory; null for a disk. Its members have the names of `disks`
   /// @param reader verifies checksums, and refuses known damage
   /// @param takeOver continue the backups even if another host has restored the VM
+  /// @param settings see [Replicas.Settings]; null to keep those of the previous backup
   record Source(
       String name,
       UUID id,
       @Nullable ReplicaState state,
       List<Disk> disks,
       ReplicaReader reader,
-      boolean takeOver) {}
+      boolean takeOver,
+      @Nullable String settings) {}
 
   /// @param name unique in its [Source]
   /// @param address its name in [Source#reader]
   /// @param generation see [ReplicaDisk#generation]
   /// @param history all of its snapshots; any of them can be the base of the changes
+  /// @param family the id that it shares with its fast clones and its original
+  /// @param isClone it is backed by a snapshot of another disk
   record Disk(
       String name,
       String address,
       UUID id,
       long generation,
       ReplicaSnapshot snapshot,
-      List<ReplicaSnapshot> history) {}
+      List<ReplicaSnapshot> history,
+      UUID family,
+      boolean isClone) {}
 
   /// @param isNew false if the target already had this backup
   /// @param bytes that were uploaded, by [Disk#name]

@@ -26,6 +26,17 @@ public interface ReplicaReader extends AutoCloseable {
     return List.of();
   }
 
+  /// The [Replicas.Settings] that were last sent with a disk; null if none were.
+  default @Nullable String settings(String disk) {
+    return null;
+  }
+
+  /// Snapshots that [#list] omits, although a disk shared data with them at its source. Each can be
+  /// the base of [#changes].
+  default List<ReplicaSnapshot> relatives(String disk) {
+    return List.of();
+  }
+
   /// Copies a file of a VM state.
   ///
   /// @param file a key of [ReplicaState#files]

@@ -53,6 +53,21 @@ public interface Replicas {
       InputStream in,
       OutputStream out);
 
+  /// Describes what a VM's host has set up for it. The engine stores the text without reading it.
+  interface Settings {
+    /// In UTF-8.
+    int MAX_BYTES = 64 << 10;
+
+    /// Called from any thread.
+    ///
+    /// @param to the destination that stores it
+    /// @return null to leave the stored text as it is
+    @Nullable String of(VmView vm, String to);
+  }
+
+  /// Makes a run store the settings of each VM with its replicas and backups.
+  void includeSettings(Copies.Run run, Settings settings);
+
   /// Disks that are sent together: those of a VM, or a single one.
   ///
   /// @param initial one of them has never been sent to the destination

@@ -2,6 +2,7 @@
 package io.varve.engine.view;
 
 import io.varve.engine.Varve;
+import io.varve.engine.vm.VmLink;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
@@ -31,4 +32,13 @@ public interface Hypervisors {
 
   /// The name of the first pool whose directory has a file of the domain at an address.
   Optional<String> poolOf(String address);
+
+  /// See [VmLink#surroundings].
+  VmLink.Surroundings surroundings(String address);
+
+  /// See [VmLink#restoreNetwork].
+  String restoreNetwork(String address, VmLink.Network network, boolean trusted, boolean dryRun);
+
+  /// Sets whether a registered VM starts when its host boots.
+  void setAutostart(String vm, boolean on);
 }

@@ -36,6 +36,10 @@ public interface VmFactory {
   /// Makes the VM start when its host boots.
   void enableAutostart() throws VmException;
 
+  default void disableAutostart() throws VmException {
+    throw new VmException("Varve cannot change the autostart of this kind of VM", "");
+  }
+
   /// What [#define] would change or drop. Changes nothing, and does not need the disks' files.
   ///
   /// @throws VmException if [#define] would refuse

@@ -78,6 +78,28 @@ public interface VmLink {
     return Optional.empty();
   }
 
+  /// What the hypervisor has set up for a VM outside its definition.
+  default Surroundings surroundings(String where) throws VmException {
+    throw new VmException("a VM of kind '" + scheme() + "' has no stored settings", "");
+  }
+
+  /// Creates a network from an untrusted description, unless one has its name. Then starts it and
+  /// enables its autostart, as far as the description has them.
+  ///
+  /// @param where any address on the hypervisor
+  /// @param trusted see [NewVm#trusted]
+  /// @return what was done, or would be
+  default String restoreNetwork(String where, Network network, boolean trusted, boolean dryRun)
+      throws VmException {
+    throw new VmException("Varve cannot create networks of kind '" + scheme() + "'", "");
+  }
+
+  /// @param networks those that its stored definition names, and that exist
+  record Surroundings(String uuid, boolean autostart, List<Network> networks) {}
+
+  /// A virtual network of a hypervisor.
+  record Network(String name, String definition, boolean active, boolean autostart) {}
+
   /// A drive in the stored definition of any VM of a hypervisor.
   record DomainFile(VmIdentity vm, DiskReference reference) {}
 

@@ -60,6 +60,14 @@ enum Call {
   DESTROY_NETWORK("virNetworkDestroy", 1),
   /// `int virNetworkFree(virNetworkPtr network)`
   FREE_NETWORK("virNetworkFree", 1),
+  /// `virNetworkPtr virNetworkDefineXML(virConnectPtr conn, const char *xml)`
+  DEFINE_NETWORK("virNetworkDefineXML", 2),
+  /// `int virNetworkCreate(virNetworkPtr network)`
+  START_NETWORK("virNetworkCreate", 1),
+  /// `int virNetworkGetAutostart(virNetworkPtr network, int *autostart)`
+  NETWORK_AUTOSTART("virNetworkGetAutostart", 2),
+  /// `int virNetworkSetAutostart(virNetworkPtr network, int autostart)`
+  SET_NETWORK_AUTOSTART("virNetworkSetAutostart", 2),
   /// `virDomainPtr virDomainDefineXML(virConnectPtr conn, const char *xml)`
   DEFINE("virDomainDefineXML", 2),
   /// `virDomainPtr virDomainCreateXML(virConnectPtr conn, const char *xmlDesc, unsigned int flags)`

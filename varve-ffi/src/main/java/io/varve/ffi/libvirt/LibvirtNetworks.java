@@ -3,12 +3,19 @@ package io.varve.ffi.libvirt;
 
 import java.lang.foreign.Arena;
 import java.lang.foreign.MemorySegment;
+import java.lang.foreign.ValueLayout;
 import java.util.Optional;
 
 /// The virtual networks of a [LibvirtConnection].
 public final class LibvirtNetworks {
   /// @param xml its present definition
   public record Network(String xml, boolean active) {}
+
+  /// @param xml its definition for the next start
+  public record Stored(String xml, boolean active, boolean autostart) {}
+
+  /// `VIR_NETWORK_XML_INACTIVE`
+  private static final int XML_INACTIVE = 1;
 
   private interface Use<T> {
     T of(MemorySegment network) throws LibvirtException;
@@ -30,6 +37,41 @@ public final class LibvirtNetworks {
             new Network(
                 library.takeText(Call.NETWORK_XML, network, 0),
                 library.number(Call.NETWORK_ACTIVE, network) > 0));
+  }
+
+  /// Like [#find].
+  public Optional<Stored> stored(String name) throws LibvirtException {
+    return with(
+        name,
+        network -> {
+          try (Arena arena = Arena.ofConfined()) {
+            MemorySegment autostart = arena.allocate(ValueLayout.JAVA_INT);
+            library.number(Call.NETWORK_AUTOSTART, network, autostart);
+            return new Stored(
+                library.takeText(Call.NETWORK_XML, network, XML_INACTIVE),
+                library.number(Call.NETWORK_ACTIVE, network) > 0,
+                autostart.get(ValueLayout.JAVA_INT, 0) != 0);
+          }
+        });
+  }
+
+  /// Stores the definition of a network, and does not start it.
+  public void define(String xml) throws LibvirtException {
+    try (Arena arena = Arena.ofConfined()) {
+      MemorySegment text = arena.allocateFrom(xml);
+      library.invoke(Call.FREE_NETWORK, library.pointer(Call.DEFINE_NETWORK, connection, text));
+    }
+  }
+
+  /// Returns false if there is no network of that name.
+  public boolean start(String name) throws LibvirtException {
+    return with(name, network -> library.number(Call.START_NETWORK, network)).isPresent();
+  }
+
+  /// Returns false if there is no network of that name.
+  public boolean enableAutostart(String name) throws LibvirtException {
+    return with(name, network -> library.number(Call.SET_NETWORK_AUTOSTART, network, 1))
+        .isPresent();
   }
 
   /// Starts a network without storing its definition. It outlives the connection.

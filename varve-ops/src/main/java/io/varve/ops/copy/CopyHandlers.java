@@ -103,6 +103,7 @@ public final class CopyHandlers {
     ReplicationRound round =
         new ReplicationRound(context, varve.copies(), disks, policy, !request.interactive());
     round.useHooks(context::warn);
+    round.includeSettings(request.follow());
     Boolean memory = request.memory();
     if (memory != null) {
       round.includeMemory(memory);

@@ -144,6 +144,7 @@ public final class FollowedReplication {
     }
     ReplicationRound round =
         new ReplicationRound(context, copies, all, Copies.Snapshotting.UNLESS_SCHEDULED, true);
+    round.includeSettings(true);
     round.useHooks(text ->
         events.accept(
             String.join(", ", byDestination.keySet()),

@@ -40,6 +40,11 @@ final class ReplicationRound {
     this.batch = batch;
   }
 
+  /// @param followed upkeep replicates to the run's destinations, or is about to
+  void includeSettings(boolean followed) {
+    ((Replicas) copies).includeSettings(run, (vm, to) -> context.hostSettings(vm, to, followed));
+  }
+
   void takeOver() {
     run.takeOver();
   }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.ops.dispatch;
 
+import io.varve.api.recovery.RestoreOperations;
 import io.varve.ops.Handlers;
 import io.varve.ops.audit.AuditHandlers;
 import io.varve.ops.backup.BackupHandlers;
@@ -13,6 +14,7 @@ import io.varve.ops.export.ExportHandlers;
 import io.varve.ops.failover.ClusterVms;
 import io.varve.ops.files.FileHandlers;
 import io.varve.ops.hook.HookHandlers;
+import io.varve.ops.host.HostRestore;
 import io.varve.ops.job.JobHandlers;
 import io.varve.ops.metrics.MetricsCollector;
 import io.varve.ops.pool.PoolHandlers;
@@ -78,6 +80,7 @@ enum Feature {
       case PROTECTION -> ProtectionHandlers.register(handlers);
       case RECOVERY -> {
         RestoreHandlers.register(handlers);
+        handlers.add(RestoreOperations.RESTORE_HOST, HostRestore::run);
         VerificationHandlers.register(handlers);
       }
       case SCHEDULE ->

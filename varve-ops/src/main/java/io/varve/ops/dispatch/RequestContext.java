@@ -8,12 +8,14 @@ import io.varve.api.Problem;
 import io.varve.api.audit.AuditRecord;
 import io.varve.engine.ProgressListener;
 import io.varve.engine.Varve;
+import io.varve.engine.model.VmView;
 import io.varve.engine.view.EngineViews;
 import io.varve.ops.OperationContext;
 import io.varve.ops.Problems;
 import io.varve.ops.audit.AuditLog;
 import io.varve.ops.auth.Caller;
 import io.varve.ops.cluster.Cluster;
+import io.varve.ops.protection.SettingsCapture;
 import io.varve.ops.sharing.Router;
 import java.io.IOException;
 import java.io.InputStream;
@@ -123,6 +125,11 @@ final class RequestContext implements OperationContext, ProgressListener {
     if (warnings.add(text)) {
       observer.warning(text);
     }
+  }
+
+  @Override
+  public @Nullable String hostSettings(VmView vm, String to, boolean followed) {
+    return new SettingsCapture(this).of(vm, to, followed);
   }
 
   @Override

@@ -19,7 +19,7 @@ import org.jspecify.annotations.Nullable;
 
 /// The handlers of [HookOperations].
 public final class HookHandlers {
-  private static final Duration DEFAULT_TIMEOUT = Duration.ofSeconds(60);
+  static final Duration DEFAULT_TIMEOUT = Duration.ofSeconds(60);
   private static final Duration MAX_TIMEOUT = Duration.ofHours(1);
 
   private HookHandlers() {}

@@ -45,8 +45,7 @@ public final class RestoreHandlers {
     handlers.add(RestoreOperations.ABORT, RestoreHandlers::abort);
   }
 
-  private static RestoredVm restore(RestoreVm request, OperationContext context)
-      throws IOException {
+  public static RestoredVm restore(RestoreVm request, OperationContext context) throws IOException {
     List<String> parts = List.of(request.source().split("#", 2));
     Destination source = Destination.parse(parts.getFirst());
     String vm = source.disk();

@@ -213,26 +213,41 @@ final class AllowList {
   private static final Pattern OS_ID = Pattern.compile("https?://[\\w./+-]{1,200}");
   private static final String TEXT = "#";
   private static final String REASON = "not known to be safe on this host";
-  private static final Map<String, Rule> BY_PATH = parse();
+  private static final Map<String, Rule> DOMAIN = parse(RULES);
 
   private record Rule(Map<String, Pattern> values, Set<String> decisive, Set<String> generated) {}
 
   private final List<VmCloneChange> dropped = new ArrayList<>();
 
-  private AllowList() {}
+  private final Map<String, Rule> byPath;
+
+  private AllowList(Map<String, Rule> byPath) {
+    this.byPath = byPath;
+  }
 
   /// @param domain a new document
   /// @param dropped what it does not have
   record Result(Element domain, List<VmCloneChange> dropped) {}
 
   static Result apply(Element untrusted) {
-    AllowList list = new AllowList();
+    AllowList list = new AllowList(DOMAIN);
     var document = Xml.empty();
     Element domain = document.createElementNS(null, "domain");
     document.appendChild(domain);
     domain.setAttribute("type", untrusted.getAttribute("type").equals("qemu") ? "qemu" : "kvm");
     Xml.children(untrusted).forEach(child -> list.copy(child, domain, "", ""));
     return new Result(domain, List.copyOf(list.dropped));
+  }
+
+  /// Like [#apply], for another kind of document.
+  ///
+  /// @param rules in the form of [#RULES]
+  /// @param target receives the children that are allowed
+  /// @return what it does not get
+  static List<VmCloneChange> copyAllowed(String rules, Element untrusted, Element target) {
+    AllowList list = new AllowList(parse(rules));
+    Xml.children(untrusted).forEach(child -> list.copy(child, target, "", ""));
+    return List.copyOf(list.dropped);
   }
 
   /// @param path of the parent, with a final slash
@@ -326,9 +341,9 @@ final class AllowList {
         && element.getAttribute("path").matches("/dev/pts/\\d+|.*/channel/(target/)?[^/]+/[^/]+");
   }
 
-  private static @Nullable Rule rule(String path, String name) {
+  private @Nullable Rule rule(String path, String name) {
     return Stream.of(path + name, path + "*", path.replaceFirst("/[^/]+/$", "/*/") + name)
-        .map(BY_PATH::get)
+        .map(byPath::get)
         .filter(Objects::nonNull)
         .findFirst()
         .orElse(null);
@@ -382,9 +397,9 @@ final class AllowList {
     return line.length() > 120 ? line.substring(0, 117) + "..." : line;
   }
 
-  private static Map<String, Rule> parse() {
+  private static Map<String, Rule> parse(String text) {
     Map<String, Rule> rules = new HashMap<>();
-    for (String line : RULES.replace("\n  ", " ").lines().toList()) {
+    for (String line : text.replace("\n  ", " ").lines().toList()) {
       List<String> words = List.of(line.split(" "));
       Rule rule = new Rule(new HashMap<>(), new HashSet<>(), new HashSet<>());
       for (String word : words.subList(1, words.size())) {

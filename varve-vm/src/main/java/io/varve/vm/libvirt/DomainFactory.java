@@ -71,6 +71,11 @@ final class DomainFactory implements VmFactory {
   }
 
   @Override
+  public void disableAutostart() throws VmException {
+    onDomain("disable the autostart of", domain -> domain.calls().setAutostart(false));
+  }
+
+  @Override
   public List<VmCloneChange> preview(NewVm vm) throws VmException {
     return call("define", connection -> build(connection, vm).changes());
   }

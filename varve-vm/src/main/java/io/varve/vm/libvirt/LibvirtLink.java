@@ -164,6 +164,38 @@ public final class LibvirtLink implements VmLink {
     return list(where, "networks", connection -> new HostNetworks(uri, connection).fault(network));
   }
 
+  @Override
+  public Surroundings surroundings(String where) throws VmException {
+    DomainAddress address = DomainAddress.parse(where);
+    return list(
+        where,
+        "networks",
+        connection -> {
+          try (LibvirtDomain domain = lookUp(connection, address)) {
+            return new StoredNetworks(connection).around(domain);
+          }
+        });
+  }
+
+  @Override
+  public String restoreNetwork(String where, Network network, boolean trusted, boolean dryRun)
+      throws VmException {
+    Daemon daemon = daemon(DomainAddress.parse(where));
+    LibvirtConnection connection = open(daemon);
+    try {
+      return daemon.answer(() -> {
+        try (connection) {
+          return new StoredNetworks(connection).restore(network, trusted, dryRun);
+        }
+      });
+    } catch (LibvirtException e) {
+      throw new VmException(
+          "libvirt cannot set up network '%s': %s".formatted(network.name(), e.getMessage()),
+          "Create it yourself, or use another one with --network %s=NEW.".formatted(network.name()),
+          e);
+    }
+  }
+
   private <T> T list(String where, String what, Query<T> query) throws VmException {
     Daemon daemon = daemon(DomainAddress.parse(where));
     try {

@@ -4,6 +4,7 @@ package io.varve.engine.internal.lifecycle;
 import io.varve.engine.catalog.CatalogTx;
 import io.varve.engine.catalog.DiskRow;
 import io.varve.engine.internal.row.RowType;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.UUID;
 import java.util.function.UnaryOperator;
@@ -16,13 +17,15 @@ import org.jspecify.annotations.Nullable;
 /// @param sender the name under which it was created, from the ssh key's command; null for none
 /// @param vm the name of the source disk's VM; null for none
 /// @param vmId the permanent id of that VM; null if the sender did not give it
+/// @param settings see [io.varve.engine.replica.Replicas.Settings]; null if none were sent
 public record ReplicaRow(
     UUID disk,
     @Nullable SourceId source,
     @Nullable UUID base,
     @Nullable String sender,
     @Nullable String vm,
-    @Nullable UUID vmId) {
+    @Nullable UUID vmId,
+    @Nullable String settings) {
   public static final RowType<ReplicaRow> ROWS =
       RowType.<ReplicaRow>of(
               "replica",
@@ -33,7 +36,8 @@ public record ReplicaRow(
                       .id(row.base)
                       .text(row.sender)
                       .text(row.vm)
-                      .id(row.vmId),
+                      .id(row.vmId)
+                      .text(row.settings),
               in -> {
                 UUID disk = in.id();
                 String source = in.textOrNull();
@@ -43,7 +47,8 @@ public record ReplicaRow(
                     in.idOrNull(),
                     in.textOrNull(),
                     in.textOrNull(),
-                    in.idOrNull());
+                    in.idOrNull(),
+                    in.textOrNull());
               })
           .ownedBy(ReplicaRow::disk);
 
@@ -52,7 +57,7 @@ public record ReplicaRow(
   }
 
   public static ReplicaRow empty(UUID disk) {
-    return new ReplicaRow(disk, null, null, null, null, null);
+    return new ReplicaRow(disk, null, null, null, null, null, null);
   }
 
   /// Creates or updates the row of a disk.
@@ -70,19 +75,25 @@ public record ReplicaRow(
   public ReplicaRow withSource(@Nullable SourceId changed) {
     return changed == null || !follows(changed)
         ? this
-        : new ReplicaRow(disk, changed, base, sender, vm, vmId);
+        : new ReplicaRow(disk, changed, base, sender, vm, vmId, settings);
   }
 
   public ReplicaRow withBase(@Nullable UUID changed) {
-    return new ReplicaRow(disk, source, changed, sender, vm, vmId);
+    return new ReplicaRow(disk, source, changed, sender, vm, vmId, settings);
   }
 
   /// Null keeps the stored name.
   public ReplicaRow withSender(@Nullable String changed) {
-    return changed == null ? this : new ReplicaRow(disk, source, base, changed, vm, vmId);
+    return changed == null ? this : new ReplicaRow(disk, source, base, changed, vm, vmId, settings);
   }
 
+  public ReplicaRow withSettings(String changed) {
+    return new ReplicaRow(disk, source, base, sender, vm, vmId, changed);
+  }
+
+  /// The settings of one VM do not pass to another.
   public ReplicaRow withVm(@Nullable String changed, @Nullable UUID id) {
-    return new ReplicaRow(disk, source, base, sender, changed, id);
+    return new ReplicaRow(
+        disk, source, base, sender, changed, id, Objects.equals(id, vmId) ? settings : null);
   }
 }

@@ -89,7 +89,15 @@ public record SuccessionRow(
     ReplicaRow.update(
         tx,
         replica,
-        row -> new ReplicaRow(row.disk(), source, row.base(), row.sender(), row.vm(), row.vmId()));
+        row ->
+            new ReplicaRow(
+                row.disk(),
+                source,
+                row.base(),
+                row.sender(),
+                row.vm(),
+                row.vmId(),
+                row.settings()));
   }
 
   /// Describes the source's location, for messages.

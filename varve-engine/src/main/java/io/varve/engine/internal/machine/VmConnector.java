@@ -14,6 +14,7 @@ import io.varve.engine.vm.VmException;
 import io.varve.engine.vm.VmFactory;
 import io.varve.engine.vm.VmGoneException;
 import io.varve.engine.vm.VmIdentity;
+import io.varve.engine.vm.VmLink;
 import io.varve.engine.vm.VmLink.DomainFile;
 import io.varve.engine.vm.VmLink.StoragePool;
 import io.varve.engine.vm.VmNetwork;
@@ -74,6 +75,18 @@ public final class VmConnector {
   public static Optional<VmNetwork.Fault> networkFault(String address, VmNetwork network)
       throws VmException {
     return VmLinks.of(address).networkFault(address.substring(address.indexOf(':') + 1), network);
+  }
+
+  /// See [VmLink#surroundings].
+  public static VmLink.Surroundings surroundings(String address) throws VmException {
+    return VmLinks.of(address).surroundings(address.substring(address.indexOf(':') + 1));
+  }
+
+  /// See [VmLink#restoreNetwork].
+  public static String restoreNetwork(
+      String address, VmLink.Network network, boolean trusted, boolean dryRun) throws VmException {
+    return VmLinks.of(address)
+        .restoreNetwork(address.substring(address.indexOf(':') + 1), network, trusted, dryRun);
   }
 
   /// Deletes a VM's stored definition from its hypervisor, if it has one.

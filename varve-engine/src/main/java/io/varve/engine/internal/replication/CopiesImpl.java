@@ -175,6 +175,11 @@ public final class CopiesImpl implements Copies, Replicas {
   }
 
   @Override
+  public void includeSettings(Run run, Settings settings) {
+    ((ReplicationRun) run).includeSettings(settings);
+  }
+
+  @Override
   public void bindFollowed() {
     Problems.guard(() -> {
       follows.bind();

@@ -502,6 +502,13 @@ final class DiskTransfer {
     record(newest, result.moved());
   }
 
+  /// Call it after [#finish].
+  void sendSettings(String text) throws IOException {
+    if (head != null) {
+      sender.settings(name, source, text);
+    }
+  }
+
   private void record(SnapshotView base, boolean current) throws IOException {
     List<UUID> others =
         history.besides(base).stream().map(SnapshotView::id).filter(received::contains).toList();

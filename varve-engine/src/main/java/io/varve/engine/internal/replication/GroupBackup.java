@@ -21,6 +21,7 @@ import io.varve.engine.internal.replication.source.SourceSnapshots;
 import io.varve.engine.internal.schedule.EngineServices;
 import io.varve.engine.internal.state.SavedVmState;
 import io.varve.engine.internal.tree.AutomaticNames;
+import io.varve.engine.internal.tree.Beneath;
 import io.varve.engine.internal.tree.ResolvedDisk;
 import io.varve.engine.model.CopyOutcome;
 import io.varve.engine.model.Keep;
@@ -33,6 +34,7 @@ import io.varve.engine.replica.ReplicaInventory;
 import io.varve.engine.replica.ReplicaReader;
 import io.varve.engine.replica.ReplicaSnapshot;
 import io.varve.engine.replica.ReplicaState;
+import io.varve.engine.replica.Replicas;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -55,7 +57,8 @@ record GroupBackup(
     StateIndex stateIndex,
     SourceGroup group,
     String to,
-    boolean takeOver) {
+    boolean takeOver,
+    Replicas.Settings settings) {
   /// Refuses a part of a VM, which would displace complete backups. Call it before the snapshot is
   /// selected.
   void prepare() throws IOException {
@@ -196,13 +199,15 @@ record GroupBackup(
               disk.disk().id(),
               GenerationRow.number(dependencies.context(), disk.disk()),
               snapshot,
-              listed.snapshots()));
+              listed.snapshots(),
+              disk.disk().family(),
+              !dependencies.context().read(tx -> Beneath.of(tx, disk.disk())).isEmpty()));
     }
     List<BackupTarget.Disk> disks = List.copyOf(bySnapshot.values());
     VmView vm = group.vm();
     if (vm == null) {
       return new BackupTarget.Source(
-          disks.getFirst().name(), disks.getFirst().id(), null, disks, reader, takeOver);
+          disks.getFirst().name(), disks.getFirst().id(), null, disks, reader, takeOver, null);
     }
     return new BackupTarget.Source(
         vm.name(),
@@ -210,7 +215,8 @@ record GroupBackup(
         state(vm, bySnapshot, selection),
         disks,
         reader,
-        takeOver);
+        takeOver,
+        settings.of(vm, to));
   }
 
   /// The state of the VM snapshot that the selected snapshots form.

@@ -376,6 +376,16 @@ final class LocalReader implements ReplicaReader {
   }
 
   @Override
+  public @Nullable String settings(String disk) {
+    for (Source each : Problems.guard(sources)) {
+      if (each.name.equals(disk) && each.row != null) {
+        return each.row.settings();
+      }
+    }
+    return null;
+  }
+
+  @Override
   public void copyFile(UUID state, String file, OutputStream out) {
     Problems.guard(() -> {
       StateOffers.copy(context, find(state, Index::states), file, false, out);

@@ -47,7 +47,8 @@ final class ReadServer {
           WireProtocol.VERSION,
           WireProtocol.GENERATIONS,
           WireProtocol.CHECKSUMS,
-          WireProtocol.HOLDS);
+          WireProtocol.HOLDS,
+          WireProtocol.SETTINGS);
       for (Words line = wire.words(); !line.keyword().equals("bye"); line = wire.words()) {
         try {
           answer(line);
@@ -75,6 +76,11 @@ final class ReadServer {
         RangeFrames.send(wire, sink -> reader.copyFile(state, name, RangeFrames.asStream(sink)));
       }
       case "checksum" -> wire.line("checksum", reader.checksum(line.id(1), line.text(2)));
+      case "settings" -> {
+        String text = Objects.requireNonNullElse(reader.settings(line.text(1)), "");
+        wire.line("settings");
+        wire.sendText(text);
+      }
       case "diff" -> diff(line);
       case "open" -> open(line);
       case "read" -> RangeFrames.send(wire, sink -> read(line, sink));

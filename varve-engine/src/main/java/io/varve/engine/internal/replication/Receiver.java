@@ -23,6 +23,7 @@ import io.varve.engine.internal.state.SavedVmState;
 import io.varve.engine.internal.state.StateFolder;
 import io.varve.engine.internal.tree.Layers;
 import io.varve.engine.replica.ReplicaState;
+import io.varve.engine.replica.Replicas;
 import io.varve.engine.replica.SnapshotChanges;
 import java.io.EOFException;
 import java.io.IOException;
@@ -75,7 +76,8 @@ final class Receiver {
         WireProtocol.CLONES,
         WireProtocol.TREES,
         WireProtocol.GENERATIONS,
-        WireProtocol.CHECKSUMS);
+        WireProtocol.CHECKSUMS,
+        WireProtocol.SETTINGS);
     try (StreamReceiver streams = new StreamReceiver(pool, wire)) {
       for (Words line = next(); line != null; line = next()) {
         answer(handler(line, streams), line);
@@ -104,6 +106,7 @@ final class Receiver {
       case "state" -> this::state;
       case "label" -> this::label;
       case "head" -> this::head;
+      case "settings" -> this::settings;
       case "rename" -> this::rename;
       case "claim" -> succession::claim;
       case "locate" -> succession::locate;
@@ -367,6 +370,20 @@ final class Receiver {
             "Take a new snapshot of the VM, and send again.");
       }
     }
+  }
+
+  /// `settings NAME SOURCE`, and the text
+  private void settings(Words line) throws IOException {
+    String text = wire.receiveText(Replicas.Settings.MAX_BYTES);
+    SourceId source = source(line, 2);
+    Replica replica = pool.require(line.raw(1), source);
+    if (!text.equals(replica.rowOrEmpty().settings())) {
+      context.write(tx -> {
+        Succession.requireSource(tx, replica, source);
+        ReplicaRow.update(tx, replica.disk(), row -> row.withSettings(text));
+      });
+    }
+    wire.line("done");
   }
 
   /// `rename NAME SOURCE NEW`

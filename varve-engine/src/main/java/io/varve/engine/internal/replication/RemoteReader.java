@@ -12,6 +12,7 @@ import io.varve.engine.replica.ReplicaInventory;
 import io.varve.engine.replica.ReplicaReader;
 import io.varve.engine.replica.ReplicaSnapshot;
 import io.varve.engine.replica.ReplicaState;
+import io.varve.engine.replica.Replicas;
 import io.varve.engine.replica.SnapshotChanges;
 import io.varve.engine.replica.SnapshotContent;
 import io.varve.image.diff.DiffReader;
@@ -144,6 +145,20 @@ final class RemoteReader implements ReplicaReader {
         line.description(7),
         line.flag(8),
         line.optionalNames(9));
+  }
+
+  @Override
+  public @Nullable String settings(String disk) {
+    if (!features.contains(WireProtocol.SETTINGS)) {
+      return null;
+    }
+    String text =
+        call(() -> {
+          wire.request("settings", disk);
+          wire.answer().expect("settings");
+          return wire.receiveText(Replicas.Settings.MAX_BYTES);
+        });
+    return text.isEmpty() ? null : text;
   }
 
   @Override

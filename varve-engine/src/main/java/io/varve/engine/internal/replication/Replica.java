@@ -155,6 +155,11 @@ final class Replica {
     return hasSnapshots;
   }
 
+  /// True for a fast clone of a received snapshot that has no snapshots or changes of its own.
+  boolean isUnusedClone() throws IOException {
+    return !hasSnapshots && !received.isEmpty() && !hasLocalChanges(found);
+  }
+
   /// @throws RefusedException if the replica did not receive that snapshot
   SnapshotRow snapshot(UUID origin) {
     SnapshotRow snapshot = received.get(origin);

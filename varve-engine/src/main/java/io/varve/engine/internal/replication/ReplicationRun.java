@@ -75,6 +75,7 @@ final class ReplicationRun implements Copies.Run {
   private @Nullable Set<String> dailyDisks;
   private @Nullable List<Schedule> storedSchedules;
   private HookRunner hooks = HookRunner.NONE;
+  private Replicas.Settings settings = (_, _) -> null;
 
   /// @param selected addresses of all disks that the run replicates
   ReplicationRun(
@@ -99,6 +100,10 @@ final class ReplicationRun implements Copies.Run {
   @Override
   public void includeMemory(boolean include) {
     memory = include;
+  }
+
+  void includeSettings(Replicas.Settings given) {
+    settings = given;
   }
 
   @Override
@@ -142,7 +147,8 @@ final class ReplicationRun implements Copies.Run {
 
   private List<CopyOutcome> backUp(
       SourceGroup group, TransferPin pin, String to, BackupTarget target) throws IOException {
-    GroupBackup backup = new GroupBackup(dependencies, services, stateIndex, group, to, takeOver);
+    GroupBackup backup =
+        new GroupBackup(dependencies, services, stateIndex, group, to, takeOver, settings);
     backup.prepare();
     SourceSnapshots snapshots = new SourceSnapshots(dependencies.context(), services, group);
     SourceSnapshots.Selection selection =
@@ -405,6 +411,9 @@ final class ReplicationRun implements Copies.Run {
       VmView vm = group.vm();
       each((_, transfer) -> transfer.finish(vm == null ? "" : vm.name()));
       List<String> warnings = new ArrayList<>(group.leftOut());
+      if (vm != null && !generation.isSuperseded()) {
+        together(() -> sendSettings(vm));
+      }
       sendRest(warnings);
       pin.close();
       SourceSnapshots.Selection selection = pinned;
@@ -449,6 +458,15 @@ final class ReplicationRun implements Copies.Run {
         listener.sent(each.getValue().outcome(selection != null && selection.upToDate(), jobs));
         warnings.clear();
         jobs = List.of();
+      }
+    }
+
+    private void sendSettings(VmView vm) throws IOException {
+      String text = sender.supports(WireProtocol.SETTINGS) ? settings.of(vm, to) : null;
+      if (text != null) {
+        for (DiskTransfer transfer : transfers.values()) {
+          transfer.sendSettings(text);
+        }
       }
     }
 

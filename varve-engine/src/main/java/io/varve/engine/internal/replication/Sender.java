@@ -95,6 +95,9 @@ final class Sender implements Copies.Connection {
     if (!supports(WireProtocol.CHECKSUMS)) {
       lacking.add("does not verify or store the checksums of the source");
     }
+    if (!supports(WireProtocol.SETTINGS)) {
+      lacking.add("does not store the policies and networks of VMs");
+    }
     return lacking.stream().map(each -> "the receiver runs an older Varve that " + each).toList();
   }
 
@@ -252,6 +255,13 @@ final class Sender implements Copies.Connection {
       }
       requireSent(RangeFrames.send(wire, sink -> files.copy(name, RangeFrames.asStream(sink))));
     }
+  }
+
+  /// Needs [WireProtocol#SETTINGS].
+  void settings(String name, SourceId source, String text) throws IOException {
+    wire.line("settings", name, source);
+    wire.sendText(text);
+    wire.answer().expect("done");
   }
 
   private long requireSent(RangeFrames.Sent sent) throws IOException {

@@ -11,6 +11,7 @@ import io.varve.engine.catalog.SnapshotRow;
 import io.varve.engine.internal.lifecycle.PendingRemark;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.PoolDirectory;
+import io.varve.engine.internal.pool.Problems;
 import io.varve.engine.internal.schedule.EngineServices;
 import io.varve.engine.internal.state.SavedVmState;
 import io.varve.engine.internal.state.StateFolder;
@@ -69,6 +70,8 @@ public final class TreeFetch {
   private final Set<UUID> deleted = new HashSet<>();
   private List<Target> targets = List.of();
   private Map<String, DiskAddress> inPlace = Map.of();
+  private boolean shares;
+  private ReplicaInventory listed = new ReplicaInventory(List.of(), List.of());
 
   public TreeFetch(
       ReplicationDependencies dependencies,
@@ -89,6 +92,12 @@ public final class TreeFetch {
   /// @param disks by the names of the replicas
   public TreeFetch into(Map<String, DiskAddress> disks) {
     inPlace = disks;
+    return this;
+  }
+
+  /// Lets a new disk become a fast clone of an earlier restored one; see [SharedBases].
+  public TreeFetch sharing() {
+    shares = true;
     return this;
   }
 
@@ -127,8 +136,9 @@ public final class TreeFetch {
     Replica found = Replica.find(dependencies, disk);
     return found != null
         && found.row() == null
-        && found.received().values().stream()
-            .anyMatch(snapshot -> names.contains(found.addressOf(snapshot).disk()));
+        && (found.received().values().stream()
+                .anyMatch(snapshot -> names.contains(found.addressOf(snapshot).disk()))
+            || Problems.guard(found::isUnusedClone));
   }
 
   /// A disk to copy.
@@ -159,6 +169,7 @@ public final class TreeFetch {
       intake(disk).prepare();
     }
     ReplicaInventory inventory = source.list();
+    listed = inventory;
     inventory
         .disks()
         .forEach(disk -> disk.snapshots().forEach(each -> snapshots.put(each.id(), each)));
@@ -242,7 +253,7 @@ public final class TreeFetch {
   }
 
   /// Finds what an earlier call has copied, and refuses a disk that is something else.
-  private void findCopies(Target target) {
+  private void findCopies(Target target) throws IOException {
     if (target.from.snapshots().isEmpty() && !owners.containsKey(target.from.current())) {
       throw new RefusedException(
           ProblemCode.SNAPSHOT_NOT_FOUND,
@@ -272,6 +283,8 @@ public final class TreeFetch {
       // A new clone has only the snapshots of its original.
       related |= row != null && !own && !existing.hasSnapshots();
     }
+    // A fetch was interrupted after it had cloned a shared base.
+    related |= shares && existing.isUnusedClone();
     if (!related || existing.row() != null) {
       throw FreeNames.diskExists(poolDir, target.to.disk());
     }
@@ -333,10 +346,28 @@ public final class TreeFetch {
             .filter(id -> isBase(id, disk) && (disk != null || inPlace.isEmpty()))
             .findFirst()
             .orElse(null);
+    SnapshotRow parent = copies.get(base);
+    SharedBases.Base shared = base == null ? sharedBase(next, disk) : null;
+    if (shared != null) {
+      base = shared.id();
+      parent = shared.copy();
+    }
     try (SnapshotChanges changes = source.changes(target.from.name(), base, next.id())) {
       store(
-          next, disk == null && base != null ? cloneOf(base, target) : disk, base, changes, remark);
+          next,
+          disk == null && parent != null ? cloneOf(parent, target) : disk,
+          parent,
+          changes,
+          remark);
     }
+  }
+
+  private SharedBases.@Nullable Base sharedBase(ReplicaSnapshot next, @Nullable Replica disk)
+      throws IOException {
+    return !shares || (disk != null && disk.hasSnapshots())
+        ? null
+        : new SharedBases(context, poolDir, source, listed)
+            .find(replicaOf(next), next, disk == null ? null : disk.disk().family());
   }
 
   /// Reads all of a copy, including the data that it shares with a [reused][#reuse] snapshot, and
@@ -393,14 +424,13 @@ public final class TreeFetch {
   private void store(
       ReplicaSnapshot next,
       @Nullable Replica disk,
-      @Nullable UUID base,
+      @Nullable SnapshotRow base,
       SnapshotChanges changes,
       PendingRemark remark)
       throws IOException {
     Target target = targetOf(next);
     String name = Replica.freeName(disk, next.name());
-    SnapshotRow parent =
-        base != null ? copies.get(base) : disk == null ? null : parentOfWhole(disk);
+    SnapshotRow parent = base != null ? base : disk == null ? null : parentOfWhole(disk);
 
     intake(target.to)
         .store(
@@ -423,8 +453,7 @@ public final class TreeFetch {
             .orElse(null);
   }
 
-  private Replica cloneOf(UUID snapshot, Target target) {
-    SnapshotRow row = Objects.requireNonNull(copies.get(snapshot));
+  private Replica cloneOf(SnapshotRow row, Target target) {
     services.clones().fast(Replica.addressOf(context, poolDir, row), target.to.disk());
     return Replica.require(dependencies, target.to);
   }
@@ -475,7 +504,7 @@ public final class TreeFetch {
     }
     Replica disk = Replica.find(dependencies, target.to);
     if (disk == null) {
-      cloneOf(current, target);
+      cloneOf(head, target);
     } else if (!disk.moveTo(head)) {
       context
           .config()

@@ -7,6 +7,7 @@ import io.varve.engine.RefusedException;
 import io.varve.engine.VarveException;
 import java.io.BufferedInputStream;
 import java.io.BufferedOutputStream;
+import java.io.ByteArrayOutputStream;
 import java.io.DataInputStream;
 import java.io.DataOutputStream;
 import java.io.EOFException;
@@ -42,6 +43,9 @@ final class WireProtocol {
 
   /// Feature: the peer holds the snapshots that live restores read.
   static final String HOLDS = "holds";
+
+  /// Feature: the peer stores the settings of a VM's host with its replicas.
+  static final String SETTINGS = "settings";
 
   static final String NONE = "-";
   static final int PIECE = 1 << 18;
@@ -212,6 +216,31 @@ final class WireProtocol {
         "the peer does not speak Varve's copy protocol: it sent '%s'"
             .formatted(shown.length() > 80 ? shown.substring(0, 80) + "..." : shown),
         "Check that the login prints nothing and that it runs a Varve with 'disk receive'.");
+  }
+
+  /// Sends a text in pieces.
+  void sendText(String text) throws IOException {
+    try (OutputStream pieces = pieces()) {
+      pieces.write(text.getBytes(StandardCharsets.UTF_8));
+    }
+  }
+
+  /// Reads what [#sendText] has sent.
+  String receiveText(int maxBytes) throws IOException {
+    ByteArrayOutputStream text =
+        new ByteArrayOutputStream() {
+          @Override
+          public synchronized void write(byte[] piece, int offset, int length) {
+            if (count + length > maxBytes) {
+              throw unexpected("a text of more than " + maxBytes + " bytes");
+            }
+            super.write(piece, offset, length);
+          }
+        };
+    outOfStep = true;
+    copyPieces(text);
+    outOfStep = false;
+    return text.toString(StandardCharsets.UTF_8);
   }
 
   /// Sends data in pieces; [OutputStream#close] sends the end marker.

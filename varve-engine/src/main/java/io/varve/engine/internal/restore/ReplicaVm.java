@@ -111,7 +111,7 @@ record ReplicaVm(UUID key, @Nullable UUID id, List<ReplicaDisk> disks, List<Repl
   }
 
   /// A sender can rename its replicas and assign them to other VMs, so former names count too.
-  private static List<ReplicaVm> named(ReplicaInventory inventory, String name) {
+  static List<ReplicaVm> named(ReplicaInventory inventory, String name) {
     List<ReplicaVm> vms = new ArrayList<>();
     Stream.concat(
             inventory.disksOf(name).stream().map(ReplicaDisk::vmId),

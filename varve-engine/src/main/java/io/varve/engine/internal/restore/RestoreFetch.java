@@ -53,6 +53,10 @@ final class RestoreFetch {
     this.spec = spec;
     this.point = point;
     this.losses = losses;
+    // A copy, such as that of a boot test, must prove that the source has all of its data.
+    if (spec.target() == Restores.Target.NEW_DISKS && spec.name().equals(spec.vm())) {
+      tree.sharing();
+    }
     this.inventory =
         tree.begin(
             point.disks().stream()

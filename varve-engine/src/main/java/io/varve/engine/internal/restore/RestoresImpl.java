@@ -38,6 +38,7 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -109,6 +110,11 @@ public final class RestoresImpl implements Restores {
           connector.catalog().pools(vm).getFirst(),
           end < 0 ? null : address.substring(address.indexOf(':') + 1, end));
     });
+  }
+
+  @Override
+  public List<Stored> survey(ReplicaReader reader, String source, @Nullable Instant before) {
+    return new SourceSurvey(reader, reader.list(), source, before).list();
   }
 
   @Override

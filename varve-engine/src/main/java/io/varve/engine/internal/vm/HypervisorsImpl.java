@@ -20,8 +20,10 @@ import io.varve.engine.internal.pool.Waits;
 import io.varve.engine.view.Hypervisors;
 import io.varve.engine.vm.VmDisk;
 import io.varve.engine.vm.VmException;
+import io.varve.engine.vm.VmFactory;
 import io.varve.engine.vm.VmGoneException;
 import io.varve.engine.vm.VmIdentity;
+import io.varve.engine.vm.VmLink;
 import io.varve.engine.vm.VmState;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -132,6 +134,31 @@ public record HypervisorsImpl(Context context, VmConnector connector, VmDisks di
         if (guest.vm().state() != VmState.OFF) {
           guest.vm().powerOff();
         }
+      }
+      return true;
+    });
+  }
+
+  @Override
+  public VmLink.Surroundings surroundings(String address) {
+    return Problems.guard(() -> VmConnector.surroundings(address));
+  }
+
+  @Override
+  public String restoreNetwork(
+      String address, VmLink.Network network, boolean trusted, boolean dryRun) {
+    return Problems.guard(() -> VmConnector.restoreNetwork(address, network, trusted, dryRun));
+  }
+
+  @Override
+  public void setAutostart(String vm, boolean on) {
+    Problems.guard(() -> {
+      requireDefined(vm);
+      VmFactory factory = VmConnector.factory(connector.catalog().require(vm).guestAddress());
+      if (on) {
+        factory.enableAutostart();
+      } else {
+        factory.disableAutostart();
       }
       return true;
     });

@@ -1,0 +1,18 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.api.recovery;
+
+import io.varve.api.Doc;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+@Doc("One VM of a host's restore, or a disk without a libvirt domain.")
+public record HostRestoreVm(
+    @Doc("Its name in Varve.") String name,
+    @Doc("How far its disks and its domain are.") HostRestoreState state,
+    @Doc("The host that sent it last; null if the source does not record that.")
+        @Nullable String host,
+    @Doc("It was running when it was last sent.") boolean wasRunning,
+    @Doc("Null unless it is planned or was restored by this request.")
+        @Nullable RestoredVm restored,
+    @Doc("Its other steps, and the reason if its restore has failed.")
+        List<HostRestoreStep> steps) {}

@@ -1,0 +1,189 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.cli.command;
+
+import io.varve.api.recovery.HostRestorePart;
+import io.varve.api.recovery.HostRestoreState;
+import io.varve.api.recovery.HostRestoreStep;
+import io.varve.api.recovery.HostRestoreVm;
+import io.varve.api.recovery.RestoreHost;
+import io.varve.api.recovery.RestoreOperations;
+import io.varve.api.recovery.RestoredDisk;
+import io.varve.api.recovery.RestoredHost;
+import io.varve.api.recovery.RestoredVm;
+import io.varve.cli.ExitCode;
+import io.varve.cli.UsageException;
+import io.varve.cli.text.Table;
+import io.varve.cli.text.Table.Column;
+import io.varve.engine.model.Count;
+import io.varve.engine.model.PointInTime;
+import io.varve.ops.Enums;
+import java.io.IOException;
+import java.time.ZoneId;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+import picocli.CommandLine.Option;
+
+/// `varve vm restore SOURCE --all`.
+final class VmRestoreAll {
+  @Option(names = "--all", description = "restore all VMs of SOURCE, and the host's settings")
+  boolean all;
+
+  @Option(
+      names = "--except",
+      paramLabel = "PATTERN",
+      description = "with --all: leave out the VMs of this name; repeatable")
+  List<String> except = new ArrayList<>();
+
+  @Option(
+      names = "--from-host",
+      paramLabel = "HOST",
+      description = "with --all: only the VMs of this host; repeatable")
+  List<String> fromHost = new ArrayList<>();
+
+  @Option(
+      names = "--before",
+      paramLabel = "TIME",
+      description = "with --all: the last snapshots until then, such as 3d or '2026-12-31 18:00'")
+  @Nullable String before;
+
+  @Option(
+      names = "--take-over",
+      description =
+          "with --all: confirm that the old host is gone, so that the VMs write to its destinations"
+              + " and retention runs there")
+  boolean takeOver;
+
+  /// True if an option is given that needs `--all`.
+  boolean hasOptions() {
+    return !except.isEmpty() || !fromHost.isEmpty() || before != null || takeOver;
+  }
+
+  /// Adds these options to a request.
+  RestoreHost complete(Session session, RestoreHost.Builder request) {
+    try {
+      return request
+          .except(except)
+          .fromHost(fromHost)
+          .before(
+              before == null
+                  ? null
+                  : PointInTime.ago(
+                      before, session.terminal().clock().instant(), ZoneId.systemDefault()))
+          .takeOver(takeOver)
+          .build();
+    } catch (IllegalArgumentException e) {
+      throw new UsageException("--before: " + e.getMessage(), "write: --before 3d");
+    }
+  }
+
+  static void run(Session session, RestoreHost request) throws IOException {
+    if (!request.dryRun() && session.asks()) {
+      RestoredHost plan =
+          session.call(RestoreOperations.RESTORE_HOST, request.toBuilder().dryRun(true).build());
+      lines(session, plan).forEach(session::note);
+      if (!session.confirmed(
+          "Restores %s. Their old host must stay off."
+              .formatted(Count.of(count(plan, HostRestoreState.PLANNED), "VM")))) {
+        return;
+      }
+    }
+    session.onEvent(event -> {
+      if (event instanceof HostRestoreVm vm && vm.state() != HostRestoreState.PRESENT) {
+        session.note("vm %s: %s".formatted(vm.name(), Enums.word(vm.state())));
+      }
+    });
+    RestoredHost result = session.call(RestoreOperations.RESTORE_HOST, request);
+    List<String> lines = lines(session, result);
+    if (result.done() && !result.hooks().isEmpty()) {
+      lines.add("hooks are not restored; complete each '...', and run:");
+      result.hooks().forEach(each -> lines.add("  " + each));
+    }
+    if (!result.ok()) {
+      if (result.done()) {
+        lines.add("next: remove the causes, and repeat the command");
+      }
+      session.exitWith(ExitCode.ERROR);
+    }
+    session.answer(result, lines);
+  }
+
+  private static int count(RestoredHost result, HostRestoreState state) {
+    return (int) result.vms().stream().filter(vm -> vm.state() == state).count();
+  }
+
+  private static List<String> lines(Session session, RestoredHost result) {
+    List<String> lines = new ArrayList<>();
+    lines.add(
+        Stream.of(HostRestoreState.values())
+            .filter(state -> count(result, state) > 0)
+            .map(state -> count(result, state) + " " + Enums.word(state))
+            .collect(Collectors.joining(", ", result.source() + ": ", "")));
+    Table table =
+        new Table(
+            Column.left("VM"),
+            Column.left("STATE"),
+            Column.left("TAKEN"),
+            Column.right("SIZE"),
+            Column.left("START"),
+            Column.left("PROTECTION"));
+    List<String> details = new ArrayList<>();
+    for (HostRestoreVm vm : result.vms()) {
+      RestoredVm restored = vm.restored();
+      table.row(
+          vm.name(),
+          Enums.word(vm.state()),
+          restored == null ? "-" : session.time(restored.taken()),
+          restored == null
+              ? "-"
+              : session.size(restored.disks().stream().mapToLong(RestoredDisk::sizeBytes).sum()),
+          text(vm, HostRestorePart.START),
+          text(vm, HostRestorePart.PROTECTION));
+      List<String> own = new ArrayList<>();
+      if (restored != null) {
+        own.addAll(VmRestore.remarks(restored));
+        own.addAll(VmText.changes(restored.changes()));
+      }
+      vm.steps().stream()
+          .filter(step -> step.problem() != null || step.part() == HostRestorePart.DISKS)
+          .forEach(step -> own.addAll(describe("  ", step)));
+      if (!own.isEmpty()) {
+        details.add("vm " + vm.name() + ":");
+        details.addAll(own);
+      }
+    }
+    lines.addAll(session.table(table, "  "));
+    lines.addAll(details);
+    result.steps().forEach(step -> lines.addAll(describe(Enums.word(step.part()) + " ", step)));
+    result.skipped().forEach(each -> lines.add("skipped " + each));
+    if (!result.withheld().isEmpty()) {
+      lines.add(
+          "nothing is written to %s; once the old host is gone, repeat the command with --take-over"
+              .formatted(String.join(", ", result.withheld())));
+    }
+    return lines;
+  }
+
+  private static String text(HostRestoreVm vm, HostRestorePart part) {
+    return vm.steps().stream()
+        .filter(step -> step.part() == part)
+        .map(step -> step.problem() == null ? step.text() : "failed")
+        .findFirst()
+        .orElse("-");
+  }
+
+  private static List<String> describe(String prefix, HostRestoreStep step) {
+    if (step.problem() == null) {
+      return List.of(prefix + step.text());
+    }
+    List<String> lines = new ArrayList<>(List.of(prefix + step.text(), "! " + step.problem()));
+    if (step.cure() != null) {
+      step.cure()
+          .lines()
+          .forEach(line -> lines.add((lines.size() == 2 ? "  cure: " : "  ") + line));
+    }
+    return lines;
+  }
+}

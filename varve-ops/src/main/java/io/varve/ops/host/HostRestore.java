@@ -1,0 +1,324 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.ops.host;
+
+import static io.varve.api.recovery.HostRestorePart.AUTOSTART;
+import static io.varve.api.recovery.HostRestorePart.DISKS;
+import static io.varve.api.recovery.HostRestorePart.NETWORK;
+import static io.varve.api.recovery.HostRestorePart.PROTECTION;
+import static io.varve.api.recovery.HostRestorePart.RULE;
+import static io.varve.api.recovery.HostRestorePart.SOURCE;
+import static io.varve.api.recovery.HostRestorePart.START;
+
+import io.varve.api.ApiException;
+import io.varve.api.Problem;
+import io.varve.api.recovery.HostRestorePart;
+import io.varve.api.recovery.HostRestoreState;
+import io.varve.api.recovery.HostRestoreStep;
+import io.varve.api.recovery.HostRestoreVm;
+import io.varve.api.recovery.RestoreHost;
+import io.varve.api.recovery.RestoredHost;
+import io.varve.api.recovery.RestoredVm;
+import io.varve.engine.CancelledException;
+import io.varve.engine.recovery.Restores;
+import io.varve.engine.view.Hypervisors;
+import io.varve.engine.view.VmDirectory;
+import io.varve.engine.vm.VmLink;
+import io.varve.ops.OperationContext;
+import io.varve.ops.Problems;
+import io.varve.ops.hook.HookOutline;
+import io.varve.ops.protection.HostSettings;
+import io.varve.ops.protection.SettingsRestore;
+import io.varve.ops.recovery.RestoreHandlers;
+import io.varve.ops.vm.VmAddresses;
+import java.io.IOException;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.TreeSet;
+import java.util.concurrent.CancellationException;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/// Runs a [HostRestorePlan]: the networks and the rule, then each VM's restore and start, and last
+/// the protection of each, so that no upload delays a start. A step that fails stops only what
+/// depends on it.
+public final class HostRestore {
+  private final RestoreHost request;
+  private final OperationContext context;
+  private final HostRestorePlan plan;
+  private final SettingsRestore settings;
+  private final Hypervisors hypervisors;
+  private final List<HostRestoreStep> steps = new ArrayList<>();
+
+  private interface Step {
+    /// Returns what it has done; null if there was nothing to do.
+    @Nullable String run() throws IOException;
+  }
+
+  private HostRestore(RestoreHost request, OperationContext context, HostRestorePlan plan) {
+    this.request = request;
+    this.context = context;
+    this.plan = plan;
+    this.settings = new SettingsRestore(context, request, plan.source().name());
+    this.hypervisors = Hypervisors.of(context.varve());
+  }
+
+  public static RestoredHost run(RestoreHost request, OperationContext context) throws IOException {
+    if (context.caller().isLimitedToPools()) {
+      throw new ApiException(
+          Problem.of(
+              403,
+              "forbidden",
+              "a token that is limited to pools cannot restore a host",
+              "Use a token without that limit."));
+    }
+    return new HostRestore(request, context, HostRestorePlan.of(request, context)).run();
+  }
+
+  private RestoredHost run() throws IOException {
+    for (String damage : plan.source().damage()) {
+      steps.add(
+          new HostRestoreStep(
+              SOURCE,
+              "list the backups",
+              "corrupt-image",
+              damage + ", and may be a newer backup",
+              "Compare the times of the restored snapshots with what you expect."));
+    }
+    // The VM that was sent last knows the host best.
+    List<HostSettings> newestFirst =
+        plan.entries().stream()
+            .map(HostRestorePlan.Entry::vm)
+            .sorted(Comparator.comparing(HostRestore::taken).reversed())
+            .map(HostSource.Vm::settings)
+            .filter(Objects::nonNull)
+            .toList();
+    for (HostRestorePlan.Entry entry : plan.entries()) {
+      HostSettings old = entry.vm().settings();
+      if (old != null && entry.present() == null) {
+        settings.reserve(old);
+      }
+    }
+    networks(newestFirst);
+    newestFirst.stream()
+        .filter(each -> each.rule() != null)
+        .findFirst()
+        .ifPresent(
+            old -> attempt(steps, RULE, "the rule for all domains", () -> settings.rule(old)));
+    List<HostRestoreVm> vms = new ArrayList<>();
+    for (HostRestorePlan.Entry entry : plan.entries()) {
+      vms.add(restore(entry));
+      if (!request.dryRun()) {
+        context.event(vms.getLast());
+      }
+    }
+    for (int i = 0; i < vms.size(); i++) {
+      protect(plan.entries().get(i), vms.get(i));
+    }
+    settings
+        .unusable()
+        .forEach((to, problem) ->
+            steps.add(
+                new HostRestoreStep(
+                    PROTECTION,
+                    "replicate to " + to,
+                    problem.code(),
+                    problem.detail(),
+                    problem.cure())));
+    return new RestoredHost(
+        plan.source().name(),
+        !request.dryRun(),
+        Stream.concat(steps.stream(), vms.stream().flatMap(vm -> vm.steps().stream()))
+            .allMatch(step -> step.problem() == null),
+        steps,
+        vms,
+        plan.skipped(),
+        withheld(),
+        newestFirst.stream()
+            .limit(1)
+            .flatMap(each -> each.hooks().stream())
+            .map(HookOutline::command)
+            .toList());
+  }
+
+  private static Instant taken(HostSource.Vm vm) {
+    Restores.Point point = vm.stored().point();
+    return point == null ? Instant.MIN : point.taken();
+  }
+
+  private List<String> withheld() {
+    Set<String> withheld = new TreeSet<>();
+    for (HostRestorePlan.Entry entry : plan.entries()) {
+      HostSettings old = entry.vm().settings();
+      if (old != null && !request.takeOver()) {
+        List<String> to = new ArrayList<>(settings.destinations(old));
+        if (entry.present() != null) {
+          to.removeAll(VmDirectory.of(context.varve()).destinations(entry.name()));
+        }
+        withheld.addAll(to);
+      }
+    }
+    return List.copyOf(withheld);
+  }
+
+  private void networks(List<HostSettings> newestFirst) {
+    Map<String, HostSettings.Network> byName = new TreeMap<>();
+    newestFirst.forEach(each -> each.networks().forEach(it -> byName.putIfAbsent(it.name(), it)));
+    request.network().forEach(mapping -> byName.remove(mapping.split("=", 2)[0]));
+    String address =
+        VmAddresses.LIBVIRT + (request.libvirt() == null ? "" : request.libvirt() + "#") + "*";
+    byName.forEach((name, it) ->
+        attempt(
+            steps,
+            NETWORK,
+            name,
+            () ->
+                name
+                    + ": "
+                    + hypervisors.restoreNetwork(
+                        address,
+                        new VmLink.Network(name, it.definition(), it.active(), it.autostart()),
+                        request.trustDefinition(),
+                        request.dryRun())));
+  }
+
+  private HostRestoreVm restore(HostRestorePlan.Entry entry) {
+    List<HostRestoreStep> own = new ArrayList<>();
+    RestoredVm restored = null;
+    Problem problem = entry.refusal();
+    if (problem == null && entry.present() == null) {
+      try {
+        restored = RestoreHandlers.restore(entry.request(), context);
+      } catch (IOException | RuntimeException e) {
+        problem = problemOf(e);
+      }
+    }
+    HostSettings old = entry.vm().settings();
+    if (problem != null) {
+      String alone =
+          entry.refusal() != null
+              ? null
+              : HostRestorePlan.command(entry.request()) + " --pool " + request.pool();
+      own.add(
+          new HostRestoreStep(
+              DISKS,
+              alone == null ? "restore it" : alone,
+              problem.code(),
+              problem.detail(),
+              problem.cure()));
+    } else if (old != null && !entry.request().disksOnly()) {
+      for (String device : Objects.requireNonNull(entry.request().exclude())) {
+        own.add(
+            new HostRestoreStep(
+                DISKS, "without " + device + ", which was excluded", null, null, null));
+      }
+      attempt(own, AUTOSTART, "set its autostart", () -> autostart(entry, old));
+      if (request.start() && old.running()) {
+        attempt(own, START, "start it", () -> start(entry));
+      }
+    }
+    HostRestoreState state =
+        problem != null
+            ? HostRestoreState.FAILED
+            : restored == null
+                ? HostRestoreState.PRESENT
+                : request.dryRun() ? HostRestoreState.PLANNED : HostRestoreState.RESTORED;
+    return new HostRestoreVm(
+        entry.name(),
+        state,
+        old == null ? null : old.host(),
+        old != null && old.running(),
+        restored,
+        own);
+  }
+
+  /// The flag in the snapshot's definition may be older. Once the VM is protected, it is the
+  /// user's.
+  private @Nullable String autostart(HostRestorePlan.Entry entry, HostSettings old) {
+    if (context.cluster().isPresent()
+        || (entry.present() != null && !settings.isUnprotected(entry.name()))) {
+      return null;
+    }
+    if (!request.dryRun()) {
+      hypervisors.setAutostart(entry.name(), old.autostart());
+    }
+    return old.autostart() ? "starts with the host" : null;
+  }
+
+  private String start(HostRestorePlan.Entry entry) {
+    if (request.dryRun()) {
+      return "start";
+    }
+    hypervisors.start(entry.name());
+    return "running";
+  }
+
+  private void protect(HostRestorePlan.Entry entry, HostRestoreVm result) {
+    HostSettings old = entry.vm().settings();
+    String command = "varve vm protect %s --keep 7d".formatted(entry.name());
+    if (result.state() == HostRestoreState.FAILED) {
+      return;
+    }
+    if (entry.request().disksOnly()) {
+      result
+          .steps()
+          .add(
+              new HostRestoreStep(
+                  PROTECTION,
+                  "none: it has no libvirt domain, so only its disks are restored",
+                  null,
+                  null,
+                  null));
+    } else if (old != null) {
+      attempt(
+          result.steps(),
+          PROTECTION,
+          "protect it",
+          () ->
+              request.dryRun()
+                  ? settings.preview(old, entry.request().toOriginal())
+                  : settings.protect(entry.name(), old));
+    } else if (entry.present() == null || settings.isUnprotected(entry.name())) {
+      String invalid = entry.vm().invalidSettings();
+      result
+          .steps()
+          .add(
+              new HostRestoreStep(
+                  PROTECTION,
+                  "protect it",
+                  "settings-not-found",
+                  (invalid == null
+                          ? "the source has no settings for it"
+                          : "its settings cannot be read: " + invalid)
+                      + ", so it is neither protected nor started",
+                  "Protect it yourself: " + command));
+    }
+  }
+
+  private static void attempt(
+      List<HostRestoreStep> results, HostRestorePart part, String text, Step step) {
+    try {
+      String done = step.run();
+      if (done != null) {
+        results.add(new HostRestoreStep(part, done, null, null, null));
+      }
+    } catch (IOException | RuntimeException e) {
+      Problem problem = problemOf(e);
+      results.add(
+          new HostRestoreStep(part, text, problem.code(), problem.detail(), problem.cure()));
+    }
+  }
+
+  /// A cancellation ends the whole request.
+  private static Problem problemOf(Exception e) {
+    if (e instanceof CancelledException || e instanceof CancellationException) {
+      throw (RuntimeException) e;
+    }
+    return Problems.of(e);
+  }
+}

@@ -1,0 +1,240 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.ops.host;
+
+import io.varve.api.ApiException;
+import io.varve.api.Problem;
+import io.varve.api.recovery.RestoreHost;
+import io.varve.api.recovery.RestoreVm;
+import io.varve.engine.DiskAddress;
+import io.varve.engine.NotFoundException;
+import io.varve.engine.VarveException;
+import io.varve.engine.recovery.Restores;
+import io.varve.engine.view.VmDirectory;
+import io.varve.image.words.ShellWord;
+import io.varve.ops.OperationContext;
+import io.varve.ops.Problems;
+import io.varve.ops.peer.Destination;
+import io.varve.ops.protection.HostSettings;
+import io.varve.ops.repository.RepositoryAccess;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.IdentityHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.Set;
+import java.util.TreeSet;
+import java.util.UUID;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/// Compares a [HostSource] with this host, and so decides what is left to restore. It stores
+/// nothing: the VMs that are registered and the unfinished restores show how far an earlier run
+/// got.
+///
+/// @param skipped see [HostSource#skipped]
+record HostRestorePlan(HostSource source, List<Entry> entries, List<String> skipped) {
+  /// @param present its name on this host; null if it has to be restored
+  /// @param request restores it, and does not start it
+  /// @param refusal why it cannot be restored; null unless the plan knows that
+  record Entry(
+      HostSource.Vm vm, @Nullable String present, RestoreVm request, @Nullable Problem refusal) {
+    String name() {
+      return present == null ? vm.name() : present;
+    }
+  }
+
+  static HostRestorePlan of(RestoreHost request, OperationContext context) throws IOException {
+    context.varve().pools().show(request.pool());
+    HostSource source = HostSource.read(request, context);
+    Set<String> unfinished =
+        Restores.of(context.varve()).pending().stream()
+            .map(Restores.Pending::name)
+            .collect(Collectors.toSet());
+    Map<HostSource.Vm, String> present = new IdentityHashMap<>();
+    List<VmDirectory.Listing> registered = VmDirectory.of(context.varve()).list();
+    for (HostSource.Vm vm : source.vms()) {
+      if (!unfinished.contains(vm.name())) {
+        localName(vm, registered, request.pool(), context).ifPresent(name -> present.put(vm, name));
+      }
+    }
+    List<String> skipped = new ArrayList<>(source.skipped());
+    List<HostSource.Vm> selected = ofHosts(source, present.keySet(), request, context, skipped);
+    List<Entry> entries = new ArrayList<>();
+    for (HostSource.Vm vm : selected) {
+      List<HostSource.Vm> namesakes =
+          selected.stream().filter(each -> each.name().equals(vm.name())).toList();
+      if (!present.containsKey(vm)
+          && namesakes.stream().anyMatch(each -> vm.name().equals(present.get(each)))) {
+        skipped.add(vm.name() + ": another VM of this name is restored");
+        continue;
+      }
+      RestoreVm single = single(source, vm, request, unfinished.contains(vm.name()));
+      VarveException unreadable = vm.stored().problem();
+      Problem refusal =
+          present.containsKey(vm)
+              ? lostDisks(present.get(vm), single, registered)
+              : unreadable != null
+                  ? Problems.of(unreadable)
+                  : namesakes.stream().filter(each -> !present.containsKey(each)).count() > 1
+                      ? ambiguous(vm, single)
+                      : null;
+      entries.add(new Entry(vm, present.get(vm), single, refusal));
+    }
+    if (entries.isEmpty()) {
+      throw new ApiException(
+          Problem.of(
+              404,
+              "vm-not-found",
+              Stream.concat(
+                      Stream.of(source.name() + " has nothing to restore"),
+                      Stream.concat(skipped.stream(), source.damage().stream()))
+                  .collect(Collectors.joining("; ")),
+              "List what it has: varve replica vms " + ShellWord.of(source.name())));
+    }
+    return new HostRestorePlan(source, entries, skipped);
+  }
+
+  /// The VMs of another host may still be running there.
+  private static List<HostSource.Vm> ofHosts(
+      HostSource source,
+      Set<HostSource.Vm> present,
+      RestoreHost request,
+      OperationContext context,
+      List<String> skipped)
+      throws IOException {
+    if (request.fromHost().isEmpty()) {
+      Set<String> hosts = new TreeSet<>();
+      source.vms().stream()
+          .filter(vm -> !present.contains(vm))
+          .forEach(vm -> host(vm).ifPresent(hosts::add));
+      if (hosts.size() > 1) {
+        throw ApiException.usage(
+            "%s has the VMs of several hosts: %s"
+                .formatted(source.name(), String.join(", ", hosts)),
+            "name those that are lost with `fromHost`");
+      }
+      return source.vms();
+    }
+    String self = RepositoryAccess.environment(context).host();
+    List<HostSource.Vm> selected = new ArrayList<>();
+    for (HostSource.Vm vm : source.vms()) {
+      String host = host(vm).orElse(null);
+      if (host != null
+          && (request.fromHost().contains(host) || (present.contains(vm) && host.equals(self)))) {
+        selected.add(vm);
+      } else {
+        skipped.add(
+            vm.name() + (host == null ? ": its host is not recorded" : ": is of host " + host));
+      }
+    }
+    return selected;
+  }
+
+  private static Optional<String> host(HostSource.Vm vm) {
+    return Optional.ofNullable(vm.settings()).map(HostSettings::host);
+  }
+
+  /// A restored VM has the id or the UUID of its original, and a restored disk its snapshot.
+  private static Optional<String> localName(
+      HostSource.Vm vm,
+      List<VmDirectory.Listing> registered,
+      String pool,
+      OperationContext context) {
+    VmDirectory directory = VmDirectory.of(context.varve());
+    UUID id = vm.stored().id();
+    HostSettings settings = vm.settings();
+    for (VmDirectory.Listing each : registered) {
+      if ((id != null && directory.id(each.name()).filter(id::equals).isPresent())
+          || (settings != null
+              && each.name().equals(vm.name())
+              && directory
+                  .guest(each.name())
+                  .filter(it -> settings.domain().equals(it.uuid()))
+                  .isPresent())) {
+        return Optional.of(each.name());
+      }
+    }
+    Restores.Point point = vm.stored().point();
+    boolean complete =
+        point != null
+            && (!point.domain()
+                || registered.stream().anyMatch(each -> each.name().equals(vm.name())))
+            && point.disks().stream()
+                .allMatch(disk -> hasSnapshot(DiskAddress.disk(pool, disk.name()), point, context));
+    return complete ? Optional.of(vm.name()) : Optional.empty();
+  }
+
+  private static boolean hasSnapshot(
+      DiskAddress disk, Restores.Point point, OperationContext context) {
+    try {
+      return context.varve().snapshots().list(disk).stream()
+          .anyMatch(each ->
+              each.name().equals(point.snapshot())
+                  && Duration.between(each.created(), point.taken()).abs().toSeconds() == 0);
+    } catch (NotFoundException _) {
+      return false;
+    }
+  }
+
+  private static RestoreVm single(
+      HostSource source, HostSource.Vm vm, RestoreHost request, boolean unfinished) {
+    Restores.Point point = vm.stored().point();
+    HostSettings settings = vm.settings();
+    boolean toOriginal = request.toOriginal() && settings != null && settings.isInPlace();
+    boolean replica = !Destination.parse(source.name()).isRepository();
+    return RestoreVm.of(source.name() + "/" + vm.name() + (replica ? "#" + vm.stored().key() : ""))
+        // An unfinished restore continues with its snapshot, even if there is a newer one by now.
+        .snapshot(unfinished && request.before() == null ? null : vm.selector())
+        .pool(request.pool())
+        .libvirt(request.libvirt())
+        .disksOnly(point != null && !point.domain())
+        .exclude(
+            point == null || settings == null
+                ? List.of()
+                : point.missingDisks().stream().filter(settings::excludes).toList())
+        .toOriginal(toOriginal)
+        .trustDefinition(request.trustDefinition())
+        .allowDamage(request.allowDamage())
+        .asOf(request.asOf())
+        .interactive(request.interactive())
+        .dryRun(request.dryRun())
+        .build();
+  }
+
+  /// The command line of a request, without the options that all VMs share.
+  static String command(RestoreVm request) {
+    return "varve vm restore "
+        + ShellWord.of(
+            request.source() + (request.snapshot() == null ? "" : "@" + request.snapshot()))
+        + (request.libvirt() == null ? "" : " --libvirt " + ShellWord.of(request.libvirt()));
+  }
+
+  private static @Nullable Problem lostDisks(
+      @Nullable String name, RestoreVm single, List<VmDirectory.Listing> registered) {
+    return registered.stream()
+        .filter(each -> each.name().equals(name) && !each.lost().isEmpty())
+        .findFirst()
+        .map(each ->
+            Problem.of(
+                409,
+                "vm-exists",
+                "it is registered here, and has lost " + String.join(", ", each.lost()),
+                "Restore over it: " + command(single) + " --replace"))
+        .orElse(null);
+  }
+
+  private static Problem ambiguous(HostSource.Vm vm, RestoreVm single) {
+    Restores.Point point = Objects.requireNonNull(vm.stored().point());
+    return Problem.of(
+        409,
+        "conflict",
+        "the source has several VMs of this name; this one has @%s of %s"
+            .formatted(point.snapshot(), point.taken()),
+        "Restore the one that you want, and repeat this command: %s --pool %s"
+            .formatted(command(single), single.pool()));
+  }
+}

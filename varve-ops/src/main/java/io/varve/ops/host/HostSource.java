@@ -1,0 +1,142 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.ops.host;
+
+import io.varve.api.ApiException;
+import io.varve.api.recovery.RestoreHost;
+import io.varve.backup.Backup;
+import io.varve.backup.BackupList;
+import io.varve.backup.Manifest;
+import io.varve.backup.Repository;
+import io.varve.engine.recovery.Restores;
+import io.varve.engine.replica.ReplicaReader;
+import io.varve.ops.Glob;
+import io.varve.ops.OperationContext;
+import io.varve.ops.peer.Destination;
+import io.varve.ops.peer.ReplicaLinks;
+import io.varve.ops.protection.HostSettings;
+import io.varve.ops.repository.RepositoryAccess;
+import java.io.IOException;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.List;
+import java.util.UUID;
+import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
+
+/// The VMs of a repository or a pool of replicas that a request selects. Reading it changes
+/// nothing.
+///
+/// @param name of the source, as a destination
+/// @param vms templates before their clones
+/// @param skipped the others, each with the reason
+/// @param damage the parts of the source that cannot be read
+record HostSource(String name, List<Vm> vms, List<String> skipped, List<String> damage) {
+  /// @param selector the `snapshot` of a request for it
+  /// @param settings null if the source has none, or none that are valid
+  /// @param invalidSettings why they are not valid
+  record Vm(
+      Restores.Stored stored,
+      @Nullable String selector,
+      int cloneDepth,
+      @Nullable HostSettings settings,
+      @Nullable String invalidSettings) {
+    String name() {
+      return stored.name();
+    }
+
+    private static Vm of(Restores.Stored stored, @Nullable String selector, int depth) {
+      String text = stored.settings();
+      try {
+        return new Vm(
+            stored, selector, depth, text == null ? null : HostSettings.parse(text), null);
+      } catch (IllegalArgumentException e) {
+        return new Vm(stored, selector, depth, null, e.getMessage());
+      }
+    }
+  }
+
+  static HostSource read(RestoreHost request, OperationContext context) throws IOException {
+    Destination place = Destination.parse(request.source());
+    if (place.disk() != null) {
+      throw ApiException.usage(
+          "'%s' names one VM".formatted(request.source()),
+          "name only the repository or the pool, and leave VMs out with `except`");
+    }
+    if (request.asOf() != null && !place.isRepository()) {
+      throw ApiException.usage("`asOf` needs a backup repository", "use `before`");
+    }
+    HostSource all =
+        new HostSource(place.toString(), new ArrayList<>(), new ArrayList<>(), new ArrayList<>());
+    List<String> later = new ArrayList<>();
+    if (place.isRepository()) {
+      all.addBackups(place, request, context, later);
+    } else {
+      all.addReplicas(place, request, context, later);
+    }
+    for (String pattern : request.except()) {
+      Predicate<String> matches = Glob.of(pattern).asMatchPredicate();
+      List<Vm> excepted = all.vms.stream().filter(vm -> matches.test(vm.name())).toList();
+      if (excepted.isEmpty() && later.stream().noneMatch(matches)) {
+        context.warn("'%s' matches no further VM in %s".formatted(pattern, all.name));
+      }
+      excepted.forEach(vm -> all.skipped.add(vm.name() + ": excepted"));
+      all.vms.removeAll(excepted);
+    }
+    later.forEach(vm -> all.skipped.add(vm + ": has no snapshot that is old enough"));
+    all.vms.sort(Comparator.comparingInt(Vm::cloneDepth).thenComparing(Vm::name));
+    return all;
+  }
+
+  private void addReplicas(
+      Destination place, RestoreHost request, OperationContext context, List<String> later)
+      throws IOException {
+    try (ReplicaReader reader = ReplicaLinks.read(context, place, !request.interactive())) {
+      for (Restores.Stored each :
+          Restores.of(context.varve()).survey(reader, name, request.before())) {
+        Restores.Point point = each.point();
+        if (point == null && each.problem() == null) {
+          later.add(each.name());
+        } else {
+          String selector =
+              point == null || request.before() == null
+                  ? null
+                  : "#" + point.disks().getFirst().snapshot();
+          vms.add(Vm.of(each, selector, each.cloneDepth()));
+        }
+      }
+    }
+  }
+
+  private void addBackups(
+      Destination place, RestoreHost request, OperationContext context, List<String> later)
+      throws IOException {
+    try (Repository repository = RepositoryAccess.open(context, place.pool(), request.asOf())) {
+      BackupList list = repository.list();
+      damage.addAll(list.damage());
+      Instant before = request.before();
+      for (UUID id :
+          list.backups().stream().map(each -> each.manifest().source()).distinct().toList()) {
+        List<Backup> history = list.of(id);
+        Backup backup =
+            before == null
+                ? history.getLast()
+                : history.stream()
+                    .filter(each -> !each.manifest().taken().isAfter(before))
+                    .max(
+                        Comparator.comparing((Backup each) -> each.manifest().taken())
+                            .thenComparing(Backup.ORDER))
+                    .orElse(null);
+        if (backup == null) {
+          later.add(history.getLast().manifest().name());
+          continue;
+        }
+        int depth = backup.manifest().disks().stream().anyMatch(Manifest.Disk::isClone) ? 1 : 0;
+        // Closing this reader would close the repository.
+        Restores.of(context.varve())
+            .survey(repository.reader(List.of(backup)), name, null)
+            .forEach(each -> vms.add(Vm.of(each, backup.id(), depth)));
+      }
+    }
+  }
+}
