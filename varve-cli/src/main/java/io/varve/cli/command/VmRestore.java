@@ -265,6 +265,7 @@ final class VmRestore extends Action {
             session,
             RestoreHost.of(source, pool)
                 .start(start)
+                .network(networks)
                 .libvirt(libvirt)
                 .trustDefinition(trust)
                 .allowDamage(allowDamage)

@@ -62,6 +62,7 @@ public interface Restores {
   /// @param allowDamage restore a damaged snapshot, with zeros in place of its damaged blocks
   /// @param networks the new names of the VM's networks and bridges, by their old ones
   /// @param sharedNetworks `networks` is for several VMs, so this one need not have them all
+  /// @param plannedNetworks a dry run assumes that these networks will be set up first
   record Spec(
       String source,
       String vm,
@@ -76,7 +77,8 @@ public interface Restores {
       boolean allowDamage,
       Target target,
       Map<String, String> networks,
-      boolean sharedNetworks) {
+      boolean sharedNetworks,
+      List<String> plannedNetworks) {
     /// Starts a request that restores the latest snapshot into new disks, and defines the VM.
     public static Builder of(String source, String vm, String pool) {
       return new Builder(
@@ -94,7 +96,8 @@ public interface Restores {
               false,
               Target.NEW_DISKS,
               Map.of(),
-              false));
+              false,
+              List.of()));
     }
 
     public boolean replace() {
@@ -121,6 +124,7 @@ public interface Restores {
       private Target target;
       private Map<String, String> networks;
       private boolean sharedNetworks;
+      private List<String> plannedNetworks;
 
       private Builder(Spec from) {
         source = from.source;
@@ -137,6 +141,7 @@ public interface Restores {
         target = from.target;
         networks = from.networks;
         sharedNetworks = from.sharedNetworks;
+        plannedNetworks = from.plannedNetworks;
       }
 
       public Builder source(String value) {
@@ -199,6 +204,11 @@ public interface Restores {
         return this;
       }
 
+      public Builder plannedNetworks(List<String> value) {
+        plannedNetworks = value;
+        return this;
+      }
+
       public Builder sharedNetworks(boolean value) {
         sharedNetworks = value;
         return this;
@@ -219,7 +229,8 @@ public interface Restores {
             allowDamage,
             target,
             networks,
-            sharedNetworks);
+            sharedNetworks,
+            plannedNetworks);
       }
     }
   }

@@ -55,6 +55,9 @@ public final class HostRestore {
   private final Hypervisors hypervisors;
   private final List<HostRestoreStep> steps = new ArrayList<>();
 
+  /// The networks that a dry run has not set up.
+  private final List<String> planned = new ArrayList<>();
+
   private interface Step {
     /// Returns what it has done; null if there was nothing to do.
     @Nullable String run() throws IOException;
@@ -76,6 +79,11 @@ public final class HostRestore {
               "forbidden",
               "a token that is limited to pools cannot restore a host",
               "Use a token without that limit."));
+    }
+    RestoreHandlers.networks(request.network());
+    if (!request.dryRun()) {
+      // An earlier run may have been killed in the first snapshot of a VM.
+      context.varve().vms().recover();
     }
     return new HostRestore(request, context, HostRestorePlan.of(request, context)).run();
   }
@@ -169,7 +177,12 @@ public final class HostRestore {
   private void networks(List<HostSettings> newestFirst) {
     Map<String, HostSettings.Network> byName = new TreeMap<>();
     newestFirst.forEach(each -> each.networks().forEach(it -> byName.putIfAbsent(it.name(), it)));
-    request.network().forEach(mapping -> byName.remove(mapping.split("=", 2)[0]));
+    byName.keySet().removeAll(RestoreHandlers.networks(request.network()).keySet());
+    if (request.dryRun()) {
+      byName.values().stream()
+          .filter(HostSettings.Network::active)
+          .forEach(it -> planned.add(it.name()));
+    }
     String address =
         VmAddresses.LIBVIRT + (request.libvirt() == null ? "" : request.libvirt() + "#") + "*";
     byName.forEach((name, it) ->
@@ -193,7 +206,11 @@ public final class HostRestore {
     Problem problem = entry.refusal();
     if (problem == null && entry.present() == null) {
       try {
-        restored = RestoreHandlers.restore(entry.request(), context);
+        restored =
+            RestoreHandlers.restore(
+                entry.request(),
+                context,
+                spec -> spec.toBuilder().sharedNetworks(true).plannedNetworks(planned).build());
       } catch (IOException | RuntimeException e) {
         problem = problemOf(e);
       }

@@ -197,6 +197,7 @@ record HostRestorePlan(HostSource source, List<Entry> entries, List<String> skip
                 ? List.of()
                 : point.missingDisks().stream().filter(settings::excludes).toList())
         .toOriginal(toOriginal)
+        .network(point != null && point.domain() ? request.network() : List.of())
         .trustDefinition(request.trustDefinition())
         .allowDamage(request.allowDamage())
         .asOf(request.asOf())

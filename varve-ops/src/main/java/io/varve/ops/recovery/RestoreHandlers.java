@@ -28,6 +28,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.TreeMap;
 import java.util.UUID;
+import java.util.function.UnaryOperator;
 import org.jspecify.annotations.Nullable;
 
 /// The handlers of [RestoreOperations].
@@ -45,7 +46,15 @@ public final class RestoreHandlers {
     handlers.add(RestoreOperations.ABORT, RestoreHandlers::abort);
   }
 
-  public static RestoredVm restore(RestoreVm request, OperationContext context) throws IOException {
+  private static RestoredVm restore(RestoreVm request, OperationContext context)
+      throws IOException {
+    return restore(request, context, UnaryOperator.identity());
+  }
+
+  /// @param amend adds what no request for a single VM has
+  public static RestoredVm restore(
+      RestoreVm request, OperationContext context, UnaryOperator<Restores.Spec> amend)
+      throws IOException {
     List<String> parts = List.of(request.source().split("#", 2));
     Destination source = Destination.parse(parts.getFirst());
     String vm = source.disk();
@@ -72,7 +81,7 @@ public final class RestoreHandlers {
     }
     Restores.Place place = place(request, vm, context);
     String pool = place.pool();
-    Restores.Spec spec =
+    Restores.Spec requested =
         Restores.Spec.of(
                 source.isRepository()
                     ? backup(request, source.pool(), vm, pool, context).toString()
@@ -90,6 +99,7 @@ public final class RestoreHandlers {
             .networks(networks(request.network()))
             .target(target(request))
             .build();
+    Restores.Spec spec = amend.apply(requested);
     Restores restores = Restores.of(context.varve());
     Links links = new Links(context, spec, request.interactive());
     if (request.failback() && (request.live() || request.as() != null)) {
@@ -175,7 +185,7 @@ public final class RestoreHandlers {
   }
 
   /// The new names of networks and bridges, by their old ones.
-  static Map<String, String> networks(@Nullable List<String> pairs) {
+  public static Map<String, String> networks(@Nullable List<String> pairs) {
     Map<String, String> names = new TreeMap<>();
     for (String pair : Objects.requireNonNullElse(pairs, List.<String>of())) {
       String[] parts = pair.split("=", 2);

@@ -36,17 +36,18 @@ import org.jspecify.annotations.Nullable;
 ///
 /// That is the nearest ancestor that has a copy. Without one, it is the relative with the fewest
 /// differences, so the order of the restores does not change the space that they need.
-record SharedBases(
+public record SharedBases(
     Context context, PoolDirectory poolDir, ReplicaReader source, ReplicaInventory inventory) {
   /// Bounds the differences that are computed for one disk.
   private static final int MAX_COMPARED = 8;
 
   /// @param id at the source
-  record Base(UUID id, SnapshotRow copy) {}
+  public record Base(UUID id, SnapshotRow copy) {}
 
   /// @param disk the replica that has `next`
   /// @param family the only one that may have the copy; null for any
-  @Nullable Base find(String disk, ReplicaSnapshot next, @Nullable UUID family) throws IOException {
+  public @Nullable Base find(String disk, ReplicaSnapshot next, @Nullable UUID family)
+      throws IOException {
     Map<UUID, ReplicaSnapshot> all = new LinkedHashMap<>();
     inventory.disks().forEach(each -> each.snapshots().forEach(one -> all.put(one.id(), one)));
     Map<UUID, UUID> roots = new HashMap<>();

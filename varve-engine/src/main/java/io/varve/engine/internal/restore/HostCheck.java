@@ -87,7 +87,11 @@ record HostCheck(
   }
 
   /// @param defining `--network` applies
-  private void networks(List<VmNetwork.Fault> faults, boolean defining) {
+  private void networks(List<VmNetwork.Fault> all, boolean defining) {
+    List<VmNetwork.Fault> faults =
+        all.stream()
+            .filter(each -> !spec.plannedNetworks().contains(each.network().name()))
+            .toList();
     boolean starts = spec.mode() == Restores.Mode.START || spec.mode() == Restores.Mode.LIVE;
     if (starts && !resumed && !faults.isEmpty()) {
       throw new RefusedException(

@@ -53,14 +53,18 @@ final class RestoreFetch {
     this.spec = spec;
     this.point = point;
     this.losses = losses;
-    // A copy, such as that of a boot test, must prove that the source has all of its data.
-    if (spec.target() == Restores.Target.NEW_DISKS && spec.name().equals(spec.vm())) {
+    if (sharesData(spec)) {
       tree.sharing();
     }
     this.inventory =
         tree.begin(
             point.disks().stream()
                 .collect(Collectors.toMap(Restores.Disk::replica, Restores.Disk::name)));
+  }
+
+  /// A copy, such as that of a boot test, must prove that the source has all of its data.
+  static boolean sharesData(Restores.Spec spec) {
+    return spec.target() == Restores.Target.NEW_DISKS && spec.name().equals(spec.vm());
   }
 
   TreeFetch tree() {

@@ -9,6 +9,7 @@ import io.varve.engine.internal.diff.CopyOfSnapshot;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.FreeSpaceGuard;
 import io.varve.engine.internal.pool.PoolDirectory;
+import io.varve.engine.internal.replication.SharedBases;
 import io.varve.engine.internal.tree.Resolver;
 import io.varve.engine.model.SnapshotKind;
 import io.varve.engine.recovery.Restores;
@@ -103,11 +104,15 @@ final class SpaceCheck {
     for (ReplicaSnapshot at = replica.snapshot(disk.snapshot()).orElse(null);
         at != null && reused == null && seen.add(at.id()); ) {
       ReplicaSnapshot own = replica.snapshot(at.parent()).orElse(null);
-      ReplicaSnapshot template = own == null ? elsewhere(at.parent()) : null;
       if (spec.target() != Restores.Target.NEW_DISKS && has(poolDir, at)) {
         reused = at.id();
       } else {
-        reused = template != null && has(poolDir, template) ? template.id() : null;
+        SharedBases.Base shared =
+            own == null && RestoreFetch.sharesData(spec)
+                ? new SharedBases(context, poolDir, reader, inventory)
+                    .find(disk.replica(), at, null)
+                : null;
+        reused = shared == null ? null : shared.id();
         transfers.add(new Transfer(disk.replica(), own == null ? reused : own.id(), at));
       }
       at = own;
@@ -115,13 +120,6 @@ final class SpaceCheck {
     return spec.mode() == Restores.Mode.LIVE && !transfers.isEmpty()
         ? List.of(new Transfer(disk.replica(), reused, transfers.getFirst().snapshot))
         : transfers;
-  }
-
-  private @Nullable ReplicaSnapshot elsewhere(@Nullable UUID snapshot) {
-    return inventory.disks().stream()
-        .flatMap(disk -> disk.snapshot(snapshot).stream())
-        .findFirst()
-        .orElse(null);
   }
 
   /// True if the pool has the original of a snapshot, or a copy.
