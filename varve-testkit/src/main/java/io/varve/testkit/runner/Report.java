@@ -19,6 +19,7 @@ final class Report {
   record Phase(String name, Duration elapsed, Duration cpu) {}
 
   private static final int LONGEST_FAILURE = 20_000;
+  private static final int REPEATED_LINES = 8;
 
   private final PrintStream out;
   private final List<Task> planned;
@@ -71,12 +72,11 @@ final class Report {
     groups().forEach(this::print);
     print(total);
 
-    List<Task> failed =
-        outcomes.stream().filter(each -> each.failed() > 0).map(Outcome::task).toList();
+    List<Outcome> failed = outcomes.stream().filter(each -> each.failed() > 0).toList();
     List<Task> idle = outcomes.stream().filter(Report::ranNoTest).map(Outcome::task).toList();
     list("Skipped entirely, as long runs or for a missing tool or right", idle);
     list("Not started because of the deadline", left);
-    list("FAILED", failed);
+    repeat(failed);
     out.printf(
         "%n%d of %d test classes ran; %d were skipped, and %d were left at the deadline.%n",
         outcomes.stream().filter(each -> each.task().isClass()).count() - idle.size(),
@@ -126,6 +126,20 @@ final class Report {
   private void print(Phase phase) {
     out.printf(
         "%-30s %7d s %7d s%n", phase.name(), phase.elapsed().toSeconds(), phase.cpu().toSeconds());
+  }
+
+  /// Names each failed task with the essence of its failure, because CI may keep only the end of
+  /// its log. A test's failure starts with its essence, and a command's output ends with it.
+  private void repeat(List<Outcome> failed) {
+    if (!failed.isEmpty()) {
+      out.printf("%nFAILED:%n");
+    }
+    for (Outcome outcome : failed) {
+      out.println("  " + outcome.task().simpleName());
+      List<String> lines = outcome.failures().lines().filter(line -> !line.isBlank()).toList();
+      int from = outcome.task().isClass() ? 0 : Math.max(0, lines.size() - REPEATED_LINES);
+      lines.stream().skip(from).limit(REPEATED_LINES).forEach(line -> out.println("    " + line));
+    }
   }
 
   private void list(String title, List<Task> tasks) {

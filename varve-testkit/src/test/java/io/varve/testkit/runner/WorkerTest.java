@@ -136,6 +136,15 @@ class WorkerTest {
   }
 
   @Test
+  void theSummaryRepeatsTheEndOfAFailedCommand() throws Exception {
+    String summary = summary(outcome(1, 0), run("sh", "-c", "seq 100; echo the reason; exit 3"));
+
+    assertThat(summary.substring(summary.indexOf("FAILED:")))
+        .contains("    the reason\n")
+        .doesNotContain("    50\n");
+  }
+
+  @Test
   void theDeadlineFailsARunOnlyIfItCutsTheBasicTier() {
     assertThat(summary(List.of(Task.ofClass("m", "LateIT", Stage.REST)), outcome(1, 0)))
         .contains("LateIT", "1 were left")
