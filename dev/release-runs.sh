@@ -111,6 +111,7 @@ entry replica-model 'random histories of a source and its replica' campaign engi
 entry mirrors '100 pulls among the changes of other tools, and kills' campaign tests 1 -Dvarve.pulls=100 MirrorModelIT
 entry life-model 'an hour of random replication, damage, restores and failbacks' campaign ops 60 VmLifeModelTest
 entry disaster 'a UEFI guest with a TPM that is replicated, lost and restored live' campaign tests 1 DisasterRecoveryIT
+entry lost-host 'a host with libvirt 11 and a UEFI guest that is restored on the older libvirt' campaign tests 1 LostHostGuestIT
 
 entry backup-model '20 random histories of a VM with backups' campaign ops 20 BackupLifeModelTest RepositoryDamageModelTest
 entry s3-minio 'backups on MinIO over TLS' s3_server minio-tls

@@ -42,6 +42,7 @@ const MAIN_OPERATIONS = [
   "deleteVmSnapshot",
   "downloadFiles",
   "protectVm",
+  "restoreHost",
   "restoreVm",
   "revertDisk",
   "revertVm",

@@ -91,10 +91,10 @@ class GuideIT {
       assertThat(all.filter(page -> !page.endsWith("README.md")))
           .containsExactlyInAnyOrderElementsOf(pages);
     }
-    // The first six have hosts of their own, a cluster needs several, and Cockpit a browser.
+    // The first seven have hosts of their own, a cluster needs several, and Cockpit a browser.
     Pattern elsewhere =
         Pattern.compile(
-            "/(protect|leave-disks|backups|disaster-recovery|failback|replace|cockpit|cluster[\\w-]*)\\.md$");
+            "/(protect|leave-disks|backups|disaster-recovery|restore|failback|replace|cockpit|cluster[\\w-]*)\\.md$");
     assertWork(
         "g", pages.stream().filter(page -> !elsewhere.matcher(page.toString()).find()).toList());
   }

@@ -1,0 +1,47 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.ops.protection;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatIllegalArgumentException;
+
+import io.varve.api.protection.ProtectionSetting;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+
+/// Stored settings are untrusted.
+class HostSettingsTest {
+  private static final String VALID =
+      """
+      {"format":1,"host":"kvm\\u001b1","via":"vault","domain":"00000000-0000-0000-0000-000000000001",
+       "policy":{"keep":["7d"]},"later":true}
+      """;
+
+  @Test
+  void controlCharactersAndUnknownFieldsAreDropped() {
+    HostSettings settings = HostSettings.parse(VALID);
+    assertThat(settings.host()).isEqualTo("kvm 1");
+    assertThat(settings.values(ProtectionSetting.KEEP)).containsExactly("7d");
+    assertThat(settings.networks()).isEmpty();
+    assertThat(settings.owns(ProtectionSetting.KEEP)).isFalse();
+  }
+
+  @ParameterizedTest
+  @CsvSource(
+      delimiter = '|',
+      textBlock =
+          """
+          "format":1   | "format":2
+          "via"        | "other"
+          00000000-    | ../../../
+          ["7d"]       | null
+          ["7d"]       | [null]
+          "later":true | "networks":[{}]
+          "later":true | "hooks":3
+          true}        | true
+          """)
+  void anInvalidTextIsRefused(String part, String replacement) {
+    assertThatIllegalArgumentException()
+        .isThrownBy(() -> HostSettings.parse(VALID.replace(part, replacement)));
+  }
+}
