@@ -11,10 +11,12 @@ import { usePlan } from "../ui/plan";
 import { useFlag } from "../ui/state";
 import { Note } from "../ui/states";
 import { useProtectionDestinations } from "./queries";
-import { REPLACE_EFFECT, restoreRemarks, showPlan } from "./RestoreDialog";
+import { ORIGINAL_EFFECT, REPLACE_EFFECT, restoreRemarks, showPlan } from "./RestoreDialog";
+
+type Props = { vm: string; destinations: string[]; mirrored: boolean };
 
 /** Restores a damaged VM. `destinations` may be empty once its disks are gone. */
-export function ReplaceDialog({ vm, destinations }: { vm: string; destinations: string[] }) {
+export function ReplaceDialog({ vm, destinations, mirrored }: Props) {
   const used = useProtectionDestinations([]);
   const [from, fromField] = useChoice({
     label: "Restore from",
@@ -24,7 +26,11 @@ export function ReplaceDialog({ vm, destinations }: { vm: string; destinations: 
     focus: true,
   });
   const [live, liveInput] = useFlag();
-  const body = { source: `${from}/${vm}`, replace: true, live };
+  const [toOriginal, originalInput] = useFlag(mirrored);
+  const body = {
+    source: `${from}/${vm}`,
+    ...(toOriginal ? { toOriginal } : { replace: true, live }),
+  };
   const restore = (dryRun: boolean) =>
     result((dryRun ? api : longApi).POST("/restores", { body: { ...body, dryRun } }));
   const plan = usePlan(body, () => restore(true), showPlan);
@@ -40,14 +46,24 @@ export function ReplaceDialog({ vm, destinations }: { vm: string; destinations: 
       title={`Restore ${vm} in place`}
       submitLabel="Replace"
       destructive
-      command={command("vm restore", `${from || "SOURCE"}/${vm}`, "--replace", live && "--live")}
+      command={command(
+        "vm restore",
+        `${from || "SOURCE"}/${vm}`,
+        toOriginal ? "--to-original" : "--replace",
+        live && !toOriginal && "--live",
+      )}
       ready={from !== ""}
       plan={plan}
       run={run}
     >
-      <Note tone="info">{REPLACE_EFFECT}</Note>
+      <Note tone="info">{toOriginal ? ORIGINAL_EFFECT : REPLACE_EFFECT}</Note>
       {fromField}
-      <Checkbox label="Start it at once, and copy while it runs" name="live" {...liveInput} />
+      {mirrored && (
+        <Checkbox label="Write to its original images" name="toOriginal" {...originalInput} />
+      )}
+      {!toOriginal && (
+        <Checkbox label="Start it at once, and copy while it runs" name="live" {...liveInput} />
+      )}
     </ActionDialog>
   );
 }

@@ -24,6 +24,22 @@ type Restored = Schemas["RestoredVm"] & { warnings?: string[] };
 export const REPLACE_EFFECT =
   "The VM must be off. It keeps its identity and protection, and its present disks are kept as a snapshot if they can be read.";
 
+export const ORIGINAL_EFFECT =
+  "The VM must be off. Its own images are saved as a held snapshot and then overwritten, and lost ones are created. Its definition and firmware state are restored too.";
+
+export function OriginalImages({ images }: { images: Schemas["OriginalImage"][] }) {
+  if (images.length === 0) return null;
+  return (
+    <Note tone="warn" title="Check these paths">
+      {images.map(({ device, action, path, format }) => (
+        <div key={device}>
+          {device}: {action} {path} ({format})
+        </div>
+      ))}
+    </Note>
+  );
+}
+
 export function restoreRemarks({ disks, changes, warnings = [] }: Restored): string[] {
   return [
     ...disks.flatMap(({ disk, damaged }) =>
@@ -41,6 +57,7 @@ export function showPlan(vm: Restored) {
         {vm.disks.map(({ disk, sizeBytes }) => `${disk} (${size(sizeBytes)})`).join(", ")}, with{" "}
         {count(vm.snapshots.length, "snapshot")}.
       </Note>
+      <OriginalImages images={vm.images} />
       <Warnings of={restoreRemarks(vm)} />
     </>
   );
@@ -85,10 +102,16 @@ export function RestoreDialog({ state, ...preset }: Preset & { state?: Schemas["
   const [libvirt, libvirtField] = useLibvirtChoice();
   const [live, liveInput] = useFlag();
   const [failback, failbackInput] = useFlag();
-  const [disksOnly, disksOnlyInput] = useFlag();
-  const exists = useQuery(vmsQuery).data?.some((vm) => vm.name === replica?.vm);
+  const [wantsDisksOnly, disksOnlyInput] = useFlag();
+  const vms = useQuery(vmsQuery).data;
+  const exists = vms?.some((vm) => vm.name === replica?.vm);
+  const mirrored = vms?.some((vm) => vm.name === replica?.vm && vm.mirrored);
+  const [wantsOriginal, originalInput] = useFlag();
+  const toOriginal = wantsOriginal && (mirrored === true || exists === false);
   const [wantsReplace, replaceInput] = useFlag();
-  const replace = wantsReplace && exists === true;
+  const replace = exists === true && (wantsReplace || toOriginal);
+  const copy = !replace && !toOriginal;
+  const disksOnly = wantsDisksOnly && !toOriginal;
   const [name, nameInput] = useText(exists && !failback ? `${replica?.vm}-restored` : "");
   const [trustDefinition, trustInput] = useFlag();
   const [allowDamage, damageInput] = useFlag();
@@ -97,15 +120,16 @@ export function RestoreDialog({ state, ...preset }: Preset & { state?: Schemas["
     source,
     snapshot: snapshot || undefined,
     ...(replace
-      ? { replace }
+      ? { replace: !toOriginal }
       : {
-          as: name || undefined,
+          as: (copy && name) || undefined,
           pool,
           libvirt: (!disksOnly && libvirt) || undefined,
-          failback,
+          failback: copy && failback,
           disksOnly,
         }),
-    live,
+    toOriginal,
+    live: live && !toOriginal,
     trustDefinition,
     allowDamage,
     exclude,
@@ -125,15 +149,20 @@ export function RestoreDialog({ state, ...preset }: Preset & { state?: Schemas["
     <ActionDialog
       title="Restore a VM from a replica or backup"
       submitLabel="Restore"
-      destructive={replace}
+      destructive={replace || toOriginal}
       command={command(
         "vm restore",
         `${source || "SOURCE"}${snapshot && `@${snapshot}`}`,
         ...(replace
-          ? ["--replace"]
-          : [["--pool", pool], option("--as", name), option("--libvirt", !disksOnly && libvirt)]),
-        live && "--live",
-        !replace && failback && "--failback",
+          ? [!toOriginal && "--replace"]
+          : [
+              ["--pool", pool],
+              option("--as", copy && name),
+              option("--libvirt", !disksOnly && libvirt),
+            ]),
+        toOriginal && "--to-original",
+        live && !toOriginal && "--live",
+        copy && failback && "--failback",
         !replace && disksOnly && "--disks-only",
         trustDefinition && "--trust-definition",
         allowDamage && "--allow-damage",
@@ -150,7 +179,15 @@ export function RestoreDialog({ state, ...preset }: Preset & { state?: Schemas["
       {replicaFields}
       {snapshotField}
       {error && <ErrorNote error={error} />}
-      {exists && (
+      {(mirrored || exists === false) && (
+        <Checkbox
+          label="Write to its original images"
+          description={`For disks that were left in place. ${ORIGINAL_EFFECT}`}
+          name="toOriginal"
+          {...originalInput}
+        />
+      )}
+      {exists && !toOriginal && (
         <Checkbox
           label="Replace the registered VM"
           description={REPLACE_EFFECT}
@@ -160,20 +197,24 @@ export function RestoreDialog({ state, ...preset }: Preset & { state?: Schemas["
       )}
       {!replace && (
         <>
-          <TextInput label="New name" name="as" placeholder="its own" {...nameInput} />
+          {copy && <TextInput label="New name" name="as" placeholder="its own" {...nameInput} />}
           {poolField}
           {!disksOnly && libvirtField}
-          <Checkbox
-            label="Only the disks"
-            description="Defines no VM."
-            name="disksOnly"
-            {...disksOnlyInput}
-          />
+          {copy && (
+            <Checkbox
+              label="Only the disks"
+              description="Defines no VM."
+              name="disksOnly"
+              {...disksOnlyInput}
+            />
+          )}
         </>
       )}
       {excludeField}
-      <Checkbox label="Start it at once, and copy while it runs" name="live" {...liveInput} />
-      {!replace && (
+      {!toOriginal && (
+        <Checkbox label="Start it at once, and copy while it runs" name="live" {...liveInput} />
+      )}
+      {copy && (
         <Checkbox
           label="Fail back"
           description="Updates the disks that the VM had here, and keeps their state as a snapshot."

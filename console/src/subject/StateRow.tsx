@@ -11,6 +11,7 @@ import { restorableQuery } from "../protection/queries";
 import { RestoreDialog } from "../protection/RestoreDialog";
 import { ActionButton } from "../ui/ActionButton";
 import { Tag, Time } from "../ui/page";
+import { OriginalRevertDialog } from "./OriginalRevertDialog";
 import { RevertDialog } from "./RevertDialog";
 
 type Props = { vm: Schemas["Vm"]; disk: string; state: Schemas["TimelineState"] };
@@ -59,8 +60,14 @@ export function StateRow(props: Props) {
       <Group gap="xs">
         <ActionButton
           aria-label={`Revert to ${state.name}`}
-          blocked={Boolean(vm.mirrored) && "This VM keeps its own disks. Restore a copy instead."}
-          dialog={<RevertDialog subject={{ vm, disk }} name={state.selector} />}
+          needs={vm.mirrored ? "admin" : undefined}
+          dialog={
+            vm.mirrored ? (
+              <OriginalRevertDialog vm={vm.name} name={state.selector} />
+            ) : (
+              <RevertDialog subject={{ vm, disk }} name={state.selector} />
+            )
+          }
         >
           Revert
         </ActionButton>

@@ -57,7 +57,11 @@ export function VmPage({ name, tab }: { name: string; tab: string | undefined })
             size="sm"
             needs="admin"
             dialog={
-              <ReplaceDialog vm={name} destinations={status.data?.row?.protection.to ?? []} />
+              <ReplaceDialog
+                vm={name}
+                destinations={status.data?.row?.protection.to ?? []}
+                mirrored={Boolean(vm.mirrored)}
+              />
             }
           >
             Restore in place

@@ -13,6 +13,7 @@ import { DefinitionDialog } from "../subject/DefinitionDialog";
 import { DeleteSnapshotsDialog } from "../subject/DeleteDialog";
 import { DeletePreview, previewQuery } from "../subject/DeletePreview";
 import { DescribeDialog, HoldDialog, ReleaseDialog, RenameDialog } from "../subject/labelDialogs";
+import { OriginalRevertDialog } from "../subject/OriginalRevertDialog";
 import { RevertDialog } from "../subject/RevertDialog";
 import { disksWith, type Subject, vmSnapshot } from "../subject/subject";
 import { CONSISTENCY } from "../subject/tags";
@@ -74,12 +75,15 @@ function SnapshotActions({
   return (
     <div className="actions">
       <ActionButton
-        blocked={
-          subject.vm?.mirrored
-            ? "This VM keeps its own disks. Clone the snapshot instead."
-            : partial
+        needs={subject.vm?.mirrored ? "admin" : undefined}
+        blocked={partial}
+        dialog={
+          subject.vm?.mirrored ? (
+            <OriginalRevertDialog vm={subject.vm.name} name={name} />
+          ) : (
+            <RevertDialog subject={subject} name={name} />
+          )
         }
-        dialog={<RevertDialog subject={subject} name={name} />}
       >
         Revert
       </ActionButton>

@@ -3,6 +3,7 @@ package io.varve.api.recovery;
 
 import io.varve.api.Doc;
 import io.varve.api.vm.DefinitionChange;
+import io.varve.api.vm.OriginalImage;
 import java.time.Instant;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
@@ -17,5 +18,18 @@ public record RestoredVm(
     @Doc("All snapshots that come with the disks.") List<String> snapshots,
     @Doc("Other saved state, such as `uefi-vars`.") List<String> files,
     @Doc("How the domain differs from the stored definition.") List<DefinitionChange> changes,
-    @Doc("The snapshots and files that are left out because they are damaged.")
-        List<String> lost) {}
+    @Doc("The snapshots and files that are left out because they are damaged.") List<String> lost,
+    @Doc("With `toOriginal`: where each disk is written.") List<OriginalImage> images) {
+  public RestoredVm(
+      String name,
+      String snapshot,
+      Instant taken,
+      @Nullable String address,
+      List<RestoredDisk> disks,
+      List<String> snapshots,
+      List<String> files,
+      List<DefinitionChange> changes,
+      List<String> lost) {
+    this(name, snapshot, taken, address, disks, snapshots, files, changes, lost, List.of());
+  }
+}

@@ -28,7 +28,41 @@ public record VmRevertPreview(
     @Doc("The error that the revert would return, if `effect` is `refused`.")
         @Nullable Problem refusal,
     @Doc("The destination that the snapshot would be fetched from; null if the VM has it.")
-        @Nullable String fetchFrom) {
+        @Nullable String fetchFrom,
+    @Doc("With `toOriginal`: where each disk is written.") List<OriginalImage> images) {
+  public VmRevertPreview(
+      String vm,
+      String snapshot,
+      VmRevertEffect effect,
+      boolean needsConfirmation,
+      long recoverableSeconds,
+      long memoryPauseBytes,
+      List<DefinitionChange> definitionChanges,
+      boolean discardsChanges,
+      List<String> disks,
+      List<ExcludedDisk> excluded,
+      List<String> files,
+      @Nullable String problem,
+      @Nullable Problem refusal,
+      @Nullable String fetchFrom) {
+    this(
+        vm,
+        snapshot,
+        effect,
+        needsConfirmation,
+        recoverableSeconds,
+        memoryPauseBytes,
+        definitionChanges,
+        discardsChanges,
+        disks,
+        excluded,
+        files,
+        problem,
+        refusal,
+        fetchFrom,
+        List.of());
+  }
+
   public VmRevertPreview(
       String vm,
       String snapshot,

@@ -2,13 +2,55 @@
 package io.varve.cli.command;
 
 import io.varve.api.snapshot.DeletedSnapshot;
+import io.varve.api.vm.DefinitionChange;
+import io.varve.api.vm.OriginalImage;
 import io.varve.engine.model.TimeSpan;
+import java.io.IOException;
 import java.time.Duration;
 import java.util.List;
+import java.util.stream.Collectors;
 
 /// Describes what a revert does with the state that it replaces.
 final class RevertText {
   private RevertText() {}
+
+  /// A line for each original image.
+  ///
+  /// @param done false for a plan
+  static List<String> images(List<OriginalImage> images, boolean done) {
+    return images.stream()
+        .map(image ->
+            "  %s: %s %s (%s)"
+                .formatted(
+                    image.device(),
+                    switch (image.action()) {
+                      case OVERWRITE -> done ? "overwrote" : "overwrite";
+                      case CREATE -> done ? "created" : "create";
+                      case REPLACE -> (done ? "replaced" : "replace") + " the unreadable";
+                      case KEEP -> done ? "kept" : "keep";
+                    },
+                    image.path(),
+                    image.format()))
+        .toList();
+  }
+
+  /// Shows the paths, and asks whether to write to them.
+  static boolean confirmImages(
+      Session session,
+      String vm,
+      String snapshot,
+      List<OriginalImage> images,
+      List<DefinitionChange> changes)
+      throws IOException {
+    images(images, false).forEach(session::note);
+    VmText.changes(changes).forEach(session::note);
+    return session.confirmed(
+        "Writes @%s of VM %s to %s, and restores its firmware state and definition. What is readable now stays as a held snapshot."
+            .formatted(
+                snapshot,
+                vm,
+                images.stream().map(OriginalImage::path).collect(Collectors.joining(", "))));
+  }
 
   /// Completes "What was written since the last snapshot ...".
   static String fate(long recoverableSeconds) {

@@ -51,6 +51,11 @@ import picocli.CommandLine.Parameters;
           + " keeps its identity, definition and protection, and what is readable stays as a"
           + " snapshot.",
       "",
+      "--to-original puts a VM whose disks were left in place back on its own images, with the same"
+          + " paths, formats and owners. Images that exist are saved as a held snapshot first, and"
+          + " lost ones are created. SOURCE may be the pool of its mirrors. On a new host, --pool"
+          + " names the pool for new mirrors.",
+      "",
       "A replica is not trusted: host paths, host devices, the emulator, QEMU arguments and"
           + " security labels are left out of the definition, and listed.",
       "",
@@ -69,6 +74,7 @@ import picocli.CommandLine.Parameters;
       "  varve vm restore nas:vault/shop --pool main --pool-dir /srv/varve",
       "  varve vm restore repo::offsite/shop --replace --start",
       "  varve vm restore repo::offsite --all --pool main --start --take-over",
+      "  varve vm restore usb/shop --to-original",
       "  varve vm restore --resume shop",
     })
 final class VmRestore extends Action {
@@ -81,7 +87,8 @@ final class VmRestore extends Action {
   @Option(
       names = "--pool",
       paramLabel = "POOL",
-      description = "the pool to restore to; optional with --replace, --resume and --abort")
+      description =
+          "the pool to restore to; optional with --replace, --to-original, --resume and --abort")
   @Nullable String pool;
 
   @Option(
@@ -113,6 +120,11 @@ final class VmRestore extends Action {
 
   @Option(names = "--replace", description = "restore over the registered VM, in its own pools")
   boolean replace;
+
+  @Option(
+      names = "--to-original",
+      description = "write disks that were left in place back to their images")
+  boolean toOriginal;
 
   @Option(
       names = "--trust-definition",
@@ -164,10 +176,11 @@ final class VmRestore extends Action {
       return;
     }
     if (Stream.of(source, resume, abort).filter(Objects::nonNull).count() + (list ? 1 : 0) != 1
-        || (pool == null ? source != null && !replace : list)
+        || (pool == null ? source != null && !replace && !toOriginal : list)
         || (source == null
             && (dryRun
                 || replace
+                || toOriginal
                 || allowDamage
                 || asOf.text != null
                 || !exclude.isEmpty()
@@ -179,7 +192,9 @@ final class VmRestore extends Action {
     }
     long began = System.nanoTime();
     session.onEvent(event -> announce(session, event, began));
-    if (source != null && replace) {
+    if (source != null && toOriginal) {
+      toOriginal(session, source);
+    } else if (source != null && replace) {
       replace(session, source);
     } else if (source != null && pool != null) {
       createPool(session, pool);
@@ -201,7 +216,7 @@ final class VmRestore extends Action {
           session.call(RestoreOperations.ABORT, new RestoreRequest(abort, pool)),
           "vm %s: kept, without the snapshots that were not copied yet".formatted(abort));
     } else if (session.confirmed(
-        "Deletes the domain and the disks of the unfinished restore of %s, with everything its guest has written. After --replace, the VM and its disks stay."
+        "Deletes the domain and the disks of the unfinished restore of %s, with everything its guest has written. After --replace or --to-original, the VM and its disks stay."
             .formatted(abort))) {
       session.answer(
           session.call(RestoreOperations.ABORT, new RestoreRequest(abort, pool)),
@@ -226,6 +241,21 @@ final class VmRestore extends Action {
     report(session, session.call(RestoreOperations.RESTORE, request(session, from, dryRun)), began);
   }
 
+  private void toOriginal(Session session, String from) throws IOException {
+    if (pool != null) {
+      createPool(session, pool);
+    }
+    if (!dryRun && session.asks()) {
+      RestoredVm plan = session.call(RestoreOperations.RESTORE, request(session, from, true));
+      if (!RevertText.confirmImages(
+          session, plan.name(), plan.snapshot(), plan.images(), plan.changes())) {
+        return;
+      }
+    }
+    long began = System.nanoTime();
+    report(session, session.call(RestoreOperations.RESTORE, request(session, from, dryRun)), began);
+  }
+
   private RestoreVm request(Session session, String from, boolean preview) {
     // An earlier @ belongs to the user's name.
     int at = from.indexOf('@', Math.max(from.lastIndexOf('/'), from.lastIndexOf(':')) + 1);
@@ -246,6 +276,7 @@ final class VmRestore extends Action {
         .failback(failback)
         .asOf(asOf.time(session))
         .replace(replace)
+        .toOriginal(toOriginal)
         .build();
   }
 
@@ -319,6 +350,7 @@ final class VmRestore extends Action {
           session.size(disk.sizeBytes()));
     }
     lines.addAll(session.table(table, "  "));
+    lines.addAll(RevertText.images(vm.images(), !dryRun));
     List<String> extras = new ArrayList<>(List.of(Count.of(vm.snapshots().size(), "snapshot")));
     if (vm.files().contains("uefi-vars")) {
       extras.add("UEFI variables");

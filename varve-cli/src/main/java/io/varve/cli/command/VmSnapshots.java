@@ -193,6 +193,10 @@ final class VmSnapshots {
         "A snapshot that only a replica or a backup has is fetched first, while the VM keeps"
             + " running. 'varve vm show' lists those too.",
         "",
+        "A VM whose disks were left in place needs --to-original, and must be off. That saves its"
+            + " images as a held snapshot, writes the blocks that differ, creates lost images, and"
+            + " restores the definition. If it is interrupted, repeat it.",
+        "",
         "The UEFI variables and the TPM state are reverted with the disks, and a VM generation ID"
             + " is renewed. --resume checks the definition before it stops the guest, and then sets"
             + " the guest's clock through its agent.",
@@ -206,6 +210,7 @@ final class VmSnapshots {
         "  varve vm revert shop@before-upgrade --keep-as broken",
         "  varve vm revert shop@monday --restart --yes",
         "  varve vm revert app,db@release-7 --restart",
+        "  varve vm revert shop@monday --to-original",
       })
   static final class Revert extends Action {
     @Parameters(index = "0", paramLabel = "VM[,VM...]@NAME")
@@ -243,6 +248,22 @@ final class VmSnapshots {
     @Nullable String fetchFrom;
 
     @Option(
+        names = "--to-original",
+        description = "write the snapshot back to disks that were left in place")
+    boolean toOriginal;
+
+    @Option(
+        names = "--exclude",
+        paramLabel = "DEVICE",
+        description = "with --to-original: leave this disk as it is; repeatable")
+    List<String> exclude = new ArrayList<>();
+
+    @Option(
+        names = "--allow-damage",
+        description = "with --to-original: accept a snapshot without its UEFI or TPM state")
+    boolean allowDamage;
+
+    @Option(
         names = {"--background", "--no-wait"},
         description = "queue the resulting merges for 'varve job run'")
     boolean background;
@@ -263,16 +284,18 @@ final class VmSnapshots {
       Point point = new Point(list.single(), given.snapshot());
       // The merges run after the result is printed, because they may take long.
       RevertVm request =
-          new RevertVm(
-              point.vm(),
-              point.snapshot(),
-              restart,
-              keepAs,
-              true,
-              resume,
-              definition,
-              trust,
-              fetchFrom);
+          RevertVm.of(point.vm(), point.snapshot())
+              .restart(restart)
+              .keepAs(keepAs)
+              .background(true)
+              .resume(resume)
+              .restoreDefinition(definition)
+              .trustDefinition(trust)
+              .fetchFrom(fetchFrom)
+              .toOriginal(toOriginal)
+              .exclude(exclude.isEmpty() ? null : exclude)
+              .allowDamage(allowDamage)
+              .build();
       if (dryRun) {
         preview(session, request);
         return;
@@ -347,6 +370,7 @@ final class VmSnapshots {
         lines.add("  it would be fetched from " + preview.fetchFrom());
       }
       lines.add("  disks: " + String.join(", ", preview.disks()));
+      lines.addAll(RevertText.images(preview.images(), false));
       if (!preview.files().isEmpty()) {
         lines.add("  firmware state: " + String.join(", ", preview.files()));
       }
@@ -373,6 +397,18 @@ final class VmSnapshots {
 
     private boolean isConfirmed(Session session, RevertVm request) throws IOException {
       VmRevertPreview preview;
+      if (toOriginal) {
+        if (!session.asks()) {
+          return true;
+        }
+        preview = session.call(VmOperations.PREVIEW_REVERT, request);
+        return RevertText.confirmImages(
+            session,
+            preview.vm(),
+            preview.snapshot(),
+            preview.images(),
+            preview.definitionChanges());
+      }
       try {
         preview = session.call(VmOperations.PREVIEW_REVERT, request);
       } catch (ApiException e) {
@@ -431,6 +467,7 @@ final class VmSnapshots {
                     case RESTART -> "; guest restarted";
                     case NONE, REFUSED -> "";
                   }));
+      lines.addAll(RevertText.images(reverted.images(), true));
       lines.addAll(VmText.excluded("not reverted", vm.excluded()));
       lines.addAll(changes(reverted.definitionChanges()));
       if (vm.problem() != null) {

@@ -253,6 +253,20 @@ public interface Restores {
     }
   }
 
+  /// Where a disk is written by [Target#ORIGINAL_IMAGES].
+  record Image(String device, Path path, String format, Action action) {
+    /// What happens at the path.
+    public enum Action {
+      /// The image is saved, and the blocks that differ are written.
+      OVERWRITE,
+      CREATE,
+      /// The image is unreadable. A file is renamed and created again; a blank device is formatted.
+      REPLACE,
+      /// The image has the snapshot's contents already.
+      KEEP
+    }
+  }
+
   /// @param snapshots the names of all snapshots that are restored with it
   /// @param address of the VM; null if only disks are restored
   /// @param files the names of its saved files, such as `uefi-vars`
@@ -268,7 +282,8 @@ public interface Restores {
       List<String> files,
       List<VmCloneChange> changes,
       List<String> lost,
-      Map<UUID, List<SnapshotContent.Extent>> damaged) {}
+      Map<UUID, List<SnapshotContent.Extent>> damaged,
+      List<Image> images) {}
 
   /// The connections of one restore.
   interface Transport {
@@ -361,7 +376,8 @@ public interface Restores {
   /// only history is missing, it deletes nothing and abandons that history. The disks of a VM that
   /// was being replaced stay.
   ///
-  /// @throws io.varve.engine.RefusedException if the VM is running
+  /// @throws io.varve.engine.RefusedException if the VM is running, or if its original images may
+  ///   be partly written
   void abort(Pending restore);
 
   /// Like [#abort(Pending)], and then ends the hold of a live restore on its source.

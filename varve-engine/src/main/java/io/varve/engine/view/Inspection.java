@@ -51,6 +51,10 @@ public interface Inspection {
 
       /// A read-only drive names a missing file. The target is its device.
       MEDIUM_MISSING,
+
+      /// The original image of a mirror is missing. The target is the mirror's current snapshot, or
+      /// empty.
+      IMAGE_LOST,
       FIRMWARE_LOST,
       /// The host lacks a network or a bridge that its definition names.
       NETWORK_MISSING,

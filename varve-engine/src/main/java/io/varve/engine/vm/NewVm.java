@@ -22,6 +22,8 @@ import org.jspecify.annotations.Nullable;
 /// @param newGeneration its disks may have gone back in time, so its generation ID is renewed
 /// @param networks null unless the definition may come from another host. It is then adapted to
 ///   this one, and these are the new names of its networks and bridges, by their old ones
+/// @param sources the [VmImages.Image#source] of each device that gets no layer. One that is also
+///   in `disks` leaves its backing files to its header
 public record NewVm(
     String definition,
     Map<String, Path> disks,
@@ -32,7 +34,8 @@ public record NewVm(
     List<String> excluded,
     @Nullable List<VmFile> formerFiles,
     boolean newGeneration,
-    @Nullable Map<String, String> networks) {
+    @Nullable Map<String, String> networks,
+    Map<String, String> sources) {
   public NewVm(
       String definition,
       Map<String, Path> disks,
@@ -42,7 +45,18 @@ public record NewVm(
       @Nullable String identity,
       List<String> excluded,
       @Nullable List<VmFile> formerFiles) {
-    this(definition, disks, files, trusted, replace, identity, excluded, formerFiles, false, null);
+    this(
+        definition,
+        disks,
+        files,
+        trusted,
+        replace,
+        identity,
+        excluded,
+        formerFiles,
+        false,
+        null,
+        Map.of());
   }
 
   public NewVm(
@@ -83,7 +97,8 @@ public record NewVm(
         excluded,
         formerFiles,
         true,
-        networks);
+        networks,
+        sources);
   }
 
   /// Returns a copy that is adapted to this host; see [#networks].
@@ -98,6 +113,23 @@ public record NewVm(
         excluded,
         formerFiles,
         newGeneration,
-        Map.copyOf(names));
+        Map.copyOf(names),
+        sources);
+  }
+
+  /// Returns a copy with [#sources], and without these devices instead of [#excluded].
+  public NewVm withSources(Map<String, String> byDevice, List<String> without) {
+    return new NewVm(
+        definition,
+        disks,
+        files,
+        trusted,
+        replace,
+        identity,
+        without,
+        formerFiles,
+        newGeneration,
+        networks,
+        Map.copyOf(byDevice));
   }
 }

@@ -167,6 +167,12 @@ public interface VmBackup {
   /// The tool that appears to manage the VM, such as `Vagrant`; null if none is recognized.
   @Nullable String manager() throws VmException;
 
+  /// Adds the paths and owners of the VM's images to its [RunningVm#bootDefinition], for
+  /// [VmImages#stored].
+  default String withImages(String definition) throws IOException {
+    return definition;
+  }
+
   Reading open(Request request, Workspace workspace) throws IOException;
 
   /// True if the VM is off, and its files have not been touched since the reading of this token.

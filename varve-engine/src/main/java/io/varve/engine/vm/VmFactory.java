@@ -93,6 +93,10 @@ public interface VmFactory {
   /// Lets the VM's process, and no other unprivileged user, connect to a socket.
   void grantAccess(Path socket) throws VmException;
 
+  default VmImages images() throws VmException {
+    throw new VmException("Varve cannot write to the images of this kind of VM", "");
+  }
+
   /// Starts the VM unless it is running or paused.
   void start() throws VmException;
 

@@ -35,6 +35,7 @@ enum Call {
   /// `int virDomainHasManagedSaveImage(virDomainPtr dom, unsigned int flags)`
   HAS_MANAGED_SAVE("virDomainHasManagedSaveImage", 2),
   /// `char *virDomainManagedSaveGetXMLDesc(virDomainPtr domain, unsigned int flags)`, for [#FREE]
+  REMOVE_MANAGED_SAVE("virDomainManagedSaveRemove", 2),
   MANAGED_SAVE_XML("virDomainManagedSaveGetXMLDesc", 2),
   /// `int virDomainManagedSaveDefineXML(virDomainPtr domain, const char *dxml, unsigned int flags)`
   DEFINE_MANAGED_SAVE("virDomainManagedSaveDefineXML", 3),

@@ -139,6 +139,12 @@ public final class LibvirtDomain implements AutoCloseable {
     return library.number(Call.HAS_MANAGED_SAVE, domain, 0) > 0;
   }
 
+  /// `virDomainManagedSaveRemove`
+  public void removeManagedSave() throws LibvirtException {
+    MemorySegment domain = pointer();
+    library.number(Call.REMOVE_MANAGED_SAVE, domain, 0);
+  }
+
   /// `virDomainManagedSaveGetXMLDesc`: the definition in the managed save image, with passwords.
   public String managedSaveXml() throws LibvirtException {
     MemorySegment domain = pointer();

@@ -5,6 +5,7 @@ import io.varve.api.disk.DiskOperations;
 import io.varve.api.doctor.DoctorOperations;
 import io.varve.api.export.ExportOperations;
 import io.varve.api.protection.ProtectionOperations;
+import io.varve.api.recovery.RestoreOperations;
 import io.varve.api.system.FindingCode;
 import io.varve.api.system.Fix;
 import io.varve.api.system.SubjectKind;
@@ -146,6 +147,7 @@ final class VmChecks {
                 .asConsequence();
         case NETWORK_MISSING -> network(fault);
         case NETWORK_INACTIVE -> network(fault).advice();
+        case IMAGE_LOST -> lostImage(fault);
         case FIRMWARE_LOST ->
             found
                 .add(
@@ -193,6 +195,33 @@ final class VmChecks {
         FixCommand.manual(fault.cure()));
   }
 
+  private void lostImage(VmFault fault) {
+    String vm = fault.vm();
+    List<Fix> fixes = new ArrayList<>();
+    if (!fault.target().isEmpty()) {
+      fixes.add(
+          toOriginal(Addresses.pool(inventory.disksOf(vm).getFirst()), vm)
+              .to(
+                  "With the VM off, write @%s back to its images; the other disks are saved first"
+                      .formatted(fault.target())));
+    }
+    fixes.add(FixCommand.manual(fault.cure()));
+    Finding finding =
+        found
+            .add(
+                FindingCode.DISK_DELETED, ScheduleSubject.vm(vm), fault.problem(), fixes.getFirst())
+            .asCause()
+            .asConsequence();
+    fixes.stream().skip(1).forEach(finding::or);
+  }
+
+  /// @param pool of the VM's mirrors
+  private static FixCommand toOriginal(String pool, String vm) {
+    return FixCommand.of(RestoreOperations.RESTORE, "vm restore")
+        .operand("source", pool + "/" + vm)
+        .flag("toOriginal");
+  }
+
   /// It can stay for long, so it hides the VM's other problems only while it causes them: until a
   /// snapshot lacks the disk, and if no disk is left.
   private void detached(VmFault fault) {
@@ -229,7 +258,12 @@ final class VmChecks {
     return switch (fault.kind()) {
       case HYPERVISOR_UNREACHABLE, OUTDATED_DEFINITION, WRONG_DEFINITION, NOT_ATTACHED -> true;
       case SERVER_DOWN -> active.contains(fault.vm()) || isProtected(fault.vm());
-      case NO_DEFINITION, DEFINITIONS_DIFFER, DISK_DETACHED, MEDIUM_MISSING, FIRMWARE_LOST ->
+      case NO_DEFINITION,
+          DEFINITIONS_DIFFER,
+          DISK_DETACHED,
+          MEDIUM_MISSING,
+          IMAGE_LOST,
+          FIRMWARE_LOST ->
           isProtected(fault.vm());
       case FOREIGN_SNAPSHOT, FOREIGN_OVERLAY, DISPLACED, CHAIN_CHANGED -> true;
       case NETWORK_MISSING, NETWORK_INACTIVE -> true;
@@ -339,6 +373,12 @@ final class VmChecks {
                     .to(
                         "Restore it into the pool, which discards any later writes; "
                             + source.describe())));
+    inventory.disksOf(vm).stream()
+        .limit(1)
+        .forEach(disk ->
+            finding.or(
+                toOriginal(Addresses.pool(disk), vm)
+                    .to("Define it on its original images, and write its last snapshot to them")));
     if (finding.fixes.getFirst().command() == null) {
       finding.or(unprotect(vm));
     }

@@ -9,11 +9,14 @@ import io.varve.api.recovery.RestoreVm;
 import io.varve.api.recovery.RestoredDisk;
 import io.varve.api.recovery.RestoredVm;
 import io.varve.api.recovery.ZeroedRange;
+import io.varve.api.vm.ImageAction;
+import io.varve.api.vm.OriginalImage;
 import io.varve.engine.NotFoundException;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.recovery.Restores;
 import io.varve.engine.recovery.Restores.Mode;
 import io.varve.engine.replica.ReplicaReader;
+import io.varve.engine.view.EngineViews;
 import io.varve.ops.Handlers;
 import io.varve.ops.OperationContext;
 import io.varve.ops.machine.VmResults;
@@ -46,8 +49,7 @@ public final class RestoreHandlers {
     handlers.add(RestoreOperations.ABORT, RestoreHandlers::abort);
   }
 
-  private static RestoredVm restore(RestoreVm request, OperationContext context)
-      throws IOException {
+  public static RestoredVm restore(RestoreVm request, OperationContext context) throws IOException {
     return restore(request, context, UnaryOperator.identity());
   }
 
@@ -76,8 +78,10 @@ public final class RestoreHandlers {
               "use `replace` or restore into new disks, and select a backup as VM@ID")
           : ApiException.usage("`asOf` needs a backup repository", "write: repo::NAME/VM");
     }
-    if (request.toOriginal()) {
-      throw ApiException.usage("`toOriginal` is not available for this VM", "omit `toOriginal`");
+    if (request.toOriginal()
+        && (request.live() || request.failback() || request.disksOnly() || request.as() != null)) {
+      throw ApiException.usage(
+          "`toOriginal` excludes `live`, `failback`, `disksOnly` and `as`", "omit them");
     }
     Restores.Place place = place(request, vm, context);
     String pool = place.pool();
@@ -112,6 +116,9 @@ public final class RestoreHandlers {
   }
 
   private static Restores.Target target(RestoreVm request) {
+    if (request.toOriginal()) {
+      return Restores.Target.ORIGINAL_IMAGES;
+    }
     if (request.failback()) {
       return Restores.Target.FAILBACK;
     }
@@ -120,7 +127,18 @@ public final class RestoreHandlers {
 
   private static Restores.Place place(RestoreVm request, String vm, OperationContext context) {
     String given = request.pool();
-    if (!request.replace()) {
+    if (request.toOriginal() && given == null) {
+      if (context.varve().vms().list().stream().noneMatch(each -> each.name().equals(vm))) {
+        throw ApiException.usage(
+            "VM '%s' is not registered, so its mirrors need a pool".formatted(vm),
+            "name one with `pool`");
+      }
+      Restores.Place own = Restores.of(context.varve()).placeOf(vm);
+      context.concerns(own.pool());
+      return new Restores.Place(
+          own.pool(), request.libvirt() == null ? own.libvirt() : request.libvirt());
+    }
+    if (!request.replace() || request.toOriginal()) {
       if (given == null) {
         throw ApiException.usage(
             "`pool` is missing", "name the pool to restore to, or use `replace`");
@@ -270,6 +288,11 @@ public final class RestoreHandlers {
       if (backup != null) {
         return backup.read(context);
       }
+      if (spec.target() == Restores.Target.ORIGINAL_IMAGES
+          && spec.source().equals(spec.pool())
+          && EngineViews.of(context.varve()).mirrors().settings(spec.name()).isPresent()) {
+        return ReplicaLinks.readOriginals(context, Destination.parse(spec.source()));
+      }
       // A live restore reconnects while nobody watches.
       return ReplicaLinks.read(
           context, Destination.parse(spec.source()), !interactive || spec.mode() == Mode.LIVE);
@@ -313,6 +336,14 @@ public final class RestoreHandlers {
         plan.snapshots(),
         plan.files(),
         VmResults.changes(plan.changes()),
-        plan.lost());
+        plan.lost(),
+        plan.images().stream()
+            .map(image ->
+                new OriginalImage(
+                    image.device(),
+                    image.path().toString(),
+                    image.format(),
+                    ImageAction.valueOf(image.action().name())))
+            .toList());
   }
 }

@@ -157,14 +157,6 @@ record StateFetch(OperationContext context, RevertVm request, VmView vm, Timelin
     context.warn(
         "@%s was fetched from %s; the local snapshot expires in %d days"
             .formatted(name, from, Histories.FETCHED_FOR.toDays()));
-    return new RevertVm(
-        request.vm(),
-        name,
-        request.restart(),
-        request.keepAs(),
-        request.background(),
-        request.resume(),
-        request.restoreDefinition(),
-        request.trustDefinition());
+    return request.toBuilder().snapshot(name).fetchFrom(null).build();
   }
 }

@@ -199,6 +199,9 @@ public final class VmHandlers {
 
   private static VmRevertPreview previewRevert(RevertVm request, OperationContext context)
       throws IOException {
+    if (request.toOriginal()) {
+      return new OriginalRevert(request, context).preview();
+    }
     VmMoves.requireReachable(context, request.vm());
     VmReverts revert = new VmReverts(request, context);
     VmRevertPreview preview = revert.preview();
@@ -209,6 +212,9 @@ public final class VmHandlers {
   }
 
   private static RevertedVm revert(RevertVm request, OperationContext context) throws IOException {
+    if (request.toOriginal()) {
+      return new OriginalRevert(request, context).run();
+    }
     VmMoves.fetch(context, request.vm(), false);
     VmReverts revert = new VmReverts(request, context).withSnapshot();
     BitmapWarnings bitmaps = revert.bitmaps();

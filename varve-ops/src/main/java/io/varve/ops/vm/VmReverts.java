@@ -29,6 +29,7 @@ import java.io.IOException;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.UUID;
 import java.util.stream.Stream;
 
@@ -49,6 +50,10 @@ final class VmReverts {
     if (request.trustDefinition() && !request.restoreDefinition()) {
       throw ApiException.usage(
           "`trustDefinition` needs `restoreDefinition`", "give both, or neither");
+    }
+    if (request.allowDamage()
+        || !Objects.requireNonNullElse(request.exclude(), List.of()).isEmpty()) {
+      throw ApiException.usage("`exclude` and `allowDamage` need `toOriginal`", "omit them");
     }
     this.request = request;
     this.context = context;

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.tests.cli;
 
-import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.SoftAssertions.assertSoftly;
 
 import io.varve.testkit.Effort;
@@ -10,7 +9,6 @@ import io.varve.testkit.S3Server;
 import io.varve.tests.cli.JobAttempts.Outcome;
 import io.varve.tests.cli.JobAttempts.Result;
 import io.varve.tests.cli.JobScenario.Job;
-import io.varve.tests.cli.JobScenario.SetUp;
 import io.varve.tests.cli.JobScenario.State;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -18,7 +16,6 @@ import java.nio.file.Path;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Set;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
@@ -34,11 +31,6 @@ import org.junit.jupiter.params.provider.MethodSource;
 /// `-Dvarve.jobs=REGEX` selects scenarios by name.
 @Tag("libvirt")
 class JobTableIT {
-  /// Known faults: there is no way back to disks that were left in place. They must still be
-  /// refused, so that a repair has to remove its mark.
-  private static final Set<List<Object>> GAPS =
-      Set.of(List.of(SetUp.IN_PLACE, Job.REVERT), List.of(SetUp.IN_PLACE, Job.RESTORE_IN_PLACE));
-
   private static S3Server s3;
   private static SshDaemon sshd;
   private static LibvirtDaemon daemon;
@@ -98,13 +90,10 @@ class JobTableIT {
   private static Result expected(List<String> manual, JobScenario scenario, Job job) {
     String cell =
         cells(manual, job.title).get(cells(manual, "Job").indexOf(scenario.setUp().title));
-    if (GAPS.contains(List.of(scenario.setUp(), job))) {
-      assertThat(cell).isEqualTo("no");
-      return Result.DEAD_END;
-    }
     State state = scenario.state();
     return switch (cell) {
       case "yes" -> Result.WORKS;
+      case "`--to-original`, if not running" -> Result.AFTER_ADVICE;
       case "no" -> Result.UNSUPPORTED;
       case "if off", "off, or `--restart`" ->
           state == State.OFF ? Result.WORKS : Result.AFTER_ADVICE;

@@ -95,7 +95,7 @@ final class BootDefinition {
   }
 
   private static String settings(String xml) throws LibvirtException {
-    Definition definition = Definition.parse(xml);
+    Definition definition = Definition.parse(ImageComments.strip(xml));
     // A revert changes it.
     definition.renewGenerationId();
     for (DefinedDisk disk : definition.disks()) {

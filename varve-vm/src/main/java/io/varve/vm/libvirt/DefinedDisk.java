@@ -211,6 +211,21 @@ record DefinedDisk(Element element) {
         .forEach(cache -> Xml.addCopy(driver(), cache));
   }
 
+  /// Takes the storage of another disk: its source and format, and how they are accessed.
+  void takeSource(DefinedDisk other, boolean withBackingFiles) {
+    element.setAttribute("type", other.element.getAttribute("type"));
+    driver()
+        .setAttribute(
+            "type",
+            other.driver().hasAttribute("type") ? other.driver().getAttribute("type") : "raw");
+    for (String name : List.of("source", "backingStore", "encryption", "auth")) {
+      Xml.remove(element, name);
+      if (withBackingFiles || !name.equals("backingStore")) {
+        Xml.children(other.element, name).forEach(child -> Xml.addCopy(element, child));
+      }
+    }
+  }
+
   /// Removes the disk from the definition.
   void remove() {
     served().ifPresent(disk -> new SavedDiskSettings(element).delete(disk.name()));

@@ -7,6 +7,7 @@ import io.varve.engine.vm.NonFileDisk;
 import io.varve.engine.vm.ServedDisk;
 import io.varve.engine.vm.VmBackup;
 import io.varve.engine.vm.VmException;
+import io.varve.engine.vm.VmImages.Stop;
 import io.varve.engine.vm.VmStartedException;
 import io.varve.engine.vm.VmState;
 import io.varve.ffi.libvirt.LibvirtDomain;
@@ -178,14 +179,19 @@ record DomainBackup(Domain domain, DomainStorage.Caller caller, GuestControl gue
   }
 
   @Override
+  public String withImages(String definition) throws IOException {
+    return ImageComments.add(definition, caller.answer(domain::ofGuest));
+  }
+
+  @Override
   public Reading open(Request request, Workspace workspace) throws IOException {
     cleanUp(request.owner(), false);
     if (guest.state() != VmState.OFF) {
       return BackupJob.begin(
           domain, caller, request.freeze() == null ? null : guest.freeze(), request, workspace);
     }
-    LastStop stop = caller.answer(() -> LastStop.of(domain));
-    if (stop == LastStop.MIGRATED) {
+    Stop stop = caller.answer(() -> LastStop.of(domain));
+    if (stop == Stop.MIGRATED) {
       throw new VmException(
           "'%s' was migrated to another host, which may be writing to its disks"
               .formatted(domain.name()),
@@ -203,8 +209,8 @@ record DomainBackup(Domain domain, DomainStorage.Caller caller, GuestControl gue
     }
   }
 
-  private Reading openStopped(
-      Request request, Workspace workspace, LastStop stop, StartSignal signal) throws IOException {
+  private Reading openStopped(Request request, Workspace workspace, Stop stop, StartSignal signal)
+      throws IOException {
     List<String> notes = new ArrayList<>();
     try {
       if (request.yields()) {
@@ -232,7 +238,7 @@ record DomainBackup(Domain domain, DomainStorage.Caller caller, GuestControl gue
         caller.answer(() -> domain.calls().hasManagedSave() || domain.calls().isStoppedBySave());
     // An idle guest on another host looks like one that is off.
     Consistency consistency =
-        saved || (!lockable && stop != LastStop.REQUESTED) ? Consistency.CRASH : Consistency.OFF;
+        saved || (!lockable && stop != Stop.REQUESTED) ? Consistency.CRASH : Consistency.OFF;
     if (needsQemu(request.devices())) {
       return new OfflineReading(
           new ReaderDomain(domain, caller, request, workspace, consistency, signal),
@@ -326,11 +332,11 @@ record DomainBackup(Domain domain, DomainStorage.Caller caller, GuestControl gue
   /// A write to an image that is open on another host would corrupt it.
   private List<String> removeBitmapsWhileOff(BackupBitmaps own) throws IOException {
     Definition definition = caller.answer(domain::ofGuest);
-    LastStop stop = caller.answer(() -> LastStop.of(domain));
+    Stop stop = caller.answer(() -> LastStop.of(domain));
     List<String> left = new ArrayList<>();
     List<String> throughQemu = new ArrayList<>();
     for (DefinedDisk disk : definition.disks().stream().filter(BackupBitmaps::supports).toList()) {
-      if (stop == LastStop.MIGRATED || (stop == LastStop.OTHER && !StoppedDisks.isLockable(disk))) {
+      if (stop == Stop.MIGRATED || (stop == Stop.OTHER && !StoppedDisks.isLockable(disk))) {
         left.add(
             "disk %s of '%s' may be in use on another host, so it keeps any bitmap named %s*"
                 .formatted(disk.device(), domain.name(), own.prefix()));
@@ -351,8 +357,7 @@ record DomainBackup(Domain domain, DomainStorage.Caller caller, GuestControl gue
 
   @Override
   public void removeStaleBitmaps(UUID owner) throws IOException {
-    if (guest.state() == VmState.OFF
-        && caller.answer(() -> LastStop.of(domain)) != LastStop.MIGRATED) {
+    if (guest.state() == VmState.OFF && caller.answer(() -> LastStop.of(domain)) != Stop.MIGRATED) {
       try (StartSignal signal = new StartSignal(domain.name())) {
         listen(signal, owner);
         requireOff();

@@ -122,8 +122,11 @@ final class DomainBuilder {
     Map<String, Path> files = new TreeMap<>(vm.disks());
     for (DefinedDisk disk : built.disks()) {
       Path file = files.remove(disk.device());
-      if (file != null) {
-
+      String source = vm.sources().get(disk.device());
+      if (source != null) {
+        Xml.remove(disk.element(), "mirror");
+        disk.takeSource(parseDisk(source), file == null);
+      } else if (file != null) {
         Xml.remove(disk.element(), "source");
         Xml.remove(disk.element(), "mirror");
         disk.pointAt(file);
@@ -155,13 +158,22 @@ final class DomainBuilder {
     }
     for (Element disk : Xml.descendants(original, "devices", "disk")) {
       for (String part : List.of("seclabel", "encryption")) {
-        if (!Xml.descendants(disk, "source", part).isEmpty()) {
+        String source = vm.sources().getOrDefault(new DefinedDisk(disk).device(), "");
+        if (!Xml.descendants(disk, "source", part).isEmpty() && !source.contains("<" + part)) {
           change(
               DROPPED,
               "disk " + new DefinedDisk(disk).device() + ": " + part,
               "it belongs to the original's file");
         }
       }
+    }
+  }
+
+  private static DefinedDisk parseDisk(String xml) throws VmException {
+    try {
+      return new DefinedDisk(Xml.parse(xml).getDocumentElement());
+    } catch (LibvirtException e) {
+      throw malformed(e);
     }
   }
 

@@ -11,6 +11,7 @@ import io.varve.engine.vm.VariablesFile;
 import io.varve.engine.vm.VmException;
 import io.varve.engine.vm.VmFactory;
 import io.varve.engine.vm.VmFile;
+import io.varve.engine.vm.VmImages;
 import io.varve.engine.vm.VmNetwork;
 import io.varve.engine.vm.VmState;
 import io.varve.ffi.libvirt.LibvirtConnection;
@@ -42,7 +43,7 @@ final class DomainFactory implements VmFactory {
     LibvirtConnection open() throws VmException;
   }
 
-  private interface Call<T> {
+  interface Call<T> {
     T run(LibvirtConnection connection) throws IOException, LibvirtException;
   }
 
@@ -223,6 +224,11 @@ final class DomainFactory implements VmFactory {
   }
 
   @Override
+  public VmImages images() {
+    return new DomainImages(address, this);
+  }
+
+  @Override
   public void start() throws VmException {
     onDomain(
         "start",
@@ -233,11 +239,11 @@ final class DomainFactory implements VmFactory {
         });
   }
 
-  private interface DomainCall {
+  interface DomainCall {
     void run(Domain domain) throws VmException, LibvirtException;
   }
 
-  private void onDomain(String action, DomainCall call) throws VmException {
+  void onDomain(String action, DomainCall call) throws VmException {
     call(
         action,
         connection -> {
@@ -350,7 +356,10 @@ final class DomainFactory implements VmFactory {
     if (host.isPresent()) {
       host.get().verify();
     }
-    if (!builder.copies().isEmpty() && existing.filter(Existing::running).isPresent()) {
+    // A restore to the original images checks that itself, and sets a managed save aside.
+    if (!builder.copies().isEmpty()
+        && vm.sources().isEmpty()
+        && existing.filter(Existing::running).isPresent()) {
       throw new VmException(
           "domain '" + name + "' is using its UEFI variables or TPM state",
           "Shut it down first: " + address.virsh("shutdown"));
@@ -419,7 +428,7 @@ final class DomainFactory implements VmFactory {
     }
   }
 
-  private <T> T call(String action, Call<T> call) throws VmException {
+  <T> T call(String action, Call<T> call) throws VmException {
     LibvirtConnection connection = connector.open();
     try {
       return daemon.answer(() -> {

@@ -2,28 +2,29 @@
 package io.varve.vm.libvirt;
 
 import io.varve.engine.vm.VmException;
+import io.varve.engine.vm.VmImages.Stop;
 import io.varve.ffi.libvirt.LibvirtException;
 import io.varve.ffi.libvirt.LibvirtMigration;
 
-/// Why a domain is off on this host, which shows whether it may be running on another.
-enum LastStop {
-  /// It was shut down, destroyed or saved here.
-  REQUESTED,
-  MIGRATED,
-  /// It has crashed or never run here, or libvirt does not know.
-  OTHER;
+/// Finds out why a domain is off on this host.
+final class LastStop {
+  private LastStop() {}
 
-  static LastStop of(Domain domain) throws VmException, LibvirtException {
+  static Stop of(Domain domain) throws VmException, LibvirtException {
     if (domain.calls().migration().cause() == LibvirtMigration.Cause.MIGRATED) {
-      return MIGRATED;
+      return Stop.MIGRATED;
     }
     if (domain.calls().hasRun()) {
-      return domain.calls().isStoppedOnRequest() ? REQUESTED : OTHER;
+      return domain.calls().isStoppedOnRequest() ? Stop.REQUESTED : Stop.OTHER;
     }
-    return switch (DomainLog.lastStop(domain.uri(), domain.name(), domain.calls().uuid())) {
-      case "migrated" -> MIGRATED;
-      case "shutdown", "destroyed", "saved" -> REQUESTED;
-      default -> OTHER;
+    return logged(domain.uri(), domain.name(), domain.calls().uuid());
+  }
+
+  static Stop logged(String uri, String domain, String uuid) throws VmException {
+    return switch (DomainLog.lastStop(uri, domain, uuid)) {
+      case "migrated" -> Stop.MIGRATED;
+      case "shutdown", "destroyed", "saved" -> Stop.REQUESTED;
+      default -> Stop.OTHER;
     };
   }
 }

@@ -100,6 +100,12 @@ final class StoppedDisks implements VmBackup.Reading {
       throw unreadable(device, "only QEMU can open it", null);
     }
     Path top = disk.file().orElseThrow();
+    if (Files.notExists(top)) {
+      throw new VmException(
+          "disk %s cannot be opened: %s is missing".formatted(device, top),
+          "If its storage is not mounted, mount it. To get a lost image back from a snapshot: varve"
+              + " vm revert VM@SNAPSHOT --to-original");
+    }
     VmStorage.Drive drive = DomainStorage.drive(disk, top, definition);
     List<Path> paths = new ArrayList<>(List.of(top));
     Set<Path> dataFiles = new LinkedHashSet<>();

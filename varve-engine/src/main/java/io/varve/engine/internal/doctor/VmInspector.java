@@ -5,6 +5,8 @@ import io.varve.engine.catalog.CatalogTx;
 import io.varve.engine.catalog.DiskRow;
 import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.catalog.PoolRow;
+import io.varve.engine.catalog.SnapshotRow;
+import io.varve.engine.internal.lifecycle.RestoreRow;
 import io.varve.engine.internal.machine.DiskWriters;
 import io.varve.engine.internal.machine.HostView;
 import io.varve.engine.internal.machine.RecordedDisk;
@@ -17,6 +19,7 @@ import io.varve.engine.internal.machine.VmSession;
 import io.varve.engine.internal.metadata.ClusterRow;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.PoolDirectory;
+import io.varve.engine.internal.tree.Layers;
 import io.varve.engine.internal.tree.OwnFiles;
 import io.varve.engine.internal.tree.ResolvedDisk;
 import io.varve.engine.internal.tree.Resolver;
@@ -113,6 +116,7 @@ final class VmInspector {
     if (vm.isMirrored()) {
       // Its definition and its disks belong to another tool.
       formerDisks(vm, Set.of());
+      lostImages(vm, seen.description());
       return;
     }
     VmDescription description = seen.description();
@@ -187,6 +191,37 @@ final class VmInspector {
                 ? fault.cure()
                 : fault.cure() + " Or connect the VM to another network with virsh edit.",
             ""));
+  }
+
+  /// An unfinished restore is reported instead.
+  private void lostImages(RegisteredVm vm, VmDescription description) throws IOException {
+    if (connector.catalog().unavailable(vm.name()) != null) {
+      return;
+    }
+    Map<String, ResolvedDisk> mirrors = new VmMembership(context).mirrors(vm);
+    for (VmDisk device : description.disks()) {
+      ResolvedDisk mirror = mirrors.get(device.device());
+      if (mirror != null
+          && device.writable()
+          && Files.notExists(device.file())
+          && RestoreRow.problem(context, mirror.disk()) == null) {
+        LayerRow active = Layers.active(context, mirror.disk());
+        String snapshot =
+            context.read(tx ->
+                Layers.chain(tx, active).stream()
+                    .flatMap(layer -> tx.snapshotOfLayer(layer.id()).stream())
+                    .findFirst()
+                    .map(SnapshotRow::name)
+                    .orElse(""));
+        add(
+            vm,
+            Kind.IMAGE_LOST,
+            "the image of %s is missing: %s".formatted(device.device(), device.file()),
+            "If its storage is not mounted, mount it.",
+            snapshot);
+        return;
+      }
+    }
   }
 
   private void sources(RegisteredVm vm, VmDescription description) throws IOException {

@@ -37,7 +37,9 @@ public record RestoreRow(
     /// A registered VM, which may still have its former state.
     EXISTING_VM,
     /// A registered VM that has the restored state, and may have written to it.
-    REPLACED_VM
+    REPLACED_VM,
+    /// The images of a VM with mirrors, which may be partly written. The disks are its mirrors.
+    ORIGINAL_IMAGES
   }
 
   public static final RowType<RestoreRow> ROWS =
@@ -95,6 +97,8 @@ public record RestoreRow(
               };
           case EXISTING_VM, REPLACED_VM ->
               requested == Restores.Target.EXISTING_DISKS ? null : "with --replace";
+          case ORIGINAL_IMAGES ->
+              requested == Restores.Target.ORIGINAL_IMAGES ? null : "with --to-original";
         };
     if (began != null) {
       throw new RefusedException(

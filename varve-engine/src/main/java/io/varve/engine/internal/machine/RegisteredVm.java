@@ -100,12 +100,18 @@ public record RegisteredVm(
 
   /// @param action what Varve cannot do to a VM with mirrors, such as `revert it`
   public void requireOwned(String action) {
+    requireOwned(action, "");
+  }
+
+  /// @param instead a sentence that precedes the usual advice, or nothing
+  public void requireOwned(String action, String instead) {
     if (isMirrored()) {
       throw new RefusedException(
           ProblemCode.VM_REFUSED,
           "VM '%s' keeps its own disks, so Varve cannot %s".formatted(name, action),
-          "For a copy of an earlier state: varve vm clone %s@SNAPSHOT NEW-NAME. To let Varve manage its disks, see: varve vm adopt --help"
-              .formatted(name));
+          (instead.isEmpty() ? "" : instead + " ")
+              + "For a copy of an earlier state: varve vm clone %s@SNAPSHOT NEW-NAME. To let Varve manage its disks, see: varve vm adopt --help"
+                  .formatted(name));
     }
   }
 }

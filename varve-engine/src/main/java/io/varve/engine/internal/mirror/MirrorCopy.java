@@ -21,8 +21,8 @@ import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import org.jspecify.annotations.Nullable;
 
-/// Makes a mirror equal to its source, and writes only the blocks that differ. A second thread
-/// reads ahead.
+/// Makes a mirror equal to its source, or an original image to a snapshot, and writes only the
+/// blocks that differ. A second thread reads ahead.
 final class MirrorCopy {
   private static final int BLOCK = VmBackup.BLOCK;
   private static final int BLOCKS_PER_READ = 16;
@@ -40,9 +40,10 @@ final class MirrorCopy {
   private final ByteBuffer present = IoMemory.allocate(BLOCKS_PER_READ * BLOCK);
   private final Deque<ByteBuffer> free = new ArrayDeque<>();
   private final Deque<Piece> pending = new ArrayDeque<>();
+  private long size;
   private boolean written;
 
-  /// @param mirror has the size of the source
+  /// @param mirror has at least the size of the source
   MirrorCopy(VmBackup.Image source, Chain mirror, Progress progress) {
     this.source = source;
     this.mirror = mirror;
@@ -54,12 +55,13 @@ final class MirrorCopy {
 
   /// Returns true if a block differed.
   boolean run() throws IOException {
+    size = source.size();
     try (ExecutorService reader =
         Executors.newSingleThreadExecutor(Thread.ofPlatform().daemon().name("pull").factory())) {
-      for (long offset = 0; offset < mirror.size(); offset += WINDOW) {
-        long length = Math.min(WINDOW, mirror.size() - offset);
+      for (long offset = 0; offset < size; offset += WINDOW) {
+        long length = Math.min(WINDOW, size - offset);
         copyWindow(offset, length, reader);
-        progress.advance(offset + length, mirror.size());
+        progress.advance(offset + length, size);
       }
     }
     return written;
@@ -138,7 +140,7 @@ final class MirrorCopy {
   private void storeNext() throws IOException {
     Piece piece = pending.remove();
     Waits.requireWanted();
-    progress.advance(piece.offset, mirror.size());
+    progress.advance(piece.offset, size);
     try {
       ByteBuffer data = piece.data.join();
       store(piece.offset, data);

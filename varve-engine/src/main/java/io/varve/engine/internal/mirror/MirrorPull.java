@@ -1,11 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.mirror;
 
-import io.varve.engine.DiskAddress;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.VarveException;
-import io.varve.engine.catalog.DiskRow;
 import io.varve.engine.internal.lifecycle.PendingRemark;
+import io.varve.engine.internal.lifecycle.RestoreRow;
 import io.varve.engine.internal.machine.RegisteredVm;
 import io.varve.engine.internal.machine.VmSession;
 import io.varve.engine.internal.pool.Context;
@@ -14,10 +13,6 @@ import io.varve.engine.internal.pool.FreeSpaceGuard;
 import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.pool.PoolLocks;
 import io.varve.engine.internal.pool.Problems;
-import io.varve.engine.internal.state.StateFolder;
-import io.varve.engine.internal.state.StateRecord;
-import io.varve.engine.internal.state.StateSource;
-import io.varve.engine.internal.state.VmStateWriter;
 import io.varve.engine.internal.tree.FreeNames;
 import io.varve.engine.internal.tree.Layers;
 import io.varve.engine.internal.tree.ResolvedDisk;
@@ -36,7 +31,6 @@ import io.varve.image.storage.LockMode;
 import io.varve.image.storage.NoSpaceException;
 import java.io.Closeable;
 import java.io.IOException;
-import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -47,7 +41,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
-import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 
 /// One snapshot of a VM with mirrors: it reads the disks as of one instant, updates the mirrors,
@@ -121,6 +114,8 @@ public final class MirrorPull {
       String snapshot, VmSnapshotSpec spec, PendingRemark remark, Fence.@Nullable Action adoption)
       throws IOException {
     String vm = session.name();
+    // The images may be partly restored.
+    mirrors.of(vm).values().forEach(mirror -> RestoreRow.requireComplete(context, mirror.disk()));
     Mirrors.Settings settings = settings();
     List<VmBackup.Source> present =
         mirrors.selection().select(session, settings, mirrors.of(vm)::containsKey);
@@ -139,7 +134,9 @@ public final class MirrorPull {
       try (VmBackup.Reading reading = read(settings, spec, adoption == null)) {
         notes.addAll(reading.notes());
         context.step(STEPS, "snapshot");
-        snapshot(mirrors.of(vm), snapshot, spec, reading.consistency(), remark);
+        notes.addAll(
+            new MirrorSnapshot(mirrors, vm(), session.vm().program(), definition, firmware, instant)
+                .take(mirrors.of(vm), snapshot, spec, reading.consistency(), remark));
         List<ResolvedDisk> taken = List.copyOf(mirrors.of(vm).values());
         taken.forEach(disk ->
             mirrors.update(disk, row -> row.withPull(disk.disk().activeLayer(), reading.token())));
@@ -318,7 +315,7 @@ public final class MirrorPull {
           }
         }
       }
-      definition = session.vm().bootDefinition();
+      definition = session.vm().backup().withImages(session.vm().bootDefinition());
       mirrors.connector().catalog().paths().addFiles(session.name(), files);
     }
   }
@@ -331,86 +328,5 @@ public final class MirrorPull {
       }
     }
     throw new VmException(file + " changed while it was copied", "Try again.");
-  }
-
-  private void snapshot(
-      Map<String, ResolvedDisk> disks,
-      String name,
-      VmSnapshotSpec spec,
-      Consistency reached,
-      PendingRemark remark)
-      throws IOException {
-    List<String> devices = List.copyOf(disks.keySet());
-    List<ResolvedDisk> filled = List.copyOf(disks.values());
-    String program = session.vm().program();
-    UUID vmId = vm().vmId();
-    StateSource state =
-        new StateSource() {
-          @Override
-          public void begin(UUID id, List<UUID> snapshots, long when) {
-            List<StateRecord.Member> members = new ArrayList<>();
-            for (int i = 0; i < filled.size(); i++) {
-              DiskRow disk = filled.get(i).disk();
-              members.add(
-                  new StateRecord.Member(disk.pool(), disk.id(), snapshots.get(i), devices.get(i)));
-            }
-            save(
-                new StateRecord(
-                    id,
-                    session.name(),
-                    name,
-                    when,
-                    spec.quiesce() ? spec.asked() : reached,
-                    null,
-                    program,
-                    members,
-                    List.of(),
-                    vmId),
-                reached,
-                filled.getFirst());
-          }
-
-          @Override
-          public void seal(Consistency ignored) {}
-        };
-    mirrors
-        .operations()
-        .onDisks(
-            filled.stream().map(disk -> DiskAddress.parseDisk(disk.address())).toList(),
-            found -> {
-              for (int i = 0; i < found.size(); i++) {
-                new FreeNames(context)
-                    .require(MirrorDisks.requireSame(filled.get(i), found.get(i)), name);
-              }
-              mirrors
-                  .takeSnapshot()
-                  .takeAll(
-                      found,
-                      name,
-                      remark
-                          .withVmDisks(found.stream().map(disk -> disk.disk().id()).toList())
-                          .at(instant),
-                      state);
-              return true;
-            });
-  }
-
-  private void save(StateRecord record, Consistency reached, ResolvedDisk first) {
-    DiskRow now = context.read(tx -> Layers.requireDisk(tx, first.disk().id()));
-    try {
-      VmStateWriter writer =
-          VmStateWriter.begin(
-              StateFolder.of(context, first.poolDir()),
-              record,
-              definition,
-              first.poolDir().file(Layers.active(context, now)));
-      writer.seal(
-          reached,
-          () -> List.copyOf(firmware.keySet()),
-          file -> Objects.requireNonNull(firmware.get(file)));
-      notes.addAll(writer.troubles());
-    } catch (IOException e) {
-      throw new UncheckedIOException(e);
-    }
   }
 }

@@ -108,7 +108,10 @@ public record MirrorRelease(
   public static void requireDomainGone(VmConnector connector, RegisteredVm vm, String action)
       throws IOException {
     if (vm.isMirrored() && hasDomain(connector, vm)) {
-      vm.requireOwned(action + " while its domain exists");
+      vm.requireOwned(
+          action + " while its domain exists",
+          "Use --to-original with a revert or a restore, to write a snapshot back to them while the"
+              + " VM is off.");
     }
   }
 

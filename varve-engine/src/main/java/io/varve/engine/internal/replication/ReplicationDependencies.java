@@ -25,4 +25,20 @@ public record ReplicationDependencies(
     Reaper reaper,
     ReceiveSnapshot receive,
     ReplicaHolds replicaHolds,
-    StreamDependencies streams) {}
+    StreamDependencies streams) {
+  /// See [OperationRunner#includingMirrors].
+  public ReplicationDependencies includingMirrors() {
+    return new ReplicationDependencies(
+        context,
+        journal,
+        resolver,
+        operations.includingMirrors(),
+        sources,
+        snapshotViews,
+        revert,
+        reaper,
+        receive,
+        replicaHolds,
+        streams);
+  }
+}

@@ -27,6 +27,7 @@ import io.varve.engine.replica.ReplicaReader;
 import io.varve.engine.replica.ReplicaSnapshot;
 import io.varve.engine.replica.ReplicaState;
 import io.varve.engine.replica.SnapshotChanges;
+import io.varve.engine.replica.SnapshotContent;
 import io.varve.image.op.Progress;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
@@ -376,6 +377,11 @@ public final class TreeFetch {
     try (LocalContent content = new LocalContent(dependencies, copy)) {
       content.verify();
     }
+  }
+
+  /// Opens a copy. Its reads are verified against its checksums.
+  public SnapshotContent open(DiskAddress copy) {
+    return new LocalContent(dependencies, copy);
   }
 
   private boolean isBase(UUID snapshot, @Nullable Replica disk) {

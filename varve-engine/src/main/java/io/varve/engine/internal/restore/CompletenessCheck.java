@@ -41,7 +41,7 @@ record CompletenessCheck(
     List<String> present = state.disks().stream().map(ReplicaState.Member::device).toList();
     List<String> expected = new ArrayList<>(state.missingDisks());
     // A domain that stays keeps the disks that its snapshots leave out.
-    if (!present.contains("") && target.definesDomain()) {
+    if (!present.contains("") && target.definesDomain() && !target.suppliesOtherDisks()) {
       expected.addAll(definedDisks());
     }
     List<String> lacking = new DiskCoverage(present, expected).lacking(spec.exclude());

@@ -21,6 +21,18 @@ record RestoreDependencies(
     DiskData data,
     Integrity integrity,
     DiskSnapshots diskSnapshots) {
+  /// See [io.varve.engine.internal.job.OperationRunner#includingMirrors].
+  RestoreDependencies includingMirrors() {
+    return new RestoreDependencies(
+        context,
+        connector,
+        replication.includingMirrors(),
+        services,
+        data,
+        integrity,
+        diskSnapshots);
+  }
+
   TreeFetch tree(ReplicaReader source, PoolDirectory poolDir) {
     return new TreeFetch(replication, services, source, poolDir);
   }

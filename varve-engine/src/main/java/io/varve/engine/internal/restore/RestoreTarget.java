@@ -8,6 +8,7 @@ import io.varve.engine.internal.replication.TreeFetch;
 import io.varve.engine.recovery.Restores;
 import io.varve.engine.replica.ReplicaInventory;
 import io.varve.engine.replica.ReplicaReader;
+import io.varve.engine.vm.NewVm;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
@@ -16,7 +17,7 @@ import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 
 /// The disks that a [VmRestore] writes, and the order of its steps. Each step is idempotent.
-sealed interface RestoreTarget permits NewDisks, ExistingDisks {
+sealed interface RestoreTarget permits NewDisks, ExistingDisks, OriginalImages {
   /// What a target is selected from.
   ///
   /// @param earlier the row of an interrupted attempt
@@ -88,6 +89,26 @@ sealed interface RestoreTarget permits NewDisks, ExistingDisks {
     return false;
   }
 
+  /// True if the present domain decides about the disks that the snapshot lacks.
+  default boolean suppliesOtherDisks() {
+    return false;
+  }
+
+  /// True if the source is the VM's own pool, so that nothing is copied or taken over.
+  default boolean isOwnSource() {
+    return false;
+  }
+
+  /// Adjusts the definition that the VM gets.
+  default NewVm definition(NewVm stored) {
+    return stored;
+  }
+
+  /// The images outside the pools that are written. Call it after [#check].
+  default List<Restores.Image> images() {
+    return List.of();
+  }
+
   /// Refuses what cannot succeed. Changes nothing.
   void check(Steps steps) throws IOException;
 
@@ -104,6 +125,9 @@ sealed interface RestoreTarget permits NewDisks, ExistingDisks {
 
   /// Puts the VM into the selected state.
   void write(Steps steps) throws IOException;
+
+  /// Called once the row marks the VM as complete, before it is started.
+  default void finish(RestoreRow row) throws IOException {}
 
   /// Records the VM, whose domain names the restored disks now.
   void register(String address) throws IOException;

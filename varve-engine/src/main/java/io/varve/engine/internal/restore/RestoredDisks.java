@@ -252,7 +252,7 @@ record RestoredDisks(RestoreDependencies dependencies, Restores.Spec spec, Resto
                   .reaper()
                   .collect(found.poolDir(), found.disk().family(), false);
             });
-    Path active = dependencies.services().disks().path(snapshot.diskOnly());
+    Path active = activeFile(operations().look(snapshot.diskOnly()));
     if (!inheritsOwner) {
       Ownership.of(before.poolDir().folder()).giveOwnerTo(active);
     }

@@ -198,6 +198,7 @@ public final class RestoresImpl implements Restores {
                 .collect(Collectors.joining("/")))
         .with("shared-networks", spec.sharedNetworks())
         .with("allow-damage", spec.allowDamage())
+        .with("to-original", spec.target() == Target.ORIGINAL_IMAGES)
         .with("replace", spec.replace());
   }
 
@@ -222,7 +223,9 @@ public final class RestoresImpl implements Restores {
         .target(
             Boolean.parseBoolean(args.textOrNull("replace"))
                 ? Target.EXISTING_DISKS
-                : Target.NEW_DISKS)
+                : Boolean.parseBoolean(args.textOrNull("to-original"))
+                    ? Target.ORIGINAL_IMAGES
+                    : Target.NEW_DISKS)
         .build();
   }
 
@@ -269,7 +272,9 @@ public final class RestoresImpl implements Restores {
         UUID pool = lock.fence().poolDir().row().id();
         Optional<RestoreRow> row =
             context.read(tx -> RestoreRow.ROWS.in(tx, pool).get(restore.name()));
-        if (row.isPresent() && !row.get().historyOnly()) {
+        if (row.isPresent() && row.get().target() == RestoreRow.Target.ORIGINAL_IMAGES) {
+          OriginalImages.abort(dependencies, row.get());
+        } else if (row.isPresent() && !row.get().historyOnly()) {
           abort(row.get(), restore.spec(), lock.fence());
         }
         context.write(tx -> RestoreRow.ROWS.in(tx, pool).delete(restore.name()));

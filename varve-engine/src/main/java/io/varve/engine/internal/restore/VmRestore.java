@@ -110,8 +110,7 @@ final class VmRestore implements OverlaySwitch.Host {
     this.losses = new RestoreLosses(context.config().progress());
     Optional<RestoreRow> earlier =
         context.read(tx -> RestoreRow.ROWS.in(tx, poolDir.row().id()).get(spec.name()));
-    this.resumed = earlier.isPresent();
-    this.recorded = resumed;
+    this.recorded = earlier.isPresent();
     earlier.ifPresent(begun -> begun.requireContinuedBy(spec.target()));
     RestoreTarget.Attempt attempt =
         new RestoreTarget.Attempt(
@@ -121,9 +120,16 @@ final class VmRestore implements OverlaySwitch.Host {
           case NEW_DISKS -> NewDisks.of(attempt);
           case EXISTING_DISKS -> ExistingDisks.replacing(attempt);
           case FAILBACK -> ExistingDisks.failingBack(attempt);
-          case ORIGINAL_IMAGES -> throw new UnsupportedOperationException();
+          case ORIGINAL_IMAGES -> new OriginalImages(attempt);
         };
     this.point = target.point();
+    // A restore to the original images cannot be discarded, but another one can supersede it.
+    earlier =
+        earlier.filter(begun ->
+            begun.target() != Target.ORIGINAL_IMAGES
+                || (begun.snapshot().equals(point.disks().getFirst().snapshot())
+                    && begun.disks().equals(diskNames(begun.target()))));
+    this.resumed = earlier.isPresent();
     this.machine =
         spec.mode() == Mode.DISKS_ONLY && !overlays.exist()
             ? null
@@ -200,7 +206,7 @@ final class VmRestore implements OverlaySwitch.Host {
     }
     reader.limitations().forEach(context.config().progress()::warning);
     point.warnings().forEach(context.config().progress()::warning);
-    if (!resumed && spec.vmId() == null) {
+    if (!resumed && spec.vmId() == null && !target.isOwnSource()) {
       Namesakes.of(reader, inventory, spec.source(), spec.vm(), point.vm().id())
           .forEach(context.config().progress()::warning);
     }
@@ -231,7 +237,8 @@ final class VmRestore implements OverlaySwitch.Host {
         machine == null ? List.of() : machine.usedFiles(changes),
         changes,
         losses.lost(),
-        losses.damaged());
+        losses.damaged(),
+        target.images());
   }
 
   /// A dry run and a live restore check for known damage in advance. A copy would encounter it
@@ -257,12 +264,15 @@ final class VmRestore implements OverlaySwitch.Host {
       if (isOfLibvirt()) {
         factory().supersedeSave();
       }
-      new RestoredIdentity(context, spec, point.vm()).recordGeneration(point.disks());
+      if (!target.isOwnSource()) {
+        new RestoredIdentity(context, spec, point.vm()).recordGeneration(point.disks());
+      }
       FirmwareUndo.of(context, overlays).delete();
       if (recorded) {
         store(row.withHistoryOnly());
       }
     }
+    target.finish(row);
     if (mayStart && spec.mode() == Mode.START) {
       factory().start();
     }
@@ -274,7 +284,7 @@ final class VmRestore implements OverlaySwitch.Host {
           fetcher(bulk, point).history();
         }
       });
-    } else {
+    } else if (!target.isOwnSource()) {
       if (resumed) {
         // An earlier attempt may have been live.
         hold().release(reader);
@@ -582,6 +592,6 @@ final class VmRestore implements OverlaySwitch.Host {
   }
 
   private NewVm newVm(IntFunction<Path> file) {
-    return Objects.requireNonNull(machine).newVm(spec, point, file);
+    return target.definition(Objects.requireNonNull(machine).newVm(spec, point, file));
   }
 }

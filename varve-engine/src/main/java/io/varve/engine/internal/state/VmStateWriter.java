@@ -58,7 +58,8 @@ public final class VmStateWriter {
 
   /// For a definition that was read earlier.
   public static VmStateWriter begin(
-      StateFolder folder, StateRecord record, String definition, Path layer) throws IOException {
+      StateFolder folder, StateRecord record, @Nullable String definition, Path layer)
+      throws IOException {
     folder.begin(record, definition, layer);
     return new VmStateWriter(folder, record);
   }

@@ -131,7 +131,12 @@ public record VmRollbacksImpl(
   }
 
   private RevertPlan plan(Machine machine, String snapshot, Spec spec) throws IOException {
-    connector.catalog().require(machine.name()).requireOwned("revert it");
+    connector
+        .catalog()
+        .require(machine.name())
+        .requireOwned(
+            "revert it",
+            "Add --to-original to overwrite them with the snapshot, while the VM is off.");
     Coverage coverage = snapshots.coverage(machine.name(), machine.found(), snapshot);
     boolean isCompute =
         new SnapshotKinds(context).of(machine.name(), coverage.disks(), snapshot)

@@ -1,0 +1,54 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import { api, result, resultWith } from "../api/client";
+import { longApi } from "../api/operations";
+import { command } from "../format/command";
+import { place } from "../format/place";
+import { useExcludedDisks } from "../protection/choices";
+import { ORIGINAL_EFFECT, OriginalImages } from "../protection/RestoreDialog";
+import { ActionDialog } from "../ui/ActionDialog";
+import { usePlan } from "../ui/plan";
+import { Note, Warnings } from "../ui/states";
+
+const REVERT = "/vms/{vm}/snapshots/{snapshot}/revert";
+
+/** Reverts a VM whose disks were left in place. The plan shows the paths before any is written. */
+export function OriginalRevertDialog({ vm, name }: { vm: string; name: string }) {
+  const [exclude, excludeOptions, excludeField] = useExcludedDisks();
+  const params = { path: { vm, snapshot: name } };
+  const body = { toOriginal: true, exclude };
+  const plan = usePlan(
+    body,
+    () =>
+      resultWith(
+        "needsConfirmation",
+        api.POST(REVERT, { params, body: { ...body, dryRun: true } }),
+      ),
+    ({ images, fetchFrom, definitionChanges, warnings = [] }) => (
+      <>
+        {fetchFrom && <Note tone="info">This state is first fetched from {place(fetchFrom)}.</Note>}
+        <OriginalImages images={images} />
+        <Warnings
+          of={[...definitionChanges.map(({ item, detail }) => `${item}: ${detail}`), ...warnings]}
+        />
+      </>
+    ),
+  );
+  async function run() {
+    const { warnings } = await result(longApi.POST(REVERT, { params, body }));
+    return { text: `Wrote ${name} to the original images of ${vm}.`, warnings };
+  }
+  return (
+    <ActionDialog
+      title={`Revert ${vm} to ${name}`}
+      submitLabel="Write to the original images"
+      destructive
+      command={command("vm revert", `${vm}@${name}`, "--to-original", excludeOptions)}
+      plan={plan}
+      run={run}
+    >
+      <Note tone="info">{ORIGINAL_EFFECT}</Note>
+      {excludeField}
+    </ActionDialog>
+  );
+}

@@ -1,0 +1,132 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.ops.vm;
+
+import io.varve.api.ApiException;
+import io.varve.api.recovery.RestoreVm;
+import io.varve.api.recovery.RestoredDisk;
+import io.varve.api.recovery.RestoredVm;
+import io.varve.api.vm.RevertVm;
+import io.varve.api.vm.RevertedVm;
+import io.varve.api.vm.VmRevertEffect;
+import io.varve.api.vm.VmRevertPreview;
+import io.varve.engine.DiskAddress;
+import io.varve.engine.NotFoundException;
+import io.varve.engine.ProblemCode;
+import io.varve.engine.model.VmView;
+import io.varve.engine.recovery.Restores;
+import io.varve.engine.view.EngineViews;
+import io.varve.engine.vm.VmRollbacks;
+import io.varve.ops.OperationContext;
+import io.varve.ops.Stopwatch;
+import io.varve.ops.machine.VmResults;
+import io.varve.ops.peer.Destination;
+import io.varve.ops.recovery.RestoreHandlers;
+import java.io.IOException;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import org.jspecify.annotations.Nullable;
+
+/// A revert of a VM whose disks were left in place: a restore to its original images, from its
+/// mirrors or from the nearest destination that has the snapshot.
+final class OriginalRevert {
+  private final RevertVm request;
+  private final OperationContext context;
+  private final VmView vm;
+  private final String pool;
+  private final Timeline.@Nullable Copy copy;
+
+  OriginalRevert(RevertVm request, OperationContext context) throws IOException {
+    if (request.restart() || request.resume() || request.keepAs() != null) {
+      throw ApiException.usage(
+          "`toOriginal` excludes `restart`, `resume` and `keepAs`",
+          "omit them, and shut the VM down; its present state is always kept");
+    }
+    this.request = request;
+    this.context = context;
+    this.vm = VmHandlers.audited(VmRollbacks.of(context.varve()).inspect(request.vm()), context);
+    if (EngineViews.of(context.varve()).mirrors().settings(vm.name()).isEmpty()) {
+      throw ApiException.usage(
+          "the disks of VM '%s' were not left in place".formatted(vm.name()), "omit `toOriginal`");
+    }
+    this.pool = Restores.of(context.varve()).placeOf(vm.name()).pool();
+    boolean local =
+        request.fetchFrom() == null
+            && VmResults.disksInPools(vm).stream()
+                .flatMap(
+                    disk -> context.varve().snapshots().list(DiskAddress.parseDisk(disk)).stream())
+                .anyMatch(each -> each.name().equals(request.snapshot()));
+    this.copy =
+        local ? null : new Timeline(context, vm, request.fetchFrom()).find(request.snapshot());
+    if (!local && copy == null) {
+      throw new NotFoundException(
+          ProblemCode.SNAPSHOT_NOT_FOUND,
+          "%s has no snapshot %s@%s"
+              .formatted(
+                  Objects.requireNonNullElse(request.fetchFrom(), "this host"),
+                  vm.name(),
+                  request.snapshot()),
+          "See where each snapshot is stored: varve vm show " + vm.name());
+    }
+  }
+
+  private RestoredVm restore(boolean dryRun) throws IOException {
+    RestoreVm.Builder restore = RestoreVm.of(pool + "/" + vm.name()).snapshot(request.snapshot());
+    if (copy != null) {
+      Destination from = copy.from();
+      restore
+          .source(new Destination(from.host(), from.port(), from.pool(), vm.name()).toString())
+          .snapshot(
+              from.isRepository()
+                  ? request.snapshot()
+                  : "#" + copy.state().disks().getFirst().snapshot());
+    }
+    return RestoreHandlers.restore(
+        restore
+            .pool(pool)
+            .toOriginal(true)
+            .trustDefinition(request.trustDefinition())
+            .exclude(request.exclude())
+            .allowDamage(request.allowDamage())
+            .dryRun(dryRun)
+            .build(),
+        context);
+  }
+
+  VmRevertPreview preview() throws IOException {
+    RestoredVm plan = restore(true);
+    return new VmRevertPreview(
+        vm.name(),
+        plan.snapshot(),
+        VmRevertEffect.NONE,
+        true,
+        0,
+        0,
+        plan.changes(),
+        false,
+        plan.disks().stream().map(RestoredDisk::disk).toList(),
+        List.of(),
+        plan.files(),
+        null,
+        null,
+        copy == null ? null : copy.from().toString(),
+        plan.images());
+  }
+
+  RevertedVm run() throws IOException {
+    Stopwatch time = Stopwatch.start();
+    RestoredVm restored = restore(false);
+    return new RevertedVm(
+        VmResults.of(context.varve().vms().show(vm.name()), context.varve()),
+        List.of(),
+        List.of(),
+        VmRevertEffect.NONE,
+        false,
+        false,
+        Map.of(),
+        List.of(),
+        time.micros(),
+        restored.changes(),
+        restored.images());
+  }
+}
