@@ -296,6 +296,7 @@ final class VmRestore extends Action {
             session,
             RestoreHost.of(source, pool)
                 .start(start)
+                .toOriginal(toOriginal)
                 .network(networks)
                 .libvirt(libvirt)
                 .trustDefinition(trust)

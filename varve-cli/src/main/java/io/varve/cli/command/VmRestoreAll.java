@@ -143,6 +143,7 @@ final class VmRestoreAll {
           text(vm, HostRestorePart.PROTECTION));
       List<String> own = new ArrayList<>();
       if (restored != null) {
+        own.addAll(RevertText.images(restored.images(), vm.state() != HostRestoreState.PLANNED));
         own.addAll(VmRestore.remarks(restored));
         own.addAll(VmText.changes(restored.changes()));
       }

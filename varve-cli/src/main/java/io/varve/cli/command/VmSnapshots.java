@@ -311,6 +311,9 @@ final class VmSnapshots {
     private void runForGroup(Session session, VmListArgument list, String snapshotName)
         throws IOException {
       list.refuse(resume, "--resume");
+      list.refuse(toOriginal, "--to-original");
+      list.refuse(!exclude.isEmpty(), "--exclude");
+      list.refuse(allowDamage, "--allow-damage");
       RevertVmGroup request =
           new RevertVmGroup(
               list.vms(), snapshotName, restart, keepAs, true, definition, trust, fetchFrom);

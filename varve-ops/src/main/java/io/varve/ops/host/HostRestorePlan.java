@@ -211,6 +211,7 @@ record HostRestorePlan(HostSource source, List<Entry> entries, List<String> skip
     return "varve vm restore "
         + ShellWord.of(
             request.source() + (request.snapshot() == null ? "" : "@" + request.snapshot()))
+        + (request.toOriginal() ? " --to-original" : "")
         + (request.libvirt() == null ? "" : " --libvirt " + ShellWord.of(request.libvirt()));
   }
 

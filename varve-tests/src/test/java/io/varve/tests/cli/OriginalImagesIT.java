@@ -281,14 +281,13 @@ class OriginalImagesIT {
       sh("rm -r %s", folder);
       assertThat(fresh.ok(restore + " --dry-run")).contains("create " + files.getFirst());
       assertThat(folder).doesNotExist();
-      fresh.ok(restore);
+      assertThat(fresh.ok(restore.replace("/web", " --all"))).contains("created " + files.getFirst());
       assertThat(fresh.files("web")).isEqualTo(files);
       MirrorBed.assertEqual(fresh.contents("web"), good);
       assertThat(fresh.virsh("domuuid web")).isEqualTo(uuid);
       assertThat(daemon.variables("web")).hasBinaryContent(variables);
       fresh.virsh("start web --paused");
       fresh.write("web");
-      fresh.protect("web", "");
       fresh.pull("web", "next");
       fresh.ok("status");
     }
