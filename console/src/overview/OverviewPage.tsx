@@ -21,6 +21,7 @@ import { Loaded, Note, Warnings } from "../ui/states";
 import { Attention } from "./Attention";
 import { BatchResults } from "./BatchResults";
 import { DeletedDisks } from "./DeletedDisks";
+import { Drives, isAway } from "./Drives";
 import { FirstSteps } from "./FirstSteps";
 import { PoolCard } from "./PoolCard";
 import { domainRows, isUnprotected, type Row } from "./rows";
@@ -139,11 +140,14 @@ export function OverviewPage() {
                 Only administrators see the libvirt domains that are not registered with Varve.
               </div>
             )}
+            {overview.drives.length > 0 && <Drives drives={overview.drives} />}
             {overview.pools.length > 0 && (
               <div className="cards">
-                {overview.pools.map((pool) => (
-                  <PoolCard key={pool.name} pool={pool} time={overview.time} />
-                ))}
+                {overview.pools
+                  .filter(({ name }) => !isAway(name, overview.drives))
+                  .map((pool) => (
+                    <PoolCard key={pool.name} pool={pool} time={overview.time} />
+                  ))}
               </div>
             )}
             {(replicas.disks.size > 0 || replicas.vms.error) && <Replicas />}

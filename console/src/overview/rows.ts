@@ -37,7 +37,7 @@ export function domainRows(domains: Schemas["Domain"][]): Row[] {
         problem: null,
         bootTest: null,
         redundancy: null,
-        protection: { keep: null, to: [], testBoot: null, destKeep: null },
+        protection: { keep: null, to: [], testBoot: null, destKeep: null, away: [] },
       }),
     )
     .filter((row) => !rowName(row).startsWith("varve-verify-"));

@@ -19,6 +19,8 @@ export function Destinations({ disks, copies }: Props) {
         <span className="muted small">{taken ? <Time value={taken} /> : "nothing sent"}</span>{" "}
         {parts.some(({ problem }) => problem) ? (
           <Tag tone="bad">failed</Tag>
+        ) : parts.some(({ away }) => away) ? (
+          <Tag>away</Tag>
         ) : parts.length < disks.length ? (
           <Tag tone="warn">
             {parts.length} of {disks.length} disks

@@ -22,6 +22,7 @@ import { fetchProtection, inheritedSchedules, requireProtection } from "./curren
 import { verificationsQuery } from "./queries";
 import { ProtectionPlan, protectionNotice } from "./report";
 import {
+  AWAY,
   BITMAPS,
   negatable,
   PLAIN_MIRROR,
@@ -29,6 +30,7 @@ import {
   TIME,
   useDestinationChoices,
   useOptionalFlag,
+  words,
 } from "./settings";
 
 const NEVER = "never";
@@ -60,6 +62,8 @@ export function ProtectDialog({ vm, current }: Props) {
   const [to, toFields] = useDestinationChoices(oldTo, adopts ? [pool] : pools);
   const oldDestKeep = current?.destKeep ?? "";
   const [destKeep, destKeepInput] = useText(oldDestKeep);
+  const oldAway = current?.away.join(" ") ?? "";
+  const [away, awayInput] = useText(oldAway);
   const oldTestBoot = current?.testBoot ?? NEVER;
   const [testBoot, testBootField] = useChoice({
     label: "Boot test",
@@ -97,6 +101,7 @@ export function ProtectDialog({ vm, current }: Props) {
     quiesce: quiesce === oldQuiesce ? undefined : quiesce,
     to: to.join() === oldTo.join() ? [] : to.length > 0 ? to : ["none"],
     destKeep: to.length === 0 || destKeep === oldDestKeep ? undefined : destKeep || "unset",
+    away: to.length === 0 || away === oldAway ? [] : words(away || "none"),
     testBoot: testBoot === oldTestBoot ? undefined : testBoot,
     pattern: tests && pattern && pattern !== oldPattern ? pattern : undefined,
     takeIn: leaveDisks || takeIn === "same" ? undefined : takeIn,
@@ -135,6 +140,7 @@ export function ProtectDialog({ vm, current }: Props) {
         negatable("quiesce", body.quiesce),
         body.to.flatMap((each) => option("--to", each)),
         option("--dest-keep", body.destKeep),
+        body.away.flatMap((each) => option("--away", each)),
         option("--test-boot", body.testBoot),
         option("--pattern", body.pattern),
         option("--take-in", body.takeIn),
@@ -189,6 +195,7 @@ export function ProtectDialog({ vm, current }: Props) {
           {...destKeepInput}
         />
       )}
+      {to.length > 0 && <TextInput {...AWAY} {...awayInput} />}
       <Checkbox {...QUIESCE} {...quiesceInput} />
       {!mirrored && takeInField}
       {testBootField}

@@ -16,6 +16,7 @@ import { INTERVALS, usePattern } from "./choices";
 import { unmatched, unsetOptions, useStoredRule } from "./policy";
 import { ProtectionPlan, protectionNotice } from "./report";
 import {
+  AWAY,
   BITMAPS,
   negatable,
   PLAIN_MIRROR,
@@ -121,6 +122,7 @@ export function ProtectHostDialog() {
   const [to, toFields] = useDestinationChoices([], [pool]);
   const [local, localInput] = useFlag();
   const [destKeep, destKeepInput] = useText();
+  const [away, awayInput] = useText();
   const [except, exceptInput] = useText();
   const [testBoot, testBootField] = useChoice({
     label: "Boot test",
@@ -141,6 +143,7 @@ export function ProtectHostDialog() {
     at: at || undefined,
     to: local ? ["none"] : to,
     destKeep: (!local && destKeep) || undefined,
+    away: local ? [] : words(away),
     except: words(except),
     testBoot: testBoot || undefined,
     pattern: (tests && pattern) || undefined,
@@ -176,6 +179,7 @@ export function ProtectHostDialog() {
         option("--at", at),
         body.to.flatMap((each) => option("--to", each)),
         option("--dest-keep", body.destKeep),
+        body.away.flatMap((each) => option("--away", each)),
         body.except.flatMap((each) => option("--except", each)),
         option("--test-boot", testBoot),
         option("--pattern", body.pattern),
@@ -230,6 +234,7 @@ export function ProtectHostDialog() {
             description="Such as 30d,12m, or all. With unset, each destination applies its own retention."
             {...destKeepInput}
           />
+          <TextInput {...AWAY} placeholder="Unchanged" {...awayInput} />
         </>
       )}
       {testBootField}

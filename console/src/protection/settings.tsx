@@ -37,6 +37,13 @@ export function useDestinationChoices(current: string[], ownPools: string[]) {
 
 export const words = (text: string) => text.split(/\s+/).filter(Boolean);
 
+export const AWAY = {
+  label: "Destinations may be away for",
+  name: "away",
+  description: "For drives that you unplug: 14d for all destinations, or usb=14d for one.",
+  placeholder: "They must stay connected",
+};
+
 export const QUIESCE = {
   label: "Freeze the guest's file systems for each snapshot",
   name: "quiesce",

@@ -95,6 +95,8 @@ export function ReplicationRow({ what, to, copies, disks, children }: RowProps) 
         <span className="name">{place(to)}</span>{" "}
         {problems.length > 0 ? (
           <Tag tone="bad">failed</Tag>
+        ) : copies.some(({ away }) => away) ? (
+          <Tag>away</Tag>
         ) : copies.length < disks ? (
           <Tag tone="warn">
             only {copies.length} of {disks} disks

@@ -39,6 +39,7 @@ module io.varve.image {
       io.varve.engine,
       io.varve.server;
   exports io.varve.image.words to
+      io.varve.backup,
       io.varve.img,
       io.varve.engine,
       io.varve.ops,

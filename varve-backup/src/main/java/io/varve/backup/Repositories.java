@@ -5,20 +5,30 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.varve.backup.restic.Id;
 import io.varve.backup.restic.Json;
+import io.varve.backup.restic.Key;
+import io.varve.backup.restic.ResticRepository;
+import io.varve.backup.store.DirectoryStore;
 import io.varve.backup.store.S3Credentials;
 import io.varve.backup.store.S3Location;
 import io.varve.backup.store.S3Settings;
+import io.varve.backup.store.Throttle;
 import io.varve.engine.Names;
 import io.varve.engine.NotFoundException;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
+import io.varve.engine.StoreException;
+import io.varve.engine.VarveException;
+import io.varve.engine.file.MountPoints;
+import io.varve.engine.file.Presence;
 import io.varve.engine.file.RecordFolder;
+import io.varve.image.words.ShellWord;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
+import java.util.Arrays;
 import java.util.Comparator;
 import java.util.HashSet;
 import java.util.List;
@@ -86,6 +96,91 @@ public final class Repositories {
           file + " is damaged",
           "Delete that file, and add the repository again with varve repo add.");
     }
+  }
+
+  /// Looks at the directory of a repository, and writes nothing. A bucket counts as present.
+  public Presence presence(Entry entry) throws IOException {
+    Path path = Path.of(entry.settings.location());
+    if (entry.settings.s3() != null) {
+      return Presence.of(path, Presence.State.PRESENT);
+    }
+    if (MountPoints.isMissing(path.resolve("keys"))
+        && MountPoints.isMissing(path.resolve(ResticRepository.CONFIG))) {
+      return Presence.vacant(path);
+    }
+    DirectoryStore store = new DirectoryStore(path, Throttle.NONE);
+    try {
+      byte[] config = store.get(ResticRepository.CONFIG);
+      if (config == null || owns(entry, config) || !hasOnlyOtherKeys(entry, store)) {
+        return Presence.of(path, Presence.State.PRESENT);
+      }
+      for (String name : names()) {
+        Entry other = get(name);
+        if (other.settings.location().equals(entry.settings.location()) && owns(other, config)) {
+          return new Presence(path, Presence.State.OTHER, name);
+        }
+      }
+      return Presence.of(path, Presence.State.UNKNOWN);
+    } catch (StoreException _) {
+      // It cannot be read, which the next use reports as a failure.
+      return Presence.of(path, Presence.State.PRESENT);
+    }
+  }
+
+  private boolean owns(Entry entry, byte[] config) throws IOException {
+    return Arrays.equals(config, inventory(entry).config())
+        || Key.decode(entry.masterKey).open(config, 0, config.length) != null;
+  }
+
+  /// The key files identify a repository whose `config` is damaged.
+  private boolean hasOnlyOtherKeys(Entry entry, DirectoryStore store) throws IOException {
+    Set<String> own = inventory(entry).keys().keySet();
+    Set<String> listed = store.list("keys").keySet();
+    return !own.isEmpty()
+        && !listed.isEmpty()
+        && own.stream().noneMatch(key -> listed.contains("keys/" + key));
+  }
+
+  /// True if a backup, a check or a prune has locked a repository in a directory.
+  public boolean isInUse(Entry entry) {
+    return entry.settings.s3() == null
+        && !new DirectoryStore(Path.of(entry.settings.location()), Throttle.NONE)
+            .list("locks")
+            .isEmpty();
+  }
+
+  /// Explains a failure by a drive that is absent, or by another one in its place.
+  void requirePresent(Entry entry, VarveException failure) throws IOException {
+    Presence presence = presence(entry);
+    if (presence.isPresent()) {
+      return;
+    }
+    String cure =
+        "Connect and mount its drive. "
+            + switch (presence.state()) {
+              case OTHER -> "If the drives take turns, add --away TIME to 'varve vm protect'.";
+              case UNKNOWN -> "To use this one too, add it: " + commandToAdd(entry);
+              default ->
+                  ("To use another drive there too, give it its own name: %s. Only if the backups"
+                       + " are lost for good, repeat the first 'varve repo add' with --recreate.")
+                      .formatted(commandToAdd(entry));
+            };
+    throw new StoreException(
+        failure.code(),
+        "repository '%s' is not there: %s".formatted(entry.name(), presence.describe("repository")),
+        cure,
+        failure);
+  }
+
+  /// The command that adds a further drive at a repository's location.
+  public String commandToAdd(Entry entry) {
+    int number = 2;
+    while (has(Names.withSuffix(entry.name, "-" + number))) {
+      number++;
+    }
+    return "varve repo add %s %s --password-file FILE"
+        .formatted(
+            Names.withSuffix(entry.name, "-" + number), ShellWord.of(entry.settings.location()));
   }
 
   public void put(Entry entry) throws IOException {

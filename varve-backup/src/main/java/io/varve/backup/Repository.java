@@ -136,7 +136,11 @@ public final class Repository implements AutoCloseable {
   private void verifyConfig(boolean repair) throws IOException {
     try {
       files.readConfig();
+    } catch (StoreException e) {
+      home.requirePresent(entry, e);
+      throw e;
     } catch (RefusedException e) {
+      home.requirePresent(entry, e);
       if (!repair || e.code() != ProblemCode.REPOSITORY_NOT_FOUND || !losses.repairConfig()) {
         throw e;
       }

@@ -103,5 +103,7 @@ public enum ProblemCode {
   /// Object Lock does not protect everything that a backup needs.
   NOT_LOCKED,
   /// An object of a repository is in an archive storage class.
-  ARCHIVED
+  ARCHIVED,
+  /// A destination that may be away is not connected, or cannot be reached.
+  DESTINATION_AWAY
 }

@@ -19,7 +19,8 @@ public record Replica(
     @Doc("True if another home updates it on every upkeep and this one does not.")
         boolean followedElsewhere,
     @Doc("When the last snapshot sent was taken, which gives the replica's age.")
-        @Nullable Instant baseCreated) {
+        @Nullable Instant baseCreated,
+    @Doc("True if its destination is away, and is not due back yet.") boolean away) {
   public Replica(
       String disk,
       String to,
@@ -30,6 +31,31 @@ public record Replica(
       boolean follows,
       List<String> omitted,
       boolean followedElsewhere) {
-    this(disk, to, base, last, behind, problem, follows, omitted, followedElsewhere, null);
+    this(disk, to, base, last, behind, problem, follows, omitted, followedElsewhere, null, false);
+  }
+
+  public Replica(
+      String disk,
+      String to,
+      @Nullable String base,
+      @Nullable Instant last,
+      int behind,
+      @Nullable String problem,
+      boolean follows,
+      List<String> omitted,
+      boolean followedElsewhere,
+      @Nullable Instant baseCreated) {
+    this(
+        disk,
+        to,
+        base,
+        last,
+        behind,
+        problem,
+        follows,
+        omitted,
+        followedElsewhere,
+        baseCreated,
+        false);
   }
 }

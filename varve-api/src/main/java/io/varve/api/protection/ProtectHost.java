@@ -33,4 +33,8 @@ public record ProtectHost(
     @Doc("Accept unencrypted mirrors of encrypted disks.") boolean plainMirror,
     @Doc("Only check the request, and return its plan.") boolean dryRun,
     @Doc("Settings to remove from the rule, such as `at`, `dest-keep` or `except`.")
-        List<String> unset) {}
+        List<String> unset,
+    @Doc(
+            "How long the destinations may be away, each `TIME` for all of them or"
+                + " `DESTINATION=TIME` for one, such as `14d`; `none` permits no absence.")
+        List<String> away) {}

@@ -50,7 +50,11 @@ public record ProtectVm(
                 + " `at` or `dest-keep`. `all` stands for those that a rule can have.")
         List<String> unset,
     @Doc("The addresses of disks whose removal from the VM is intended. Takes no other setting.")
-        List<String> forgetDisk) {
+        List<String> forgetDisk,
+    @Doc(
+            "How long its destinations may be away, each `TIME` for all of them or"
+                + " `DESTINATION=TIME` for one, such as `14d`; `none` permits no absence.")
+        List<String> away) {
   public ProtectVm(
       String vm,
       @Nullable String keep,
@@ -63,7 +67,7 @@ public record ProtectVm(
       @Nullable String destKeep) {
     this(
         vm, keep, to, testBoot, pattern, pool, exclude, dryRun, destKeep, null, false, null, null,
-        null, false, List.of(), List.of());
+        null, false, List.of(), List.of(), List.of());
   }
 
   public ProtectVm(
@@ -106,6 +110,7 @@ public record ProtectVm(
     private boolean plainMirror;
     private List<String> unset;
     private List<String> forgetDisk;
+    private List<String> away;
 
     private Builder(ProtectVm from) {
       vm = from.vm;
@@ -125,6 +130,7 @@ public record ProtectVm(
       plainMirror = from.plainMirror;
       unset = from.unset;
       forgetDisk = from.forgetDisk;
+      away = from.away;
     }
 
     public Builder keep(@Nullable String value) {
@@ -207,6 +213,11 @@ public record ProtectVm(
       return this;
     }
 
+    public Builder away(List<String> value) {
+      away = value;
+      return this;
+    }
+
     public ProtectVm build() {
       return new ProtectVm(
           vm,
@@ -225,7 +236,8 @@ public record ProtectVm(
           bitmaps,
           plainMirror,
           unset,
-          forgetDisk);
+          forgetDisk,
+          away);
     }
   }
 }

@@ -21,4 +21,5 @@ public record ProtectVmGroup(
     @Doc("The local time of daily or rarer snapshots.") @Nullable String at,
     @Doc("Freeze the file systems of all guests for each snapshot.") @Nullable Boolean quiesce,
     @Doc("Settings that return to their default.") List<String> unset,
-    @Doc("Only check the request, and return its plan.") boolean dryRun) {}
+    @Doc("Only check the request, and return its plan.") boolean dryRun,
+    @Doc("How long the destinations may be away.") List<String> away) {}

@@ -11,6 +11,7 @@ public enum ProtectionSetting {
   QUIESCE,
   TO,
   DEST_KEEP,
+  AWAY,
   TEST_BOOT,
   PATTERN,
   EXCLUDE,

@@ -4,6 +4,7 @@ package io.varve.api.protection;
 import io.varve.api.Doc;
 import io.varve.api.backup.RepositoryLock;
 import io.varve.api.system.AttentionItem;
+import io.varve.api.system.Drive;
 import io.varve.api.system.OverviewRow;
 import io.varve.api.system.PoolSummary;
 import java.time.Instant;
@@ -21,4 +22,5 @@ public record Status(
                 + " administrator.")
         List<Domain> domains,
     @Doc("The repositories with Object Lock; empty for a caller who is limited to pools.")
-        List<RepositoryLock> repositories) {}
+        List<RepositoryLock> repositories,
+    @Doc("The destinations that may be away.") List<Drive> drives) {}

@@ -60,6 +60,9 @@ public enum FindingCode {
   /// A replica is incomplete, or has lacked changes for 26 hours. Advice if upkeep does not update
   /// it.
   REPLICA_BEHIND(AttentionKind.REPLICA_STALE),
+  /// A destination that may be away is not connected, or upkeep has not updated it since it
+  /// returned. Advice until it is overdue.
+  DESTINATION_AWAY(AttentionKind.REPLICA_STALE),
   /// A destination has lost something that was sent there.
   DESTINATION_LOSS(AttentionKind.REPLICA_STALE),
   /// Retained snapshots were deleted from a full chain although no destination keeps them.

@@ -16,7 +16,8 @@ public record Overview(
     @Doc("The number of entries that match; present only with `limit` or `offset`.")
         @JsonInclude(JsonInclude.Include.NON_NULL)
         @Nullable Integer total,
-    @Doc("The host name of the server.") @Nullable String host) {
+    @Doc("The host name of the server.") @Nullable String host,
+    @Doc("The destinations that may be away.") List<Drive> drives) {
 
   public Overview(
       Instant time,
@@ -24,6 +25,16 @@ public record Overview(
       List<OverviewRow> rows,
       List<AttentionItem> attention,
       @Nullable Integer total) {
-    this(time, pools, rows, attention, total, null);
+    this(time, pools, rows, attention, total, null, List.of());
+  }
+
+  public Overview(
+      Instant time,
+      List<PoolSummary> pools,
+      List<OverviewRow> rows,
+      List<AttentionItem> attention,
+      @Nullable Integer total,
+      @Nullable String host) {
+    this(time, pools, rows, attention, total, host, List.of());
   }
 }

@@ -12,8 +12,18 @@ public record Protection(
     @Doc("The destinations that all its disks are replicated to.") List<String> to,
     @Doc("The interval of its boot tests.") @Nullable String testBoot,
     @Doc("The retention at its destinations, or `all`; null if each has its own rule.")
-        @Nullable String destKeep) {
+        @Nullable String destKeep,
+    @Doc("How long its destinations may be away, each `TIME` or `DESTINATION=TIME`.")
+        List<String> away) {
   public Protection(@Nullable String keep, List<String> to, @Nullable String testBoot) {
-    this(keep, to, testBoot, null);
+    this(keep, to, testBoot, null, List.of());
+  }
+
+  public Protection(
+      @Nullable String keep,
+      List<String> to,
+      @Nullable String testBoot,
+      @Nullable String destKeep) {
+    this(keep, to, testBoot, destKeep, List.of());
   }
 }

@@ -5,6 +5,8 @@ import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
 import io.varve.engine.StoreException;
 import io.varve.engine.file.AtomicFile;
+import io.varve.engine.file.MountPoints;
+import io.varve.image.storage.Directories;
 import io.varve.image.storage.NoSpaceException;
 import java.io.File;
 import java.io.IOException;
@@ -13,6 +15,7 @@ import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
 import java.nio.file.AccessDeniedException;
 import java.nio.file.DirectoryStream;
+import java.nio.file.FileAlreadyExistsException;
 import java.nio.file.FileSystemException;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
@@ -24,6 +27,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.concurrent.atomic.AtomicReference;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
@@ -41,9 +45,14 @@ public final class DirectoryStore implements ObjectStore {
   /// The temporary files of Varve and of restic.
   private static final String TEMPORARY = "\\..*\\.new|\\p{XDigit}{64}-tmp-.*";
 
+  private static final String CONFIG = "config";
+
   private final Path root;
   private final Throttle throttle;
   private final boolean reserve;
+
+  /// The file `config` as it was first read, or last written. It identifies the drive.
+  private final AtomicReference<byte @Nullable []> identity = new AtomicReference<>();
 
   public DirectoryStore(Path root, Throttle throttle) {
     this(root, throttle, false);
@@ -62,6 +71,7 @@ public final class DirectoryStore implements ObjectStore {
       if (Files.isDirectory(root.resolve("keys"))) {
         return;
       }
+      MountPoints.requireMounted(root);
       AtomicFile.createFolder(root);
       try (Stream<Path> files = Files.list(root)) {
         if (files
@@ -88,8 +98,27 @@ public final class DirectoryStore implements ObjectStore {
       throw new StoreException(
           ProblemCode.IO_ERROR,
           root + " is missing or unreadable, or has no repository",
-          "Check that its file system is mounted. If the backups are lost, repeat its 'varve repo"
-              + " add' with --recreate.");
+          "Check that its file system is mounted. To add another drive there, give it its own"
+              + " name in 'varve repo add'. If the backups are lost, add --recreate.");
+    }
+    requireSameDrive();
+  }
+
+  /// Another drive at this mount point must get none of our files, and lacks all of them.
+  private void requireSameDrive() {
+    byte[] expected = identity.get();
+    if (expected == null) {
+      return;
+    }
+    try (InputStream in = Files.newInputStream(root.resolve(CONFIG))) {
+      if (!Arrays.equals(expected, in.readNBytes(expected.length))) {
+        throw new StoreException(
+            ProblemCode.IO_ERROR,
+            "the drive of " + root + " was replaced, or its file 'config' has changed",
+            "Mount the same drive again, then retry.");
+      }
+    } catch (IOException e) {
+      throw failure(e);
     }
   }
 
@@ -101,6 +130,7 @@ public final class DirectoryStore implements ObjectStore {
     } catch (IOException e) {
       throw failure(e);
     }
+    requireSameDrive();
     return sizes;
   }
 
@@ -132,7 +162,11 @@ public final class DirectoryStore implements ObjectStore {
       byte[] content = new byte[Math.clamp(size - offset, 0, length)];
       in.skipNBytes(Math.min(offset, size));
       int read = in.readNBytes(content, 0, content.length);
-      return read == content.length ? content : Arrays.copyOf(content, read);
+      content = read == content.length ? content : Arrays.copyOf(content, read);
+      if (key.equals(CONFIG) && offset == 0) {
+        identity.compareAndSet(null, content.clone());
+      }
+      return content;
     } catch (NoSuchFileException _) {
       requirePresent();
       return null;
@@ -143,20 +177,25 @@ public final class DirectoryStore implements ObjectStore {
 
   @Override
   public void put(String key, ByteBuffer content) {
-    requirePresent();
     boolean pack = key.startsWith("data/");
     if (pack) {
       throttle.acquire(content.remaining());
     }
+    requirePresent();
     if (pack && usesReserve(content.remaining())) {
       throw full(null);
     }
     Path file = root.resolve(key);
     try {
-      AtomicFile.createFolder(Objects.requireNonNull(file.getParent()));
+      createFolder(Objects.requireNonNull(file.getParent()));
       AtomicFile.of(file).write(content);
     } catch (IOException e) {
       throw failure(e);
+    }
+    if (key.equals(CONFIG)) {
+      byte[] written = new byte[content.remaining()];
+      content.duplicate().get(written);
+      identity.set(written);
     }
     if (pack && usesReserve(0)) {
       // Concurrent uploads have counted on the same free space. No index has this pack yet.
@@ -194,6 +233,20 @@ public final class DirectoryStore implements ObjectStore {
       }
     }
     return keys;
+  }
+
+  /// Never creates the root, which would be under the mount point of a drive that has just gone.
+  private void createFolder(Path folder) throws IOException {
+    if (!folder.equals(root) && !Files.isDirectory(folder)) {
+      Path parent = Objects.requireNonNull(folder.getParent());
+      createFolder(parent);
+      try {
+        Files.createDirectory(folder);
+      } catch (FileAlreadyExistsException _) {
+        // Another upload has created it. If it is a file, the write fails.
+      }
+      Directories.flush(parent);
+    }
   }
 
   @Override

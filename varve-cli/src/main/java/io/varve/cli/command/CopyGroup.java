@@ -309,6 +309,9 @@ final class CopyGroup {
         if (copy.problem() != null) {
           problems.add("! %s to %s: %s".formatted(copy.disk(), copy.to(), copy.problem()));
         }
+        if (copy.away()) {
+          problems.add("note: %s to %s: the destination is away".formatted(copy.disk(), copy.to()));
+        }
         if (copy.followedElsewhere()) {
           problems.add(
               "note: %s: %s"

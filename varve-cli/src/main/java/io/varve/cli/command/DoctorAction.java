@@ -8,6 +8,7 @@ import io.varve.api.doctor.Finding;
 import io.varve.api.doctor.FindingKind;
 import io.varve.api.doctor.PoolFindings;
 import io.varve.api.system.AttentionItem;
+import io.varve.api.system.FindingCode;
 import io.varve.cli.ExitCode;
 import io.varve.cli.text.Table;
 import io.varve.engine.model.Count;
@@ -70,18 +71,31 @@ final class DoctorAction extends Action {
         .forEach(pool -> lines.addAll(session.script() ? table(pool) : text(pool, clean)));
     if (!session.script()) {
       result.lowSpace().forEach(low -> lines.add(PoolText.lowSpace(session, low)));
+      result.findings().stream()
+          .filter(item -> item.code() == FindingCode.DESTINATION_AWAY && !item.urgent())
+          .forEach(item -> lines.add(FindingText.lines(item).getFirst()));
       if (result.pools().isEmpty()) {
         lines.add("there are no pools: varve pool create, or varve pool rescan DIR");
       }
     }
     session.answer(result, lines);
-    FindingText.print(session, result.findings());
+    FindingText.print(
+        session, result.findings().stream().filter(item -> !isListed(item, result)).toList());
     VmText.warnings(session, result.warnings());
     if (result.pools().stream().anyMatch(pool -> pool.forPeople() > 0)) {
       session.exitWith(ExitCode.FOR_PEOPLE);
     } else if (result.pools().stream().anyMatch(pool -> pool.mendable() > 0)) {
       session.exitWith(ExitCode.MENDABLE);
     }
+  }
+
+  /// True for a pool that is not there, which its own report states already.
+  private static boolean isListed(AttentionItem item, Examination result) {
+    return item.code() == FindingCode.POOL_UNAVAILABLE
+        && result.pools().stream()
+            .filter(pool -> pool.pool().equals(item.subject()))
+            .flatMap(pool -> pool.ailments().stream())
+            .anyMatch(each -> each.kind() == FindingKind.UNREADABLE && each.file() == null);
   }
 
   private static List<String> table(PoolFindings report) {

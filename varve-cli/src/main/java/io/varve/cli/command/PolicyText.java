@@ -96,7 +96,7 @@ final class PolicyText {
       return String.join(", ", values);
     }
     return switch (name) {
-      case DISKS, KEEP, TO, PATTERN, EXCLUDE -> "none";
+      case DISKS, KEEP, TO, AWAY, PATTERN, EXCLUDE -> "none";
       case AT -> "00:00";
       case QUIESCE, BITMAPS, PLAIN_MIRROR -> "no";
       case DEST_KEEP -> "unset";

@@ -9,6 +9,8 @@ import io.varve.api.protection.ListHostRules;
 import io.varve.api.protection.ProtectionOperations;
 import io.varve.api.protection.Status;
 import io.varve.api.recovery.Verification;
+import io.varve.api.system.Drive;
+import io.varve.api.system.DriveState;
 import io.varve.api.system.OverviewRow;
 import io.varve.api.system.PoolSummary;
 import io.varve.api.system.Redundancy;
@@ -56,6 +58,16 @@ final class StatusAction extends Action {
       if (until != null && lock.problem() == null) {
         lines.add(
             "repository %s: locked until %s".formatted(lock.repository(), session.time(until)));
+      }
+    }
+    for (Drive drive : status.drives()) {
+      // One that is away has a finding instead.
+      if (drive.path() != null && drive.state() == DriveState.READY) {
+        lines.add(
+            "drive %s: up to date and idle; it can be unmounted".formatted(drive.destination()));
+      } else if (drive.path() != null && drive.state() == DriveState.BEHIND) {
+        lines.add(
+            "drive %s: upkeep has not finished; leave it connected".formatted(drive.destination()));
       }
     }
     status.attention().forEach(item -> lines.addAll(FindingText.lines(item)));
@@ -177,9 +189,16 @@ final class StatusAction extends Action {
           pool.name(),
           pool.disks(),
           session.size(pool.usedBytes()),
-          free == null ? "-" : session.size(free));
+          free != null ? session.size(free) : isAway(status, pool) ? "away" : "-");
     }
     return table;
+  }
+
+  private static boolean isAway(Status status, PoolSummary pool) {
+    return status.drives().stream()
+        .anyMatch(drive ->
+            drive.destination().equals(pool.name())
+                && (drive.state() == DriveState.AWAY || drive.state() == DriveState.OVERDUE));
   }
 
   private static String age(long seconds) {

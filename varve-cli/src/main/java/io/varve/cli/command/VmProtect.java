@@ -60,6 +60,7 @@ import picocli.CommandLine.Parameters;
       "  varve vm protect shop --keep 7d",
       "  varve vm protect shop --keep 24h,7d --to varve@nas:vault --test-boot 1w",
       "  varve vm protect shop --keep 24h --to varve@nas:vault --dest-keep 24h,30d",
+      "  varve vm protect shop --keep 7d --to repo::usb-a --to repo::usb-b --away 14d",
       "  varve vm protect shop --keep 7d --leave-disks --at 02:00",
       "  varve vm protect app,db --keep 24h,7d --quiesce",
       "  varve vm protect --all --except 'test-*' --keep 7d",
@@ -97,6 +98,14 @@ final class VmProtect extends Action {
           "retention at the destinations, such as 24h,30d,12m; all keeps everything, and unset uses"
               + " each destination's own retention")
   @Nullable String destKeep;
+
+  @Option(
+      names = "--away",
+      paramLabel = "[DEST=]TIME",
+      description =
+          "how long the destinations, or this one, may be disconnected before status fails, such"
+              + " as 14d; repeatable; or none")
+  List<String> away = new ArrayList<>();
 
   @Option(
       names = "--test-boot",
@@ -316,7 +325,8 @@ final class VmProtect extends Action {
             at,
             quiesce,
             unset,
-            planOnly));
+            planOnly,
+            away));
   }
 
   private List<String> describe(ProtectionReport report, boolean ended) {
@@ -373,7 +383,8 @@ final class VmProtect extends Action {
                 bitmaps,
                 plainMirror,
                 planOnly,
-                unset));
+                unset,
+                away));
   }
 
   private void runForAll(Session session) throws IOException {
@@ -416,6 +427,7 @@ final class VmProtect extends Action {
         .exclude(exclude)
         .dryRun(planOnly)
         .destKeep(destKeep)
+        .away(away)
         .takeIn(takeIn)
         .leaveDisks(leaveDisks)
         .at(at)

@@ -9,7 +9,8 @@ import org.jspecify.annotations.Nullable;
 ///   nothing. Null if each destination has its own rule
 /// @param offload retained snapshots wait for a destination, and then leave the VM as libvirt's
 ///   limit on layers requires
-public record HistoryPolicy(@Nullable Keep destKeep, boolean offload) {
+/// @param away how long the destinations may be away
+public record HistoryPolicy(@Nullable Keep destKeep, boolean offload, AwayLimits away) {
   public static final HistoryPolicy NONE = new HistoryPolicy(null, false);
 
   /// The layers that an offloading VM leaves free: one for the next scheduled snapshot, one for a
@@ -18,6 +19,11 @@ public record HistoryPolicy(@Nullable Keep destKeep, boolean offload) {
 
   /// The same if more would cost a snapshot that no destination has.
   public static final int MIN_SPARE_LAYERS = 2;
+
+  /// No destination may be away.
+  public HistoryPolicy(@Nullable Keep destKeep, boolean offload) {
+    this(destKeep, offload, AwayLimits.NONE);
+  }
 
   /// [#destKeep] if it deletes anything, otherwise null.
   public @Nullable Keep limit() {

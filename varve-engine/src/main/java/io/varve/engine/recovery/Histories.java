@@ -51,6 +51,9 @@ public interface Histories {
   /// The name of a disk's replica; empty until it was sent there.
   Optional<String> replicaName(String disk, String to);
 
+  /// When the first transfer of a disk failed; empty unless that preceded any success.
+  Optional<Instant> firstFailure(String disk, String to);
+
   /// A retained snapshot that was deleted from a full chain although no destination keeps it.
   record Thinned(UUID snapshot, String disk, String name, String to) {}
 

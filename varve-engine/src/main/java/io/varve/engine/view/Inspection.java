@@ -2,6 +2,7 @@
 package io.varve.engine.view;
 
 import io.varve.engine.Varve;
+import io.varve.engine.file.Presence;
 import io.varve.engine.model.DiskView;
 import io.varve.engine.model.VmView;
 import io.varve.image.words.ShellWord;
@@ -125,4 +126,7 @@ public interface Inspection {
   ///
   /// @param disks from [io.varve.engine.Disks#list] of that pool
   List<DiskFault> disks(String pool, List<DiskView> disks);
+
+  /// Looks at a pool's directory, and writes nothing. One that does not respond counts as present.
+  Presence presence(String pool);
 }

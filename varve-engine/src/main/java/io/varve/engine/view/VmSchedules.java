@@ -23,7 +23,7 @@ public interface VmSchedules {
   }
 
   /// @param code see [FailureCause#problem]
-  record Unreadable(String code, String text) {}
+  record Unreadable(String subject, String code, String text) {}
 
   /// The results of [Schedules#list] and [Schedules#unreadable].
   record Survey(List<ScheduleView> schedules, List<Unreadable> unreadable) {

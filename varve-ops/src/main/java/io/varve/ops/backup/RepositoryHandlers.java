@@ -82,7 +82,8 @@ final class RepositoryHandlers {
       throw new AlreadyExistsException(
           ProblemCode.REPOSITORY_EXISTS,
           "%s now has another repository than '%s'".formatted(settings.location(), name),
-          "To use that one, remove the old one first: varve repo remove " + name);
+          "If the drives take turns, give each its own name: %s. To replace the old one, remove it first: varve repo remove %s"
+              .formatted(home.commandToAdd(expected), name));
     }
     Instant lockedUntil = added.lockedUntil();
     if (request.lock() == null

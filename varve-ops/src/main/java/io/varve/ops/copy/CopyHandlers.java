@@ -56,13 +56,17 @@ public final class CopyHandlers {
   private static ReplicaList list(ListReplicas request, OperationContext context) {
     NameFilter filter = new NameFilter(request.match());
     List<UnreadablePool> unreadable = new ArrayList<>();
+    Absences absences = Absences.read(context);
     List<Replica> replicas =
         context
             .varve()
             .copies()
-            .list((pool, why) ->
+            .list((pool, why) -> {
+              if (!absences.isAbsentPool(pool)) {
                 unreadable.add(
-                    new UnreadablePool(pool, why.code().name(), why.reason(), why.cure())))
+                    new UnreadablePool(pool, why.code().name(), why.reason(), why.cure()));
+              }
+            })
             .stream()
             .filter(copy -> filter.matchesDisk(copy.disk()))
             .map(copy ->
@@ -72,11 +76,12 @@ public final class CopyHandlers {
                     copy.base(),
                     copy.last(),
                     copy.behind(),
-                    copy.problem(),
+                    absences.isExcused(copy) ? null : copy.problem(),
                     copy.following(),
                     copy.omitted(),
                     copy.followedElsewhere(),
-                    copy.baseCreated()))
+                    copy.baseCreated(),
+                    absences.isExcused(copy)))
             .toList();
     Page<Replica> page = Page.of(replicas, request.limit(), request.offset());
     return new ReplicaList(page.items(), unreadable, page.total());

@@ -9,6 +9,8 @@ import io.varve.engine.model.CopyOutcome;
 import io.varve.engine.model.CopyView;
 import io.varve.engine.model.FailureCause;
 import io.varve.engine.model.FailureCause.Step;
+import io.varve.engine.model.HistoryPolicy;
+import io.varve.engine.model.Keep;
 import io.varve.engine.model.ScheduleSubject;
 import io.varve.engine.model.UpkeepEvent;
 import io.varve.engine.model.UpkeepEvent.Kind;
@@ -16,6 +18,7 @@ import io.varve.engine.model.VmView;
 import io.varve.engine.replica.Replicas;
 import io.varve.engine.view.ReplicationLapse;
 import io.varve.engine.view.VmDirectory;
+import io.varve.engine.view.VmSchedules;
 import io.varve.engine.vm.VmRollbacks;
 import io.varve.image.words.ShellWord;
 import io.varve.ops.Addresses;
@@ -51,6 +54,8 @@ public final class FollowedReplication {
 
   /// Workers may share a claim, so claims are released only when no worker is left.
   private final Deque<ReplicationClaims> claims = new ArrayDeque<>();
+
+  private volatile boolean changedRetention;
 
   /// @param pool only what is followed in this pool; null for all
   /// @param events receives each event with its destination
@@ -181,6 +186,11 @@ public final class FollowedReplication {
     }
   }
 
+  /// True if a transfer has set the schedule of a replica.
+  public boolean hasChangedRetention() {
+    return changedRetention;
+  }
+
   public void send(Transfer transfer) throws IOException {
     Worker worker = worker(transfer.route);
     if (!worker.route.equals(transfer.route)) {
@@ -220,6 +230,7 @@ public final class FollowedReplication {
     private final ReplicationClaims own = new ReplicationClaims(context);
     private final Map<String, Boolean> claimed = new HashMap<>();
     private ReplicationRound.@Nullable Session session;
+    private @Nullable ReplicaRetention retention;
 
     Worker(Route route) {
       this.route = route;
@@ -245,7 +256,27 @@ public final class FollowedReplication {
         if (session == null) {
           session = route.round.connect(route.to, RepositoryTarget.Options.SCHEDULED);
         }
-        session.send(List.copyOf(disks), new Reporter(route.to, events));
+        Reporter reporter = new Reporter(route.to, events);
+        session.send(List.copyOf(disks), reporter);
+        reporter.updated.forEach(this::applyRetention);
+      }
+    }
+
+    /// `vm protect` cannot set the retention of a replica in a pool that is away.
+    private void applyRetention(String disk) {
+      Destination to = route.to;
+      Keep rule =
+          to.host() != null
+              ? null
+              : route.round.ifMayBeAway(disk, to).map(HistoryPolicy::destKeep).orElse(null);
+      if (rule != null) {
+        if (retention == null) {
+          retention =
+              new ReplicaRetention(context.varve(), VmSchedules.of(context.varve()).stored());
+        }
+        if (retention.set(retention.address(disk, to), rule)) {
+          changedRetention = true;
+        }
       }
     }
 
@@ -354,10 +385,19 @@ public final class FollowedReplication {
     return new UpkeepEvent(Kind.NOTE, subject, List.of(), text, "", 0, List.of());
   }
 
-  private record Reporter(Destination place, BiConsumer<String, UpkeepEvent> events)
+  /// @param updated receives the disks that have a replica afterwards
+  private record Reporter(
+      Destination place, BiConsumer<String, UpkeepEvent> events, List<String> updated)
       implements Copies.Listener {
+    Reporter(Destination place, BiConsumer<String, UpkeepEvent> events) {
+      this(place, events, new ArrayList<>());
+    }
+
     @Override
     public void sent(CopyOutcome outcome) {
+      if (outcome.snapshot() != null) {
+        updated.add(outcome.disk());
+      }
       String problem = outcome.problem();
       // Otherwise the disk waits for its next scheduled snapshot, or its replica did not follow.
       if (!outcome.sent().isEmpty() || (outcome.upToDate() && problem == null)) {

@@ -3,6 +3,7 @@ package io.varve.ops.copy;
 
 import io.varve.engine.DiskAddress;
 import io.varve.engine.Varve;
+import io.varve.engine.model.Cadence;
 import io.varve.engine.model.Keep;
 import io.varve.engine.model.Schedule;
 import io.varve.engine.model.ScheduleSubject;
@@ -30,6 +31,19 @@ public record ReplicaRetention(Varve varve, List<Schedule> schedules) {
   /// The rule of a replica on this host; [Keep#NONE] if it keeps everything.
   public Keep rule(String replica) {
     return schedule(replica).map(Schedule::keep).orElse(Keep.NONE);
+  }
+
+  /// Gives a replica a schedule of its own, unless it has this rule already.
+  ///
+  /// @return true if it has changed something
+  boolean set(String replica, Keep rule) {
+    if (rule(replica).equals(rule)) {
+      return false;
+    }
+    varve
+        .schedules()
+        .set(new Schedule(ScheduleSubject.disk(replica), rule, Cadence.of(rule), 100, false));
+    return true;
   }
 
   /// The schedule that has that rule.

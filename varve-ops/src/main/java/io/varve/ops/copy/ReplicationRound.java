@@ -4,9 +4,14 @@ package io.varve.ops.copy;
 import io.varve.engine.CancelledException;
 import io.varve.engine.Copies;
 import io.varve.engine.DiskAddress;
+import io.varve.engine.ProblemCode;
+import io.varve.engine.RefusedException;
+import io.varve.engine.StoreException;
 import io.varve.engine.VarveException;
 import io.varve.engine.model.CopyOutcome;
+import io.varve.engine.model.HistoryPolicy;
 import io.varve.engine.replica.Replicas;
+import io.varve.engine.view.VmSchedules;
 import io.varve.ops.OperationContext;
 import io.varve.ops.peer.Destination;
 import io.varve.ops.peer.PeerLink;
@@ -15,8 +20,11 @@ import io.varve.ops.sharing.SharedUpkeep;
 import java.io.Closeable;
 import java.io.IOException;
 import java.util.List;
+import java.util.Map;
+import java.util.Optional;
 import java.util.function.BiConsumer;
 import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
 
 /// Opens a connection for each destination of a run, and records failures for `copy list`.
 final class ReplicationRound {
@@ -24,6 +32,9 @@ final class ReplicationRound {
   private final Copies copies;
   private final Copies.Run run;
   private final boolean batch;
+
+  /// See [Absences#histories]; null until it is needed.
+  private @Nullable Map<String, HistoryPolicy> histories;
 
   /// @param copies of the view whose rights the run has
   /// @param disks all disks that the run will send
@@ -83,13 +94,14 @@ final class ReplicationRound {
         RepositoryTarget target = new RepositoryTarget(context, place.repository(), backups);
         return new Session(
             (disks, listener) ->
-                ((Replicas) copies).backUp(run, disks, to, target, recording(place, listener)),
+                ((Replicas) copies)
+                    .backUp(run, disks, to, target, excusing(place, false, listener)),
             target::close);
       }
       PeerLink.Connected peer = PeerLink.toReceiver(context, copies, place, batch);
       return new Session(
           (disks, listener) ->
-              run.send(peer.client(), disks, place.disk(), to, recording(place, listener)),
+              run.send(peer.client(), disks, place.disk(), to, excusing(place, false, listener)),
           () -> {
             try (PeerLink _ = peer.link()) {
               peer.client().close();
@@ -99,9 +111,66 @@ final class ReplicationRound {
       throw e;
     } catch (VarveException e) {
       return new Session(
-          (disks, listener) -> disks.forEach(disk -> recording(place, listener).failed(disk, e)),
+          (disks, listener) ->
+              disks.forEach(disk -> excusing(place, true, listener).failed(disk, e)),
           () -> {});
     }
+  }
+
+  /// The policy of a disk's VM, if that lets this destination be away.
+  synchronized Optional<HistoryPolicy> ifMayBeAway(String disk, Destination place) {
+    if (histories == null) {
+      histories = Absences.histories(context, VmSchedules.of(context.varve()).stored());
+    }
+    return Optional.ofNullable(histories.get(disk))
+        .filter(each -> each.away().of(place.toString()).isPresent());
+  }
+
+  /// Gives its own code to the failure of a destination that may be away, and is.
+  ///
+  /// @param unreached the connection has failed
+  private Copies.Listener excusing(Destination place, boolean unreached, Copies.Listener listener) {
+    Copies.Listener recording = recording(place, listener);
+    return new Copies.Listener() {
+      @Override
+      public void sent(CopyOutcome outcome) {
+        recording.sent(outcome);
+      }
+
+      @Override
+      public void failed(String disk, VarveException why) {
+        VarveException failure = why;
+        try {
+          if (ifMayBeAway(disk, place).isPresent()) {
+            failure = asAbsence(place, unreached, why);
+          }
+        } catch (VarveException e) {
+          why.addSuppressed(e);
+        }
+        recording.failed(disk, failure);
+      }
+    };
+  }
+
+  /// A drive is looked at after the failure, because it may have been removed during a write.
+  private VarveException asAbsence(Destination place, boolean unreached, VarveException why) {
+    LocalDrive drive = LocalDrive.of(context, place).orElse(null);
+    if (drive == null) {
+      boolean away =
+          why.code() == ProblemCode.POOL_GONE
+              ? place.host() != null && why instanceof RefusedException
+              : unreached && why.code() == ProblemCode.IO_ERROR;
+      return away
+          ? new StoreException(ProblemCode.DESTINATION_AWAY, why.reason(), why.cure(), why)
+          : why;
+    }
+    return drive.presence().isPresent() || Absences.hasVmDisks(context, place)
+        ? why
+        : new StoreException(
+            ProblemCode.DESTINATION_AWAY,
+            "%s is away: %s".formatted(drive.place(), drive.describe()),
+            "Connect and mount its drive." + drive.adviceToAdd(),
+            why);
   }
 
   private Copies.Listener recording(Destination place, Copies.Listener listener) {
@@ -113,8 +182,8 @@ final class ReplicationRound {
 
       @Override
       public void failed(String disk, VarveException why) {
-        listener.failed(disk, why);
         record(disk, place, why);
+        listener.failed(disk, why);
       }
     };
   }

@@ -18,6 +18,7 @@ import io.varve.engine.view.EngineViews;
 import io.varve.ops.Enums;
 import io.varve.ops.Handlers;
 import io.varve.ops.OperationContext;
+import io.varve.ops.copy.Absences;
 import io.varve.ops.failover.ClusterHealth;
 import io.varve.ops.health.Checks;
 import io.varve.ops.health.TakeoverReadiness;
@@ -61,6 +62,10 @@ public final class DoctorHandlers {
                     .flatMap(List::stream)
                     .toList()));
       } catch (StoreException e) {
+        if (request.pools().isEmpty() && Absences.read(context).isAbsentPool(name)) {
+          // The checks have its one finding.
+          continue;
+        }
         if (names.size() == 1 || e.code() != ProblemCode.POOL_GONE) {
           throw e;
         }

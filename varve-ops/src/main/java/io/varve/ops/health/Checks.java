@@ -88,6 +88,7 @@ public final class Checks {
             new Check("pools", capacity::space),
             new Check("layer counts", capacity::chains),
             new Check("snapshots", () -> capacity.forgotten(history)),
+            new Check("replicas", new AwayChecks(inventory, found)::run),
             new Check("results of upkeep", () -> upkeep.failures(failures)),
             new Check("timer", upkeep::timer));
     for (Check check : checks) {

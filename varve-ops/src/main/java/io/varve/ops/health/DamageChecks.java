@@ -25,7 +25,10 @@ import io.varve.engine.view.Inspection;
 import io.varve.engine.view.Inspection.DiskFault;
 import io.varve.ops.Addresses;
 import io.varve.ops.OperationContext;
+import io.varve.ops.copy.Absences;
+import io.varve.ops.copy.LocalDrive;
 import io.varve.ops.machine.VmResults;
+import io.varve.ops.peer.Destination;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Instant;
@@ -54,7 +57,14 @@ record DamageChecks(OperationContext context, Inventory inventory, Findings foun
               .findFirst()
               .orElse(null);
       Finding finding;
-      if (problem != null) {
+      if (inventory.absences().isAbsentPool(name)) {
+        continue;
+      } else if (problem != null) {
+        String unknown =
+            LocalDrive.absent(context, Destination.parse(name))
+                .filter(drive -> !Absences.hasVmDisks(context, drive.place()))
+                .map(LocalDrive::adviceToAdd)
+                .orElse("");
         finding =
             found
                 .add(
@@ -62,7 +72,8 @@ record DamageChecks(OperationContext context, Inventory inventory, Findings foun
                     ScheduleSubject.pool(name),
                     problem,
                     FixCommand.manual(
-                        "Mount its file system, so that it is at %s again.".formatted(pool.path())))
+                        "Mount its file system, so that it is at %s again.%s"
+                            .formatted(pool.path(), unknown)))
                 .or(FixCommand.doctor(name).flag("fix").to("If its layers are there, repair it"));
       } else if (unreadable != null) {
         finding =

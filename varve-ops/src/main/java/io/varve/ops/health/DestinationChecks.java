@@ -75,7 +75,7 @@ record DestinationChecks(
             .collect(Collectors.toSet());
     Map<Finding, CopyView> all = new HashMap<>();
     for (CopyView copy : inventory.promises().replicas()) {
-      Finding finding = replica(copy);
+      Finding finding = inventory.absences().isWaiting(copy) ? null : replica(copy);
       if (finding != null) {
         finding.asConsequence().folded = explained.contains(copy);
         all.put(finding, copy);

@@ -49,6 +49,10 @@ public final class Gaps {
     all.add(new Gap(part, pool, code, reason, cure));
   }
 
+  void add(Gap gap) {
+    all.add(gap);
+  }
+
   public List<Gap> all() {
     return List.copyOf(all);
   }

@@ -6,10 +6,13 @@ import io.varve.engine.model.CopyView;
 import io.varve.engine.model.DiskView;
 import io.varve.engine.model.JobView;
 import io.varve.engine.model.PoolView;
+import io.varve.engine.model.Schedule;
 import io.varve.engine.model.ScheduleSubject;
+import io.varve.engine.model.ScheduleView;
 import io.varve.engine.model.VmView;
 import io.varve.engine.view.VmDirectory;
 import io.varve.ops.OperationContext;
+import io.varve.ops.copy.Absences;
 import io.varve.ops.sharing.OwnerHosts;
 import java.time.Duration;
 import java.time.Instant;
@@ -41,6 +44,7 @@ public record Inventory(
     List<JobView> jobs,
     OwnerHosts owners,
     Promises promises,
+    Absences absences,
     Gaps gaps) {
   /// The clocks of a cluster's hosts may differ by this much.
   private static final Duration SKEW = Duration.ofMinutes(5);
@@ -49,10 +53,6 @@ public record Inventory(
     Varve varve = context.varve();
     Gaps gaps = new Gaps();
     Map<String, DiskView> disks = new TreeMap<>();
-    for (PoolView pool : pools) {
-      gaps.attempt("disks", pool.name(), () -> varve.disks().list(pool.name()), List.<DiskView>of())
-          .forEach(disk -> disks.put(disk.address(), disk));
-    }
     List<VmView> vms = gaps.list("VMs", varve.vms()::list);
     Map<String, VmDirectory.Listing> recorded = new TreeMap<>();
     Map<String, String> vmsByDisk = new HashMap<>();
@@ -61,6 +61,20 @@ public record Inventory(
       vm.disks().forEach(disk -> vmsByDisk.putIfAbsent(disk, vm.name()));
     }
     Promises promises = Promises.read(context, pools, vms, gaps);
+    List<Schedule> schedules = promises.schedules().stream().map(ScheduleView::schedule).toList();
+    Absences absences =
+        gaps.attempt(
+            "replicas",
+            null,
+            () -> Absences.of(context, schedules, promises.replicas()),
+            Absences.NONE);
+    for (PoolView pool : pools) {
+      if (!absences.isAbsentPool(pool.name())) {
+        gaps.attempt(
+                "disks", pool.name(), () -> varve.disks().list(pool.name()), List.<DiskView>of())
+            .forEach(disk -> disks.put(disk.address(), disk));
+      }
+    }
     OwnerHosts owners = gaps.attempt("disks", null, () -> OwnerHosts.of(context), OwnerHosts.NONE);
     return new Inventory(
         context.clock().instant(),
@@ -74,6 +88,7 @@ public record Inventory(
         gaps.list("jobs", () -> varve.jobs().list(null, true)),
         owners,
         promises,
+        absences,
         gaps);
   }
 
@@ -88,6 +103,14 @@ public record Inventory(
   /// A time in the future is no evidence of a recent event.
   boolean isRecent(@Nullable Instant event, Duration age) {
     return event != null && !isFuture(event) && !event.isBefore(time.minus(age));
+  }
+
+  /// The names of the pools that can be read.
+  public Set<String> usablePools() {
+    return pools.stream()
+        .filter(pool -> pool.problem() == null)
+        .map(PoolView::name)
+        .collect(Collectors.toSet());
   }
 
   public List<String> disksOf(String vm) {

@@ -17,9 +17,14 @@ import io.varve.engine.view.VmSchedules;
 import io.varve.ops.Addresses;
 import io.varve.ops.Enums;
 import io.varve.ops.OperationContext;
+import io.varve.ops.copy.Absences;
+import io.varve.ops.copy.LocalDrive;
+import io.varve.ops.peer.Destination;
 import io.varve.ops.recovery.VerificationHandlers;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.TreeMap;
 
 /// What upkeep has been told to do, and its results.
@@ -50,24 +55,52 @@ public record Promises(
     VmSchedules.Survey survey =
         gaps.attempt(
             "schedules", null, () -> VmSchedules.of(varve).survey(vms), VmSchedules.Survey.NONE);
-    survey.unreadable().forEach(why -> gaps.add("schedules", null, why.code(), why.text(), ""));
-    List<VmDirectory.Suspended> suspended =
-        gaps.list("schedules", VmDirectory.of(varve)::suspended);
-    return new Promises(
-        activeSchedules(survey.schedules(), suspended),
+    List<Gaps.Gap> unlisted = new ArrayList<>();
+    List<CopyView> replicas =
         gaps.list(
             "replicas",
             () ->
                 varve
                     .copies()
                     .list((pool, why) ->
-                        gaps.add(
-                            "replicas", pool, Enums.word(why.code()), why.reason(), why.cure()))),
+                        unlisted.add(
+                            new Gaps.Gap(
+                                "replicas",
+                                pool,
+                                Enums.word(why.code()),
+                                why.reason(),
+                                why.cure()))));
+    Set<String> absent =
+        Set.copyOf(gaps.list("pools", () -> absentDestinations(context, pools, replicas)));
+    unlisted.stream().filter(gap -> !absent.contains(gap.pool())).forEach(gaps::add);
+    survey.unreadable().stream()
+        .filter(why -> !absent.contains(why.subject()))
+        .forEach(why -> gaps.add("schedules", null, why.code(), why.text(), ""));
+    List<VmDirectory.Suspended> suspended =
+        gaps.list("schedules", VmDirectory.of(varve)::suspended);
+    return new Promises(
+        activeSchedules(survey.schedules(), suspended),
+        replicas,
         checksums,
         activeBootTests(
             gaps.list("recovery", () -> VerificationHandlers.schedules(context)), suspended),
         gaps.list("recovery", () -> VerificationHandlers.latest(context)),
         suspended);
+  }
+
+  /// The pools whose only finding is that their drive is not there. They hide nothing else.
+  private static List<String> absentDestinations(
+      OperationContext context, List<PoolView> pools, List<CopyView> replicas) {
+    return pools.stream()
+        .filter(pool -> pool.problem() != null)
+        .map(pool -> Destination.parse(pool.name()))
+        .filter(pool ->
+            replicas.stream()
+                    .anyMatch(copy -> Inventory.localReplica(copy).startsWith(pool.pool() + "/"))
+                && LocalDrive.absent(context, pool).isPresent()
+                && !Absences.hasVmDisks(context, pool))
+        .map(Destination::pool)
+        .toList();
   }
 
   private static List<ScheduleView> activeSchedules(

@@ -24,6 +24,7 @@ import org.jspecify.annotations.Nullable;
 public final class ProtectionIndex {
   private final Map<ScheduleSubject, Keep> rules = new HashMap<>();
   private final Map<String, String> destRules = new HashMap<>();
+  private final Map<String, List<String>> away = new HashMap<>();
   private final Map<String, String> bootIntervals = new HashMap<>();
   private final Map<String, List<Verification>> bootTests;
   private final Map<String, List<CopyView>> replicas;
@@ -33,6 +34,9 @@ public final class ProtectionIndex {
     for (ScheduleView view : promises.schedules()) {
       rules.put(view.schedule().subject(), view.schedule().keep());
       HistoryPolicy history = view.schedule().history();
+      if (view.schedule().subject().kind() == ScheduleSubject.Kind.VM) {
+        away.put(view.schedule().subject().name(), history.away().values());
+      }
       if (history.destKeep() != null) {
         destRules.put(
             view.schedule().subject().name(),
@@ -59,7 +63,8 @@ public final class ProtectionIndex {
         kept.isEmpty() || kept.contains(Keep.NONE) ? null : kept.getFirst().toString(),
         List.copyOf(followed.keySet()),
         vm == null ? null : bootIntervals.get(vm),
-        vm == null ? null : destRules.get(vm));
+        vm == null ? null : destRules.get(vm),
+        vm == null ? List.of() : away.getOrDefault(vm, List.of()));
   }
 
   /// The most specific schedule applies.

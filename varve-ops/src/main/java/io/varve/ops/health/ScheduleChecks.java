@@ -19,6 +19,7 @@ import io.varve.engine.model.ScheduleSubject;
 import io.varve.engine.model.ScheduleView;
 import io.varve.engine.recovery.Verifications;
 import io.varve.ops.OperationContext;
+import io.varve.ops.repository.RepositoryAccess;
 import java.time.Duration;
 import java.time.Instant;
 import java.time.ZoneId;
@@ -174,7 +175,7 @@ record ScheduleChecks(OperationContext context, Inventory inventory, Findings fo
       Instant last = schedule.last();
       String problem = schedule.problem();
       boolean backup = schedule.repository() != null;
-      if ((failed.contains(schedule.vm()) && !backup) || last == null) {
+      if ((failed.contains(schedule.vm()) && !backup) || last == null || waitsForDrive(schedule)) {
         continue;
       }
       if (problem != null && (backup || !hasPassedSince(schedule, last))) {
@@ -197,6 +198,14 @@ record ScheduleChecks(OperationContext context, Inventory inventory, Findings fo
             .asConsequence();
       }
     }
+  }
+
+  private boolean waitsForDrive(VerificationSchedule test) {
+    String repository = test.repository();
+    String place = repository == null ? test.pool() : RepositoryAccess.PREFIX + repository;
+    return test.problem() == null
+        && inventory.absences().all().stream()
+            .anyMatch(each -> !each.waiting().isEmpty() && each.place().toString().equals(place));
   }
 
   /// A test by hand clears the failure of a scheduled one.

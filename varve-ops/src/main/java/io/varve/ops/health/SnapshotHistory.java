@@ -13,6 +13,7 @@ import java.time.Instant;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 
@@ -26,20 +27,22 @@ public final class SnapshotHistory {
   private final OperationContext context;
   private final Gaps gaps;
   private final Instant now;
+  private final Set<String> usablePools;
   private final Map<String, List<SnapshotView>> snapshots = new HashMap<>();
 
-  public SnapshotHistory(OperationContext context, Gaps gaps, Instant now) {
+  public SnapshotHistory(OperationContext context, Gaps gaps, Inventory inventory) {
     this.context = context;
     this.gaps = gaps;
-    this.now = now;
+    this.now = inventory.time();
+    this.usablePools = inventory.usablePools();
   }
 
-  /// Oldest first.
+  /// Oldest first. Empty in a pool that is not there, which has one finding for all its files.
   public List<SnapshotView> of(DiskView disk) {
     return snapshots.computeIfAbsent(
         disk.address(),
         _ ->
-            disk.snapshots() == 0
+            disk.snapshots() == 0 || !usablePools.contains(disk.pool())
                 ? List.of()
                 : gaps.attempt(
                     "snapshots",

@@ -8,7 +8,7 @@ import java.util.Set;
 
 /// The gauges. `docs/metrics.md` is generated from them, and the alert rules use them.
 enum Metric {
-  POOL_UP("1 if the pool can be used.", "pool"),
+  POOL_UP("1 if the pool can be used. Absent while it is a destination that is away.", "pool"),
   POOL_FREE_BYTES("Free space in the pool's file system.", "pool"),
   POOL_CAPACITY_BYTES("Size of the pool's file system.", "pool"),
   POOL_ALLOCATED_BYTES("Space that the pool's layers take.", "pool"),
@@ -40,11 +40,18 @@ enum Metric {
   SCHEDULE_LAST_RUN_TIMESTAMP_SECONDS("When the schedule last succeeded.", "kind", "name"),
   SCHEDULE_NEXT_RUN_TIMESTAMP_SECONDS(
       "When the schedule is due; in the past if it is overdue.", "kind", "name"),
-  REPLICA_FAILED("1 if the last replication failed.", "pool", "name", "to"),
+  REPLICA_FAILED(
+      "1 if the last replication failed, unless its destination is away within its time.",
+      "pool",
+      "name",
+      "to"),
   REPLICA_FOLLOWED("1 if upkeep updates the replica.", "pool", "name", "to"),
   REPLICA_SNAPSHOTS_BEHIND("Snapshots that the replica lacks.", "pool", "name", "to"),
   REPLICA_UPDATED_TIMESTAMP_SECONDS(
       "When the replica was last updated; 0 if never.", "pool", "name", "to"),
+  DESTINATION_AWAY("For each destination that may be away: 1 if it is.", "to"),
+  DESTINATION_DUE_TIMESTAMP_SECONDS(
+      "When a destination that may be away must have been updated again.", "to"),
   REPOSITORY_LOCKED_UNTIL_TIMESTAMP_SECONDS(
       "When the first Object Lock in a repository ends; 0 if unknown.", "repository"),
   SCRUB_DAMAGED_FILES("Layers and VM state files that do not match their checksums.", "pool"),

@@ -34,6 +34,7 @@ import io.varve.ops.Handlers;
 import io.varve.ops.OperationContext;
 import io.varve.ops.cluster.ClusterView;
 import io.varve.ops.cluster.Member;
+import io.varve.ops.copy.Absences;
 import io.varve.ops.failover.ClusterHealth;
 import io.varve.ops.failover.ClusterVms;
 import io.varve.ops.health.Checks;
@@ -181,7 +182,9 @@ public final class MetricsCollector {
 
   private void pool(PoolView pool) {
     Map<String, String> labels = Map.of("pool", pool.name());
-    add(Metric.POOL_UP, labels, pool.problem() == null);
+    if (!inventory.absences().isAbsentPool(pool.name())) {
+      add(Metric.POOL_UP, labels, pool.problem() == null);
+    }
     if (pool.problem() == null) {
       File folder = pool.path().toFile();
       add(Metric.POOL_FREE_BYTES, labels, folder.getUsableSpace());
@@ -308,10 +311,18 @@ public final class MetricsCollector {
   }
 
   private void replicas() {
+    for (Absences.Entry each : inventory.absences().all()) {
+      Map<String, String> labels = Map.of("to", each.place().toString());
+      add(Metric.DESTINATION_AWAY, labels, !each.isConnected());
+      add(Metric.DESTINATION_DUE_TIMESTAMP_SECONDS, labels, each.due());
+    }
     for (CopyView copy : promises.replicas()) {
       String pool = copy.disk().substring(0, Math.max(0, copy.disk().indexOf('/')));
       Map<String, String> labels = Map.of("pool", pool, "name", copy.disk(), "to", copy.to());
-      add(Metric.REPLICA_FAILED, labels, copy.problem() != null);
+      add(
+          Metric.REPLICA_FAILED,
+          labels,
+          copy.problem() != null && !inventory.absences().isExcused(copy));
       add(Metric.REPLICA_FOLLOWED, labels, copy.following());
       add(Metric.REPLICA_SNAPSHOTS_BEHIND, labels, copy.behind());
       add(

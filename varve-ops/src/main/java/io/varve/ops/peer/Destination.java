@@ -37,6 +37,11 @@ public record Destination(
     return REPOSITORY.equals(host);
   }
 
+  /// The pool or the repository.
+  public Destination withoutDisk() {
+    return new Destination(host, port, pool, null);
+  }
+
   /// The name of the repository to write to.
   public String repository() {
     if (disk != null) {

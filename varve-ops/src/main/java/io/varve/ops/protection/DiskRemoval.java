@@ -66,7 +66,12 @@ final class DiskRemoval {
         && !view.snapshots().isEmpty()
         && !view.snapshots().getLast().detached().isEmpty()) {
       snapshot(plan, context);
-      new ReplicaSteps(context, plan, VmResults.pools(view), VmResults.disksInPools(view).size())
+      new ReplicaSteps(
+              context,
+              plan,
+              VmResults.pools(view),
+              VmResults.disksInPools(view).size(),
+              ProtectionRecords.of(context.varve(), plan.vm()).history().away())
           .add(List.of(), records.to());
     }
     return plan;

@@ -58,6 +58,7 @@ final class GroupPolicy {
         .keep(group.keep())
         .to(group.to())
         .destKeep(group.destKeep())
+        .away(group.away())
         .testBoot(group.testBoot())
         .pattern(group.pattern())
         .pool(group.pool())

@@ -7,6 +7,7 @@ import io.varve.api.protection.ProtectionPart;
 import io.varve.api.schedule.SetSchedule;
 import io.varve.backup.Backup;
 import io.varve.backup.Repository;
+import io.varve.engine.model.AwayLimits;
 import io.varve.engine.model.HistoryPolicy;
 import io.varve.engine.model.Keep;
 import io.varve.engine.model.ScheduleSubject;
@@ -14,6 +15,7 @@ import io.varve.engine.recovery.Histories;
 import io.varve.engine.view.VmDirectory;
 import io.varve.engine.view.VmSchedules;
 import io.varve.ops.OperationContext;
+import io.varve.ops.copy.LocalDrive;
 import io.varve.ops.copy.ReplicaRetention;
 import io.varve.ops.peer.Destination;
 import io.varve.ops.repository.RepositoryAccess;
@@ -31,7 +33,11 @@ import org.jspecify.annotations.Nullable;
 /// @param disks their addresses once they are all adopted
 /// @param destinations all that the VM will have
 record HistorySteps(
-    OperationContext context, ProtectionPlan plan, List<String> disks, List<String> destinations) {
+    OperationContext context,
+    ProtectionPlan plan,
+    List<String> disks,
+    List<String> destinations,
+    AwayLimits away) {
   static final String UNSET = "unset";
   private static final String SYNTAX = "write: `destKeep` 24h,30d,12m, or all, or unset";
 
@@ -42,7 +48,9 @@ record HistorySteps(
   Division divide(Keep keep, @Nullable String requested, HistoryPolicy before, LayerBudget budget)
       throws IOException {
     Keep destKeep = requested == null ? before.destKeep() : parse(requested);
-    boolean tooLong = keep.count() > budget.snapshots();
+    // A destination that is away holds the base of its next transfer beyond the retention.
+    long bases = destinations.stream().filter(to -> away.of(to).isPresent()).count();
+    boolean tooLong = keep.count() + bases > budget.snapshots();
     if (destinations.isEmpty() && requested != null && destKeep != null) {
       throw ApiException.usage(
           "`destKeep` needs a destination", "add: `to` POOL, HOST:POOL or repo::NAME");
@@ -54,7 +62,7 @@ record HistorySteps(
       return new Division(HistoryPolicy.NONE, null);
     }
     HistoryPolicy policy =
-        new HistoryPolicy(destKeep, tooLong || (destKeep != null && !destKeep.isNone()));
+        new HistoryPolicy(destKeep, tooLong || (destKeep != null && !destKeep.isNone()), away);
     long fitting = Math.max(1, budget.whileOffloading());
     if (!policy.offload() || keep.count() <= fitting) {
       return new Division(policy, null);
@@ -91,12 +99,19 @@ record HistorySteps(
     }
   }
 
+  private boolean isAway(Destination to) {
+    return away.of(to.toString()).isPresent() && LocalDrive.absent(context, to).isPresent();
+  }
+
   private ReplicaRetention replicas() {
     return new ReplicaRetention(context.varve(), VmSchedules.of(context.varve()).stored());
   }
 
   /// The rules that a destination applies to this VM now. Those of another host are not known.
   private List<Keep> ownRules(Destination to) throws IOException {
+    if (isAway(to)) {
+      return List.of();
+    }
     if (to.isRepository()) {
       List<Backup> history = backups(context, plan.vm(), to);
       return history.isEmpty()
@@ -126,7 +141,13 @@ record HistorySteps(
     Keep destKeep = division.policy.destKeep();
     for (String each : destinations) {
       Destination to = Destination.parse(each);
-      if (destKeep != null) {
+      if (isAway(to)) {
+        String text =
+            destKeep == null
+                ? "%s is away, and keeps its own retention".formatted(to)
+                : "%s keeps %s once it is back".formatted(to, words(destKeep));
+        plan.attempt(ProtectionPart.RETENTION, text, () -> text);
+      } else if (destKeep != null) {
         String text =
             (isBackupHost(to) ? "print the command that makes %s keep %s" : "%s keeps %s")
                 .formatted(to, words(destKeep));

@@ -46,7 +46,11 @@ final class HostRuleEdit {
     ProtectVm.Builder merged = ProtectVm.of("");
     for (ProtectionSetting name : Policy.INHERITABLE) {
       boolean obsolete =
-          Set.of(ProtectionSetting.AT, ProtectionSetting.DEST_KEEP, ProtectionSetting.PATTERN)
+          Set.of(
+                      ProtectionSetting.AT,
+                      ProtectionSetting.DEST_KEEP,
+                      ProtectionSetting.AWAY,
+                      ProtectionSetting.PATTERN)
                   .contains(name)
               && !policy.applies(name)
               && !changed.containsKey(name);
@@ -55,6 +59,7 @@ final class HostRuleEdit {
       }
     }
     ProtectVm settings = merged.build();
+    RequestSettings.requireDestinations(RequestSettings.away(given.away()), settings.to());
     List<String> except =
         given.except().isEmpty() && !given.unset().contains(EXCEPT)
             ? stored.except()
@@ -73,7 +78,8 @@ final class HostRuleEdit {
         settings.bitmaps(),
         settings.plainMirror(),
         false,
-        List.of());
+        List.of(),
+        settings.away());
   }
 
   /// Refuses a rule that would fail for every domain. Returns the steps that it needs even without
@@ -109,7 +115,12 @@ final class HostRuleEdit {
       throw ApiException.usage("`pattern` needs `testBoot`", "write: `testBoot` 1w");
     }
 
-    new ReplicaSteps(context, new ProtectionPlan(""), List.of(pool), Integer.MAX_VALUE)
+    new ReplicaSteps(
+            context,
+            new ProtectionPlan(""),
+            List.of(pool),
+            Integer.MAX_VALUE,
+            RequestSettings.away(rule.away()))
         .add(rule.to(), List.of());
     ProtectionPlan plan = new ProtectionPlan("");
     ProtectionPlanner.timer(plan, context);

@@ -79,7 +79,7 @@ public final class Policy {
   boolean applies(ProtectionSetting name) {
     return switch (name) {
       case AT -> !isHourly();
-      case DEST_KEEP -> !values(ProtectionSetting.TO).isEmpty();
+      case DEST_KEEP, AWAY -> !values(ProtectionSetting.TO).isEmpty();
       case PATTERN -> !values(ProtectionSetting.TEST_BOOT).isEmpty();
       case BITMAPS, PLAIN_MIRROR -> has(ProtectionSetting.DISKS, IN_PLACE);
       default -> true;

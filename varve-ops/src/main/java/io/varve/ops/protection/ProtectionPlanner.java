@@ -13,6 +13,7 @@ import io.varve.api.scrub.SetScrubSchedule;
 import io.varve.api.vm.ExcludedDisk;
 import io.varve.engine.Varve;
 import io.varve.engine.integrity.Integrity;
+import io.varve.engine.model.AwayLimits;
 import io.varve.engine.model.FailureCause;
 import io.varve.engine.model.HistoryPolicy;
 import io.varve.engine.model.Keep;
@@ -180,7 +181,11 @@ final class ProtectionPlanner {
       throws IOException {
     Keep keep = keep(plan, current);
     List<String> destinations = ReplicaSteps.wanted(request.to(), current.to());
-    HistorySteps history = new HistorySteps(context, plan, List.copyOf(disks), destinations);
+    RequestSettings.requireDestinations(RequestSettings.away(typed.away()), destinations);
+    AwayLimits away =
+        request.away().isEmpty() ? current.history().away() : RequestSettings.away(request.away());
+    HistorySteps history = new HistorySteps(context, plan, List.copyOf(disks), destinations, away);
+    ReplicaSteps replicas = new ReplicaSteps(context, plan, pools(), disks.size(), away);
     HistorySteps.Division division =
         changesHistory(current, keep)
             ? history.divide(keep, request.destKeep(), current.history(), budget.get())
@@ -190,11 +195,11 @@ final class ProtectionPlanner {
         .add(current, keep, division.policy(), destinations);
     scrub(plan, current);
     if (inUpkeep) {
-      new ReplicaSteps(context, plan, pools(), disks.size()).follow(request.to());
+      replicas.follow(request.to());
     } else {
       timer(plan, context);
       plan.attempt(ProtectionPart.SNAPSHOT, "take a snapshot if one is due", () -> snapshot(plan));
-      new ReplicaSteps(context, plan, pools(), disks.size()).add(request.to(), current.to());
+      replicas.add(request.to(), current.to());
       StorageAdvice.noteRedundancy(
           plan,
           new CopyPlacement(context)
@@ -213,6 +218,7 @@ final class ProtectionPlanner {
     return before == null
         || !before.keep().equals(keep)
         || request.destKeep() != null
+        || !request.away().isEmpty()
         || (namesRule
             && !(before.history().equals(HistoryPolicy.NONE)
                 && ReplicaSteps.wanted(request.to(), current.to()).isEmpty()));
@@ -237,6 +243,7 @@ final class ProtectionPlanner {
     return (request.pool() != null || !request.exclude().isEmpty() || request.takeIn() != null)
         && request.keep() == null
         && request.destKeep() == null
+        && request.away().isEmpty()
         && request.to().isEmpty()
         && request.testBoot() == null
         && request.at() == null

@@ -110,6 +110,7 @@ record ProtectionRecords(
     }
     values.put(ProtectionSetting.TO, to.stream().sorted().toList());
     values.put(ProtectionSetting.DEST_KEEP, RequestSettings.destKeep(history().destKeep()));
+    values.put(ProtectionSetting.AWAY, history().away().values());
     if (bootTest != null) {
       values.put(ProtectionSetting.TEST_BOOT, RequestSettings.text(bootTest.every()));
       values.put(ProtectionSetting.PATTERN, RequestSettings.text(bootTest.spec().pattern()));

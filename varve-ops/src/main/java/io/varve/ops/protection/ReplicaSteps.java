@@ -11,17 +11,24 @@ import io.varve.api.protection.ProtectionPart;
 import io.varve.engine.CancelledException;
 import io.varve.engine.Copies;
 import io.varve.engine.DiskAddress;
+import io.varve.engine.ProblemCode;
+import io.varve.engine.StoreException;
 import io.varve.engine.VarveException;
+import io.varve.engine.model.AwayLimits;
+import io.varve.engine.model.TimeSpan;
 import io.varve.engine.view.EngineViews;
 import io.varve.ops.ByteSize;
 import io.varve.ops.OperationContext;
 import io.varve.ops.Problems;
+import io.varve.ops.copy.Absences;
 import io.varve.ops.copy.CopyHandlers;
+import io.varve.ops.copy.LocalDrive;
 import io.varve.ops.peer.Destination;
 import io.varve.ops.peer.PeerLink;
 import io.varve.ops.peer.ReplicaLinks;
 import io.varve.ops.repository.RepositoryAccess;
 import java.io.IOException;
+import java.time.temporal.ChronoUnit;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Objects;
@@ -30,7 +37,8 @@ import java.util.Set;
 /// Checks the destinations of a VM's replicas, and plans their transfers.
 ///
 /// @param pools those of the VM's disks
-record ReplicaSteps(OperationContext context, ProtectionPlan plan, List<String> pools, int disks) {
+record ReplicaSteps(
+    OperationContext context, ProtectionPlan plan, List<String> pools, int disks, AwayLimits away) {
   static final List<String> NONE = List.of("none");
 
   /// The destinations after a request.
@@ -49,17 +57,35 @@ record ReplicaSteps(OperationContext context, ProtectionPlan plan, List<String> 
   void add(List<String> requested, List<String> current) throws IOException {
     List<String> wanted = wanted(requested, current);
     Set<String> sent = new HashSet<>();
+    Set<String> absent = new HashSet<>();
     for (String to : wanted) {
       if (!current.contains(to)) {
         check(Destination.parse(to));
       }
       plan.attempt(
           ProtectionPart.REPLICA,
-          "replicate to %s now, and in every upkeep".formatted(to),
+          (isAway(Destination.parse(to))
+                      ? "replicate to %s in every upkeep once it is back"
+                      : "replicate to %s now, and in every upkeep")
+                  .formatted(to)
+              + away.of(to).map(limit -> "; it may be away for " + TimeSpan.text(limit)).orElse(""),
           () -> {
-            String result = send(to);
-            sent.add(to);
-            return result;
+            try {
+              String result = send(to);
+              sent.add(to);
+              return result;
+            } catch (StoreException e) {
+              Absences.Entry entry =
+                  e.code() == ProblemCode.DESTINATION_AWAY
+                      ? Absences.read(context).at(Destination.parse(to)).orElse(null)
+                      : null;
+              if (entry == null || !entry.isExcused()) {
+                throw e;
+              }
+              absent.add(to);
+              return "%s is away, and is due back by %s; upkeep updates it then"
+                  .formatted(to, entry.due().truncatedTo(ChronoUnit.SECONDS));
+            }
           });
     }
     for (String to : current) {
@@ -68,7 +94,8 @@ record ReplicaSteps(OperationContext context, ProtectionPlan plan, List<String> 
             ProtectionPart.REPLICA,
             "stop replicating to " + to,
             () -> {
-              if (!sent.containsAll(wanted)) {
+              // Of drives that take turns, only one can be updated now.
+              if (sent.size() + (sent.isEmpty() ? 0 : absent.size()) < wanted.size()) {
                 throw ProtectionPlan.failure(
                     "replication to " + to + " continues until the other replicas are complete",
                     "");
@@ -87,22 +114,44 @@ record ReplicaSteps(OperationContext context, ProtectionPlan plan, List<String> 
           ProtectionPart.REPLICA,
           text,
           () -> {
-            context.varve().copies().follow(ProtectionRecords.subject(plan.vm()), to, true);
+            String what = ProtectionRecords.subject(plan.vm());
+            Copies copies = context.varve().copies();
+            // The steps of upkeep before the first transfer must know that it may be away.
+            if (copies.follow(what, to, true) && isAway(Destination.parse(to))) {
+              for (String disk : copies.disks(what)) {
+                copies.failed(
+                    DiskAddress.parseDisk(disk), to, to + " is away", ProblemCode.DESTINATION_AWAY);
+              }
+            }
             return text;
           });
     }
   }
 
+  /// True for a drive of this host that may be away, and is.
+  private boolean isAway(Destination to) {
+    return away.of(to.toString()).isPresent()
+        && LocalDrive.absent(context, to).isPresent()
+        && !Absences.hasVmDisks(context, to);
+  }
+
   /// Connects as upkeep will, without a terminal for a password.
   private void check(Destination to) throws IOException {
     if (ReplicaLinks.authorized(to, context).isRepository()) {
-      RepositoryAccess.requireWritable(context, to.repository());
+      if (isAway(to)) {
+        RepositoryAccess.writable(context, to.repository());
+      } else {
+        RepositoryAccess.requireWritable(context, to.repository());
+      }
       return;
     }
     if ((to.disk() != null && disks > 1) || (to.host() == null && pools.contains(to.pool()))) {
       throw ApiException.usage(
           "`to` must name a pool other than the VM's own, and not '%s'".formatted(to),
           "write POOL, HOST:POOL, USER@HOST:POOL or repo::NAME");
+    }
+    if (isAway(to)) {
+      return;
     }
     List<String> keys = to.host() == null ? List.of() : AuthorizedKeys.lines(context, to);
     try {

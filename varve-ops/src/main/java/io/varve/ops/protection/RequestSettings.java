@@ -6,6 +6,7 @@ import io.varve.api.protection.ProtectHost;
 import io.varve.api.protection.ProtectVm;
 import io.varve.api.protection.ProtectionSetting;
 import io.varve.api.protection.SettingOrigin;
+import io.varve.engine.model.AwayLimits;
 import io.varve.engine.model.Cadence;
 import io.varve.engine.model.HistoryPolicy;
 import io.varve.engine.model.Keep;
@@ -53,6 +54,9 @@ final class RequestSettings {
     if (request.destKeep() != null) {
       given.put(ProtectionSetting.DEST_KEEP, destKeep(HistorySteps.parse(request.destKeep())));
     }
+    if (!request.away().isEmpty()) {
+      given.put(ProtectionSetting.AWAY, away(request.away()).values());
+    }
     if (request.testBoot() != null) {
       String every = request.testBoot();
       given.put(
@@ -87,6 +91,7 @@ final class RequestSettings {
         .quiesce(rule.quiesce())
         .to(rule.to())
         .destKeep(rule.destKeep())
+        .away(rule.away())
         .testBoot(rule.testBoot())
         .pattern(rule.pattern())
         .bitmaps(rule.bitmaps())
@@ -103,6 +108,7 @@ final class RequestSettings {
       case QUIESCE -> request.quiesce(first.isPresent());
       case TO -> request.to(values.isEmpty() ? List.of(NONE) : values);
       case DEST_KEEP -> request.destKeep(first.orElse(HistorySteps.UNSET));
+      case AWAY -> request.away(values.isEmpty() ? List.of(NONE) : values);
       case TEST_BOOT -> request.testBoot(first.orElse(NEVER));
       case PATTERN -> request.pattern(first.orElse(""));
       case TAKE_IN -> request.takeIn(first.orElse("manual"));
@@ -165,6 +171,7 @@ final class RequestSettings {
     flag.accept("quiesce", request.quiesce());
     request.to().forEach(to -> option.accept("--to", to));
     option.accept("--dest-keep", request.destKeep());
+    request.away().forEach(limit -> option.accept("--away", limit));
     option.accept("--test-boot", request.testBoot());
     option.accept("--pattern", request.pattern());
     option.accept("--take-in", request.takeIn());
@@ -186,6 +193,25 @@ final class RequestSettings {
   /// @param rule see [HistoryPolicy#destKeep]
   static List<String> destKeep(@Nullable Keep rule) {
     return text(rule != null && rule.isNone() ? RepositoryTarget.KEEP_ALL : rule);
+  }
+
+  static AwayLimits away(List<String> values) {
+    return parse("away", _ -> AwayLimits.parse(values), "");
+  }
+
+  /// Refuses limits that would apply to no destination.
+  static void requireDestinations(AwayLimits away, List<String> destinations) {
+    if (destinations.isEmpty() && !away.equals(AwayLimits.NONE)) {
+      throw ApiException.usage(
+          "`away` needs a destination", "add: `to` POOL, HOST:POOL or repo::NAME");
+    }
+    for (String to : away.named()) {
+      if (!destinations.contains(to)) {
+        throw ApiException.usage(
+            "`away` names '%s', which is not a destination".formatted(to),
+            "name one of: " + String.join(", ", destinations));
+      }
+    }
   }
 
   static <T> T parse(String field, Function<String, T> parser, String text) {

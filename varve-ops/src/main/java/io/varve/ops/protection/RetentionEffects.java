@@ -15,6 +15,7 @@ import io.varve.engine.view.VmDirectory;
 import io.varve.engine.view.VmSchedules;
 import io.varve.ops.OperationContext;
 import io.varve.ops.Problems;
+import io.varve.ops.copy.LocalDrive;
 import io.varve.ops.copy.ReplicaRetention;
 import io.varve.ops.peer.Destination;
 import io.varve.ops.schedule.RetentionTimeline;
@@ -54,7 +55,17 @@ record RetentionEffects(
     for (String each : destinations) {
       Destination to = Destination.parse(each);
       boolean isNew = !before.to().contains(each);
-      if (!to.isRepository()) {
+      if (history.away().of(each).isPresent() && LocalDrive.absent(context, to).isPresent()) {
+        if (destKeep != null
+            && !destKeep.isNone()
+            && !destKeep.equals(before.history().destKeep())
+            && !isNew) {
+          String text =
+              "%s is away, so what retention %s deletes there cannot be counted"
+                  .formatted(to, destKeep);
+          add(new RetentionEffect(each, destKeep.toString(), 0, null, null, text));
+        }
+      } else if (!to.isRepository()) {
         if (to.host() == null) {
           replica(to, keep, destKeep);
         }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.ops.protection;
 
+import static io.varve.api.protection.ProtectionSetting.AWAY;
 import static io.varve.api.protection.ProtectionSetting.DEST_KEEP;
 import static io.varve.api.protection.ProtectionSetting.KEEP;
 import static io.varve.api.protection.ProtectionSetting.TO;
@@ -17,6 +18,7 @@ import io.varve.api.recovery.RestoreHost;
 import io.varve.api.schedule.SetSchedule;
 import io.varve.engine.CancelledException;
 import io.varve.engine.VarveException;
+import io.varve.engine.model.AwayLimits;
 import io.varve.ops.Enums;
 import io.varve.ops.OperationContext;
 import io.varve.ops.Problems;
@@ -62,6 +64,13 @@ public final class SettingsRestore {
     return to.stream().map(each -> each.equals(old.via()) ? source : each).distinct().toList();
   }
 
+  /// The old limits of absence that apply to these destinations.
+  private List<String> away(List<String> values, List<String> to, HostSettings old) {
+    return RequestSettings.away(values)
+        .forDestinations(to, each -> renamed(List.of(each), old).getFirst())
+        .values();
+  }
+
   /// The destinations that were needed and cannot be used.
   public Map<String, Problem> unusable() {
     Map<String, Problem> problems = new LinkedHashMap<>();
@@ -78,7 +87,12 @@ public final class SettingsRestore {
 
   private Optional<Problem> check(String to) {
     try {
-      new ReplicaSteps(context, new ProtectionPlan(""), List.of(request.pool()), Integer.MAX_VALUE)
+      new ReplicaSteps(
+              context,
+              new ProtectionPlan(""),
+              List.of(request.pool()),
+              Integer.MAX_VALUE,
+              AwayLimits.NONE)
           .add(List.of(to), List.of());
       return Optional.empty();
     } catch (CancelledException e) {
@@ -108,7 +122,8 @@ public final class SettingsRestore {
     Policy now = present == null ? Policy.DEFAULT : RequestSettings.of(present);
     if (present != null
         && policy.changesTo(now).stream()
-            .anyMatch(it -> it.setting() != TO && it.setting() != DEST_KEEP)) {
+            .anyMatch(
+                it -> it.setting() != TO && it.setting() != DEST_KEEP && it.setting() != AWAY)) {
       return "this host has another rule, which stays; the old one had " + describe(policy);
     }
     Set<String> to = new LinkedHashSet<>(now.values(TO));
@@ -129,7 +144,10 @@ public final class SettingsRestore {
                 former.bitmaps(),
                 former.plainMirror(),
                 false,
-                List.of()),
+                List.of(),
+                adds && now.values(AWAY).isEmpty()
+                    ? away(former.away(), List.copyOf(to), old)
+                    : List.of()),
             store,
             context);
     if (!rule.equals(present)) {
@@ -166,6 +184,7 @@ public final class SettingsRestore {
     Stream.of(ProtectionSetting.values()).forEach(name -> values.put(name, old.values(name)));
     values.put(ProtectionSetting.DISKS, inPlace ? Policy.IN_PLACE : Policy.IN_POOL);
     values.put(TO, usable(destinations(old)));
+    values.put(AWAY, away(old.values(AWAY), values.getOrDefault(TO, List.of()), old));
     Policy all = Policy.of(values, SettingOrigin.VM);
     values.keySet().removeIf(name -> !all.applies(name));
     return Policy.of(values, SettingOrigin.VM);

@@ -21,7 +21,9 @@ import java.util.HashSet;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Objects;
+import java.util.Optional;
 import java.util.Set;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /// Collects the events of one upkeep, and passes its findings to the home's hooks. Thread-safe.
@@ -32,6 +34,14 @@ final class UpkeepLog {
   private final List<UpkeepEvent> events = new ArrayList<>();
   private final Set<Failure> failures = new LinkedHashSet<>();
 
+  private final AbsentDrives drives;
+
+  /// Each is reported by one event.
+  private final Set<AbsentDrives.Absent> absent = new HashSet<>();
+
+  /// The further failures of those, which only the audit log gets.
+  private final Set<UpkeepEvent> folded = new HashSet<>();
+
   private boolean unsent;
 
   /// The events of earlier rounds. A long upkeep reports a lasting condition once.
@@ -41,28 +51,66 @@ final class UpkeepLog {
     this.context = context;
     this.dryRun = dryRun;
     this.audit = new UpkeepAudit(context);
+    this.drives = new AbsentDrives(context);
   }
 
   synchronized void nextRound() {
     earlier = new HashSet<>(events);
+    drives.nextRound();
   }
 
   synchronized List<UpkeepEvent> events() {
     return List.copyOf(events);
   }
 
-  /// Returns false if an earlier round has reported the same.
+  /// Returns false if an earlier round has reported the same, or if its destination may be away.
   synchronized boolean report(UpkeepEvent event) {
     if (event.kind() == UpkeepEvent.Kind.FAILED || event.kind() == UpkeepEvent.Kind.FULL) {
       FailureCause cause = Objects.requireNonNullElse(event.cause(), FailureCause.UNKNOWN);
+      AbsentDrives.Absent drive = lookUp(() -> drives.explain(event.subject(), cause));
+      if (drive != null && excuse(drive)) {
+        return false;
+      }
       notifyLater(new Failure(event.subject(), cause, event.text(), event.cure()));
+      if (drive != null && !absent.add(drive)) {
+        return folded.add(event);
+      }
     }
     if (earlier.contains(event)) {
       return false;
     }
+    add(event);
+    return true;
+  }
+
+  private void add(UpkeepEvent event) {
     events.add(event);
     context.event(ScheduleResults.of(event));
-    return true;
+  }
+
+  /// True for a pool or a repository that is away within its time. Its work waits for its return.
+  synchronized boolean skipsAbsent(@Nullable String subject) {
+    AbsentDrives.Absent drive = subject == null ? null : lookUp(() -> drives.named(subject));
+    return drive != null && excuse(drive);
+  }
+
+  private boolean excuse(AbsentDrives.Absent drive) {
+    UpkeepEvent note = drive.excuse();
+    if (note != null && absent.add(drive)) {
+      add(note);
+    }
+    return note != null;
+  }
+
+  private AbsentDrives.@Nullable Absent lookUp(Supplier<Optional<AbsentDrives.Absent>> query) {
+    try {
+      return query.get().orElse(null);
+    } catch (CancelledException e) {
+      throw e;
+    } catch (VarveException e) {
+      context.warn("cannot tell whether a destination is away: " + e.reason());
+      return null;
+    }
   }
 
   /// Reports and audits an event.

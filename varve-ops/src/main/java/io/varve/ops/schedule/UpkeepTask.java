@@ -10,6 +10,7 @@ import io.varve.api.system.AttentionItem;
 import io.varve.engine.CancelledException;
 import io.varve.engine.Varve;
 import io.varve.engine.model.FailureCause;
+import io.varve.engine.model.JobState;
 import io.varve.engine.model.JobView;
 import io.varve.engine.model.UpkeepEvent;
 import io.varve.engine.view.EngineViews;
@@ -98,11 +99,19 @@ final class UpkeepTask {
       if (!dryRun) {
         runLongWork(work);
       }
+      if (work.hasChangedRetention()) {
+        // The checks would report the new schedule as one that has never run.
+        log.nextRound();
+        runSchedules();
+      }
       if (!dryRun && pool == null) {
         log.attempt("space", () -> SpaceHistory.sample(context));
         log.attempt("cluster", () -> TakeoverReadiness.refreshIfDue(context));
       }
-      List<JobView> run = work.jobs();
+      List<JobView> run =
+          work.jobs().stream()
+              .filter(job -> job.state() == JobState.DONE || !log.skipsAbsent(job.pool()))
+              .toList();
       warnings.addAll(StalledJobs.warnings(run, context.clock().instant()));
       jobs = JobResults.of(varve, run);
       findings = log.check(pool, true);

@@ -194,6 +194,11 @@ final class UpkeepWork implements AutoCloseable {
     }
   }
 
+  /// See [FollowedReplication#hasChangedRetention].
+  boolean hasChangedRetention() {
+    return replication.hasChangedRetention();
+  }
+
   synchronized List<JobView> jobs() {
     return List.copyOf(jobs.values());
   }
@@ -281,7 +286,7 @@ final class UpkeepWork implements AutoCloseable {
             .map(disk -> to.disk() == null ? disk : disk + " as " + to.disk())
             .toList();
     return new Task(
-        new Destination(to.host(), to.port(), to.pool(), null).toString(),
+        to.withoutDisk().toString(),
         group.initial() ? Kind.INITIAL_TRANSFER : Kind.TRANSFER,
         subjects,
         group.originals(),
@@ -421,6 +426,10 @@ final class UpkeepWork implements AutoCloseable {
 
   /// The test of a VM waits for its first transfers, because it may need their result.
   private boolean isReady(Verifications.Spec test) {
+    if (log.skipsAbsent(
+        test.repository() == null ? test.pool() : RepositoryAccess.PREFIX + test.repository())) {
+      return false;
+    }
     Predicate<Task> initial = task -> task.kind() == Kind.INITIAL_TRANSFER;
     if (queue.has(initial)) {
       List<String> disks =

@@ -28,6 +28,7 @@ import io.varve.ops.Enums;
 import io.varve.ops.NameFilter;
 import io.varve.ops.OperationContext;
 import io.varve.ops.Page;
+import io.varve.ops.health.AwayChecks;
 import io.varve.ops.health.Checks;
 import io.varve.ops.health.CopyPlacement;
 import io.varve.ops.health.Gaps;
@@ -70,7 +71,7 @@ public final class Overviews {
   private Overviews(OperationContext context, boolean withSpace) {
     this.context = context;
     this.inventory = Inventory.read(context, context.varve().pools().list());
-    this.history = new SnapshotHistory(context, figures, inventory.time());
+    this.history = new SnapshotHistory(context, figures, inventory);
     this.protection = new ProtectionIndex(inventory);
     this.placement = new CopyPlacement(context, inventory.pools());
     this.withSpace = withSpace;
@@ -99,7 +100,8 @@ public final class Overviews {
             Checks.run(context, overview.inventory, overview.withSpace ? overview.history : null)
                 .items(),
             page.total(),
-            hostName(context));
+            hostName(context),
+            AwayChecks.drives(context, overview.inventory));
     overview
         .figures
         .all()
@@ -130,7 +132,8 @@ public final class Overviews {
         pools,
         attention,
         unregistered,
-        RepositoryLocks.states(context));
+        RepositoryLocks.states(context),
+        AwayChecks.drives(context, inventory));
   }
 
   private static @Nullable String hostName(OperationContext context) {

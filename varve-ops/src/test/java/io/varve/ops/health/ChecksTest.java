@@ -41,6 +41,7 @@ import io.varve.engine.view.VmDirectory;
 import io.varve.ops.OperationContext;
 import io.varve.ops.OpsBed;
 import io.varve.ops.cluster.Membership;
+import io.varve.ops.copy.Absences;
 import io.varve.ops.dispatch.Contexts;
 import io.varve.ops.dispatch.Dispatcher;
 import io.varve.ops.hook.Failure;
@@ -118,6 +119,7 @@ class ChecksTest {
         List.of(),
         OwnerHosts.NONE,
         new Promises(schedules, replicas, checksums, bootSchedules, bootTests, List.of()),
+        Absences.NONE,
         gaps);
   }
 

@@ -132,6 +132,11 @@ public final class SimulatedLibvirt implements VmLink {
   }
 
   @Override
+  public Surroundings surroundings(String where) throws VmException {
+    return new Surroundings(find(where).uuid, false, List.of());
+  }
+
+  @Override
   public List<String> addressesOf(long process) {
     return List.of();
   }
@@ -188,6 +193,9 @@ public final class SimulatedLibvirt implements VmLink {
     public void enableAutostart() throws VmException {
       throw SimulatedDomain.neverRuns();
     }
+
+    @Override
+    public void disableAutostart() {}
 
     @Override
     public void definePausing(NewVm vm) throws VmException {

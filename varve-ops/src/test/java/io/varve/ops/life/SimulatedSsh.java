@@ -58,7 +58,7 @@ final class SimulatedSsh implements AutoCloseable {
   }
 
   Map<String, String> environment() {
-    return Map.of("VARVE_SSH", "sh " + folder.resolve("ssh"));
+    return Map.of("VARVE_SSH", "sh " + folder.resolve("ssh"), "PATH", System.getenv("PATH"));
   }
 
   void add(String host, Varve engine) {

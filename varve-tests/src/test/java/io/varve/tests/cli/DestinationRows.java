@@ -29,6 +29,17 @@ final class DestinationRows {
               byHand(FindingBed::unhide).then(FindingBed::upkeep),
               after(FindingBed::unhide).then(FindingBed::upkeep)),
           row(
+                  FindingCode.DESTINATION_AWAY,
+                  "a pool within its time",
+                  bed -> takeAway(bed, "vault", "3d"),
+                  byHand(FindingBed::unhide).then(FindingBed::upkeep))
+              .with(Trait.ADVICE),
+          row(
+              FindingCode.DESTINATION_AWAY,
+              "an overdue repository",
+              bed -> takeAway(bed, "repo::store", "12h"),
+              byHand(FindingBed::unhide).then(FindingBed::upkeep)),
+          row(
               FindingCode.REPLICATION_FAILED,
               "unreachable for two VMs",
               bed -> disconnect(bed, "repo::store", "web", "db"),
@@ -113,6 +124,15 @@ final class DestinationRows {
     for (String vm : vms) {
       bed.write("p/" + vm, 2);
     }
+    bed.hide(bed.folder.resolve(to.replace("repo::", "")));
+    bed.passHours(24);
+    bed.upkeep();
+  }
+
+  private static void takeAway(FindingBed bed, String to, String limit) throws IOException {
+    bed.protect(to, "web");
+    bed.ok("vm protect web --away " + limit);
+    bed.write("p/web", 2);
     bed.hide(bed.folder.resolve(to.replace("repo::", "")));
     bed.passHours(24);
     bed.upkeep();

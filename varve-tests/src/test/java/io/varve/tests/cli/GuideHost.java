@@ -41,6 +41,7 @@ final class GuideHost implements GuideIT.Host, Closeable {
   private final LibvirtDaemon libvirt;
   private final Path root;
   private TypedServer server;
+  private Path mounted;
 
   /// @param name of its directory below [LibvirtDaemon#images()]; short, because of socket paths
   GuideHost(LibvirtDaemon libvirt, String name) throws IOException {
@@ -230,9 +231,20 @@ final class GuideHost implements GuideIT.Host, Closeable {
         libvirt.virsh("destroy", vm);
         libvirt.virsh("undefine", vm).ok();
       }
+      case "mount" -> mount(vm);
       case "poweroff" -> powerOff(root.resolve("run/" + vm + ".pid"));
       default -> throw new AssertionError("no such action of a guest: " + action);
     }
+  }
+
+  /// Renames a directory that stands in for a drive to `/mnt/backup`.
+  private void mount(String drive) throws IOException {
+    Path point = root.resolve("mnt/backup");
+    if (mounted != null) {
+      Files.move(point, mounted);
+    }
+    mounted = Files.createDirectories(root.resolve("drive-" + drive));
+    Files.move(mounted, point);
   }
 
   private void powerOff(Path pidFile) throws IOException {

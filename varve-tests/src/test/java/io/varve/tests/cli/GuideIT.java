@@ -77,6 +77,11 @@ class GuideIT {
     assertWork("b", List.of(Checkout.root().resolve("docs/guide/backups.md")));
   }
 
+  @Test
+  void drivesWorkAsShown() throws IOException {
+    assertWork("d", List.of(Checkout.root().resolve("docs/guide/drives.md")));
+  }
+
   /// Each page continues where the one before it ended, in the order of the table of contents.
   @Test
   void guideWorksAsShown() throws IOException {
@@ -91,10 +96,10 @@ class GuideIT {
       assertThat(all.filter(page -> !page.endsWith("README.md")))
           .containsExactlyInAnyOrderElementsOf(pages);
     }
-    // The first seven have hosts of their own, a cluster needs several, and Cockpit a browser.
+    // The first eight have hosts of their own, a cluster needs several, and Cockpit a browser.
     Pattern elsewhere =
         Pattern.compile(
-            "/(protect|leave-disks|backups|disaster-recovery|restore|failback|replace|cockpit|cluster[\\w-]*)\\.md$");
+            "/(protect|leave-disks|backups|drives|disaster-recovery|restore|failback|replace|cockpit|cluster[\\w-]*)\\.md$");
     assertWork(
         "g", pages.stream().filter(page -> !elsewhere.matcher(page.toString()).find()).toList());
   }

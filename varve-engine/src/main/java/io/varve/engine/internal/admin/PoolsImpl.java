@@ -16,11 +16,13 @@ import io.varve.engine.catalog.IntentRow;
 import io.varve.engine.catalog.JobRow;
 import io.varve.engine.catalog.MemberRow;
 import io.varve.engine.catalog.PoolRow;
+import io.varve.engine.file.MountPoints;
 import io.varve.engine.file.TraversableDirectory;
 import io.varve.engine.internal.disk.RenameDisk;
 import io.varve.engine.internal.doctor.Rescan;
 import io.varve.engine.internal.job.JobRunner;
 import io.varve.engine.internal.journal.Journal;
+import io.varve.engine.internal.lifecycle.ReplicaRow;
 import io.varve.engine.internal.merge.Compaction;
 import io.varve.engine.internal.merge.Reaper;
 import io.varve.engine.internal.metadata.ClusterRow;
@@ -108,6 +110,7 @@ public final class PoolsImpl implements Pools {
       requireFree(spec.name(), path);
       UUID id = context.newId();
       if (spec.kind() == PoolKind.VIRTUAL) {
+        MountPoints.requireMounted(path);
         makeFolder(path);
       } else if (!Files.exists(path)) {
         throw new NotFoundException(
@@ -148,7 +151,7 @@ public final class PoolsImpl implements Pools {
       }
       if (pool.kind() == PoolKind.EXTERNAL
           ? DevicePools.isSame(Path.of(real), Path.of(pool.path()))
-          : pool.path().equals(real)) {
+          : pool.path().equals(real) && !isAbsentDestination(new PoolDirectory(pool))) {
         DevicePools.requireOwnVolume(context, new PoolDirectory(pool));
         throw new AlreadyExistsException(
             ProblemCode.POOL_EXISTS, real + " is pool '" + pool.name() + "' already", "");
@@ -160,6 +163,14 @@ public final class PoolsImpl implements Pools {
           path + " is already a pool ('" + PoolFile.read(path).name() + "')",
           "Add it to the catalog: varve pool rescan " + ShellWord.of(path) + ".");
     }
+  }
+
+  /// Drives with nothing but replicas may take turns at one path.
+  private boolean isAbsentDestination(PoolDirectory poolDir) {
+    return poolDir.isAbsent()
+        && context.read(tx ->
+            tx.disksOfPool(poolDir.row().id()).stream()
+                .allMatch(disk -> ReplicaRow.of(tx, disk).isPresent()));
   }
 
   public static void makeFolder(Path path) throws IOException {
@@ -505,7 +516,7 @@ public final class PoolsImpl implements Pools {
       PoolDirectory poolDir = resolver.pool(pool);
       try (PoolLocks.Held _ = lockIfThere(poolDir)) {
         context.read(tx -> requireForgettable(tx, poolDir, withDisks));
-        if (Files.exists(poolDir.folder())) {
+        if (isThere(poolDir)) {
           recoverOperations(poolDir);
         }
         context.write(tx -> {
@@ -519,9 +530,11 @@ public final class PoolsImpl implements Pools {
 
   /// A pool whose directory is missing can still be forgotten.
   private PoolLocks.Held lockIfThere(PoolDirectory poolDir) throws IOException {
-    return Files.exists(poolDir.folder())
-        ? context.locks().wholePool(poolDir)
-        : PoolLocks.nothing();
+    return isThere(poolDir) ? context.locks().wholePool(poolDir) : PoolLocks.nothing();
+  }
+
+  private static boolean isThere(PoolDirectory poolDir) {
+    return Files.exists(poolDir.folder()) && !poolDir.isAbsent();
   }
 
   /// Recovers interrupted operations first. They may span other pools, whose recovery depends on

@@ -1,15 +1,21 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.doctor;
 
+import io.varve.engine.BusyException;
 import io.varve.engine.Disks;
+import io.varve.engine.file.Presence;
 import io.varve.engine.internal.machine.VmConnector;
 import io.varve.engine.internal.pool.Context;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.pool.Problems;
 import io.varve.engine.internal.pool.Waits;
 import io.varve.engine.internal.tree.Resolver;
 import io.varve.engine.model.DiskView;
 import io.varve.engine.model.VmView;
 import io.varve.engine.view.Inspection;
+import io.varve.engine.view.Inspection.DiskFault;
+import io.varve.engine.view.Inspection.VmFault;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.util.HashSet;
 import java.util.List;
@@ -56,6 +62,31 @@ public record InspectionImpl(Context context, VmConnector connector, Disks listi
           true;
       default -> false;
     };
+  }
+
+  @Override
+  public Presence presence(String pool) {
+    return Problems.guard(() -> {
+      PoolDirectory poolDir = new Resolver(context).pool(pool);
+      Path root = poolDir.root();
+      try {
+        context.rows().requireResponding(poolDir);
+      } catch (BusyException _) {
+        // The pool's view reports it.
+        return Presence.of(root, Presence.State.PRESENT);
+      }
+      if (!poolDir.isAbsent()) {
+        return Presence.of(root, Presence.State.PRESENT);
+      }
+      return poolDir
+          .otherPool()
+          .map(file ->
+              context
+                  .read(tx -> tx.pool(file.id()))
+                  .map(other -> new Presence(root, Presence.State.OTHER, other.name()))
+                  .orElseGet(() -> Presence.of(root, Presence.State.UNKNOWN)))
+          .orElseGet(() -> Presence.vacant(root));
+    });
   }
 
   @Override

@@ -122,7 +122,7 @@ public record StateFileChecksums(Context context, PoolDirectory poolDir) {
         checked.write(chunk, 0, read);
       }
     }
-    for (PoolRow pool : context.respondingPools()) {
+    for (PoolRow pool : context.presentPools()) {
       PoolDirectory poolDir = new PoolDirectory(pool);
       if (poolDir.virtual() && file.startsWith(StateFolder.of(context, poolDir).root())) {
         new StateFileChecksums(context, poolDir)

@@ -20,6 +20,7 @@ import org.jspecify.annotations.Nullable;
 /// @param problem why the last attempt failed; empty if it succeeded
 /// @param memory the guest's memory is sent with the snapshots that have it
 /// @param code the name of the problem's [ProblemCode]; empty if it has none
+/// @param firstFailure when a transfer first failed, if none had succeeded before
 public record ReplicationRow(
     UUID disk,
     String destination,
@@ -28,7 +29,8 @@ public record ReplicationRow(
     Position position,
     String problem,
     boolean memory,
-    String code) {
+    String code,
+    @Nullable Instant firstFailure) {
   public static final RowType<ReplicationRow> ROWS =
       RowType.<ReplicationRow>of(
               "replication",
@@ -44,7 +46,8 @@ public record ReplicationRow(
                       .number(StoredValues.millis(row.position.time))
                       .text(row.problem)
                       .flag(row.memory)
-                      .text(row.code),
+                      .text(row.code)
+                      .number(StoredValues.millis(row.firstFailure)),
               in ->
                   new ReplicationRow(
                       in.id(),
@@ -58,7 +61,8 @@ public record ReplicationRow(
                           StoredValues.time(in.numberOrNull())),
                       StoredValues.printable(in.text()),
                       Boolean.parseBoolean(in.textOrNull()),
-                      Objects.requireNonNullElse(in.textOrNull(), "")))
+                      Objects.requireNonNullElse(in.textOrNull(), ""),
+                      StoredValues.time(in.numberOrNull())))
           .ownedBy(ReplicationRow::disk);
 
   /// The replica's recorded position on the receiver.
@@ -77,7 +81,15 @@ public record ReplicationRow(
   /// The state before anything was sent.
   public static ReplicationRow empty(UUID disk, String destination) {
     return new ReplicationRow(
-        disk, destination, false, "", new Position(null, false, List.of(), null), "", false, "");
+        disk,
+        destination,
+        false,
+        "",
+        new Position(null, false, List.of(), null),
+        "",
+        false,
+        "",
+        null);
   }
 
   /// The rows of a pool, without those of disks in the trash.
@@ -92,21 +104,39 @@ public record ReplicationRow(
   }
 
   public ReplicationRow withFollowed(boolean changed) {
-    return new ReplicationRow(disk, destination, changed, name, position, problem, memory, code);
+    return new ReplicationRow(
+        disk, destination, changed, name, position, problem, memory, code, firstFailure);
   }
 
   public ReplicationRow withName(String changed) {
     return new ReplicationRow(
-        disk, destination, followed, changed, position, problem, memory, code);
+        disk, destination, followed, changed, position, problem, memory, code, firstFailure);
   }
 
   public ReplicationRow withPosition(Position changed) {
-    return new ReplicationRow(disk, destination, followed, name, changed, problem, memory, code);
+    return new ReplicationRow(
+        disk, destination, followed, name, changed, problem, memory, code, firstFailure);
   }
 
   public ReplicationRow withProblem(String changed, @Nullable ProblemCode cause) {
     return new ReplicationRow(
-        disk, destination, followed, name, position, changed, memory, Objects.toString(cause, ""));
+        disk,
+        destination,
+        followed,
+        name,
+        position,
+        changed,
+        memory,
+        Objects.toString(cause, ""),
+        firstFailure);
+  }
+
+  /// Records the time of a failure, if it is the first and nothing was ever sent.
+  public ReplicationRow withFailureAt(Instant time) {
+    return firstFailure != null || position.time != null
+        ? this
+        : new ReplicationRow(
+            disk, destination, followed, name, position, problem, memory, code, time);
   }
 
   /// Null also for a code of a later release.
@@ -118,6 +148,7 @@ public record ReplicationRow(
   }
 
   public ReplicationRow withMemory(boolean changed) {
-    return new ReplicationRow(disk, destination, followed, name, position, problem, changed, code);
+    return new ReplicationRow(
+        disk, destination, followed, name, position, problem, changed, code, firstFailure);
   }
 }

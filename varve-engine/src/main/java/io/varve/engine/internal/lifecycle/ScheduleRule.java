@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.lifecycle;
 
+import io.varve.engine.model.AwayLimits;
 import io.varve.engine.model.Cadence;
 import io.varve.engine.model.HistoryPolicy;
 import io.varve.engine.model.Keep;
@@ -9,6 +10,7 @@ import io.varve.engine.model.ScheduleSubject;
 import java.time.Duration;
 import java.time.LocalTime;
 import java.util.HashMap;
+import java.util.List;
 import java.util.Map;
 
 /// The stored form of a schedule: `keep=24h,7d every=1h stop=90 quiesce=yes freeze-timeout=60`.
@@ -20,7 +22,8 @@ public final class ScheduleRule {
   public static String encode(Schedule schedule, CreatorRights rights) {
     Duration timeout = schedule.freezeTimeout();
     HistoryPolicy history = schedule.history();
-    return "keep=%s every=%s stop=%d%s%s%s%s%s%s%s"
+    List<String> away = history.away().values();
+    return "keep=%s every=%s stop=%d%s%s%s%s%s%s%s%s"
         .formatted(
             schedule.keep(),
             schedule.every(),
@@ -31,6 +34,7 @@ public final class ScheduleRule {
             history.destKeep() == null ? "" : " dest-keep=" + history.destKeep(),
             history.offload() ? " offload=yes" : "",
             schedule.group() == null ? "" : " group=" + schedule.group(),
+            away.isEmpty() ? "" : " away=" + String.join(",", away),
             rights.pools() == null ? "" : " pools=" + rights.encode());
   }
 
@@ -59,6 +63,7 @@ public final class ScheduleRule {
     String stop = values.get("stop");
     String timeout = values.get("freeze-timeout");
     String destKeep = values.get("dest-keep");
+    String away = values.get("away");
     return new Schedule(
         subject,
         Keep.parse(values.getOrDefault("keep", "")),
@@ -67,7 +72,9 @@ public final class ScheduleRule {
         "yes".equals(values.get("quiesce")),
         timeout == null ? null : Duration.ofSeconds(Integer.parseInt(timeout)),
         new HistoryPolicy(
-            destKeep == null ? null : Keep.parse(destKeep), "yes".equals(values.get("offload"))),
+            destKeep == null ? null : Keep.parse(destKeep),
+            "yes".equals(values.get("offload")),
+            away == null ? AwayLimits.NONE : AwayLimits.parse(List.of(away.split(",", -1)))),
         at == null ? null : LocalTime.MIDNIGHT.plusSeconds(Integer.parseInt(at)),
         values.get("group"));
   }

@@ -77,9 +77,7 @@ public record Compaction(Context context, MergeQueue queue, ReclaimJob reclaim) 
   /// @param pool the pool to compact, or null for all
   public void byPolicy(@Nullable UUID pool) {
     List<PoolRow> rows =
-        pool == null
-            ? context.respondingPools()
-            : context.read(tx -> tx.pool(pool)).stream().toList();
+        pool == null ? context.presentPools() : context.read(tx -> tx.pool(pool)).stream().toList();
     for (PoolRow row : rows) {
       if (!row.compaction().isOff()) {
         try {

@@ -80,6 +80,11 @@ public record Context(
     return responding;
   }
 
+  /// Those of the [#respondingPools] whose directory is there, and does not contain another pool.
+  public List<PoolRow> presentPools() {
+    return respondingPools().stream().filter(pool -> !new PoolDirectory(pool).isAbsent()).toList();
+  }
+
   /// Fails unless a pool is present, responding and migrated, so that its rows are current.
   public void requireCurrent(PoolDirectory poolDir) throws IOException {
     rows.requireResponding(poolDir);

@@ -6,11 +6,13 @@ import io.varve.engine.ProblemCode;
 import io.varve.engine.StoreException;
 import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.catalog.PoolRow;
+import io.varve.engine.file.MountPoints;
 import io.varve.engine.model.PoolKind;
 import io.varve.ffi.Errno;
 import io.varve.ffi.SystemCallException;
 import io.varve.image.chain.OpenGate;
 import io.varve.image.storage.OtherReaders;
+import io.varve.image.words.ShellWord;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -152,9 +154,35 @@ public record PoolDirectory(PoolRow row) {
       throw e;
     }
     if (!found.id().equals(row.id())) {
-      throw gone(root() + " is another pool, '" + found.name() + "'");
+      throw new StoreException(
+          ProblemCode.POOL_GONE,
+          "pool '%s' is not there: %s is another pool, '%s'"
+              .formatted(row.name(), root(), found.name()),
+          "Mount its drive again. If the other drive is unknown, add it: varve pool rescan %s."
+              .formatted(ShellWord.of(root())));
     }
     return found;
+  }
+
+  /// True if this pool's directory is missing or empty, or has another pool. A pool that has only
+  /// lost or damaged its pool file is still there.
+  public boolean isAbsent() {
+    return virtual()
+        && otherPool()
+            .map(_ -> true)
+            .orElseGet(() ->
+                MountPoints.isMissing(folder())
+                    && MountPoints.isMissing(root().resolve(PoolFile.FILE_NAME)));
+  }
+
+  /// The pool that is in this one's directory instead.
+  public Optional<PoolFile> otherPool() {
+    try {
+      return Optional.of(PoolFile.read(root())).filter(file -> !file.id().equals(row.id()));
+    } catch (IOException | DamagedException _) {
+      // requirePoolFile() reports it.
+      return Optional.empty();
+    }
   }
 
   /// @throws StoreException if none of the images exists

@@ -334,8 +334,12 @@ public final class PoolLocks {
     WorkFolder.prepare(folder);
   }
 
-  /// The lock file of a pool.
+  /// The lock file of a pool. Every change needs a lock, so this keeps changes away from an empty
+  /// mount point and from another drive.
   public Path lockFile(PoolDirectory poolDir) throws IOException {
+    if (poolDir.isAbsent()) {
+      poolDir.requirePresent();
+    }
     return poolDir.virtual() ? poolDir.root().resolve(LOCK_FILE) : homeLockFile(poolDir);
   }
 

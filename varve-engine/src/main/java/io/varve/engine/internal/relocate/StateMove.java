@@ -75,7 +75,7 @@ record StateMove(Context context, PoolDirectory from, Fence to, Set<UUID> disks)
     for (SavedVmState state : moving()) {
       source().discard(state.record().id());
     }
-    for (PoolRow pool : context.respondingPools()) {
+    for (PoolRow pool : context.presentPools()) {
       StateFolder folder = StateFolder.of(context, new PoolDirectory(pool));
       for (SavedVmState state : folder.all()) {
         if (!moved(state).equals(state.record())) {

@@ -301,6 +301,12 @@ record HistoriesImpl(Context context, ReplicationDependencies replication, Engin
   }
 
   @Override
+  public Optional<Instant> firstFailure(String disk, String to) {
+    return Problems.reading(
+        () -> new ReplicationState(context).find(disk(disk), to).map(ReplicationRow::firstFailure));
+  }
+
+  @Override
   public List<Thinned> thinned() {
     return Problems.reading(() -> {
       List<Thinned> all = new ArrayList<>();

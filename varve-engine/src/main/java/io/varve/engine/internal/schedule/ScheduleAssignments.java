@@ -129,7 +129,8 @@ final class ScheduleAssignments {
     return problems.stream()
         .filter(each -> !listed.contains(each.subject()))
         .map(each ->
-            new VmSchedules.Unreadable(each.cause().problem(), each.subject() + ": " + each.text()))
+            new VmSchedules.Unreadable(
+                each.subject(), each.cause().problem(), each.subject() + ": " + each.text()))
         .toList();
   }
 

@@ -155,7 +155,7 @@ public record SnapshotTrash(
   public void collectDue(@Nullable UUID only, BiConsumer<String, VarveException> failed) {
     for (PoolRow pool :
         only == null
-            ? context.respondingPools()
+            ? context.presentPools()
             : context.read(tx -> tx.pool(only)).stream().toList()) {
       PoolDirectory poolDir = new PoolDirectory(pool);
       if (Files.exists(poolDir.root())) {

@@ -19,6 +19,7 @@ import java.io.OutputStream;
 import java.nio.channels.Channels;
 import java.nio.channels.FileChannel;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.FileAlreadyExistsException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
@@ -114,7 +115,13 @@ public record StateFolder(
 
   private void createRoot() throws IOException {
     if (!Files.isDirectory(root)) {
-      Files.createDirectories(root);
+      try {
+        Files.createDirectory(root);
+      } catch (FileAlreadyExistsException e) {
+        if (!Files.isDirectory(root)) {
+          throw e;
+        }
+      }
       Ownership.of(like).giveTo(root);
       Directories.flush(LayerFiles.folderOf(root));
     }

@@ -30,7 +30,7 @@ public record VmStates(Context context) {
   private List<StateFolder> folders() {
     // All external pools share the folder in the home.
     Set<Path> seen = new HashSet<>();
-    return context.respondingPools().stream()
+    return context.presentPools().stream()
         .map(row -> StateFolder.of(context, new PoolDirectory(row)))
         .filter(folder -> seen.add(folder.root()))
         .toList();

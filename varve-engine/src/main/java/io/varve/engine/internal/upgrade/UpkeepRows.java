@@ -165,7 +165,8 @@ final class UpkeepRows {
                     line.uuid("base"), line.flag("pending"), others, line.time("last")),
                 line.text("problem"),
                 false,
-                ""));
+                "",
+                null));
   }
 
   private void replica(UpkeepFile.Line line) {

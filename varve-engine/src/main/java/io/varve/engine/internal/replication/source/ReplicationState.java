@@ -138,7 +138,10 @@ public record ReplicationState(Context context) {
         disk,
         to,
         followed,
-        row -> row.withProblem(why, code).withFollowed(followed || row.followed()));
+        row ->
+            row.withProblem(why, code)
+                .withFailureAt(Instant.ofEpochMilli(context.now()))
+                .withFollowed(followed || row.followed()));
   }
 
   void setFollowed(ResolvedDisk disk, String to, boolean followed) {
@@ -150,8 +153,9 @@ public record ReplicationState(Context context) {
     UUID id = disk.disk().id();
     context.write(tx -> {
       Optional<ReplicationRow> stored = table(tx, disk).get(ReplicationRow.key(id, to));
-      if (create || stored.isPresent()) {
-        table(tx, disk).put(change.apply(stored.orElse(ReplicationRow.empty(id, to))));
+      ReplicationRow changed = change.apply(stored.orElse(ReplicationRow.empty(id, to)));
+      if (stored.map(row -> !row.equals(changed)).orElse(create)) {
+        table(tx, disk).put(changed);
       }
     });
   }

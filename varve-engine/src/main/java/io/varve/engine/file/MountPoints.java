@@ -1,0 +1,115 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.engine.file;
+
+import io.varve.engine.ProblemCode;
+import io.varve.engine.RefusedException;
+import io.varve.ffi.Errno;
+import io.varve.ffi.Fd;
+import io.varve.ffi.OpenFlag;
+import io.varve.ffi.SystemCallException;
+import io.varve.image.words.ShellWord;
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.InvalidPathException;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Optional;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import java.util.stream.Stream;
+
+/// Tells a mounted drive from its empty mount point.
+public final class MountPoints {
+  private static final Path CONFIGURED = Path.of("/etc/fstab");
+  private static final Path MOUNTED = Path.of("/proc/self/mounts");
+  private static final Pattern ESCAPE = Pattern.compile("\\\\([0-7]{3})");
+
+  private MountPoints() {}
+
+  /// True if a file does not exist, or its automount has no device. Any other error is a failure of
+  /// a drive that is there.
+  public static boolean isMissing(Path file) {
+    try (Fd _ = Fd.open(file, 0, OpenFlag.NONBLOCK)) {
+      return false;
+    } catch (IOException e) {
+      return e instanceof SystemCallException call
+          && (call.errno() == Errno.ENOENT || call.errno() == Errno.ENODEV);
+    }
+  }
+
+  /// True if a file system other than the root is mounted on this directory or on its parent.
+  static boolean isTopOfDrive(Path folder) {
+    try {
+      List<Path> mounted = read(MOUNTED);
+      return mounted.contains(folder) || mounted.contains(folder.resolveSibling(".").normalize());
+    } catch (IOException _) {
+      // This only chooses between two messages about a missing drive.
+      return false;
+    }
+  }
+
+  /// Refuses to create a directory under an empty mount point of `/etc/fstab`.
+  public static void requireMounted(Path folder) throws IOException {
+    requireMounted(folder, CONFIGURED);
+  }
+
+  static void requireMounted(Path folder, Path fstab) throws IOException {
+    for (Path point : Files.isReadable(fstab) ? read(fstab) : List.<Path>of()) {
+      // The listing triggers an automount, so it precedes the lookup.
+      if ((folder.startsWith(point) || resolved(folder).startsWith(point))
+          && isEmpty(point)
+          && !read(MOUNTED).contains(resolved(point))) {
+        throw new RefusedException(
+            ProblemCode.NOT_ALLOWED_HERE,
+            "%s is under %s, where %s has a drive that is not mounted"
+                .formatted(folder, point, fstab),
+            "Connect the drive, and run: mount " + ShellWord.of(point));
+      }
+    }
+  }
+
+  /// Follows the symbolic links in the part of a path that exists.
+  private static Path resolved(Path path) throws IOException {
+    Path parent = path.getParent();
+    if (parent == null || Files.exists(path)) {
+      return path.toRealPath();
+    }
+    return resolved(parent).resolve(path.getFileName());
+  }
+
+  private static boolean isEmpty(Path folder) throws IOException {
+    if (isMissing(folder)) {
+      return true;
+    }
+    try (Stream<Path> files = Files.list(folder)) {
+      return files.findAny().isEmpty();
+    }
+  }
+
+  /// The mount points in a file with the format of fstab(5), without the root and automounts.
+  private static List<Path> read(Path table) throws IOException {
+    return new String(Files.readAllBytes(table), StandardCharsets.UTF_8)
+        .lines()
+        .map(line -> line.strip().split("\\s+"))
+        .filter(words -> words.length > 2 && !words[0].startsWith("#"))
+        .filter(words -> words[1].matches("/.+") && !words[2].equals("autofs"))
+        .flatMap(words -> path(words[1]).stream())
+        .toList();
+  }
+
+  /// Empty for a name that this locale cannot encode, which no pool or repository can have either.
+  private static Optional<Path> path(String field) {
+    try {
+      return Optional.of(
+          Path.of(
+              ESCAPE
+                  .matcher(field)
+                  .replaceAll(each ->
+                      Matcher.quoteReplacement(
+                          Character.toString(Integer.parseInt(each.group(1), 8))))));
+    } catch (InvalidPathException _) {
+      return Optional.empty();
+    }
+  }
+}
