@@ -97,6 +97,7 @@ entry image-parity "random and damaged images, compared with QEMU's tools" image
 entry recovery 'every variant of recovery from a crash or from outdated metadata' campaign engine 1 BooksOfAMomentIT VmAfterKillIT
 entry live-snapshots '200 snapshots under writing guests' campaign tests 1 LiveVmIT LibvirtPoolIT
 entry live-kills 'kills of Varve, QEMU and libvirtd under writing guests' campaign tests 1 LiveKillIT
+entry group-snapshots '100 group snapshots of two guests, with kills' campaign tests 1 -Dvarve.effort=25 GroupSnapshotIT
 entry uptime 'a guest through 1,000 hourly runs of upkeep' campaign tests 1000 UptimeIT
 entry overview 'the overview of 100 running VMs' campaign tests 100 VmOverviewTest
 

@@ -1,15 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import { Radio, Stack, TextInput } from "@mantine/core";
+import { Checkbox, Radio, Stack, TextInput } from "@mantine/core";
+import { useQuery } from "@tanstack/react-query";
 import { useState } from "react";
 import { diskPath, snapshotPath } from "../api/address";
 import { result } from "../api/client";
 import { longApi } from "../api/operations";
+import { poolsQuery } from "../api/queries";
 import { command, option } from "../format/command";
 import { message } from "../format/message";
 import { count } from "../format/units";
 import { ActionDialog } from "../ui/ActionDialog";
-import { useText } from "../ui/state";
+import { useChoice } from "../ui/choice";
+import { useFlag, useText } from "../ui/state";
 import { useCloneIdentity } from "./cloneIdentity";
 import { forbidden, type Subject, subjectName, usePool } from "./subject";
 
@@ -31,22 +34,35 @@ export function CloneDialog({
     (compute ? "A compute snapshot cannot back a clone." : undefined);
   const [name, nameInput] = useText(`${vm?.name ?? diskPath(disk).disk}-clone`);
   const [number, numberInput] = useText("1");
-  const [wantsFull, setFull] = useState(false);
-  const full = wantsFull || Boolean(noFast);
+  const [wanted, setKind] = useState("fast");
+  const kind = noFast ? "full" : wanted;
+  const full = kind === "full";
+  const instant = kind === "instant";
+  const pools = useQuery(poolsQuery).data?.map((each) => each.name) ?? [];
+  const [chosenPool, poolField] = useChoice({
+    label: "Pool",
+    name: "targetPool",
+    options: [{ value: "", label: "Same as the original" }, ...pools],
+  });
+  const targetPool = (vm && full && chosenPool) || undefined;
+  const [continueSeries, continueInput] = useFlag();
   const identity = useCloneIdentity();
   const countable = Boolean(vm) || !full;
   const many = countable && Number(number) > 1 ? Number(number) : undefined;
 
-  async function send() {
+  async function send(): Promise<{ created?: string | undefined; warnings?: string[] | undefined }> {
     const params = { path: snapshotPath(disk, snapshot) };
     if (vm) {
       const { clones, warnings } = await result(
         longApi.POST("/vms/{vm}/snapshots/{snapshot}/clones", {
           params: { path: { vm: vm.name, snapshot } },
-          body: { name, full, count: many, ...identity.body },
+          body: { name, full, instant, targetPool, count: many, continueSeries, ...identity.body },
         }),
       );
-      return { warnings: [...(warnings ?? []), ...clones.flatMap((clone) => clone.warnings)] };
+      return {
+        created: clones[0]?.name,
+        warnings: [...(warnings ?? []), ...clones.flatMap((clone) => clone.warnings)],
+      };
     }
     return full
       ? result(longApi.POST(`${SNAPSHOT}/copies`, { params, body: { to: name } }))
@@ -54,9 +70,9 @@ export function CloneDialog({
   }
 
   async function run() {
-    const { warnings } = await send();
+    const { created = name, warnings } = await send();
     return {
-      text: many ? `Created ${count(many, "clone")}.` : `Created the clone ${name}.`,
+      text: many ? `Created ${count(many, "clone")}.` : `Created the clone ${created}.`,
       warnings,
     };
   }
@@ -68,7 +84,10 @@ export function CloneDialog({
     source,
     name || "NAME",
     vm && full && "--full",
+    instant && "--instant",
+    option("--pool", targetPool),
     option("--count", many?.toString()),
+    continueSeries && "--continue",
     identity.words,
   );
   return (
@@ -81,11 +100,7 @@ export function CloneDialog({
         name="name"
         {...nameInput}
       />
-      <Radio.Group
-        label="Kind"
-        value={full ? "full" : "fast"}
-        onChange={(kind) => setFull(kind === "full")}
-      >
+      <Radio.Group label="Kind" value={kind} onChange={setKind}>
         <Stack gap="xs" mt={6}>
           <Radio
             value="fast"
@@ -96,8 +111,17 @@ export function CloneDialog({
             }
           />
           <Radio value="full" label="Full clone" description="An independent copy." />
+          {vm && (
+            <Radio
+              value="instant"
+              label="Instant clone"
+              disabled={Boolean(noFast)}
+              description="Can start at once, and becomes independent in the background."
+            />
+          )}
         </Stack>
       </Radio.Group>
+      {vm && full && pools.length > 1 && poolField}
       {countable && (
         <TextInput
           label="Number of clones"
@@ -108,6 +132,14 @@ export function CloneDialog({
           withAsterisk={false}
           name="count"
           {...numberInput}
+        />
+      )}
+      {vm && (
+        <Checkbox
+          label="Continue the series"
+          name="continueSeries"
+          description="Takes the next numbers after the existing clones."
+          {...continueInput}
         />
       )}
       {vm && identity.inputs}

@@ -12,6 +12,7 @@ import { ActionButton } from "../ui/ActionButton";
 import { ActionItem, ActionMenu } from "../ui/ActionMenu";
 import { perform } from "../ui/notices";
 import { DeleteVmDialog } from "./DeleteDialog";
+import { FlattenVmDialog } from "./FlattenVmDialog";
 import { RenameVmDialog } from "./RenameVmDialog";
 import { StopVmDialog } from "./StopVmDialog";
 import { isRunning } from "./subject";
@@ -92,6 +93,9 @@ export function VmActions({ vm, disk, protection }: Props) {
           <ActionItem dialog={<MoveDialog subject={{ disk, vm }} />}>
             Move to another pool
           </ActionItem>
+        )}
+        {disk && !vm.mirrored && (
+          <ActionItem dialog={<FlattenVmDialog vm={name} />}>Flatten</ActionItem>
         )}
         <Menu.Divider />
         {isSetUp && (
