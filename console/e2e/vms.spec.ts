@@ -150,6 +150,11 @@ test("clones a VM with cloud-init", async ({ page }) => {
   await expect(notices(page)).toContainText("#cloud-config");
   expect(await libvirt.virsh("domblklist", "debian-clone")).toContain("vdb");
 
+  await page.goto(`${origin}/vms/debian-clone`);
+  await choose(page, "Flatten", "More actions for debian-clone");
+  await plan(page, "main/debian-clone");
+  await submit(page);
+
   await libvirt.virsh("destroy", "debian-clone");
   for (const vm of ["debian-clone", "debian"])
     await site.varve("vm", "delete", vm, "--undefine", "--yes");

@@ -50,7 +50,10 @@ export function CloneDialog({
   const countable = Boolean(vm) || !full;
   const many = countable && Number(number) > 1 ? Number(number) : undefined;
 
-  async function send(): Promise<{ created?: string | undefined; warnings?: string[] | undefined }> {
+  async function send(): Promise<{
+    created?: string | undefined;
+    warnings?: string[] | undefined;
+  }> {
     const params = { path: snapshotPath(disk, snapshot) };
     if (vm) {
       const { clones, warnings } = await result(
