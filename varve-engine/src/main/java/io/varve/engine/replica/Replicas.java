@@ -24,6 +24,9 @@ public interface Replicas {
   /// Reads the replicas in a pool of this home.
   ReplicaReader open(String pool);
 
+  /// Like [#open(String)], with the pool's mirrors. No peer can read those.
+  ReplicaReader openWithMirrors(String pool);
+
   /// Reads the snapshots of all disks in a pool of this home, to repair their replicas.
   ReplicaReader openOriginals(String pool);
 

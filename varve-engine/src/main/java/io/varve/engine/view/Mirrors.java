@@ -124,6 +124,9 @@ public interface Mirrors {
   /// Reads only the pool's metadata.
   Contents contents(String pool);
 
+  /// Stores a text of [io.varve.engine.replica.Replicas.Settings] with the mirrors of a VM.
+  void storeHostSettings(String vm, String text);
+
   /// Empty if there is no such domain.
   Optional<Domain> domain(String address);
 

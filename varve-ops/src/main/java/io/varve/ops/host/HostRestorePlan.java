@@ -9,8 +9,10 @@ import io.varve.engine.DiskAddress;
 import io.varve.engine.NotFoundException;
 import io.varve.engine.VarveException;
 import io.varve.engine.recovery.Restores;
+import io.varve.engine.view.EngineViews;
 import io.varve.engine.view.VmDirectory;
 import io.varve.image.words.ShellWord;
+import io.varve.ops.Addresses;
 import io.varve.ops.OperationContext;
 import io.varve.ops.Problems;
 import io.varve.ops.peer.Destination;
@@ -55,7 +57,10 @@ record HostRestorePlan(HostSource source, List<Entry> entries, List<String> skip
             .map(Restores.Pending::name)
             .collect(Collectors.toSet());
     Map<HostSource.Vm, String> present = new IdentityHashMap<>();
-    List<VmDirectory.Listing> registered = VmDirectory.of(context.varve()).list();
+    List<VmDirectory.Listing> registered =
+        VmDirectory.of(context.varve()).list().stream()
+            .filter(vm -> !isOnlyMirrors(vm, source, context))
+            .toList();
     for (HostSource.Vm vm : source.vms()) {
       if (!unfinished.contains(vm.name())) {
         localName(vm, registered, request.pool(), context).ifPresent(name -> present.put(vm, name));
@@ -96,6 +101,18 @@ record HostRestorePlan(HostSource source, List<Entry> entries, List<String> skip
               "List what it has: varve replica vms " + ShellWord.of(source.name())));
     }
     return new HostRestorePlan(source, entries, skipped);
+  }
+
+  /// A pool of mirrors lists the VMs of the lost host, which this host does not have.
+  private static boolean isOnlyMirrors(
+      VmDirectory.Listing vm, HostSource source, OperationContext context) {
+    return !vm.disks().isEmpty()
+        && vm.disks().stream().map(Addresses::pool).allMatch(source.name()::equals)
+        && VmDirectory.of(context.varve()).guest(vm.name()).isEmpty()
+        && vm.disks().stream()
+            .anyMatch(
+                EngineViews.of(context.varve()).mirrors().contents(source.name()).sources()
+                    ::containsKey);
   }
 
   /// The VMs of another host may still be running there.

@@ -34,7 +34,7 @@ public final class ReplicaLinks {
       throws IOException {
     Replicas replicas = Replicas.of(varve);
     return place.host() == null
-        ? replicas.open(place.pool())
+        ? replicas.openWithMirrors(place.pool())
         : PeerLink.toReader(replicas, environment, place, false, batch);
   }
 

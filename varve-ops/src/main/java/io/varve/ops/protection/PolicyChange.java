@@ -13,6 +13,7 @@ import io.varve.engine.view.VmDirectory;
 import io.varve.image.words.ShellWord;
 import io.varve.ops.Enums;
 import io.varve.ops.OperationContext;
+import io.varve.ops.schedule.MirrorSettings;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.EnumSet;
@@ -174,6 +175,14 @@ final class PolicyChange {
 
   /// @param inUpkeep only store the settings, because the running upkeep does the work
   ProtectionReport run(boolean inUpkeep) throws IOException {
+    ProtectionReport report = apply(inUpkeep);
+    if (!inUpkeep && !request.dryRun()) {
+      MirrorSettings.update(context, vm -> vm.name().equals(report.vm()));
+    }
+    return report;
+  }
+
+  private ProtectionReport apply(boolean inUpkeep) throws IOException {
     ProtectionPlan plan = new ProtectionPlanner(complete(), request, context, inUpkeep).plan();
     PolicyResolver resolver = new PolicyResolver(context);
     // Only the planner may have found the VM of a domain.

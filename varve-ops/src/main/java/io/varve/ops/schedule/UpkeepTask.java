@@ -16,6 +16,7 @@ import io.varve.engine.model.UpkeepEvent;
 import io.varve.engine.view.EngineViews;
 import io.varve.engine.view.VmDirectory;
 import io.varve.engine.view.VmSchedules;
+import io.varve.ops.Addresses;
 import io.varve.ops.OperationContext;
 import io.varve.ops.health.TakeoverReadiness;
 import io.varve.ops.health.UpkeepRecord;
@@ -98,6 +99,14 @@ final class UpkeepTask {
       log.attempt("hooks", this::reportUnmatchedHooks);
       if (!dryRun) {
         runLongWork(work);
+        log.attempt(
+            "settings",
+            () ->
+                MirrorSettings.update(
+                    context,
+                    vm ->
+                        pool == null
+                            || vm.disks().stream().map(Addresses::pool).anyMatch(pool::equals)));
       }
       if (work.hasChangedRetention()) {
         // The checks would report the new schedule as one that has never run.

@@ -23,6 +23,7 @@ import org.jspecify.annotations.Nullable;
 /// @param source where the VM has the disk; null in the row of an earlier release
 /// @param formerDomain the UUID that the VM had before `domain`, or null
 /// @param created see [#creationOf]
+/// @param settings like [ReplicaRow#settings]
 public record MirrorRow(
     UUID disk,
     String domain,
@@ -32,7 +33,8 @@ public record MirrorRow(
     @Nullable String source,
     @Nullable String formerDomain,
     boolean medium,
-    @Nullable String created) {
+    @Nullable String created,
+    @Nullable String settings) {
   public static final RowType<MirrorRow> ROWS =
       RowType.<MirrorRow>of(
               "mirror",
@@ -46,7 +48,8 @@ public record MirrorRow(
                       .text(row.source)
                       .text(row.formerDomain)
                       .flag(row.medium)
-                      .text(row.created),
+                      .text(row.created)
+                      .text(row.settings),
               in ->
                   new MirrorRow(
                       in.id(),
@@ -57,6 +60,7 @@ public record MirrorRow(
                       in.textOrNull(),
                       in.textOrNull(),
                       Boolean.parseBoolean(in.textOrNull()),
+                      in.textOrNull(),
                       in.textOrNull()))
           .ownedBy(MirrorRow::disk);
 
@@ -65,18 +69,23 @@ public record MirrorRow(
   }
 
   public static MirrorRow empty(UUID disk, String domain, String device) {
-    return new MirrorRow(disk, domain, device, null, null, null, null, false, null);
+    return new MirrorRow(disk, domain, device, null, null, null, null, false, null, null);
   }
 
   public MirrorRow withPull(@Nullable UUID active, @Nullable String newToken) {
     return new MirrorRow(
-        disk, domain, device, active, newToken, source, formerDomain, medium, created);
+        disk, domain, device, active, newToken, source, formerDomain, medium, created, settings);
   }
 
   public MirrorRow withDomain(String uuid) {
     return uuid.equals(domain)
         ? this
-        : new MirrorRow(disk, uuid, device, layer, null, source, domain, medium, created);
+        : new MirrorRow(disk, uuid, device, layer, null, source, domain, medium, created, settings);
+  }
+
+  public MirrorRow withSettings(String text) {
+    return new MirrorRow(
+        disk, domain, device, layer, token, source, formerDomain, medium, created, text);
   }
 
   /// The token describes the contents of devices by their names.
@@ -91,7 +100,8 @@ public record MirrorRow(
         newSource,
         formerDomain,
         isMedium,
-        creationOf(newSource));
+        creationOf(newSource),
+        settings);
   }
 
   /// When the file of a source was created, which tells it from an earlier one at its path. Null if

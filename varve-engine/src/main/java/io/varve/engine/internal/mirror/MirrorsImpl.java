@@ -82,6 +82,27 @@ public record MirrorsImpl(MirrorDisks mirrors, VmProtection protection) implemen
   }
 
   @Override
+  public void storeHostSettings(String vm, String text) {
+    Problems.guard(() -> {
+      for (ResolvedDisk mirror : mirrors.of(vm).values()) {
+        if (!text.equals(mirrors.row(mirror).settings())) {
+          DiskRow disk = mirror.disk();
+          // A pull may be changing the other fields.
+          mirrors
+              .context()
+              .write(tx ->
+                  MirrorRow.ROWS
+                      .in(tx, disk.pool())
+                      .get(disk.id())
+                      .ifPresent(
+                          row -> MirrorRow.ROWS.in(tx, disk.pool()).put(row.withSettings(text))));
+        }
+      }
+      return true;
+    });
+  }
+
+  @Override
   public Optional<Mirrors.Domain> domain(String address) {
     return Problems.guard(() -> {
       try (VmSession session = VmConnector.hypervisor(address, address)) {

@@ -129,6 +129,12 @@ public final class CopiesImpl implements Copies, Replicas {
   }
 
   @Override
+  public ReplicaReader openWithMirrors(String pool) {
+    return Problems.guard(
+        () -> LocalReader.ofCopies(dependencies, dependencies.resolver().pool(pool)));
+  }
+
+  @Override
   public ReplicaReader openOriginals(String pool) {
     return Problems.guard(
         () -> LocalReader.ofPool(dependencies, dependencies.resolver().pool(pool)));

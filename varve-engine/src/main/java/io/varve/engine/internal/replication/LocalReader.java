@@ -9,6 +9,7 @@ import io.varve.engine.catalog.DiskRow;
 import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.catalog.SnapshotRow;
 import io.varve.engine.internal.lifecycle.FormerNamesRow;
+import io.varve.engine.internal.lifecycle.MirrorRow;
 import io.varve.engine.internal.lifecycle.RemarkRow;
 import io.varve.engine.internal.lifecycle.ReplicaRow;
 import io.varve.engine.internal.lifecycle.RestoreHoldRow;
@@ -20,6 +21,7 @@ import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.pool.Problems;
 import io.varve.engine.internal.replication.source.SourceHistory;
 import io.varve.engine.internal.state.SavedVmState;
+import io.varve.engine.internal.state.StateRecord;
 import io.varve.engine.internal.state.VmStates;
 import io.varve.engine.internal.tree.Layers;
 import io.varve.engine.internal.tree.ResolvedDisk;
@@ -37,6 +39,7 @@ import java.io.IOException;
 import java.io.OutputStream;
 import java.time.Instant;
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -103,21 +106,58 @@ final class LocalReader implements ReplicaReader {
       ReplicationDependencies dependencies, PoolDirectory poolDir, @Nullable String sender)
       throws IOException {
     poolDir.requirePresent();
+    return new LocalReader(dependencies, () -> replicas(dependencies, poolDir, sender));
+  }
+
+  /// Also lists the pool's mirrors, as the replicas of their VMs.
+  static LocalReader ofCopies(ReplicationDependencies dependencies, PoolDirectory poolDir)
+      throws IOException {
+    poolDir.requirePresent();
     return new LocalReader(
         dependencies,
-        () -> {
-          List<Source> found = new ArrayList<>();
-          for (DiskRow disk :
-              dependencies.context().read(tx -> tx.disksOfPool(poolDir.row().id()))) {
-            ReplicaRow row =
-                dependencies.context().read(tx -> ReplicaRow.of(tx, disk)).orElse(null);
-            if (sender == null || (row != null && sender.equals(row.sender()))) {
-              found.add(
-                  new Source(disk.name(), new ResolvedDisk(poolDir, disk), row, Scope.RECEIVED));
-            }
-          }
-          return found;
-        });
+        () -> withMirrors(dependencies.context(), replicas(dependencies, poolDir, null)));
+  }
+
+  /// A mirror belongs to the VM of its newest snapshot, which another host need not know.
+  private static List<Source> withMirrors(Context context, List<Source> disks) throws IOException {
+    Map<UUID, MirrorRow> mirrors = new HashMap<>();
+    disks.forEach(each ->
+        MirrorRow.of(context, each.found.disk()).ifPresent(row -> mirrors.put(row.disk(), row)));
+    if (mirrors.isEmpty()) {
+      return disks;
+    }
+    Map<UUID, StateRecord> newest = new HashMap<>();
+    new VmStates(context)
+        .all().stream()
+            .map(SavedVmState::record)
+            .sorted(Comparator.comparingLong(StateRecord::takenMillis))
+            .forEach(state -> state.disks().forEach(member -> newest.put(member.disk(), state)));
+    List<Source> all = new ArrayList<>();
+    for (Source each : disks) {
+      MirrorRow mirror = mirrors.get(each.found.disk().id());
+      StateRecord state = newest.get(each.found.disk().id());
+      if (mirror == null || state == null) {
+        all.add(each);
+      } else {
+        ReplicaRow row =
+            new ReplicaRow(
+                mirror.disk(), null, null, null, state.vm(), state.vmId(), mirror.settings());
+        all.add(new Source(each.name, each.found, row, Scope.READABLE));
+      }
+    }
+    return all;
+  }
+
+  private static List<Source> replicas(
+      ReplicationDependencies dependencies, PoolDirectory poolDir, @Nullable String sender) {
+    List<Source> found = new ArrayList<>();
+    for (DiskRow disk : dependencies.context().read(tx -> tx.disksOfPool(poolDir.row().id()))) {
+      ReplicaRow row = dependencies.context().read(tx -> ReplicaRow.of(tx, disk)).orElse(null);
+      if (sender == null || (row != null && sender.equals(row.sender()))) {
+        found.add(new Source(disk.name(), new ResolvedDisk(poolDir, disk), row, Scope.RECEIVED));
+      }
+    }
+    return found;
   }
 
   static LocalReader ofPool(ReplicationDependencies dependencies, PoolDirectory poolDir)

@@ -95,7 +95,9 @@ final class OriginalImages implements RestoreTarget {
   }
 
   private OriginalLayout.Disk describe(Restores.Disk disk) {
-    MirrorRow mirror = vm.mirror(disk.address(spec)).orElse(null);
+    // Another host has recorded the sources of the mirrors that a new one finds.
+    MirrorRow mirror =
+        vm.isOwnSource() && !vm.isRegistered() ? null : vm.mirror(disk.address(spec)).orElse(null);
     ReplicaReader reader = attempt.reader();
     return new OriginalLayout.Disk(
         disk.device().isEmpty() && mirror != null ? mirror.device() : disk.device(),
@@ -118,7 +120,8 @@ final class OriginalImages implements RestoreTarget {
 
   @Override
   public RestoreRow.@Nullable Target firstStage() {
-    return vm.isRegistered() ? null : RestoreRow.Target.NEW_DISKS;
+    // An abort deletes new disks, which must not be the source.
+    return vm.isRegistered() || vm.isOwnSource() ? null : RestoreRow.Target.NEW_DISKS;
   }
 
   @Override
@@ -200,7 +203,7 @@ final class OriginalImages implements RestoreTarget {
     }
     if (attempt.earlier() == null) {
       attempt.overlays().requireAbsent();
-      if (!vm.isRegistered()) {
+      if (!vm.isRegistered() && !vm.isOwnSource()) {
         new NewDisks(attempt, point).requireFreeNames(true);
       }
     }
@@ -368,7 +371,8 @@ final class OriginalImages implements RestoreTarget {
   @Override
   public void register(String address) throws IOException {
     VmCatalog catalog = dependencies.connector().catalog();
-    if (catalog.find(spec.name()).isEmpty()) {
+    // Existing mirrors bring their VM's id and schedule with them.
+    if (catalog.find(spec.name()).isEmpty() && !vm.isOwnSource()) {
       new RestoredIdentity(context, spec, point.vm()).reserveId();
     }
     catalog

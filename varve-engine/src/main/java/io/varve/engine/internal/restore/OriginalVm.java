@@ -307,9 +307,13 @@ final class OriginalVm {
     return exists;
   }
 
-  /// True if the source is the pool of its mirrors.
+  /// True if the source is the pool of its mirrors, which a new host connects to the VM again.
   boolean isOwnSource() {
-    return entry != null && spec.source().equals(spec.pool());
+    return spec.source().equals(spec.pool())
+        && (entry != null
+            || point.disks().stream()
+                .allMatch(disk ->
+                    disk.name().equals(disk.replica()) && mirror(disk.address(spec)).isPresent()));
   }
 
   boolean isTrusted() {
