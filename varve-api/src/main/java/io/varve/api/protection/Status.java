@@ -3,12 +3,14 @@ package io.varve.api.protection;
 
 import io.varve.api.Doc;
 import io.varve.api.backup.RepositoryLock;
+import io.varve.api.recovery.DrillSummary;
 import io.varve.api.system.AttentionItem;
 import io.varve.api.system.Drive;
 import io.varve.api.system.OverviewRow;
 import io.varve.api.system.PoolSummary;
 import java.time.Instant;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 @Doc("The protection of all VMs.")
 public record Status(
@@ -23,4 +25,18 @@ public record Status(
         List<Domain> domains,
     @Doc("The repositories with Object Lock; empty for a caller who is limited to pools.")
         List<RepositoryLock> repositories,
-    @Doc("The destinations that may be away.") List<Drive> drives) {}
+    @Doc("The destinations that may be away.") List<Drive> drives,
+    @Doc("The last drill; null if there was none, and for a caller who is limited to pools.")
+        @Nullable DrillSummary drill) {
+  /// A status without drives and without a drill.
+  public Status(
+      boolean ok,
+      Instant time,
+      List<OverviewRow> vms,
+      List<PoolSummary> pools,
+      List<AttentionItem> attention,
+      List<Domain> domains,
+      List<RepositoryLock> repositories) {
+    this(ok, time, vms, pools, attention, domains, repositories, List.of(), null);
+  }
+}

@@ -21,6 +21,12 @@ public final class RestoreOperations {
           .runs(Placement.QUORUM)
           .returns(RestoredHost.class);
 
+  public static final Operation<DrillHost, DrillReport> DRILL =
+      Operation.post("drillHost", "/drills", DrillHost.class)
+          .requires(Permission.ADMINISTER, "Rehearses the restore of a host with temporary VMs")
+          .runs(Placement.QUORUM)
+          .returns(DrillReport.class);
+
   public static final Operation<ListRestores, List<PendingRestore>> LIST =
       Operation.get("listRestores", "/restores", ListRestores.class)
           .requires(Permission.VIEW, "Lists unfinished restores")

@@ -8,6 +8,7 @@ import io.varve.api.protection.HostRule;
 import io.varve.api.protection.ListHostRules;
 import io.varve.api.protection.ProtectionOperations;
 import io.varve.api.protection.Status;
+import io.varve.api.recovery.DrillSummary;
 import io.varve.api.recovery.Verification;
 import io.varve.api.system.Drive;
 import io.varve.api.system.DriveState;
@@ -69,6 +70,15 @@ final class StatusAction extends Action {
         lines.add(
             "drive %s: upkeep has not finished; leave it connected".formatted(drive.destination()));
       }
+    }
+    DrillSummary drill = status.drill();
+    if (drill != null) {
+      lines.add(
+          "last drill: %s, %s ago: %s"
+              .formatted(
+                  drill.source(),
+                  age(Duration.between(drill.time(), status.time()).toSeconds()),
+                  VmRestoreDrill.verdict(drill)));
     }
     status.attention().forEach(item -> lines.addAll(FindingText.lines(item)));
     lines.addAll(redundancy(status));
@@ -201,7 +211,7 @@ final class StatusAction extends Action {
                 && (drive.state() == DriveState.AWAY || drive.state() == DriveState.OVERDUE));
   }
 
-  private static String age(long seconds) {
+  static String age(long seconds) {
     Duration age = Duration.ofSeconds(Math.max(0, seconds));
     if (age.toHours() < 2) {
       return age.toMinutes() + " min";

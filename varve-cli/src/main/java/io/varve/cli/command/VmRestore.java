@@ -4,6 +4,7 @@ package io.varve.cli.command;
 import io.varve.api.pool.CreatePool;
 import io.varve.api.pool.ListPools;
 import io.varve.api.pool.PoolOperations;
+import io.varve.api.recovery.DrillHost;
 import io.varve.api.recovery.ListRestores;
 import io.varve.api.recovery.PendingRestore;
 import io.varve.api.recovery.RestoreHost;
@@ -47,6 +48,11 @@ import picocli.CommandLine.Parameters;
           + " restores each VM with its networks and its protection, and continues past a VM that"
           + " fails. --start starts those that were running. Repeat it to do what is left.",
       "",
+      "--all --drill rehearses that. It restores temporary copies into --pool, boots them on an"
+          + " isolated network in batches that fit the memory, reports on each, and deletes them."
+          + " It only reads SOURCE. A guest has booted when its agent starts, or its serial console"
+          + " prints --pattern or the pattern of its own boot test.",
+      "",
       "--replace restores over a registered VM that is off, such as one that has lost its files. It"
           + " keeps its identity, definition and protection, and what is readable stays as a"
           + " snapshot.",
@@ -75,6 +81,7 @@ import picocli.CommandLine.Parameters;
       "  varve vm restore repo::offsite/shop --replace --start",
       "  varve vm restore repo::offsite --all --pool main --start --take-over",
       "  varve vm restore usb/shop --to-original",
+      "  varve vm restore repo::offsite --all --drill --pool main",
       "  varve vm restore --resume shop",
     })
 final class VmRestore extends Action {
@@ -167,11 +174,13 @@ final class VmRestore extends Action {
 
   @Mixin VmRestoreAll host = new VmRestoreAll();
 
+  @Mixin VmRestoreDrill drill = new VmRestoreDrill();
+
   private boolean announced;
 
   @Override
   void run(Session session) throws IOException {
-    if (host.all || host.hasOptions()) {
+    if (host.all || host.hasOptions() || drill.isWanted()) {
       restoreAll(session);
       return;
     }
@@ -304,8 +313,13 @@ final class VmRestore extends Action {
                 .asOf(asOf.time(session))
                 .interactive(!session.isRemote() && session.terminal().tty().in())
                 .dryRun(dryRun));
+    DrillHost rehearsal = drill.isWanted() ? drill.request(request) : null;
     createPool(session, pool);
-    VmRestoreAll.run(session, request);
+    if (rehearsal == null) {
+      VmRestoreAll.run(session, request);
+    } else {
+      VmRestoreDrill.run(session, rehearsal);
+    }
   }
 
   private void createPool(Session session, String into) {

@@ -9,6 +9,7 @@ import java.io.IOException;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
+import java.util.Optional;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
@@ -92,6 +93,15 @@ public interface Verifications {
   /// @param snapshot null for the newest one of the current branch
   Outcome verify(Spec spec, @Nullable String snapshot, Backups backups);
 
+  /// Restores VMs under temporary names, boots them in batches on an isolated network, and deletes
+  /// them. A VM that fails is a result, not an exception. The source is only read.
+  ///
+  /// @param events receives each result as soon as it is known
+  Drill.Report drill(Drill drill, Consumer<Drill.Result> events);
+
+  /// The last drill of this home that ran to its end.
+  Optional<Drill.Summary> lastDrill();
+
   /// The results in all pools, oldest first.
   List<Result> results();
 
@@ -103,7 +113,7 @@ public interface Verifications {
 
   List<Schedule> schedules();
 
-  /// Runs the schedules that are due, and deletes the disks that killed tests have restored.
+  /// Runs the schedules that are due, and deletes what killed tests and drills have left.
   ///
   /// @param pool only the VMs in this pool; null for all
   /// @param here false for a test that another host runs

@@ -17,13 +17,30 @@ import org.jspecify.annotations.Nullable;
 /// @param variables a free path for its UEFI variables
 /// @param started called once the VM has its files open, so that they can be unlinked
 /// @param waiting called before each wait for the guest; it throws to cancel the test
+/// @param batch null unless it is part of a drill
 public record BootTest(
     UUID uuid,
     @Nullable Pattern pattern,
     Duration timeout,
     Path variables,
     Closeable started,
-    Runnable waiting) {
+    Runnable waiting,
+    @Nullable Batch batch) {
+  /// The VMs that boot together. Each keeps running until all have a result, because the others may
+  /// need its services.
+  public interface Batch {
+    /// From [VmFactory#startIsolatedNetwork]; null to remove the VM's network interfaces.
+    @Nullable String network();
+
+    /// Reports that this VM has a result. Idempotent.
+    void decided();
+
+    boolean isComplete();
+
+    /// Throws if the drill was cancelled.
+    void requireWanted();
+  }
+
   /// In a result's detail, everything after this was written by the guest. Pools store it, so it
   /// must not change.
   public static final String GUEST_TEXT = "; the console's last line: ";

@@ -100,7 +100,21 @@ public interface VmFactory {
   /// Starts the VM unless it is running or paused.
   void start() throws VmException;
 
-  /// Runs the VM without a network until its guest has booted, and removes it. Nothing is defined,
-  /// and the VM ends with this process at the latest.
+  /// The memory that the guest of an untrusted definition starts with.
+  default long memoryBytes(String definition) throws VmException {
+    return 0;
+  }
+
+  /// Starts a network with the name in this factory's address. It connects its VMs to nothing but
+  /// each other, and is not stored.
+  default void startIsolatedNetwork() throws VmException {
+    throw new VmException("Varve cannot create a network for this kind of VM", "");
+  }
+
+  /// Removes the network of [#startIsolatedNetwork], if it exists.
+  default void stopIsolatedNetwork() throws VmException {}
+
+  /// Runs the VM without access to the host's networks until its guest has booted, and removes it.
+  /// Nothing is defined, and the VM ends with this process at the latest.
   BootTest.Result boot(NewVm vm, BootTest test) throws IOException;
 }

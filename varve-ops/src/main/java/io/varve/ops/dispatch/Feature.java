@@ -14,6 +14,7 @@ import io.varve.ops.export.ExportHandlers;
 import io.varve.ops.failover.ClusterVms;
 import io.varve.ops.files.FileHandlers;
 import io.varve.ops.hook.HookHandlers;
+import io.varve.ops.host.HostDrill;
 import io.varve.ops.host.HostRestore;
 import io.varve.ops.job.JobHandlers;
 import io.varve.ops.metrics.MetricsCollector;
@@ -81,6 +82,7 @@ enum Feature {
       case RECOVERY -> {
         RestoreHandlers.register(handlers);
         handlers.add(RestoreOperations.RESTORE_HOST, HostRestore::run);
+        handlers.add(RestoreOperations.DRILL, HostDrill::run);
         VerificationHandlers.register(handlers);
       }
       case SCHEDULE ->

@@ -66,6 +66,30 @@ record HostRestorePlan(HostSource source, List<Entry> entries, List<String> skip
         localName(vm, registered, request.pool(), context).ifPresent(name -> present.put(vm, name));
       }
     }
+    return of(request, context, source, present, unfinished, registered);
+  }
+
+  /// The plan for a host that has none of the VMs.
+  static HostRestorePlan onEmptyHost(RestoreHost request, OperationContext context)
+      throws IOException {
+    context.varve().pools().show(request.pool());
+    return of(
+        request,
+        context,
+        HostSource.read(request, context),
+        new IdentityHashMap<>(),
+        Set.of(),
+        List.of());
+  }
+
+  private static HostRestorePlan of(
+      RestoreHost request,
+      OperationContext context,
+      HostSource source,
+      Map<HostSource.Vm, String> present,
+      Set<String> unfinished,
+      List<VmDirectory.Listing> registered)
+      throws IOException {
     List<String> skipped = new ArrayList<>(source.skipped());
     List<HostSource.Vm> selected = ofHosts(source, present.keySet(), request, context, skipped);
     List<Entry> entries = new ArrayList<>();

@@ -95,6 +95,11 @@ public record HostSettings(
     return own.contains(Enums.word(name));
   }
 
+  /// What its boot test waits for on the serial console; null for its guest agent.
+  public @Nullable String bootPattern() {
+    return values(ProtectionSetting.PATTERN).stream().findFirst().orElse(null);
+  }
+
   public boolean isInPlace() {
     return values(ProtectionSetting.DISKS).equals(Policy.IN_PLACE);
   }

@@ -26,8 +26,12 @@ final class ConsolePatterns {
 
   private ConsolePatterns() {}
 
+  static boolean isSimple(String pattern) {
+    return SIMPLE.matcher(pattern).matches();
+  }
+
   static void authorize(Caller caller, @Nullable String pattern) {
-    if (pattern != null && !SIMPLE.matcher(pattern).matches()) {
+    if (pattern != null && !isSimple(pattern)) {
       Authorization.require(
           caller,
           Permission.ADMINISTER,

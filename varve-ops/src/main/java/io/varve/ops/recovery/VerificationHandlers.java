@@ -3,6 +3,7 @@ package io.varve.ops.recovery;
 
 import io.varve.api.ApiException;
 import io.varve.api.Permission;
+import io.varve.api.recovery.DrillSummary;
 import io.varve.api.recovery.ListVerifications;
 import io.varve.api.recovery.ScheduleVerification;
 import io.varve.api.recovery.UnscheduleVerification;
@@ -15,6 +16,7 @@ import io.varve.api.recovery.VerifyVm;
 import io.varve.engine.NotFoundException;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.model.Cadence;
+import io.varve.engine.recovery.Drill;
 import io.varve.engine.recovery.Verifications;
 import io.varve.engine.vm.BootTest;
 import io.varve.ops.Fields;
@@ -81,7 +83,7 @@ public final class VerificationHandlers {
     return Verifications.Spec.subject(schedule.repository(), schedule.pool(), schedule.vm());
   }
 
-  private static Duration timeout(@Nullable String text) {
+  public static Duration timeout(@Nullable String text) {
     Duration timeout =
         Objects.requireNonNullElse(Fields.duration("timeout", text), DEFAULT_TIMEOUT);
     if (timeout.toSeconds() < 1 || timeout.compareTo(LONGEST_TIMEOUT) > 0) {
@@ -108,6 +110,28 @@ public final class VerificationHandlers {
         .map(each -> of(each, context))
         .filter(each -> pools.isEmpty() || (each.pool() != null && pools.contains(each.pool())))
         .toList();
+  }
+
+  /// Null if there was none. A drill is of the whole home, so a caller who is limited to pools sees
+  /// none.
+  public static @Nullable DrillSummary lastDrill(OperationContext context) {
+    return context.caller().isLimitedToPools()
+        ? null
+        : Verifications.of(context.varve()).lastDrill().map(VerificationHandlers::of).orElse(null);
+  }
+
+  public static DrillSummary of(Drill.Summary drill) {
+    return new DrillSummary(
+        drill.source(),
+        drill.time(),
+        drill.sourceIntact() && drill.passed() == drill.vms(),
+        drill.vms(),
+        drill.passed());
+  }
+
+  /// True if a search for a pattern from an untrusted source has a bounded cost.
+  public static boolean isSafePattern(String pattern) {
+    return pattern.length() <= 1000 && ConsolePatterns.isSimple(pattern);
   }
 
   /// The latest result of each VM in each pool. One that is dated in the future hides no other.
@@ -200,7 +224,7 @@ public final class VerificationHandlers {
   }
 
   /// The output of a guest's console is guest data.
-  static String visible(String detail, Caller caller) {
+  public static String visible(String detail, Caller caller) {
     int guestText = detail.indexOf(BootTest.GUEST_TEXT);
     return guestText < 0 || caller.has(Permission.READ_DATA)
         ? detail

@@ -36,6 +36,7 @@ import io.varve.ops.health.Inventory;
 import io.varve.ops.health.ProtectionIndex;
 import io.varve.ops.health.SnapshotHistory;
 import io.varve.ops.machine.VmResults;
+import io.varve.ops.recovery.VerificationHandlers;
 import io.varve.ops.repository.RepositoryLocks;
 import java.io.File;
 import java.io.IOException;
@@ -133,7 +134,8 @@ public final class Overviews {
         attention,
         unregistered,
         RepositoryLocks.states(context),
-        AwayChecks.drives(context, inventory));
+        AwayChecks.drives(context, inventory),
+        VerificationHandlers.lastDrill(context));
   }
 
   private static @Nullable String hostName(OperationContext context) {

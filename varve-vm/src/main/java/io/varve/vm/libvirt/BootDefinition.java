@@ -128,6 +128,18 @@ final class BootDefinition {
         DefinedFiles.hasUnnamedVariables(definition.root()));
   }
 
+  /// libvirt always writes the size in KiB.
+  static long memoryBytes(String xml) throws LibvirtException {
+    Definition definition = Definition.parse(xml);
+    List<Element> sizes = Xml.children(definition.root(), "memory");
+    if (sizes.size() != 1
+        || !List.of("", "KiB").contains(sizes.getFirst().getAttribute("unit"))
+        || !sizes.getFirst().getTextContent().strip().matches("[0-9]{1,12}")) {
+      throw new LibvirtException(LibvirtException.XML_ERROR, "it has no memory size in KiB");
+    }
+    return definition.memoryBytes();
+  }
+
   /// The name is untrusted, and becomes part of file names and of an address.
   private static boolean isUsableName(String name) {
     return name.matches("(?![. -])[^/\\p{Cc}\\p{Cf}]{1,200}")

@@ -255,16 +255,48 @@ final class DomainFactory implements VmFactory {
   }
 
   @Override
+  public long memoryBytes(String definition) throws VmException {
+    try {
+      return BootDefinition.memoryBytes(definition);
+    } catch (LibvirtException e) {
+      throw DomainBuilder.malformed(e);
+    }
+  }
+
+  @Override
+  public void startIsolatedNetwork() throws VmException {
+    call(
+        "start the network",
+        connection -> {
+          connection.networks().startTransient(HostNetworks.isolated(address.domain()));
+          return true;
+        });
+  }
+
+  @Override
+  public void stopIsolatedNetwork() throws VmException {
+    call("stop the network", connection -> connection.networks().destroy(address.domain()));
+  }
+
+  @Override
   public BootTest.Result boot(NewVm vm, BootTest test) throws IOException {
     DomainBuilder builder = new DomainBuilder(vm);
     builder.identify(address.domain(), test.uuid().toString());
     try (LibvirtConnection connection = connector.open()) {
+      Optional<HostAdaptation> host = daemon.answer(() -> adapt(connection, builder, vm));
       StateFolders folders = daemon.answer(() -> StateFolders.of(address.uri(), connection));
       builder.firmware(
           FirmwareDescriptor.read(FirmwareDescriptor.FOLDERS),
           test.variables(),
           daemon.answer(connection::libraryVersion) >= QCOW2_VARIABLES);
       builder.tpm(folders, test.uuid().toString());
+      if (host.isPresent()) {
+        // The test removes the displays, which a restore needs too.
+        daemon.answer(() -> {
+          host.get().verify();
+          return true;
+        });
+      }
       TestBoot.isolate(builder, test);
       requirePlaces(builder, folders, true);
       install(builder);

@@ -16,6 +16,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.stream.Stream;
+import org.w3c.dom.Document;
 import org.w3c.dom.Element;
 
 /// The virtual networks and the bridges of a libvirt daemon's host.
@@ -63,6 +64,15 @@ record HostNetworks(String uri, LibvirtConnection connection) {
       }
     }
     return changes;
+  }
+
+  /// A network without forwarding, and without an address of the host or a DHCP server.
+  static String isolated(String name) {
+    Document document = Xml.empty();
+    Element network = document.createElementNS(null, "network");
+    document.appendChild(network);
+    Xml.add(network, "name").setTextContent(name);
+    return Xml.text(document);
   }
 
   /// Port groups and virtual ports belong to the former network.

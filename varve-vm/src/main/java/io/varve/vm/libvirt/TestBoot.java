@@ -4,6 +4,7 @@ package io.varve.vm.libvirt;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.varve.engine.vm.BootTest;
+import io.varve.engine.vm.VmNetwork;
 import io.varve.ffi.libvirt.LibvirtConnection;
 import io.varve.ffi.libvirt.LibvirtConsole;
 import io.varve.ffi.libvirt.LibvirtDomain;
@@ -11,6 +12,7 @@ import io.varve.ffi.libvirt.LibvirtException;
 import io.varve.ffi.libvirt.LibvirtState;
 import java.io.IOException;
 import java.time.Duration;
+import java.util.List;
 import java.util.Optional;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
@@ -50,8 +52,17 @@ final class TestBoot {
     boolean hadAgent =
         Xml.descendants(devices, "channel", "target").stream()
             .anyMatch(target -> target.getAttribute("name").equals(AGENT));
-    builder.removeDevices(
-        "interface", "graphics", "audio", "sound", "redirdev", "channel", "serial", "console");
+    String network = test.batch() == null ? null : test.batch().network();
+    if (network == null) {
+      builder.removeDevices("interface");
+    } else {
+      for (Element card : builder.devices("interface")) {
+        HostNetworks.connect(card, new VmNetwork(VmNetwork.Kind.NETWORK, network));
+        List.of("vlan", "filterref", "port", "bandwidth", "mtu", "target")
+            .forEach(name -> Xml.remove(card, name));
+      }
+    }
+    builder.removeDevices("graphics", "audio", "sound", "redirdev", "channel", "serial", "console");
     // Not a file: SELinux lets virtlogd write only to libvirt's own log directory.
     Xml.add(devices, "serial").setAttribute("type", "pty");
     // A host may not permit a channel that the VM never had, as with Debian's SELinux policy.
@@ -80,10 +91,30 @@ final class TestBoot {
       test.started().close();
       resume(domain);
       String failure = await(domain, console);
-      return new BootTest.Result(
-          failure == null, failure == null ? success() : failure + lastLine(), builder.changes());
+      BootTest.Result result =
+          new BootTest.Result(
+              failure == null,
+              failure == null ? success() : failure + lastLine(),
+              builder.changes());
+      awaitBatch(console);
+      return result;
     } finally {
       stop(domain);
+    }
+  }
+
+  /// A guest blocks if nobody reads its console.
+  private void awaitBatch(LibvirtConsole console) throws IOException {
+    BootTest.Batch batch = test.batch();
+    if (batch == null) {
+      return;
+    }
+    batch.decided();
+    while (!batch.isComplete()) {
+      test.waiting().run();
+      if (read(console).length == 0) {
+        Polling.pause(POLL);
+      }
     }
   }
 

@@ -106,7 +106,7 @@ record StoredMachine(
   }
 
   /// An encrypted TPM state is unreadable without its secret.
-  private static boolean loses(VmCloneChange change, String file) {
+  static boolean loses(VmCloneChange change, String file) {
     return change.kind() == VmCloneChange.Kind.DROPPED
         && (change.item().equals(file)
             || (FirmwareStore.Kind.TPM.includes(file)

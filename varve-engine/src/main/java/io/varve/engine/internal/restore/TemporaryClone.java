@@ -45,7 +45,10 @@ import org.jspecify.annotations.Nullable;
 /// Its files are in the work folder of its lock, and are unlinked as soon as the VM has them open.
 /// The driver ties the VM to this process, so a kill leaves neither a VM nor data behind.
 record TemporaryClone(Context context, BootableSnapshot snapshot, Verifications.Spec spec) {
-  BootTest.Result boot(String libvirt, @Nullable Pattern pattern) throws IOException {
+  /// @param batch null unless it is part of a drill, which adapts the VM to this host as a restore
+  ///   does
+  BootTest.Result boot(String libvirt, @Nullable Pattern pattern, BootTest.@Nullable Batch batch)
+      throws IOException {
     String definition = snapshot.state().bootDefinition();
     String subject = spec.subject() + "@" + snapshot.name();
     if (definition == null || !definition.stripLeading().startsWith("<")) {
@@ -105,17 +108,22 @@ record TemporaryClone(Context context, BootableSnapshot snapshot, Verifications.
               Files.deleteIfExists(file);
             }
           };
+      NewVm vm =
+          new NewVm(
+              definition, overlays, snapshot.state().files(), false, false, null, spec.exclude());
       try (Closeable _ = owners::restore) {
         return factory.boot(
-            new NewVm(
-                definition, overlays, snapshot.state().files(), false, false, null, spec.exclude()),
+            batch == null ? vm : vm.adapted(Map.of()),
             new BootTest(
                 id,
                 pattern,
                 spec.timeout(),
                 variables,
                 unlink,
-                () -> context.config().progress().progress("waiting for the guest", 0, 0)));
+                batch == null
+                    ? () -> context.config().progress().progress("waiting for the guest", 0, 0)
+                    : batch::requireWanted,
+                batch));
       }
     }
   }

@@ -27,7 +27,7 @@ import java.util.function.BiConsumer;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
-/// Restores the disks of a backup under a random name, for a boot test.
+/// Restores the disks of a VM under a random name, for a boot test or a drill.
 ///
 /// The home records the disks before they exist, and the test holds a lock until it has deleted
 /// them. A record whose lock is free is that of a killed test.
@@ -64,26 +64,76 @@ public final class TemporaryRestores {
       Function<Verifications.Spec, T> test)
       throws IOException {
     String pool = Objects.requireNonNull(spec.pool());
-    String name = Names.withSuffix(spec.vm(), "-verify-%.8s".formatted(context.newId()));
     Restores.Spec restore =
         Restores.Spec.of(backups.select(spec, snapshot), spec.vm(), pool)
-            .name(name)
             .libvirt(spec.libvirt())
-            .mode(Restores.Mode.DISKS_ONLY)
             .exclude(spec.exclude())
             .build();
-    Restores.Transport transport = backups.transport(restore);
+    try (Restored restored = restore(restore, backups::transport)) {
+      return test.apply(restored.test(spec));
+    }
+  }
+
+  /// Temporary disks, which [#close] deletes.
+  final class Restored implements Closeable {
+    private final Copy copy;
+    private final PoolLocks.Held lock;
+    private Restores.@Nullable Plan plan;
+    private boolean closed;
+
+    private Restored(Copy copy, PoolLocks.Held lock) {
+      this.copy = copy;
+      this.lock = lock;
+    }
+
+    Restores.Plan plan() {
+      return Objects.requireNonNull(plan);
+    }
+
+    /// The same test, of these disks.
+    Verifications.Spec test(Verifications.Spec like) {
+      return new Verifications.Spec(
+          copy.pool,
+          copy.name,
+          like.pattern(),
+          like.timeout(),
+          like.libvirt(),
+          like.exclude(),
+          null);
+    }
+
+    @Override
+    public void close() throws IOException {
+      if (!closed) {
+        closed = true;
+        try (lock) {
+          delete(copy);
+        }
+      }
+    }
+  }
+
+  /// Restores only the disks and the VM's state, whatever the name and the mode of `wanted`.
+  Restored restore(Restores.Spec wanted, Function<Restores.Spec, Restores.Transport> transports)
+      throws IOException {
+    String name = Names.withSuffix(wanted.vm(), "-verify-%.8s".formatted(context.newId()));
+    Restores.Spec restore = wanted.toBuilder().name(name).mode(Restores.Mode.DISKS_ONLY).build();
+    Restores.Transport transport = transports.apply(restore);
     // The preview refuses a name that is taken, so the record never names another disk.
     List<Restores.Disk> planned = restores.preview(restore, transport).disks();
-    Copy copy = new Copy(pool, name, planned.stream().map(Restores.Disk::name).toList());
-    try (PoolLocks.Held _ = Objects.requireNonNull(tryLock(resolver.pool(pool), copy));
-        Closeable _ = () -> delete(copy)) {
+    Copy copy = new Copy(restore.pool(), name, planned.stream().map(Restores.Disk::name).toList());
+    Restored restored =
+        new Restored(copy, Objects.requireNonNull(tryLock(resolver.pool(copy.pool), copy)));
+    try (Closeable _ =
+        () -> {
+          if (restored.plan == null) {
+            restored.close();
+          }
+        }) {
       records.put(name, copy.encode());
-      restores.restore(restore, transport, false);
-      return test.apply(
-          new Verifications.Spec(
-              pool, name, spec.pattern(), spec.timeout(), spec.libvirt(), spec.exclude(), null));
+      restored.plan = restores.restore(restore, transport, false);
     }
+    return restored;
   }
 
   private PoolLocks.@Nullable Held tryLock(PoolDirectory poolDir, Copy copy) throws IOException {

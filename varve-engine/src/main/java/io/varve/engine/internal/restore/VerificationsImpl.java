@@ -17,8 +17,10 @@ import io.varve.engine.internal.pool.Problems;
 import io.varve.engine.internal.tree.Resolver;
 import io.varve.engine.model.Cadence;
 import io.varve.engine.model.FailureCause;
+import io.varve.engine.model.Schedule;
 import io.varve.engine.model.UpkeepEvent;
 import io.varve.engine.model.VmDiskView;
+import io.varve.engine.recovery.Drill;
 import io.varve.engine.recovery.Verifications;
 import io.varve.engine.vm.BootTest;
 import java.io.IOException;
@@ -31,6 +33,7 @@ import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.UUID;
+import java.util.function.BiConsumer;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
 import java.util.regex.Pattern;
@@ -48,6 +51,8 @@ public final class VerificationsImpl implements Verifications {
   private final HomeRecords schedules;
   private final BootTestLabels labels;
   private final TemporaryRestores restored;
+  private final DrillNetworks networks;
+  private final HomeRecords drills;
 
   public VerificationsImpl(
       Context context,
@@ -60,6 +65,8 @@ public final class VerificationsImpl implements Verifications {
     this.connector = connector;
     this.context = context;
     this.vms = vms;
+    this.networks = new DrillNetworks(context, resolver);
+    this.drills = new HomeRecords(context.config().home().resolve("drill"));
     this.labels = new BootTestLabels(context);
     this.schedules = new HomeRecords(context.config().home().resolve("verify"));
   }
@@ -92,7 +99,7 @@ public final class VerificationsImpl implements Verifications {
         Objects.requireNonNullElse(spec.libvirt(), own));
   }
 
-  private static @Nullable Pattern pattern(Spec spec) {
+  static @Nullable Pattern pattern(Spec spec) {
     try {
       return spec.pattern() == null ? null : Pattern.compile(spec.pattern(), Pattern.MULTILINE);
     } catch (PatternSyntaxException e) {
@@ -143,7 +150,7 @@ public final class VerificationsImpl implements Verifications {
   private Outcome verify(Spec spec, @Nullable Pattern pattern, Target target) throws IOException {
     long start = context.now();
     BootTest.Result booted =
-        new TemporaryClone(context, target.snapshot, spec).boot(target.libvirt, pattern);
+        new TemporaryClone(context, target.snapshot, spec).boot(target.libvirt, pattern, null);
     BootableSnapshot.Member first = target.snapshot.disks().getFirst();
     PoolRow pool = first.disk().poolDir().row();
     VerificationRow row =
@@ -169,6 +176,52 @@ public final class VerificationsImpl implements Verifications {
                     "@" + target.snapshot.name() + " was deleted during its test",
                     "Verify another snapshot."));
     return new Outcome(result, booted.changes());
+  }
+
+  @Override
+  public Drill.Report drill(Drill drill, Consumer<Drill.Result> events) {
+    drill.vms().forEach(vm -> pattern(vm.test()));
+    return Problems.guard(() -> {
+      deleteAbandoned(
+          null, (what, e) -> context.warn(what + " of a killed test was not deleted", e));
+      Drill.Report report;
+      try (DrillNetworks.Lease network = networks.start(drill.pool(), drill.libvirt())) {
+        report = new DrillRun(context, restored, drill, network.name(), events).run();
+      }
+      Drill.Summary summary = report.summary();
+      drills.put(
+          "last",
+          new Args()
+              .with("source", summary.source())
+              .with("time", summary.time().toEpochMilli())
+              .with("vms", summary.vms())
+              .with("passed", summary.passed())
+              .with("complete", summary.sourceIntact()));
+      return report;
+    });
+  }
+
+  @Override
+  public Optional<Drill.Summary> lastDrill() {
+    return Problems.guard(() ->
+        drills
+            .all(
+                context,
+                args ->
+                    new Drill.Summary(
+                        args.text("source"),
+                        Instant.ofEpochMilli(args.number("time")),
+                        (int) args.number("vms"),
+                        (int) args.number("passed"),
+                        args.flag("complete")))
+            .stream()
+            .findFirst());
+  }
+
+  private void deleteAbandoned(@Nullable String pool, BiConsumer<String, VarveException> failures)
+      throws IOException {
+    restored.deleteAbandoned(pool, (vm, e) -> failures.accept("VM " + vm, e));
+    networks.deleteAbandoned(pool, (name, e) -> failures.accept("network " + name, e));
   }
 
   @Override
@@ -256,14 +309,14 @@ public final class VerificationsImpl implements Verifications {
     ZoneId zone = ZoneId.systemDefault();
     Problems.guard(() -> {
       labels.updateSchedules();
-      restored.deleteAbandoned(
+      deleteAbandoned(
           pool,
-          (vm, e) ->
+          (what, e) ->
               events.accept(
                   UpkeepEvent.failed(
-                      "VM " + vm,
+                      what,
                       FailureCause.of(FailureCause.Step.OTHER, e.code()),
-                      "the disks of this boot test were not deleted: " + e.reason(),
+                      "what a killed boot test has left was not deleted: " + e.reason(),
                       e.cure())));
       return true;
     });
