@@ -92,6 +92,7 @@ class LayeringTest {
           ".schedule",
           ".replication.source",
           ".replication",
+          ".restore.live",
           ".restore",
           ".upgrade",
           ".serve",

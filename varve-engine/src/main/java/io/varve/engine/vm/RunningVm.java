@@ -68,8 +68,8 @@ public interface RunningVm extends DiskWriter, GuestControl {
   }
 
   /// What the VM will have at its next start, apart from the files of [#references].
-  default StoredDevices storedDevices() throws VmException {
-    return StoredDevices.NONE;
+  default VmDescription.StoredDevices storedDevices() throws VmException {
+    return VmDescription.StoredDevices.NONE;
   }
 
   /// Null unless its hypervisor starts it when the host boots.

@@ -27,6 +27,11 @@ public record VmDescription(
     Map<String, Integer> countedLayers,
     Map<String, List<Path>> chains,
     List<VmNetwork> networks) {
+  /// The storage devices of a stored definition that have no local file.
+  public record StoredDevices(List<ServedDisk> served, List<NonFileDisk> others) {
+    public static final StoredDevices NONE = new StoredDevices(List.of(), List.of());
+  }
+
   /// A VM without networks.
   public VmDescription(
       VmState state,

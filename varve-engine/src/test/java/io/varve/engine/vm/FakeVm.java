@@ -409,8 +409,8 @@ public final class FakeVm implements AutoCloseable {
     }
 
     @Override
-    public StoredDevices storedDevices() {
-      return new StoredDevices(served(), List.of());
+    public VmDescription.StoredDevices storedDevices() {
+      return new VmDescription.StoredDevices(served(), List.of());
     }
 
     @Override

@@ -13,7 +13,6 @@ import io.varve.engine.shared.Host;
 import io.varve.engine.shared.Migration;
 import io.varve.engine.vm.GuestMigration;
 import io.varve.engine.vm.GuestPhase;
-import io.varve.engine.vm.MigrationTransfer;
 import io.varve.image.storage.ImageUse;
 import io.varve.ops.OperationContext;
 import io.varve.ops.Problems;
@@ -174,8 +173,8 @@ final class MigrationDriver {
     try (LibvirtTunnel tunnel =
         LibvirtTunnel.open(
             parts.socketFolder(), daemon, begun.migration(), parts.peers(), parts.log())) {
-      MigrationTransfer transfer =
-          new MigrationTransfer(
+      GuestMigration.Transfer transfer =
+          new GuestMigration.Transfer(
               tunnel.socket(),
               begun.target().hypervisor(),
               files,

@@ -4,7 +4,6 @@ package io.varve.vm.libvirt;
 import io.varve.engine.vm.DiskReference;
 import io.varve.engine.vm.ManagedSave;
 import io.varve.engine.vm.ServedDisk;
-import io.varve.engine.vm.StoredDevices;
 import io.varve.engine.vm.VmDescription;
 import io.varve.engine.vm.VmDisk;
 import io.varve.engine.vm.VmIdentity;
@@ -41,8 +40,8 @@ record DomainDevices(Domain domain) {
         guest.nonFileDisks(),
         references(stored, saved),
         stored
-            .map(it -> new StoredDevices(served(it), it.nonFileDisks()))
-            .orElse(StoredDevices.NONE),
+            .map(it -> new VmDescription.StoredDevices(served(it), it.nonFileDisks()))
+            .orElse(VmDescription.StoredDevices.NONE),
         counted,
         chains,
         stored.map(HostNetworks::of).orElse(List.of()));

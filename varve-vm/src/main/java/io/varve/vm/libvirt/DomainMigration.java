@@ -5,7 +5,6 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.varve.engine.vm.GuestMigration;
 import io.varve.engine.vm.GuestPhase;
-import io.varve.engine.vm.MigrationTransfer;
 import io.varve.engine.vm.VmException;
 import io.varve.engine.vm.VmState;
 import io.varve.ffi.libvirt.LibvirtDomain;
@@ -113,7 +112,7 @@ final class DomainMigration implements GuestMigration {
   }
 
   @Override
-  public void send(MigrationTransfer transfer) throws VmException {
+  public void send(GuestMigration.Transfer transfer) throws VmException {
     requireUncached(List.copyOf(transfer.files().keySet()));
     unlimited.call(() -> {
       Map<String, String> parameters = new HashMap<>();
@@ -137,12 +136,12 @@ final class DomainMigration implements GuestMigration {
     return URLEncoder.encode(value, UTF_8).replace("+", "%20");
   }
 
-  private String forTarget(int flags, MigrationTransfer transfer) throws LibvirtException {
+  private String forTarget(int flags, GuestMigration.Transfer transfer) throws LibvirtException {
     return relocate(domain.parse(domain.calls().xml(flags)), transfer).xml();
   }
 
   /// Also drops the backing chains, in which libvirt keeps the layers that were merged away.
-  static Definition relocate(Definition definition, MigrationTransfer transfer) {
+  static Definition relocate(Definition definition, GuestMigration.Transfer transfer) {
     for (DefinedDisk disk : definition.disks()) {
       transfer
           .files()

@@ -16,7 +16,6 @@ import io.varve.engine.vm.RunningVm;
 import io.varve.engine.vm.SavedMemory;
 import io.varve.engine.vm.ServedDisk;
 import io.varve.engine.vm.StartHazard;
-import io.varve.engine.vm.StoredDevices;
 import io.varve.engine.vm.StoredVm;
 import io.varve.engine.vm.SwitchOrder;
 import io.varve.engine.vm.SwitchOutcome;
@@ -105,7 +104,7 @@ final class LibvirtVm implements RunningVm {
   }
 
   @Override
-  public StoredDevices storedDevices() throws VmException {
+  public VmDescription.StoredDevices storedDevices() throws VmException {
     return describe().storedDevices();
   }
 

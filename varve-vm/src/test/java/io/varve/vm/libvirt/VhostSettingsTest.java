@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.varve.engine.vm.GivenDisk;
-import io.varve.engine.vm.MigrationTransfer;
+import io.varve.engine.vm.GuestMigration;
 import io.varve.engine.vm.ServedDisk;
 import java.nio.file.Path;
 import java.util.List;
@@ -110,7 +110,8 @@ class VhostSettingsTest {
     domain.disks().getFirst().takeFrom(vhost("a"));
     Map<Path, Path> sockets = Map.of(NBD, Path.of("/there/nbd.sock"));
 
-    DomainMigration.relocate(domain, new MigrationTransfer(Path.of("/t"), "", Map.of(), sockets));
+    DomainMigration.relocate(
+        domain, new GuestMigration.Transfer(Path.of("/t"), "", Map.of(), sockets));
 
     assertThat(domain.xml()).contains("/there/vhost/p/a.sock").doesNotContain("/run/varve");
   }

@@ -4,7 +4,6 @@ package io.varve.engine.internal.machine;
 import io.varve.engine.model.ExcludedDisk;
 import io.varve.engine.vm.NonFileDisk;
 import io.varve.engine.vm.ServedDisk;
-import io.varve.engine.vm.StoredDevices;
 import io.varve.engine.vm.VmDescription;
 import java.util.ArrayList;
 import java.util.List;
@@ -16,7 +15,7 @@ public final class PendingDevices {
 
   /// @param attached the names of the disks that the guest has now, as files or from a server
   public static List<ExcludedDisk> of(VmDescription vm, Set<String> attached) {
-    StoredDevices stored = vm.storedDevices();
+    VmDescription.StoredDevices stored = vm.storedDevices();
     List<ExcludedDisk> pending = new ArrayList<>();
     for (ServedDisk disk : stored.served()) {
       if (!attached.contains(disk.device())) {

@@ -3,6 +3,7 @@ package io.varve.engine.internal.restore;
 
 import io.varve.engine.file.AtomicFile;
 import io.varve.engine.internal.pool.Context;
+import io.varve.engine.internal.restore.live.RestoreOverlays;
 import io.varve.engine.vm.VmFile;
 import java.io.IOException;
 import java.nio.file.Files;

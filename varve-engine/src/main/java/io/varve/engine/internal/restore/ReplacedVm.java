@@ -19,6 +19,7 @@ import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.Fence;
 import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.pool.SetAside;
+import io.varve.engine.internal.restore.live.RestoreOverlays;
 import io.varve.engine.internal.schedule.EngineServices;
 import io.varve.engine.internal.state.ReturnFiles;
 import io.varve.engine.internal.state.StateFileCopy;

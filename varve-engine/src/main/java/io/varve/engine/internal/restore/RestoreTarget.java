@@ -5,6 +5,7 @@ import io.varve.engine.DiskAddress;
 import io.varve.engine.internal.lifecycle.RestoreRow;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.replication.TreeFetch;
+import io.varve.engine.internal.restore.live.RestoreOverlays;
 import io.varve.engine.recovery.Restores;
 import io.varve.engine.replica.ReplicaInventory;
 import io.varve.engine.replica.ReplicaReader;

@@ -22,6 +22,8 @@ import io.varve.engine.internal.pool.PoolLocks;
 import io.varve.engine.internal.pool.Problems;
 import io.varve.engine.internal.replication.ReplicationDependencies;
 import io.varve.engine.internal.replication.TreeFetch;
+import io.varve.engine.internal.restore.live.RestoreOverlays;
+import io.varve.engine.internal.restore.live.SourceHold;
 import io.varve.engine.internal.schedule.EngineServices;
 import io.varve.engine.internal.snapshot.storage.DiskSnapshots;
 import io.varve.engine.internal.tree.Plan;

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-package io.varve.engine.internal.restore;
+package io.varve.engine.internal.restore.live;
 
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.Waits;
@@ -11,13 +11,13 @@ import java.util.concurrent.CancellationException;
 
 /// Resumes the guest of a live restore. QEMU pauses it if it finds the export gone, and may need
 /// several requests to reconnect.
-final class DiskErrorWatch {
+public final class DiskErrorWatch {
   private static final Duration INTERVAL = Duration.ofMillis(500);
 
   private DiskErrorWatch() {}
 
   /// @param factory only for this watch, because closing it makes the factory unusable
-  static Closeable start(Context context, VmFactory factory) {
+  public static Closeable start(Context context, VmFactory factory) {
     Thread watcher =
         Thread.ofPlatform().daemon().name("restore").start(() -> watch(context, factory));
     return watcher::interrupt;

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-package io.varve.engine.internal.restore;
+package io.varve.engine.internal.restore.live;
 
 import io.varve.engine.DiskSession;
 import io.varve.engine.internal.machine.VmSession;
@@ -21,10 +21,10 @@ import java.util.stream.IntStream;
 /// that did not reach the switch is discarded, so every attempt starts from the same state.
 ///
 /// @param devices in the order of the overlays
-record OverlaySwitch(
+public record OverlaySwitch(
     Context context, RestoreOverlays overlays, List<String> devices, VmSession runner, Host host) {
   /// The callbacks from the switch to its restore.
-  interface Host {
+  public interface Host {
     /// Gives a disk an empty active layer on its snapshot, and returns that.
     Path reset(int disk) throws IOException;
 
@@ -36,7 +36,7 @@ record OverlaySwitch(
     void paused(boolean paused);
   }
 
-  void run() throws IOException {
+  public void run() throws IOException {
     List<Path> files = runner.vm().disks().stream().map(VmDisk::file).toList();
     List<Integer> disks =
         IntStream.range(0, devices.size())
@@ -65,7 +65,7 @@ record OverlaySwitch(
   }
 
   /// Ends the pause of the switch, unless libvirt has lost track of a pivot.
-  void resume() throws IOException {
+  public void resume() throws IOException {
     for (int disk = 0; disk < devices.size(); disk++) {
       handover(disk, host.activeLayer(disk))
           .requireAgreement(runner, "varve vm restore --resume " + runner.name());

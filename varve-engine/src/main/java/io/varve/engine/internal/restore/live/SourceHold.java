@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-package io.varve.engine.internal.restore;
+package io.varve.engine.internal.restore.live;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
@@ -17,13 +17,13 @@ import java.util.UUID;
 
 /// Keeps the snapshot that backs the [RestoreOverlays] from being deleted at its source. The hold
 /// outlasts the restore's process, because the guest's writes do.
-record SourceHold(Context context, PoolDirectory poolDir, String vm) {
+public record SourceHold(Context context, PoolDirectory poolDir, String vm) {
   private UUID id() {
     return UUID.nameUUIDFromBytes((poolDir.row().id() + "/" + vm).getBytes(UTF_8));
   }
 
   /// A source that cannot be held only gets a warning: it may be the last copy of the VM.
-  void take(ReplicaReader source, List<Restores.Disk> disks) throws IOException {
+  public void take(ReplicaReader source, List<Restores.Disk> disks) throws IOException {
     String description = "%s on %s".formatted(vm, LocalHost.of(context.config().home()).name());
     try {
       disks.forEach(disk -> source.hold(disk.snapshot(), id(), description));
@@ -40,7 +40,7 @@ record SourceHold(Context context, PoolDirectory poolDir, String vm) {
   }
 
   /// A broken connection is left to the caller, who retries.
-  void release(ReplicaReader source) {
+  public void release(ReplicaReader source) {
     try {
       source.release(id());
     } catch (VarveException e) {
@@ -52,7 +52,7 @@ record SourceHold(Context context, PoolDirectory poolDir, String vm) {
   }
 
   /// An abort must also work if the source is gone.
-  void abandon(Restores.Transport transport) {
+  public void abandon(Restores.Transport transport) {
     try (ReplicaReader source = transport.connect()) {
       source.release(id());
     } catch (IOException | VarveException e) {

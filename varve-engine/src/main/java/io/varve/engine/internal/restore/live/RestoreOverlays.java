@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-package io.varve.engine.internal.restore;
+package io.varve.engine.internal.restore.live;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
@@ -33,42 +33,42 @@ import java.util.UUID;
 
 /// The files that the guest of a live restore writes to, in `restoring/` of the pool. Each is
 /// backed by an NBD export of the replica, so that no program can take it for a complete image.
-record RestoreOverlays(PoolDirectory poolDir, String vm) {
+public record RestoreOverlays(PoolDirectory poolDir, String vm) {
   private static final int LONGEST_SOCKET = 107;
   private static final int PIECE = 1 << 20;
 
   /// Names the restore's lock and its files.
-  UUID id() {
+  public UUID id() {
     return UUID.nameUUIDFromBytes(("restore " + vm).getBytes(UTF_8));
   }
 
-  Path folder() {
+  public Path folder() {
     return poolDir
         .root()
         .resolve(PoolDirectory.RESTORING)
         .resolve(id().toString().substring(0, 13));
   }
 
-  Path socket() {
+  public Path socket() {
     return folder().resolve("nbd");
   }
 
   /// @param disk its position in the snapshot
-  Path file(int disk) {
+  public Path file(int disk) {
     return folder().resolve(disk + ".qcow2");
   }
 
   /// The definition that a replaced VM had, for its error policies.
-  Path definition() {
+  public Path definition() {
     return folder().resolve("definition");
   }
 
-  boolean exist() {
+  public boolean exist() {
     return Files.exists(file(0));
   }
 
   /// Refuses a new restore that would take over the overlays of an unknown one.
-  void requireAbsent() {
+  public void requireAbsent() {
     if (exist()) {
       throw new AlreadyExistsException(
           ProblemCode.FILE_EXISTS,
@@ -78,7 +78,7 @@ record RestoreOverlays(PoolDirectory poolDir, String vm) {
   }
 
   /// The path becomes part of a URI, which libvirt and QEMU would unescape differently.
-  void requireUsableSocket() {
+  public void requireUsableSocket() {
     String path = socket().toString();
     if (path.length() > LONGEST_SOCKET || !path.matches("[\\w./-]+")) {
       throw new RefusedException(
@@ -91,7 +91,7 @@ record RestoreOverlays(PoolDirectory poolDir, String vm) {
   }
 
   /// Creates those that are missing.
-  void create(Fence fence, List<Restores.Disk> disks) throws IOException {
+  public void create(Fence fence, List<Restores.Disk> disks) throws IOException {
     for (Path folder : List.of(LayerFiles.folderOf(folder()), folder())) {
       if (!Files.isDirectory(folder)) {
         Ownership.createFolder(folder, poolDir.folder());
@@ -113,14 +113,15 @@ record RestoreOverlays(PoolDirectory poolDir, String vm) {
   }
 
   /// Opens an overlay, and keeps its VM from starting until it is closed.
-  Qcow2Layer lock(int disk) throws IOException {
+  public Qcow2Layer lock(int disk) throws IOException {
     return Qcow2Layer.open(
         FileStorage.open(file(disk), FileAccess.READ_ONLY, LockMode.SHARED_READER),
         Qcow2Options.readOnly().withRequireWhole(true));
   }
 
   /// Writes what the guest has changed into its disk.
-  static void copy(Qcow2Layer overlay, DiskSession disk, Progress progress) throws IOException {
+  public static void copy(Qcow2Layer overlay, DiskSession disk, Progress progress)
+      throws IOException {
     if (overlay.size() != disk.size()) {
       throw new RefusedException(
           ProblemCode.VM_REFUSED,
@@ -144,7 +145,7 @@ record RestoreOverlays(PoolDirectory poolDir, String vm) {
     disk.flush();
   }
 
-  void delete(Fence fence) throws IOException {
+  public void delete(Fence fence) throws IOException {
     fence.deleteFolder(folder());
   }
 }
