@@ -41,4 +41,7 @@ public interface Hypervisors {
 
   /// Sets whether a registered VM starts when its host boots.
   void setAutostart(String vm, boolean on);
+
+  /// The name of this host.
+  String hostName();
 }

@@ -220,7 +220,10 @@ public final class HostRestore {
       String alone =
           entry.refusal() != null
               ? null
-              : HostRestorePlan.command(entry.request()) + " --pool " + request.pool();
+              : "on its own: "
+                  + HostRestorePlan.command(entry.request())
+                  + " --pool "
+                  + request.pool();
       own.add(
           new HostRestoreStep(
               DISKS,

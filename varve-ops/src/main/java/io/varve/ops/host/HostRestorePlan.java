@@ -10,6 +10,7 @@ import io.varve.engine.NotFoundException;
 import io.varve.engine.VarveException;
 import io.varve.engine.recovery.Restores;
 import io.varve.engine.view.EngineViews;
+import io.varve.engine.view.Hypervisors;
 import io.varve.engine.view.VmDirectory;
 import io.varve.image.words.ShellWord;
 import io.varve.ops.Addresses;
@@ -17,7 +18,6 @@ import io.varve.ops.OperationContext;
 import io.varve.ops.Problems;
 import io.varve.ops.peer.Destination;
 import io.varve.ops.protection.HostSettings;
-import io.varve.ops.repository.RepositoryAccess;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -145,8 +145,7 @@ record HostRestorePlan(HostSource source, List<Entry> entries, List<String> skip
       Set<HostSource.Vm> present,
       RestoreHost request,
       OperationContext context,
-      List<String> skipped)
-      throws IOException {
+      List<String> skipped) {
     if (request.fromHost().isEmpty()) {
       Set<String> hosts = new TreeSet<>();
       source.vms().stream()
@@ -160,7 +159,7 @@ record HostRestorePlan(HostSource source, List<Entry> entries, List<String> skip
       }
       return source.vms();
     }
-    String self = RepositoryAccess.environment(context).host();
+    String self = Hypervisors.of(context.varve()).hostName();
     List<HostSource.Vm> selected = new ArrayList<>();
     for (HostSource.Vm vm : source.vms()) {
       String host = host(vm).orElse(null);

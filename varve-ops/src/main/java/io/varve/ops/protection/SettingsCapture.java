@@ -22,7 +22,6 @@ import io.varve.ops.OperationContext;
 import io.varve.ops.Problems;
 import io.varve.ops.hook.HookOutline;
 import io.varve.ops.json.ApiJson;
-import io.varve.ops.repository.RepositoryAccess;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
@@ -85,7 +84,7 @@ public record SettingsCapture(OperationContext context) {
     Membership membership = now.membership();
     return new HostSettings(
         HostSettings.FORMAT,
-        RepositoryAccess.environment(context).host(),
+        Hypervisors.of(context.varve()).hostName(),
         to,
         domain.uuid(),
         vm.status() != VmStatus.OFF,

@@ -19,6 +19,7 @@ import io.varve.api.schedule.SetSchedule;
 import io.varve.engine.CancelledException;
 import io.varve.engine.VarveException;
 import io.varve.engine.model.AwayLimits;
+import io.varve.engine.view.VmDirectory;
 import io.varve.ops.Enums;
 import io.varve.ops.OperationContext;
 import io.varve.ops.Problems;
@@ -32,6 +33,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
+import java.util.UUID;
 import java.util.function.Predicate;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
@@ -105,9 +107,14 @@ public final class SettingsRestore {
   /// Keeps the rule from a domain until [#protect] has run. The rule's retention may be shorter
   /// than the VM's own.
   public void reserve(HostSettings old) throws IOException {
-    if (!request.dryRun()
-        && (old.rule() != null || store.rule().isPresent())
-        && store.member(old.domain()).filter(HostRules.Member::ended).isEmpty()) {
+    if (request.dryRun() || (old.rule() == null && store.rule().isEmpty())) {
+      return;
+    }
+    // The source can claim the UUID of a VM that this host protects.
+    UUID owner = store.member(old.domain()).map(HostRules.Member::vm).orElse(null);
+    VmDirectory vms = VmDirectory.of(context.varve());
+    if (owner == null
+        || vms.list().stream().noneMatch(each -> vms.id(each.name()).equals(Optional.of(owner)))) {
       store.record(old.domain(), new HostRules.Member(null, null, true, Set.of(), null, null));
     }
   }
@@ -223,12 +230,14 @@ public final class SettingsRestore {
     Policy inherited = membership == null ? Policy.DEFAULT : RequestSettings.of(membership.rule());
     Predicate<ProtectionSetting> isSetHere =
         name ->
-            !now.records().isUnprotected() && now.policy().get(name).origin() == SettingOrigin.VM;
+            !now.policy().values(name).isEmpty()
+                && now.policy().get(name).origin() == SettingOrigin.VM;
     ProtectVm.Builder change = ProtectVm.of(vm);
     for (ProtectionSetting name : Policy.INHERITABLE) {
       boolean overrides =
           !inherited.has(name, wanted.values(name)) || (membership != null && old.owns(name));
-      if (name != TO && overrides && wanted.applies(name) && !isSetHere.test(name)) {
+      boolean skipped = name == TO || (name == KEEP && wanted.values(KEEP).isEmpty());
+      if (!skipped && overrides && wanted.applies(name) && !isSetHere.test(name)) {
         RequestSettings.set(change, name, wanted.values(name));
       }
     }

@@ -77,6 +77,11 @@ public final class VmConnector {
     return VmLinks.of(address).networkFault(address.substring(address.indexOf(':') + 1), network);
   }
 
+  /// See [VmLink#summarize].
+  public static Optional<VmFactory.Summary> summarize(String definition) throws VmException {
+    return VmLinks.summarize(definition);
+  }
+
   /// See [VmLink#surroundings].
   public static VmLink.Surroundings surroundings(String address) throws VmException {
     return VmLinks.of(address).surroundings(address.substring(address.indexOf(':') + 1));

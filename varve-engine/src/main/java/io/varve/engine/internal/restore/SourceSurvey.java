@@ -92,7 +92,7 @@ record SourceSurvey(
     String definition = StoredMachine.definition(reader, point.state());
     List<String> missing = new ArrayList<>();
     if (definition != null) {
-      missing.addAll(VmConnector.factory("libvirt:" + name).summarize(definition).disks());
+      VmConnector.summarize(definition).ifPresent(summary -> missing.addAll(summary.disks()));
       point.disks().forEach(disk -> missing.remove(disk.device()));
     }
     return Optional.of(

@@ -7,6 +7,7 @@ import io.varve.engine.RefusedException;
 import io.varve.engine.catalog.CatalogTx;
 import io.varve.engine.catalog.PoolRow;
 import io.varve.engine.internal.guard.DomainLayers;
+import io.varve.engine.internal.host.LocalHost;
 import io.varve.engine.internal.machine.LayerLimits;
 import io.varve.engine.internal.machine.RegisteredVm;
 import io.varve.engine.internal.machine.VmConnector;
@@ -162,6 +163,11 @@ public record HypervisorsImpl(Context context, VmConnector connector, VmDisks di
       }
       return true;
     });
+  }
+
+  @Override
+  public String hostName() {
+    return Problems.guard(() -> LocalHost.of(context.config().home())).name();
   }
 
   private VmState state(String vm) throws IOException {
