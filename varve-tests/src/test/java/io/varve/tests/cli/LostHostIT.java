@@ -287,7 +287,6 @@ class LostHostIT {
         .contains("192.0.2.7")
         .doesNotContain("tftp", "trusted");
     assertThat((double) usedBytes(pool) / lostBytes).isLessThan(1.1);
-    System.out.println("RATIO " + source + " " + usedBytes(pool) + " " + lostBytes);
     assertThat(policy(varve, "db")).contains("keep\t3d\tvm");
     assertThat(policy(varve, "app1")).contains("keep\t7d\trule");
     assertThat(restored.hooks())
