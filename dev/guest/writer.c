@@ -96,8 +96,8 @@ static int open_peer(void) {
 static void take_turn(int peer, uint8_t written, uint8_t awaited) {
   struct pollfd input = {.fd = peer, .events = POLLIN};
   for (uint8_t heard; write(peer, &written, 1) == 1;) {
-    while (poll(&input, 1, 500) > 0 && read(peer, &heard, 1) == 1) {
-      if (heard == awaited) return;
+    for (uint64_t again = microseconds() + 500000; microseconds() < again;) {
+      if (poll(&input, 1, 500) > 0 && read(peer, &heard, 1) == 1 && heard == awaited) return;
     }
   }
   printf("cannot reach the other guest: %m\n");

@@ -54,6 +54,8 @@ class GroupSnapshotIT {
         QemuGuest second = QemuGuest.start(setup(bed, "second", ""))) {
       varve.vms().add("first", "qmp:" + first.monitor(0));
       varve.vms().add("second", "qmp:" + second.monitor(0));
+      first.awaitLine("writing after ");
+      second.awaitLine("writing after ");
       second.awaitProgress();
       long counter = 0;
       for (int round = 0; round < Effort.scale(12); round++) {

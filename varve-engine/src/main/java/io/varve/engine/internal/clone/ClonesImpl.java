@@ -170,9 +170,9 @@ public final class ClonesImpl implements Clones {
         found -> {
           DiskRow disk = found.disk();
           UUID lowest =
-              context.read(tx ->
-                  FlattenPlan.lowest(Family.of(tx.layersOfFamily(disk.family())), disk)
-                      .orElse(null));
+              context
+                  .read(tx -> FlattenPlan.lowest(Family.of(tx.layersOfFamily(disk.family())), disk))
+                  .orElse(null);
           if (lowest == null) {
             return false;
           }
