@@ -33,8 +33,8 @@ public interface Hypervisors {
   /// The name of the first pool whose directory has a file of the domain at an address.
   Optional<String> poolOf(String address);
 
-  /// See [VmLink#surroundings].
-  VmLink.Surroundings surroundings(String address);
+  /// See [VmLink#surroundings], for a registered VM.
+  VmLink.Surroundings surroundings(String vm);
 
   /// See [VmLink#restoreNetwork].
   String restoreNetwork(String address, VmLink.Network network, boolean trusted, boolean dryRun);

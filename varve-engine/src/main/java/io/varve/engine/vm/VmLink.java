@@ -79,7 +79,9 @@ public interface VmLink {
   }
 
   /// What the hypervisor has set up for a VM outside its definition.
-  default Surroundings surroundings(String where) throws VmException {
+  ///
+  /// @param networks the names of those that it uses
+  default Surroundings surroundings(String where, List<String> networks) throws VmException {
     throw new VmException("a VM of kind '" + scheme() + "' has no stored settings", "");
   }
 
@@ -94,7 +96,7 @@ public interface VmLink {
     throw new VmException("Varve cannot create networks of kind '" + scheme() + "'", "");
   }
 
-  /// @param networks those that its stored definition names, and that exist
+  /// @param networks those of them that exist
   record Surroundings(String uuid, boolean autostart, List<Network> networks) {}
 
   /// A virtual network of a hypervisor.

@@ -64,7 +64,7 @@ public record SettingsCapture(OperationContext context) {
 
   private HostSettings read(VmView vm, String address, String to, boolean followed)
       throws IOException {
-    VmLink.Surroundings domain = Hypervisors.of(context.varve()).surroundings(address);
+    VmLink.Surroundings domain = Hypervisors.of(context.varve()).surroundings(vm.name());
     PolicyResolver.Resolved now = new PolicyResolver(context).of(vm.name(), false);
     Policy policy = withIndirect(now, followed ? List.of(to) : List.of());
     Map<String, List<String>> values = new TreeMap<>();

@@ -132,7 +132,7 @@ public final class SimulatedLibvirt implements VmLink {
   }
 
   @Override
-  public Surroundings surroundings(String where) throws VmException {
+  public Surroundings surroundings(String where, List<String> networks) throws VmException {
     return new Surroundings(find(where).uuid, false, List.of());
   }
 

@@ -165,14 +165,14 @@ public final class LibvirtLink implements VmLink {
   }
 
   @Override
-  public Surroundings surroundings(String where) throws VmException {
+  public Surroundings surroundings(String where, List<String> networks) throws VmException {
     DomainAddress address = DomainAddress.parse(where);
     return list(
         where,
         "networks",
         connection -> {
           try (LibvirtDomain domain = lookUp(connection, address)) {
-            return new StoredNetworks(connection).around(domain);
+            return new StoredNetworks(connection).around(domain, networks);
           }
         });
   }

@@ -11,7 +11,6 @@ import io.varve.ffi.libvirt.LibvirtException;
 import io.varve.ffi.libvirt.LibvirtNetworks;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Set;
 import java.util.TreeSet;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
@@ -57,14 +56,9 @@ record StoredNetworks(LibvirtConnection connection) {
       portgroup/vlan/tag id nativeMode
       """;
 
-  VmLink.Surroundings around(LibvirtDomain domain) throws LibvirtException {
-    Element root = Xml.parse(domain.xml(LibvirtDomain.XML_INACTIVE)).getDocumentElement();
-    Set<String> names = new TreeSet<>();
-    Xml.descendants(root, "devices", "interface", "source")
-        .forEach(source -> names.add(source.getAttribute("network")));
-    names.remove("");
+  VmLink.Surroundings around(LibvirtDomain domain, List<String> names) throws LibvirtException {
     List<Network> networks = new ArrayList<>();
-    for (String name : names) {
+    for (String name : new TreeSet<>(names)) {
       connection
           .networks()
           .stored(name)

@@ -83,8 +83,9 @@ public final class VmConnector {
   }
 
   /// See [VmLink#surroundings].
-  public static VmLink.Surroundings surroundings(String address) throws VmException {
-    return VmLinks.of(address).surroundings(address.substring(address.indexOf(':') + 1));
+  public static VmLink.Surroundings surroundings(String address, List<String> networks)
+      throws VmException {
+    return VmLinks.of(address).surroundings(address.substring(address.indexOf(':') + 1), networks);
   }
 
   /// See [VmLink#restoreNetwork].

@@ -25,6 +25,7 @@ import io.varve.engine.vm.VmFactory;
 import io.varve.engine.vm.VmGoneException;
 import io.varve.engine.vm.VmIdentity;
 import io.varve.engine.vm.VmLink;
+import io.varve.engine.vm.VmNetwork;
 import io.varve.engine.vm.VmState;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -141,8 +142,16 @@ public record HypervisorsImpl(Context context, VmConnector connector, VmDisks di
   }
 
   @Override
-  public VmLink.Surroundings surroundings(String address) {
-    return Problems.guard(() -> VmConnector.surroundings(address));
+  public VmLink.Surroundings surroundings(String vm) {
+    return Problems.guard(() -> {
+      RegisteredVm entry = connector.catalog().require(vm);
+      return VmConnector.surroundings(
+          entry.guestAddress(),
+          connector.view().of(entry).description().networks().stream()
+              .filter(each -> each.kind() == VmNetwork.Kind.NETWORK)
+              .map(VmNetwork::name)
+              .toList());
+    });
   }
 
   @Override
