@@ -106,12 +106,10 @@ record PruneCheck(OperationContext context, Findings found) {
   }
 
   private static Fix automate(Repositories.Entry entry) {
-    return FixCommand.shell("varve repo add")
-        .word(entry.name())
-        .word(entry.settings().location())
-        .flag("autoPrune")
-        .option("passwordFile", "FILE")
-        .to("Let upkeep prune it");
+    // It has no command, because that needs the password.
+    return FixCommand.manual(
+        "Let upkeep prune it: varve repo add %s %s --auto-prune --password-file FILE"
+            .formatted(entry.name(), ShellWord.of(entry.settings().location())));
   }
 
   /// @param full repacking might not fit

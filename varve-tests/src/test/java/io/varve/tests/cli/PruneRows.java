@@ -43,8 +43,8 @@ final class PruneRows {
 
   private static void automate(FindingBed bed, Fix fix) throws IOException {
     bed.ok(
-        fix.command()
-            .replace("varve ", "")
+        fix.description()
+            .replaceFirst(".*: varve ", "")
             .replace("FILE", bed.secret("correct-horse").toString()));
     bed.ok("upkeep");
   }
@@ -54,6 +54,9 @@ final class PruneRows {
     bed.repository(bed.folder + "/store --auto-prune");
     FindingBed.shell(
         "restic --no-cache -r %s/store -p %s backup %2$s".formatted(bed.folder, password));
+    bed.ok("disk create p/lab 1M");
+    bed.write("p/lab", 1);
+    bed.ok("backup create p/lab store");
     bed.ok("backup check store");
     bed.ok("upkeep");
   }
