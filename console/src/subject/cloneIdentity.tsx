@@ -48,7 +48,7 @@ export function useCloneIdentity() {
       />
       <Checkbox
         label="New identity with virt-sysprep"
-        description="For Linux guests whose cloud-init is missing or disabled."
+        description="For Linux guests that have booted before, or that have no cloud-init."
         name="sysprep"
         {...sysprepInput}
       />
@@ -61,7 +61,8 @@ export function useCloneIdentity() {
         />
       ) : (
         <Text size="sm">
-          Without either, a clone has the original's host name, machine ID and SSH host keys.
+          Without either, a clone has the original's host name, machine ID and SSH host keys, and no
+          network if its settings name the original's MAC address.
         </Text>
       )}
       {cloudInit && (

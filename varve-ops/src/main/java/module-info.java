@@ -8,8 +8,10 @@ module io.varve.ops {
   requires static transitive org.jspecify;
   requires transitive io.varve.api;
   requires transitive io.varve.engine;
+  requires apache.mime4j.core;
   requires io.varve.backup;
   requires io.varve.nbd;
+  requires org.yaml.snakeyaml;
   requires transitive tools.jackson.databind;
 
   exports io.varve.ops to

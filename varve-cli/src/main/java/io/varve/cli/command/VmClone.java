@@ -49,7 +49,8 @@ import picocli.CommandLine.Parameters;
       "SSH host keys. With --cloud-init, --ssh-key or --network-config, each clone gets",
       "a seed disk NEW-seed, from which cloud-init creates a new identity. --sysprep",
       "does the same for a Linux guest without cloud-init, and needs virt-sysprep. Use",
-      "both if the template's cloud-init is disabled or has a seed inside the image.",
+      "it for a template that has booted: it unties the network from the old MAC",
+      "address, and with --cloud-init makes cloud-init read the new seed.",
     },
     footerHeading = "%nExamples:%n",
     footer = {
@@ -208,6 +209,8 @@ final class VmClone extends Action {
                 ? "  for a new identity, clone with --cloud-init, --ssh-key or --sysprep"
                 : "  and the whole identity if the guest does not run cloud-init, or has a seed in"
                     + " /var/lib/cloud/seed; then add --sysprep");
+        lines.add(
+            "  a guest whose settings name the old MAC address gets no network without --sysprep");
       }
     }
     return lines;

@@ -3,6 +3,7 @@ package io.varve.ops.files;
 
 import io.varve.api.files.GuestVolume;
 import io.varve.api.files.JournalState;
+import io.varve.ops.OperationContext;
 import io.varve.ops.files.PartitionTable.Partition;
 import io.varve.ops.io.Tool;
 import java.io.BufferedReader;
@@ -72,6 +73,30 @@ final class Appliance {
     }
     appliance.require(
         "run", "libguestfs cannot start its appliance (diagnose it with libguestfs-test-tool)");
+    return appliance;
+  }
+
+  /// Boots an appliance that mounts the operating system on these drives read-only. Reports the
+  /// phase each second, which also ends the wait if the request is cancelled.
+  static Appliance inspect(
+      OperationContext context, Tool guestfish, Workspace workspace, List<String> drives)
+      throws IOException {
+    ProcessBuilder command =
+        guestfish
+            .command(Stream.concat(Stream.of("--ro", "-i"), drives.stream()).toArray())
+            .redirectInput(ProcessBuilder.Redirect.PIPE);
+    configure(command, context.environment(), workspace);
+    Appliance appliance = new Appliance(workspace, List.of(), workspace.start(command));
+    appliance.input.write("echo\n");
+    appliance.input.flush();
+    for (int second = 0; second < TIMEOUT_MINUTES * 60 && !appliance.output.ready(); second++) {
+      context.progress("inspecting the guest", 0, 0);
+      if (Workspace.exits(appliance.process, 1000)) {
+        break;
+      }
+    }
+    // This reads its warnings, or its last message.
+    appliance.send("echo");
     return appliance;
   }
 
@@ -248,7 +273,7 @@ final class Appliance {
     }
   }
 
-  private List<String> require(String command, String failure) throws IOException {
+  List<String> require(String command, String failure) throws IOException {
     Reply reply = send(command);
     if (!reply.error.isEmpty()) {
       throw new IOException(failure + ": " + reply.error);
@@ -258,8 +283,10 @@ final class Appliance {
 
   private Reply send(String command) throws IOException {
     // The dash keeps guestfish running after an error.
-    input.write("-" + command + "\necho " + endMarker + "\n");
-    input.flush();
+    if (process.isAlive()) {
+      input.write("-" + command + "\necho " + endMarker + "\n");
+      input.flush();
+    }
     CompletableFuture<Void> timeout =
         CompletableFuture.runAsync(
             () -> Workspace.kill(process),
@@ -296,7 +323,7 @@ final class Appliance {
     return new Reply(lines, "");
   }
 
-  private static String quoted(String word) {
+  static String quoted(String word) {
     return '"' + word.replace("\\", "\\\\").replace("\"", "\\\"").replace("\n", "\\n") + '"';
   }
 }

@@ -1,44 +1,67 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.ops.seed;
 
+import java.util.Map;
 import java.util.Optional;
-import java.util.regex.Matcher;
-import java.util.regex.Pattern;
+import java.util.stream.Stream;
 
-/// A top-level key of the user data that overrides a part of a clone's new identity.
+/// A setting of the user data that overrides a part of a clone's new identity.
 enum IdentityOverride {
-  HOST_NAME("host name", false, "hostname|fqdn", "(?!.*\\{\\{)"),
-  OLD_HOST_NAME("host name", true, "preserve_hostname", "[\"']?(?i:true|yes|on|1)\\b"),
-  OLD_MACHINE_ID(
-      "machine ID", true, "vendor_data", "(?:.*\\n[ ]+){0,3}.*enabled: *(?i:false|no|off)\\b"),
-  HOST_KEYS("SSH host keys", false, "ssh_keys", ""),
-  OLD_HOST_KEYS("SSH host keys", true, "ssh_deletekeys", "(?i:false|no|off|0)\\b");
-
-  private static final Pattern FIRST_KEY = Pattern.compile("(?m)^( *)[\"'\\w]");
+  HOST_NAME("host name", false),
+  OLD_HOST_NAME("host name", true),
+  MACHINE_ID("machine ID", false),
+  OLD_MACHINE_ID("machine ID", true),
+  HOST_KEYS("SSH host keys", false),
+  OLD_HOST_KEYS("SSH host keys", true);
 
   final String part;
 
   /// The guest keeps the original's value, unless [Sysprep] has removed it.
   final boolean keepsOriginal;
 
-  private final String line;
-
-  IdentityOverride(String part, boolean keepsOriginal, String keys, String value) {
+  IdentityOverride(String part, boolean keepsOriginal) {
     this.part = part;
     this.keepsOriginal = keepsOriginal;
-    line = "[\"']?(" + keys + ")[\"']? *: *" + value;
   }
 
-  /// Returns the key, if the user data has it in YAML's block style.
-  Optional<String> keyIn(String userData) {
-    Matcher first = FIRST_KEY.matcher(userData);
-    if (userData.startsWith("#!") || !first.find()) {
-      return Optional.empty();
-    }
-    return Pattern.compile("(?m)^" + first.group(1) + line)
-        .matcher(userData)
-        .results()
-        .map(key -> key.group(1))
-        .findFirst();
+  /// Returns the top-level key that has this effect.
+  Optional<String> keyIn(Map<?, ?> config) {
+    return switch (this) {
+      case HOST_NAME ->
+          hostNameKey(config)
+              .filter(key -> !isTemplated(YamlText.string(config.get(key))))
+              .or(() -> writes(config, "/etc/hostname"));
+      case OLD_HOST_NAME ->
+          Optional.of("preserve_hostname").filter(key -> YamlText.isTrue(config.get(key)));
+      case MACHINE_ID -> writes(config, "/etc/machine-id");
+      case OLD_MACHINE_ID ->
+          Optional.of("vendor_data")
+              .filter(key -> YamlText.isTurnedOff(YamlText.map(config.get(key)), "enabled"));
+      case HOST_KEYS ->
+          Optional.of("ssh_keys")
+              .filter(key -> !YamlText.map(config.get(key)).isEmpty())
+              .or(() -> writes(config, "/etc/ssh/ssh_host_\\w+_key"));
+      case OLD_HOST_KEYS ->
+          Optional.of("ssh_deletekeys").filter(key -> YamlText.isTurnedOff(config, key));
+    };
+  }
+
+  /// `hostname` takes precedence over `fqdn`.
+  static Optional<String> hostNameKey(Map<?, ?> config) {
+    return Stream.of("hostname", "fqdn").filter(config::containsKey).findFirst();
+  }
+
+  private static boolean isTemplated(String value) {
+    return value.contains(UserData.OWN_NAME) || value.contains(UserData.UNKNOWN);
+  }
+
+  private static Optional<String> writes(Map<?, ?> config, String path) {
+    return Optional.of("write_files")
+        .filter(key ->
+            YamlText.list(config.get(key)).stream()
+                .map(YamlText::map)
+                .filter(file -> YamlText.string(file.get("path")).matches(path))
+                .map(file -> YamlText.string(file.get("content")))
+                .anyMatch(content -> !content.isEmpty() && !isTemplated(content)));
   }
 }

@@ -2,10 +2,12 @@
 package io.varve.ops.seed;
 
 import io.varve.api.ApiException;
+import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.util.Base64;
 import java.util.List;
-import java.util.function.Consumer;
+import java.util.Map;
+import java.util.Optional;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
@@ -14,12 +16,18 @@ import java.util.regex.Pattern;
 /// log.
 final class SeedText {
   private static final int MAX_BYTES = 192 << 10;
-  private static final String HEADER = "#cloud-config\n";
-  private static final Pattern OTHER_FORMAT =
-      Pattern.compile(
-          "(?i)#(!|include|part-handler|cloud-boothook|cloud-config-)|## ?template:"
-              + "|content-type:|mime-version:|from nobody ");
-  private static final Pattern MAPPING = Pattern.compile("\\{|[\"']?[\\w-]+[\"']? *:(\\s|$)");
+
+  /// The number of fields in each type of public key, including the type itself.
+  private static final Map<String, Integer> KEY_FIELDS =
+      Map.of(
+          "ssh-rsa", 3,
+          "ssh-dss", 5,
+          "ssh-ed25519", 2,
+          "ecdsa-sha2-nistp256", 3,
+          "ecdsa-sha2-nistp384", 3,
+          "ecdsa-sha2-nistp521", 3,
+          "sk-ssh-ed25519@openssh.com", 3,
+          "sk-ecdsa-sha2-nistp256@openssh.com", 4);
 
   private static final Pattern KEY =
       Pattern.compile(
@@ -41,51 +49,6 @@ final class SeedText {
     }
   }
 
-  static String userData(String given, Consumer<String> warnings) {
-    String text = normalize("the user data", given);
-    String stripped = text.stripLeading();
-    if (OTHER_FORMAT.matcher(stripped).lookingAt()) {
-      return stripped;
-    }
-    requireMapping(
-        "the user data",
-        text,
-        "Give YAML that starts with #cloud-config, or a script that starts with #!.");
-
-    if (stripped.startsWith(HEADER.strip())) {
-      return stripped;
-    }
-    if (!text.isBlank()) {
-      warnings.accept("the user data lacks the first line #cloud-config, so Varve added it");
-    }
-    return HEADER + (text.isBlank() ? "{}\n" : text);
-  }
-
-  /// Finds a file of the wrong kind, and tabs. It does not parse YAML.
-  static void requireMapping(String what, String text, String cure) {
-    boolean first = true;
-    int number = 0;
-    for (String line : text.lines().toList()) {
-      number++;
-      String content = line.strip();
-      if (content.isEmpty()
-          || content.startsWith("#")
-          || content.startsWith("%")
-          || content.matches("---(\\s.*)?")) {
-        continue;
-      }
-      if (line.startsWith("\t")) {
-        throw ApiException.usage(
-            "line " + number + " of " + what + " is indented with a tab",
-            "Indent YAML with spaces.");
-      }
-      if (first && !MAPPING.matcher(content).lookingAt()) {
-        throw ApiException.usage("line " + number + " of " + what + " is not a YAML key", cure);
-      }
-      first = false;
-    }
-  }
-
   /// Returns the keys of a text in the format of `authorized_keys`.
   static List<String> publicKeys(String given) {
     List<String> keys =
@@ -94,22 +57,43 @@ final class SeedText {
             .map(String::strip)
             .filter(line -> !line.isEmpty() && !line.startsWith("#"))
             .toList();
-    if (keys.isEmpty() || !keys.stream().allMatch(SeedText::isPublicKey)) {
+    if (keys.isEmpty() || !keys.stream().allMatch(key -> blobOf(key).isPresent())) {
       throw ApiException.usage(
           given.contains("PRIVATE KEY")
               ? "the SSH key is a private key"
-              : "the SSH keys are not public keys in OpenSSH's format, one per line",
+              : "the SSH keys are cut off, or are not public keys in OpenSSH's format, one per"
+                    + " line",
           "Give a public key, such as ~/.ssh/id_ed25519.pub. Convert one from PuTTY with:"
               + " ssh-keygen -i -f FILE");
     }
     return keys;
   }
 
-  private static boolean isPublicKey(String line) {
+  /// The Base64 text of the key in a line of `authorized_keys`; empty unless the key is complete.
+  static Optional<String> blobOf(String line) {
     Matcher key = KEY.matcher(line);
-    return key.find()
-        && key.group(2).length() % 4 == 0
-        && new String(Base64.getDecoder().decode(key.group(2)), StandardCharsets.ISO_8859_1)
-            .startsWith(key.group(1), Integer.BYTES);
+    if (!key.find() || key.group(2).length() % 4 != 0) {
+      return Optional.empty();
+    }
+    String type = key.group(1);
+    byte[] bytes = Base64.getDecoder().decode(key.group(2));
+    boolean complete =
+        new String(bytes, StandardCharsets.ISO_8859_1).startsWith(type, Integer.BYTES)
+            && (!KEY_FIELDS.containsKey(type) || countFields(bytes) == KEY_FIELDS.get(type));
+    return complete ? Optional.of(key.group(2)) : Optional.empty();
+  }
+
+  /// Each field starts with its length. Returns -1 if the last one is incomplete.
+  private static int countFields(byte[] key) {
+    ByteBuffer rest = ByteBuffer.wrap(key);
+    int fields = 0;
+    for (; rest.hasRemaining(); fields++) {
+      int length = rest.remaining() < Integer.BYTES ? -1 : rest.getInt();
+      if (length < 0 || length > rest.remaining()) {
+        return -1;
+      }
+      rest.position(rest.position() + length);
+    }
+    return fields;
   }
 }

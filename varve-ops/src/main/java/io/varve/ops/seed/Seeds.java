@@ -15,9 +15,6 @@ import org.jspecify.annotations.Nullable;
 
 /// The NoCloud seeds of one request. The constructor refuses bad input.
 public final class Seeds {
-  private static final String NETWORK = "the network configuration";
-  private static final String ADDRESS = "${address}";
-  private static final String NAME = "${name}";
   private static final String LABEL = "[A-Za-z0-9]([A-Za-z0-9-]*[A-Za-z0-9])?";
 
   /// cloud-init keeps the machine ID, from which systemd-networkd derives its DHCP identity. This
@@ -46,11 +43,14 @@ public final class Seeds {
       touch $marker
       """;
 
+  /// With `sysprep` alone the keys are for root, whose login a guest's cloud-init would block.
+  private static final String ALLOW_ROOT = "#cloud-config\ndisable_root: false\n";
+
   private final List<String> names;
   private final boolean cloudInit;
-  private final String userData;
+  private final UserData userData;
   private final List<String> keys;
-  private final @Nullable String network;
+  private final @Nullable NetworkConfig network;
   private final List<String> addresses;
   private final Set<IdentityOverride> overrides = EnumSet.noneOf(IdentityOverride.class);
 
@@ -66,12 +66,13 @@ public final class Seeds {
   public Seeds(CloneVm request, List<String> names, Consumer<String> warnings) {
     this.names = names;
     cloudInit = !request.sysprep() || request.userData() != null || request.networkConfig() != null;
-    userData = SeedText.userData(Objects.requireNonNullElse(request.userData(), ""), warnings);
+    String defaults = cloudInit || request.sshKeys() == null ? "" : ALLOW_ROOT;
+    userData = new UserData(Objects.requireNonNullElse(request.userData(), defaults), warnings);
     keys = request.sshKeys() == null ? List.of() : SeedText.publicKeys(request.sshKeys());
     network =
         request.networkConfig() == null
             ? null
-            : SeedText.normalize(NETWORK, request.networkConfig());
+            : new NetworkConfig(request.networkConfig(), hostName(names.getLast()));
     addresses =
         request.firstAddress() == null
             ? List.of()
@@ -79,24 +80,23 @@ public final class Seeds {
     checkNames();
     findOverrides(request.sysprep(), warnings);
     checkNetwork(warnings);
-    if (!keys.isEmpty()
-        && userData.contains("\nusers:")
-        && !withoutComments(userData).contains("default")) {
-      warnings.accept(
-          "the SSH keys are for the default user, which 'users' in the user data does not list; add"
-              + " '- default' there, or they allow no login");
-    }
+    SeedLogins.check(userData, keys, warnings);
   }
 
   private void findOverrides(boolean sysprep, Consumer<String> warnings) {
-    if (userData.startsWith("#cloud-config")
-        && (userData.contains(NAME) || userData.contains(ADDRESS))) {
+    if (userData.hasVariables()) {
       warnings.accept(
           "${name} and ${address} are replaced only in the network configuration, not in the user"
               + " data");
     }
+    if (userData.config().containsKey("network")) {
+      warnings.accept(
+          "cloud-init ignores 'network' in the user data; give it as the network configuration");
+    }
     for (IdentityOverride each : IdentityOverride.values()) {
-      Optional<String> key = each.keyIn(userData);
+      Optional<String> key =
+          each.keyIn(userData.config())
+              .filter(found -> names.size() > 1 || !isOwnName(found, names.getFirst()));
       if (key.isPresent() && !(sysprep && each.keepsOriginal)) {
         overrides.add(each);
         warnings.accept(
@@ -111,14 +111,31 @@ public final class Seeds {
     return overrides.stream().filter(each -> each.keepsOriginal).map(each -> each.part).toList();
   }
 
-  /// False if the user data decides the host name.
-  public boolean setsHostName() {
-    return !overrides.contains(IdentityOverride.HOST_NAME)
-        && !overrides.contains(IdentityOverride.OLD_HOST_NAME);
+  /// True if a key of the user data sets the clone's name as the host name, with or without a
+  /// domain.
+  private boolean isOwnName(String key, String clone) {
+    String value = YamlText.string(userData.config().get(key));
+    return (value.replace(UserData.OWN_NAME, hostName(clone)) + ".")
+        .startsWith(hostName(clone) + ".");
   }
 
-  private static String withoutComments(String yaml) {
-    return yaml.replaceAll("(?m)(^|[ \\t])#.*", "");
+  /// False if the user data decides the host name, or may do so.
+  public boolean setsHostName() {
+    return userData.isComplete()
+        && !overrides.contains(IdentityOverride.HOST_NAME)
+        && !overrides.contains(IdentityOverride.OLD_HOST_NAME)
+        && IdentityOverride.hostNameKey(userData.config())
+            .map(key -> isOwnName(key, names.getFirst()))
+            .orElse(true);
+  }
+
+  /// False if the guests keep the original's network settings.
+  public boolean setsNetwork() {
+    return network != null && network.takesEffect();
+  }
+
+  boolean hasKeys() {
+    return !keys.isEmpty();
   }
 
   private void checkNames() {
@@ -131,39 +148,21 @@ public final class Seeds {
   }
 
   private void checkNetwork(Consumer<String> warnings) {
-    boolean numbered = network != null && withoutComments(network).contains(ADDRESS);
+    boolean numbered = network != null && network.isNumbered();
     if (numbered == addresses.isEmpty()) {
       throw ApiException.usage(
           "`firstAddress` and ${address} in the network configuration need each other",
           numbered
               ? "Add `firstAddress`, such as 192.0.2.10/24."
-              : "Give a `networkConfig` that contains ${address}.");
+              : "Give a `networkConfig` in which an interface has ${address}.");
     }
-    if (network == null) {
-      return;
-    }
-    String last = expand(network, names.getLast());
-    SeedText.requireSize(NETWORK, last);
-    SeedText.requireMapping(NETWORK, last, "Give YAML in cloud-init's network format 1 or 2.");
-    if (withoutComments(network).contains(ADDRESS + "/")) {
-      throw ApiException.usage(
-          "${address} already includes the prefix length",
-          "Remove the one after it from the network configuration.");
-    }
-    if (last.contains("${") || withoutComments(last).matches("(?s).*\\$(address|name)\\b.*")) {
-      throw ApiException.usage(
-          NETWORK + " has an unknown variable", "Use only ${address} and ${name}.");
-    }
-    if (!numbered
-        && names.size() > 1
-        && !withoutComments(network).matches("(?s).*(dhcp[46]: *(true|yes)|type: *dhcp).*")) {
-      warnings.accept(
-          NETWORK + " has neither DHCP nor ${address}, so the clones' addresses may collide");
+    if (network != null) {
+      network.check(names.size(), warnings);
     }
   }
 
   /// False if the service that [Sysprep] installs does all the work.
-  public boolean needsCloudInit() {
+  boolean needsCloudInit() {
     return cloudInit;
   }
 
@@ -171,8 +170,9 @@ public final class Seeds {
     return clone.replace('_', '-');
   }
 
+  /// Null unless the clone gets its `${address}`.
   public @Nullable String address(String clone) {
-    return addresses.isEmpty() ? null : addresses.get(names.indexOf(clone));
+    return addresses.isEmpty() || !setsNetwork() ? null : addresses.get(names.indexOf(clone));
   }
 
   /// The raw image of a clone's seed, with a new instance ID.
@@ -192,19 +192,15 @@ public final class Seeds {
               .append("'\n"));
     }
     image.add("meta-data", metaData.toString());
-    image.add("user-data", userData);
+    image.add("user-data", userData.text());
     image.add("vendor-data", RESET_MACHINE_ID);
     if (network != null) {
-      image.add("network-config", expand(network, clone));
+      String address = addresses.isEmpty() ? "" : addresses.get(names.indexOf(clone));
+      image.add("network-config", network.expand(hostName(clone), address));
     }
     if (!cloudInit && !keys.isEmpty()) {
       image.add("authorized_keys", String.join("\n", keys) + "\n");
     }
     return image.toBytes();
-  }
-
-  private String expand(String text, String clone) {
-    return text.replace(NAME, hostName(clone))
-        .replace(ADDRESS, Objects.requireNonNullElse(address(clone), ""));
   }
 }

@@ -6,15 +6,22 @@ import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
 import io.varve.engine.view.VmTemplates;
 import io.varve.ops.OperationContext;
+import io.varve.ops.files.GuestSystem;
 import io.varve.ops.files.GuestfsRun;
 import io.varve.ops.io.Tool;
 import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.regex.Pattern;
+import org.jspecify.annotations.Nullable;
 
 /// Removes a guest's identity with virt-sysprep, and installs a service that creates a new one from
-/// the seed at the first boot. It runs none of the guest's programs.
+/// the seed at the first boot. It also applies the [GuestEdits], and runs none of the guest's
+/// programs.
 public final class Sysprep implements VmTemplates.Preparation {
   /// The default operations would also delete users' SSH keys, cron jobs, mail and logs.
   private static final String OPERATIONS =
@@ -29,6 +36,12 @@ public final class Sysprep implements VmTemplates.Preparation {
           "/var/lib/cloud/seed/*",
           "/var/lib/systemd/random-seed",
           "/var/lib/NetworkManager/secret_key");
+
+  private static final int MAX_FILE = 256 << 10;
+  private static final int MAX_FILES = 200;
+
+  /// Other names could not be passed to virt-sysprep or printed safely.
+  private static final Pattern SAFE_PATH = Pattern.compile("/etc/[\\w ./@+-]+");
 
   private static final String UNIT_FILE = "/etc/systemd/system/varve-first-boot.service";
   private static final String WANTS = "/etc/systemd/system/sysinit.target.wants";
@@ -62,7 +75,11 @@ public final class Sysprep implements VmTemplates.Preparation {
       if [ -e "$seed/authorized_keys" ]; then
         umask 077
         mkdir -p /root/.ssh
-        { echo; cat "$seed/authorized_keys"; } >>/root/.ssh/authorized_keys
+        keys=/root/.ssh/authorized_keys
+        touch $keys
+        # sshd uses the first entry of a key, and cloud-init may have left one that blocks it.
+        cat "$seed/authorized_keys" $keys >$keys.new
+        mv $keys.new $keys
       fi
       if command -v restorecon >/dev/null; then restorecon -iR /etc/ssh /etc/host* /root/.ssh; fi
       sync
@@ -70,15 +87,15 @@ public final class Sysprep implements VmTemplates.Preparation {
       """;
 
   private final OperationContext context;
-  private final boolean cloudInit;
+  private final Seeds seeds;
   private final Tool sysprep;
   private final Tool guestfish;
+  private @Nullable GuestEdits edits;
 
-  /// @param cloudInit require cloud-init in the guest, and enable it
   /// @throws ApiException if a tool is missing
-  public Sysprep(OperationContext context, boolean cloudInit) {
+  public Sysprep(OperationContext context, Seeds seeds) {
     this.context = context;
-    this.cloudInit = cloudInit;
+    this.seeds = seeds;
     sysprep = find(context, "virt-sysprep");
     guestfish = find(context, "guestfish");
   }
@@ -93,28 +110,58 @@ public final class Sysprep implements VmTemplates.Preparation {
 
   @Override
   public void check(List<Path> snapshot) throws IOException {
-    List<String> arguments = new ArrayList<>(List.of("--ro", "-i"));
-    arguments.addAll(drives(snapshot));
-    for (String program : List.of("/lib/systemd/systemd", "/usr/bin/cloud-init")) {
-      arguments.addAll(List.of("is-file", program, "followsymlinks:true", ":"));
+    try (GuestSystem guest = inspect(snapshot)) {
+      if (!guest.isFile("/lib/systemd/systemd")) {
+        throw unsupported();
+      }
+      boolean installed = guest.isFile("/usr/bin/cloud-init");
+      if (seeds.needsCloudInit() && !installed) {
+        throw new RefusedException(
+            ProblemCode.VM_REFUSED,
+            "the guest has no cloud-init to read the user data or the network configuration",
+            "Install cloud-init in the template, or omit both.");
+      }
+      if (seeds.hasKeys() && !guest.isFile("/usr/sbin/sshd")) {
+        context.warn("the guest has no SSH server, so the SSH keys allow no login");
+      }
+      boolean runs =
+          seeds.needsCloudInit() || (installed && !guest.isFile(GuestEdits.CLOUD_INIT_DISABLED));
+      edits = plan(guest, new GuestEdits(seeds, runs, context::warn));
     }
-    arguments.removeLast();
-    Tool.Result result = GuestfsRun.of(context, "inspecting the guest", guestfish, arguments);
-    if (result.text().contains("no operating system") || result.text().contains("multi-boot")) {
-      throw unsupported();
+  }
+
+  private GuestSystem inspect(List<Path> snapshot) throws IOException {
+    try {
+      return GuestSystem.inspect(context, guestfish, drives(snapshot));
+    } catch (IOException e) {
+      String message = String.valueOf(e.getMessage());
+      if (message.contains("no operating system") || message.contains("multi-boot")) {
+        throw unsupported();
+      }
+      throw new IOException(message + " (test libguestfs with libguestfs-test-tool)", e);
     }
-    requireSuccess(guestfish, result);
-    List<String> answers =
-        result.text().lines().filter(line -> line.matches("true|false")).toList();
-    if (answers.size() != 2 || answers.getFirst().equals("false")) {
-      throw unsupported();
+  }
+
+  private GuestEdits plan(GuestSystem guest, GuestEdits plan) throws IOException {
+    for (String pattern : GuestEdits.PATTERNS) {
+      List<String> paths = guest.find(pattern);
+      boolean skipped = paths.size() > MAX_FILES;
+      for (String path : paths.stream().limit(MAX_FILES).toList()) {
+        if (!SAFE_PATH.matcher(path).matches()) {
+          skipped = true;
+        } else if (guest.isFile(path)) {
+          Optional<String> text = guest.read(path, MAX_FILE);
+          skipped |= text.isEmpty();
+          plan.add(path, text.orElse(""));
+        }
+      }
+      if (skipped) {
+        context.warn(
+            "Varve has not checked all of the guest's %s, because of their size, number or names"
+                .formatted(pattern));
+      }
     }
-    if (cloudInit && answers.getLast().equals("false")) {
-      throw new RefusedException(
-          ProblemCode.VM_REFUSED,
-          "the guest has no cloud-init to read the user data or the network configuration",
-          "Install cloud-init in the template, or omit both.");
-    }
+    return plan;
   }
 
   private static RefusedException unsupported() {
@@ -132,12 +179,30 @@ public final class Sysprep implements VmTemplates.Preparation {
     arguments.addAll(List.of("--write", UNIT_FILE + ":" + UNIT, "--mkdir", WANTS));
     arguments.addAll(List.of("--link", UNIT_FILE + ":" + WANTS + "/varve-first-boot.service"));
     DELETED.forEach(path -> arguments.addAll(List.of("--delete", path)));
-    if (cloudInit) {
-      arguments.addAll(List.of("--delete", "/etc/cloud/cloud-init.disabled"));
+    GuestEdits planned = Objects.requireNonNull(edits);
+    planned.deleted().forEach(path -> arguments.addAll(List.of("--delete", path)));
+
+    // Network settings may contain secrets, which must not be on a command line.
+    Path commands = Files.createTempFile("varve-sysprep", null);
+    try {
+      StringBuilder text = new StringBuilder();
+      planned
+          .written()
+          .forEach((path, content) ->
+              text.append(
+                  "mkdir %s\nwrite %s:%s\n"
+                      .formatted(
+                          path.substring(0, path.lastIndexOf('/')),
+                          path,
+                          (content.stripTrailing() + "\n").replace("\n", "\\\n"))));
+      Files.writeString(commands, text);
+      arguments.addAll(List.of("--commands-from-file", commands.toString()));
+      // The operation `customize` begins by writing a machine ID, which all clones would share.
+      arguments.addAll(List.of("--write", "/etc/machine-id:", "--selinux-relabel"));
+      requireSuccess(sysprep, GuestfsRun.of(context, "running virt-sysprep", sysprep, arguments));
+    } finally {
+      Files.delete(commands);
     }
-    // The operation `customize` begins by writing a machine ID, which all clones would share.
-    arguments.addAll(List.of("--write", "/etc/machine-id:", "--selinux-relabel"));
-    requireSuccess(sysprep, GuestfsRun.of(context, "running virt-sysprep", sysprep, arguments));
   }
 
   private static List<String> drives(List<Path> files) {

@@ -51,9 +51,7 @@ final class VmCloning {
     VmTemplates.Setup setup =
         new VmTemplates.Setup(
                 seeds == null ? null : seeds::image,
-                seeds != null && request.sysprep()
-                    ? new Sysprep(context, seeds.needsCloudInit())
-                    : null,
+                seeds != null && request.sysprep() ? new Sysprep(context, seeds) : null,
                 request.start())
             .withStorage(request.targetPool(), request.instant());
     List<ClonedVm> clones = new ArrayList<>();
@@ -109,7 +107,7 @@ final class VmCloning {
             seeds == null
                 ? List.of("host name", "machine ID", "SSH host keys")
                 : seeds.preserved());
-    if (request.networkConfig() == null) {
+    if (seeds == null || !seeds.setsNetwork()) {
       shared.add("static IP addresses");
     }
     shared.add("file system UUIDs");

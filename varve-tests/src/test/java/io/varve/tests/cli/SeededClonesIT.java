@@ -89,7 +89,7 @@ class SeededClonesIT {
     bed.ok("vm clone web-001 next --cloud-init /dev/null");
     assertThat(bed.files("next")).hasSize(3);
     assertThat(content("p/next-seed")).contains("'next'").doesNotContain(PASSWORD);
-    assertThat(bed.ok("vm clone web-001 twin -n 2")).containsOnlyOnce("machine ID");
+    assertThat(bed.ok("vm clone web-001 twin -n 2")).containsOnlyOnce("machine ID").contains("MAC");
     assertThat(content("p/twin-002-seed")).contains("'web-001'");
 
     bed.ok("vm protect web-002 --keep 7d --to other");
@@ -105,12 +105,15 @@ class SeededClonesIT {
   @Test
   void onlyTheSeedHasTheUserData() throws IOException {
     template("");
-    String options = " --json --cloud-init " + userData + " --network-config " + userData;
+    Path network =
+        Files.writeString(bed.host.folder.resolve("network"), "version: 2\n# " + PASSWORD);
+    String options = " --json --cloud-init " + userData + " --network-config " + network;
     assertThat(
             bed.ok("vm clone debian@v1 web" + options)
                 + bed.fails("vm clone debian@v1 web" + options)
                 + bed.virsh("dumpxml web"))
         .doesNotContain(PASSWORD);
+    Files.delete(network);
     Path seed = bed.host.libvirt.file("p/web-seed");
     assertThat(
             ToolRun.of(List.of("grep", "-rl", PASSWORD, bed.host.folder.toString())).out().lines())
@@ -167,8 +170,8 @@ class SeededClonesIT {
               bed.host.folder.resolve(tool),
               """
               #!/bin/sh
-              for word; do
-                case $word in /lib/systemd/systemd | /etc/cloud) echo true ;; /usr/*) echo false ;; esac
+              while read -r command word; do
+                case $command$word in echo*) echo "$word" ;; */usr/*) echo false ;; -is-*) echo true ;; esac
               done
               """);
       Files.setAttribute(script, "unix:mode", 0700);

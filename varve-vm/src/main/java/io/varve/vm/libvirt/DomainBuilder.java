@@ -213,6 +213,9 @@ final class DomainBuilder {
   void renewAddresses(String reason) {
     removeAddresses();
     change(CHANGED, "UUID and MAC addresses", "new, because " + reason);
+    if (!devices("interface").isEmpty()) {
+      change(CHANGED, "network", "a guest whose settings name the old MAC address gets none");
+    }
   }
 
   /// A copy inherits the snapshots of its original. If the stored definition is of another domain
