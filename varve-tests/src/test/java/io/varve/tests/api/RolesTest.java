@@ -47,7 +47,7 @@ class RolesTest extends ApiTest {
           acceptDamage listHooks removeHook scrub setHook setScrubSchedule showVmDefinition testHook
           defineVm takeInVm protectVmGroup
           scheduleVerification unscheduleVerification restoreVm resumeRestore abortRestore
-          drillHost
+          restoreHost drillHost
           addRepository listRepositories removeRepository lockRepository
           createBackups listBackups checkBackups deleteBackup
           """);
