@@ -22,7 +22,6 @@ import io.varve.engine.recovery.Restores;
 import io.varve.engine.replica.ReplicaInventory;
 import io.varve.engine.replica.ReplicaReader;
 import io.varve.engine.vm.VmFile;
-import io.varve.image.device.Attempt;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

@@ -12,7 +12,6 @@ import io.varve.engine.internal.replication.TreeFetch;
 import io.varve.engine.internal.schedule.EngineServices;
 import io.varve.engine.recovery.Restores;
 import io.varve.engine.replica.ReplicaReader;
-import io.varve.image.device.Attempt;
 import java.io.IOException;
 import java.nio.file.Path;
 import org.jspecify.annotations.Nullable;
