@@ -156,6 +156,20 @@ final class RestoredStateTest {
   }
 
   @Test
+  void aFailbackIgnoresDamageOfTheReplicaInDataThatThisHostHas() throws IOException {
+    web.send(false);
+    Rot rot = Rot.inSnapshots(site.nas, DiskAddress.parse("vault/web")).getLast();
+    Guest moved = site.restore(site.kvm2, "main", "web", null);
+    moved.write("vda", 7, 2);
+    moved.send(false);
+    rot.flip();
+    site.nas.call(ScrubOperations.SCRUB, new Scrub("vault", null, "0", false, false, null));
+
+    site.failBack(web, "web");
+    assertThat(web.state).isEqualTo(moved.state);
+  }
+
+  @Test
   void aFailbackRefusesToBuildOnDamagedLocalData() throws IOException {
     web.send(false);
     Guest moved = site.restore(site.kvm2, "main", "web", null);

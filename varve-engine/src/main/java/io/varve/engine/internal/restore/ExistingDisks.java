@@ -145,7 +145,7 @@ final class ExistingDisks implements RestoreTarget {
                 "%s is not part of @%s, and stays as it is".formatted(disk, point.name())));
     if (attempt.earlier() == null) {
       attempt.overlays().requireAbsent();
-      if (!spec.allowDamage()) {
+      if (owner instanceof ReplacedVm && !spec.allowDamage()) {
         RestoreFetch.requireUndamaged(attempt.reader(), point);
       }
     }

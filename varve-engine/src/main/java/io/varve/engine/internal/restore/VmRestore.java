@@ -246,9 +246,9 @@ final class VmRestore implements OverlaySwitch.Host {
   }
 
   /// A dry run and a live restore check for known damage in advance. A copy would encounter it
-  /// anyway.
+  /// anyway. A failback needs only the data that this host lacks.
   void requireUndamaged() {
-    if (!resumed && !spec.allowDamage()) {
+    if (!resumed && !spec.allowDamage() && spec.target() != Restores.Target.FAILBACK) {
       RestoreFetch.requireUndamaged(reader, point);
     }
   }
