@@ -325,6 +325,7 @@ public interface Restores {
   ///
   /// @param key its [Spec#vmId]
   /// @param id its permanent id; null if the source does not record one
+  /// @param selector the [Spec#snapshot] of the `point`
   /// @param point null if it has none that is early enough, or with a `problem`
   /// @param settings see [io.varve.engine.replica.Replicas.Settings]
   /// @param cloneDepth the number of other disks that back it
@@ -332,6 +333,7 @@ public interface Restores {
       String name,
       UUID key,
       @Nullable UUID id,
+      @Nullable String selector,
       @Nullable Point point,
       @Nullable VarveException problem,
       @Nullable String settings,

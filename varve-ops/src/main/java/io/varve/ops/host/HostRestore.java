@@ -52,6 +52,7 @@ public final class HostRestore {
   private final OperationContext context;
   private final HostRestorePlan plan;
   private final SettingsRestore settings;
+  private final PendingSettings pending;
   private final Hypervisors hypervisors;
   private final List<HostRestoreStep> steps = new ArrayList<>();
 
@@ -68,6 +69,7 @@ public final class HostRestore {
     this.context = context;
     this.plan = plan;
     this.settings = new SettingsRestore(context, request, plan.source().name());
+    this.pending = new PendingSettings(context.home(), plan.source().name());
     this.hypervisors = Hypervisors.of(context.varve());
   }
 
@@ -101,6 +103,7 @@ public final class HostRestore {
     // The VM that was sent last knows the host best.
     List<HostSettings> newestFirst =
         plan.entries().stream()
+            .filter(entry -> !entry.own())
             .map(HostRestorePlan.Entry::vm)
             .sorted(Comparator.comparing(HostRestore::taken).reversed())
             .map(HostSource.Vm::settings)
@@ -110,6 +113,9 @@ public final class HostRestore {
       HostSettings old = entry.vm().settings();
       if (old != null && entry.present() == null) {
         settings.reserve(old);
+      }
+      if (old != null && !entry.own() && !request.dryRun()) {
+        pending.store(entry.vm(), old);
       }
     }
     networks(newestFirst);
@@ -138,15 +144,25 @@ public final class HostRestore {
                     problem.code(),
                     problem.detail(),
                     problem.cure())));
+    boolean ok =
+        Stream.concat(steps.stream(), vms.stream().flatMap(vm -> vm.steps().stream()))
+            .allMatch(step -> step.problem() == null);
+    List<String> withheld = withheld();
+    if (ok && withheld.isEmpty() && !request.dryRun()) {
+      for (int i = 0; i < vms.size(); i++) {
+        if (request.start() || !vms.get(i).wasRunning()) {
+          pending.delete(plan.entries().get(i).vm());
+        }
+      }
+    }
     return new RestoredHost(
         plan.source().name(),
         !request.dryRun(),
-        Stream.concat(steps.stream(), vms.stream().flatMap(vm -> vm.steps().stream()))
-            .allMatch(step -> step.problem() == null),
+        ok,
         steps,
         vms,
         plan.skipped(),
-        withheld(),
+        withheld,
         newestFirst.stream()
             .limit(1)
             .flatMap(each -> each.hooks().stream())
@@ -163,7 +179,7 @@ public final class HostRestore {
     Set<String> withheld = new TreeSet<>();
     for (HostRestorePlan.Entry entry : plan.entries()) {
       HostSettings old = entry.vm().settings();
-      if (old != null && !request.takeOver()) {
+      if (old != null && !entry.own() && !request.takeOver()) {
         List<String> to = new ArrayList<>(settings.destinations(old));
         if (entry.present() != null) {
           to.removeAll(VmDirectory.of(context.varve()).destinations(entry.name()));
@@ -231,7 +247,9 @@ public final class HostRestore {
               problem.code(),
               problem.detail(),
               problem.cure()));
-    } else if (old != null && !entry.request().disksOnly()) {
+    } else if (old == null && !entry.request().disksOnly()) {
+      attempt(own, PROTECTION, "keep the rule from it", () -> reserve(entry));
+    } else if (old != null && !entry.own() && !entry.request().disksOnly()) {
       for (String device : Objects.requireNonNull(entry.request().exclude())) {
         own.add(
             new HostRestoreStep(
@@ -241,6 +259,11 @@ public final class HostRestore {
       if (request.start() && old.running()) {
         attempt(own, START, "start it", () -> start(entry));
       }
+    }
+    if (entry.present() != null && !entry.own() && request.before() != null) {
+      own.add(
+          new HostRestoreStep(
+              DISKS, "it was here already, so its disks are not set back", null, null, null));
     }
     HostRestoreState state =
         problem != null
@@ -255,6 +278,12 @@ public final class HostRestore {
         old != null && old.running(),
         restored,
         own);
+  }
+
+  /// Without settings, the UUID of its domain is known only now.
+  private @Nullable String reserve(HostRestorePlan.Entry entry) throws IOException {
+    settings.reserve(entry.name());
+    return null;
   }
 
   /// The flag in the snapshot's definition may be older. Once the VM is protected, it is the
@@ -281,7 +310,7 @@ public final class HostRestore {
   private void protect(HostRestorePlan.Entry entry, HostRestoreVm result) {
     HostSettings old = entry.vm().settings();
     String command = "varve vm protect %s --keep 7d".formatted(entry.name());
-    if (result.state() == HostRestoreState.FAILED) {
+    if (result.state() == HostRestoreState.FAILED || entry.own()) {
       return;
     }
     if (entry.request().disksOnly()) {

@@ -34,16 +34,21 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /// Compares a [HostSource] with this host, and so decides what is left to restore. It stores
-/// nothing: the VMs that are registered and the unfinished restores show how far an earlier run
-/// got.
+/// nothing: the registered VMs, the unfinished restores and the [PendingSettings] show how far an
+/// earlier run got.
 ///
 /// @param skipped see [HostSource#skipped]
 record HostRestorePlan(HostSource source, List<Entry> entries, List<String> skipped) {
   /// @param present its name on this host; null if it has to be restored
   /// @param request restores it, and does not start it
   /// @param refusal why it cannot be restored; null unless the plan knows that
+  /// @param own this host has written its settings to the source, so there are none to restore
   record Entry(
-      HostSource.Vm vm, @Nullable String present, RestoreVm request, @Nullable Problem refusal) {
+      HostSource.Vm vm,
+      @Nullable String present,
+      RestoreVm request,
+      @Nullable Problem refusal,
+      boolean own) {
     String name() {
       return present == null ? vm.name() : present;
     }
@@ -61,9 +66,18 @@ record HostRestorePlan(HostSource source, List<Entry> entries, List<String> skip
         VmDirectory.of(context.varve()).list().stream()
             .filter(vm -> !isOnlyMirrors(vm, source, context))
             .toList();
-    for (HostSource.Vm vm : source.vms()) {
-      if (!unfinished.contains(vm.name())) {
-        localName(vm, registered, request.pool(), context).ifPresent(name -> present.put(vm, name));
+    PendingSettings pending = new PendingSettings(context.home(), source.name());
+    for (int i = 0; i < source.vms().size(); i++) {
+      HostSource.Vm vm = source.vms().get(i);
+      Optional<String> name =
+          unfinished.contains(vm.name())
+              ? Optional.empty()
+              : localName(vm, registered, request.pool(), context);
+      if (name.isPresent()) {
+        if (isOfThisHost(vm, context)) {
+          source.vms().set(i, pending.read(vm).map(vm::withSettings).orElse(vm));
+        }
+        present.put(source.vms().get(i), name.get());
       }
     }
     return of(request, context, source, present, unfinished, registered);
@@ -96,8 +110,11 @@ record HostRestorePlan(HostSource source, List<Entry> entries, List<String> skip
     for (HostSource.Vm vm : selected) {
       List<HostSource.Vm> namesakes =
           selected.stream().filter(each -> each.name().equals(vm.name())).toList();
+      // The VM of another host is no version of this one, so the restore fails instead.
       if (!present.containsKey(vm)
-          && namesakes.stream().anyMatch(each -> vm.name().equals(present.get(each)))) {
+          && namesakes.stream()
+              .filter(each -> host(vm).isEmpty() || host(vm).equals(host(each)))
+              .anyMatch(each -> vm.name().equals(present.get(each)))) {
         skipped.add(vm.name() + ": another VM of this name is restored");
         continue;
       }
@@ -111,7 +128,9 @@ record HostRestorePlan(HostSource source, List<Entry> entries, List<String> skip
                   : namesakes.stream().filter(each -> !present.containsKey(each)).count() > 1
                       ? ambiguous(vm, single)
                       : null;
-      entries.add(new Entry(vm, present.get(vm), single, refusal));
+      String name = present.get(vm);
+      entries.add(
+          new Entry(vm, name, single, refusal, name != null && isOwn(vm, name, source, context)));
     }
     if (entries.isEmpty()) {
       throw new ApiException(
@@ -125,6 +144,19 @@ record HostRestorePlan(HostSource source, List<Entry> entries, List<String> skip
               "List what it has: varve replica vms " + ShellWord.of(source.name())));
     }
     return new HostRestorePlan(source, entries, skipped);
+  }
+
+  private static boolean isOfThisHost(HostSource.Vm vm, OperationContext context) {
+    return host(vm).filter(Hypervisors.of(context.varve()).hostName()::equals).isPresent();
+  }
+
+  /// The lost host may have had the name of this one.
+  private static boolean isOwn(
+      HostSource.Vm vm, String name, HostSource source, OperationContext context)
+      throws IOException {
+    return isOfThisHost(vm, context)
+        && VmDirectory.of(context.varve()).destinations(name).contains(source.name())
+        && new PendingSettings(context.home(), source.name()).read(vm).isEmpty();
   }
 
   /// A pool of mirrors lists the VMs of the lost host, which this host does not have.
@@ -163,12 +195,19 @@ record HostRestorePlan(HostSource source, List<Entry> entries, List<String> skip
     List<HostSource.Vm> selected = new ArrayList<>();
     for (HostSource.Vm vm : source.vms()) {
       String host = host(vm).orElse(null);
-      if (host != null
-          && (request.fromHost().contains(host) || (present.contains(vm) && host.equals(self)))) {
+      // A VM that cannot be read may be of the lost host.
+      if (host == null
+          ? vm.stored().problem() != null
+          : request.fromHost().contains(host) || (present.contains(vm) && host.equals(self))) {
         selected.add(vm);
       } else {
         skipped.add(
             vm.name() + (host == null ? ": its host is not recorded" : ": is of host " + host));
+      }
+    }
+    for (String host : request.fromHost()) {
+      if (selected.stream().noneMatch(vm -> host(vm).equals(Optional.of(host)))) {
+        context.warn("%s has no VM of host '%s'".formatted(source.name(), host));
       }
     }
     return selected;
@@ -203,18 +242,19 @@ record HostRestorePlan(HostSource source, List<Entry> entries, List<String> skip
         point != null
             && (!point.domain()
                 || registered.stream().anyMatch(each -> each.name().equals(vm.name())))
-            && point.disks().stream()
-                .allMatch(disk -> hasSnapshot(DiskAddress.disk(pool, disk.name()), point, context));
+            && point.disks().stream().allMatch(disk -> hasSnapshot(pool, disk, point, context));
     return complete ? Optional.of(vm.name()) : Optional.empty();
   }
 
   private static boolean hasSnapshot(
-      DiskAddress disk, Restores.Point point, OperationContext context) {
+      String pool, Restores.Disk disk, Restores.Point point, OperationContext context) {
+    // Two hosts take scheduled snapshots of one name in the same second.
+    long tolerance = disk.equals(point.disks().getFirst()) ? 0 : 999;
     try {
-      return context.varve().snapshots().list(disk).stream()
+      return context.varve().snapshots().list(DiskAddress.disk(pool, disk.name())).stream()
           .anyMatch(each ->
               each.name().equals(point.snapshot())
-                  && Duration.between(each.created(), point.taken()).abs().toSeconds() == 0);
+                  && Duration.between(each.created(), point.taken()).abs().toMillis() <= tolerance);
     } catch (NotFoundException _) {
       return false;
     }

@@ -45,6 +45,10 @@ record HostSource(String name, List<Vm> vms, List<String> skipped, List<String> 
       return stored.name();
     }
 
+    Vm withSettings(HostSettings changed) {
+      return new Vm(stored, selector, cloneDepth, changed, null);
+    }
+
     private static Vm of(Restores.Stored stored, @Nullable String selector, int depth) {
       String text = stored.settings();
       try {
@@ -94,15 +98,10 @@ record HostSource(String name, List<Vm> vms, List<String> skipped, List<String> 
     try (ReplicaReader reader = ReplicaLinks.read(context, place, !request.interactive())) {
       for (Restores.Stored each :
           Restores.of(context.varve()).survey(reader, name, request.before())) {
-        Restores.Point point = each.point();
-        if (point == null && each.problem() == null) {
+        if (each.point() == null && each.problem() == null) {
           later.add(each.name());
         } else {
-          String selector =
-              point == null || request.before() == null
-                  ? null
-                  : "#" + point.disks().getFirst().snapshot();
-          vms.add(Vm.of(each, selector, each.cloneDepth()));
+          vms.add(Vm.of(each, each.selector(), each.cloneDepth()));
         }
       }
     }

@@ -41,6 +41,9 @@ import java.util.stream.Stream;
 /// Gives restored VMs and their new host the protection in their [HostSettings]. It adds what is
 /// missing and changes nothing that was set on this host, so it can be repeated.
 public final class SettingsRestore {
+  private static final HostRules.Member RESERVED =
+      new HostRules.Member(null, null, true, Set.of(), null, null);
+
   private final OperationContext context;
   private final RestoreHost request;
   private final String source;
@@ -115,7 +118,17 @@ public final class SettingsRestore {
     VmDirectory vms = VmDirectory.of(context.varve());
     if (owner == null
         || vms.list().stream().noneMatch(each -> vms.id(each.name()).equals(Optional.of(owner)))) {
-      store.record(old.domain(), new HostRules.Member(null, null, true, Set.of(), null, null));
+      store.record(old.domain(), RESERVED);
+    }
+  }
+
+  /// Keeps the rule from a restored VM without settings, until the user protects it. The rule may
+  /// write to the source.
+  public void reserve(String vm) throws IOException {
+    String domain =
+        VmDirectory.of(context.varve()).guest(vm).map(VmDirectory.Guest::uuid).orElse(null);
+    if (!request.dryRun() && domain != null && store.rule().isPresent() && isUnprotected(vm)) {
+      store.record(domain, RESERVED);
     }
   }
 

@@ -6,25 +6,40 @@ import static io.varve.api.recovery.HostRestoreState.PRESENT;
 import static io.varve.api.recovery.HostRestoreState.RESTORED;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.assertj.core.api.Assertions.tuple;
 
 import io.varve.api.ApiException;
+import io.varve.api.Channel;
+import io.varve.api.Role;
 import io.varve.api.copy.CopyOperations;
 import io.varve.api.copy.SendDisks;
+import io.varve.api.protection.ProtectHost;
 import io.varve.api.protection.ProtectVm;
 import io.varve.api.protection.ProtectionOperations;
 import io.varve.api.protection.ProtectionSetting;
 import io.varve.api.protection.ShowPolicy;
 import io.varve.api.recovery.HostRestoreState;
+import io.varve.api.recovery.HostRestoreStep;
 import io.varve.api.recovery.HostRestoreVm;
 import io.varve.api.recovery.RestoreHost;
 import io.varve.api.recovery.RestoreOperations;
 import io.varve.api.recovery.RestoredHost;
 import io.varve.engine.model.DiskSpec;
+import io.varve.engine.model.PoolSpec;
+import io.varve.engine.recovery.Drill;
+import io.varve.engine.recovery.Restores;
+import io.varve.engine.recovery.Verifications;
+import io.varve.ops.auth.Caller;
+import io.varve.ops.json.ApiJson;
 import io.varve.testkit.MemoryFolder;
 import java.io.IOException;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.time.Instant;
+import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
+import java.util.Set;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -133,5 +148,138 @@ final class HostRestoreTest {
           .extracting(HostRestoreVm::state)
           .containsExactly(expected);
     }
+  }
+
+  @Test
+  void aVmOfThisHostDoesNotCountForItsLostNamesake() throws IOException {
+    protect(site.kvm1, "web", "first");
+    protect(site.kvm2, "web", "second");
+
+    RestoredHost result = restore(to(site.kvm2).fromHost(List.of("kvm1")));
+
+    assertThat(result.ok()).isFalse();
+    assertThat(result.vms())
+        .extracting(HostRestoreVm::host, HostRestoreVm::state)
+        .containsExactlyInAnyOrder(tuple("kvm1", FAILED), tuple("kvm2", PRESENT));
+  }
+
+  @Test
+  void theOwnVmsOfThisHostAreLeftAlone() throws IOException {
+    protect(site.kvm1, "web", "web");
+    protect(site.kvm2, "db", "db");
+
+    assertThat(restore(to(site.kvm2).fromHost(List.of("kvm1"))).vms())
+        .filteredOn(vm -> vm.name().equals("db"))
+        .singleElement()
+        .satisfies(vm -> assertThat(vm.steps()).isEmpty());
+  }
+
+  @Test
+  void aDamagedVmFailsTheRestoreOfItsHost() throws IOException {
+    protect(site.kvm1, "db", "db");
+    Guest web = protect(site.kvm1, "web", "web");
+    for (Rot each : Rot.inStates(site.nas, "vault", web.domain.uuid)) {
+      each.flip();
+    }
+
+    assertThat(restore(to(site.kvm2).fromHost(List.of("kvm1"))).vms())
+        .extracting(HostRestoreVm::name, HostRestoreVm::state)
+        .containsExactly(tuple("db", RESTORED), tuple("web", FAILED));
+  }
+
+  /// The first run has replaced the settings in the source.
+  @Test
+  void aRepeatedTakeOverAddsTheDestinationThatWasMissing() throws IOException {
+    site.kvm1.varve.pools().create(PoolSpec.virtual("usb", root.resolve("old")));
+    protect(site.kvm1, "web", "web");
+    site.kvm1.call(
+        ProtectionOperations.PROTECT, ProtectVm.of("web").to(List.of(Site.VAULT, "usb")).build());
+    site.upkeep(site.kvm1);
+    assertThat(restore(to(site.kvm2).takeOver(true)).ok()).isFalse();
+
+    site.kvm2.varve.pools().create(PoolSpec.virtual("usb", root.resolve("new")));
+
+    assertThat(restore(to(site.kvm2).takeOver(true)).ok()).isTrue();
+    assertThat(setting("web", ProtectionSetting.TO)).containsExactly(Site.VAULT, "usb");
+    assertThat(site.kvm2.folder.resolve("home/host-restore")).isEmptyDirectory();
+  }
+
+  @Test
+  void theRuleDoesNotTakeOverAVmWithoutSettings() throws IOException {
+    Guest.create(site.kvm1, "main", "web", "web", List.of("web"));
+    site.kvm1.call(
+        new Caller("bob", Role.OPERATOR, Set.of(), Channel.COMMAND),
+        CopyOperations.SEND,
+        new SendDisks("vm:web", "fast", false, false, null, false));
+    site.kvm2.call(
+        ProtectionOperations.PROTECT_HOST,
+        ApiJson.mapper()
+            .convertValue(
+                Map.of(
+                    "libvirt",
+                    site.kvm2.libvirt.uri(),
+                    "pool",
+                    "main",
+                    "keep",
+                    "1h",
+                    "to",
+                    List.of("kvm1:fast")),
+                ProtectHost.class));
+
+    assertThat(restore(RestoreHost.of("kvm1:fast", "main").libvirt(site.kvm2.libvirt.uri())).vms())
+        .flatExtracting(HostRestoreVm::steps)
+        .extracting(HostRestoreStep::code)
+        .containsExactly("settings-not-found");
+    site.upkeep(site.kvm2);
+
+    assertThat(setting("web", ProtectionSetting.TO)).isEmpty();
+  }
+
+  @Test
+  void aDiskThatHasLeftItsVmIsRestoredOnItsOwn() throws IOException {
+    Guest web = protect(site.kvm1, "web", "web");
+    web.addDisk("data");
+    web.send(false);
+    web.write("vdb", 0, 5);
+    web.removeDisk("vdb");
+    web.send(false);
+    site.kvm1.call(
+        CopyOperations.SEND, new SendDisks("disk:data", Site.VAULT, false, false, null, false));
+
+    for (HostRestoreState expected : List.of(RESTORED, PRESENT)) {
+      assertThat(restore(to(site.kvm2)).vms())
+          .extracting(HostRestoreVm::name, HostRestoreVm::state)
+          .containsExactly(tuple("data", expected), tuple("web", expected));
+    }
+  }
+
+  @Test
+  void theReplicationOfAPoolLeavesOutTheDisksOfADrill() throws IOException {
+    protect(site.kvm1, "web", "web");
+    List<List<String>> replicated = new ArrayList<>();
+    Drill.Vm web =
+        new Drill.Vm(
+            new Verifications.Spec("main", "web", null, Duration.ZERO, null, List.of(), null),
+            false,
+            new Drill.Source() {
+              @Override
+              public Restores.Spec select() {
+                return Restores.Spec.of(Site.VAULT, "web", "main")
+                    .libvirt(site.kvm1.libvirt.uri())
+                    .build();
+              }
+
+              @Override
+              public Restores.Transport transport(Restores.Spec restore) {
+                return site.direct();
+              }
+            });
+
+    Verifications.of(site.kvm1.varve)
+        .drill(
+            new Drill(Site.VAULT, "main", site.kvm1.libvirt.uri(), null, List.of(web), true),
+            _ -> replicated.add(site.kvm1.varve.copies().disks("pool:main")));
+
+    assertThat(replicated).containsExactly(List.of("main/web"));
   }
 }

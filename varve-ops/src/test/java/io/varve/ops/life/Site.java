@@ -138,7 +138,7 @@ final class Site implements AutoCloseable {
     return Replicas.of(nas.varve).open("vault");
   }
 
-  private Restores.Transport direct() {
+  Restores.Transport direct() {
     return new Restores.Transport() {
       @Override
       public ReplicaReader connect() {

@@ -26,7 +26,6 @@ import io.varve.engine.internal.restore.live.RestoreOverlays;
 import io.varve.engine.internal.restore.live.SourceHold;
 import io.varve.engine.internal.schedule.EngineServices;
 import io.varve.engine.internal.snapshot.storage.DiskSnapshots;
-import io.varve.engine.internal.tree.Plan;
 import io.varve.engine.internal.tree.Resolver;
 import io.varve.engine.recovery.Histories;
 import io.varve.engine.recovery.Restores;
@@ -116,7 +115,8 @@ public final class RestoresImpl implements Restores {
 
   @Override
   public List<Stored> survey(ReplicaReader reader, String source, @Nullable Instant before) {
-    return new SourceSurvey(reader, reader.list(), source, before).list();
+    return new SourceSurvey(reader, reader.list(), source, before)
+        .list(context.config().progress()::warning);
   }
 
   @Override

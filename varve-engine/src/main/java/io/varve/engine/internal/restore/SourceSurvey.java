@@ -25,13 +25,15 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.UUID;
+import java.util.function.Consumer;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /// Implements [Restores#survey].
 record SourceSurvey(
     ReplicaReader reader, ReplicaInventory inventory, String source, @Nullable Instant before) {
-  List<Restores.Stored> list() {
+  /// @param warnings receives each disk that is left out
+  List<Restores.Stored> list(Consumer<String> warnings) {
     Map<String, List<ReplicaDisk>> byName =
         inventory.disks().stream()
             .filter(disk -> disk.vm() != null || !isFormerDisk(disk))
@@ -45,7 +47,42 @@ record SourceSurvey(
         ReplicaVm.named(inventory, name).stream()
             .filter(vm -> !Collections.disjoint(vm.disks(), disks) && hasName(vm, name))
             .forEach(vm -> found.computeIfAbsent(vm.key(), _ -> describe(name, vm))));
-    return List.copyOf(found.values());
+    List<Restores.Stored> all = new ArrayList<>(found.values());
+    for (ReplicaDisk disk : inventory.disks()) {
+      if (disk.vm() == null && isFormerDisk(disk) && all.stream().noneMatch(vm -> has(vm, disk))) {
+        addFormerDisk(disk, all, warnings);
+      }
+    }
+    return all;
+  }
+
+  private static boolean has(Restores.Stored vm, ReplicaDisk disk) {
+    Restores.Point point = vm.point();
+    return point != null
+        && point.disks().stream().anyMatch(each -> each.replica().equals(disk.name()));
+  }
+
+  /// A disk that was sent on its own after it had left its VM. Its name alone selects that VM.
+  private void addFormerDisk(
+      ReplicaDisk disk, List<Restores.Stored> all, Consumer<String> warnings) {
+    UUID snapshot = before == null ? disk.current() : lastUntil(disk, before);
+    ReplicaVm own =
+        ReplicaVm.named(inventory, disk.name()).stream()
+            .filter(vm -> vm.id() == null && vm.disks().equals(List.of(disk)))
+            .findFirst()
+            .orElse(null);
+    if (own != null
+        && snapshot != null
+        && inventory
+            .stateOf(snapshot)
+            .filter(state -> state.files().containsKey(ReplicaState.DEFINITION))
+            .isEmpty()) {
+      all.add(describe(disk.name(), own, snapshot));
+    } else {
+      warnings.accept(
+          "the replica '%s' is left out; it comes back with an earlier snapshot of its former VM"
+              .formatted(disk.name()));
+    }
   }
 
   /// A disk that has left a VM keeps the name which that VM had then.
@@ -67,22 +104,34 @@ record SourceSurvey(
   }
 
   private Restores.Stored describe(String name, ReplicaVm vm) {
+    return describe(name, vm, before == null ? null : lastUntil(vm, before));
+  }
+
+  /// @param snapshot null for the current one, or if none is early enough
+  private Restores.Stored describe(String name, ReplicaVm vm, @Nullable UUID snapshot) {
     try {
-      Restores.Point point = Problems.guard(() -> point(name, vm)).orElse(null);
+      Restores.Point point = Problems.guard(() -> point(name, vm, snapshot)).orElse(null);
       String disk =
           point == null ? vm.disks().getFirst().name() : point.disks().getFirst().replica();
       int depth = vm.disks().stream().mapToInt(this::cloneDepth).max().orElse(0);
       return new Restores.Stored(
-          name, vm.key(), vm.id(), point, null, reader.settings(disk), depth);
+          name,
+          vm.key(),
+          vm.id(),
+          snapshot == null ? null : "#" + snapshot,
+          point,
+          null,
+          reader.settings(disk),
+          depth);
     } catch (CancelledException e) {
       throw e;
     } catch (VarveException e) {
-      return new Restores.Stored(name, vm.key(), vm.id(), null, e, null, 0);
+      return new Restores.Stored(name, vm.key(), vm.id(), null, null, e, null, 0);
     }
   }
 
-  private Optional<Restores.Point> point(String name, ReplicaVm vm) throws IOException {
-    UUID earlier = before == null ? null : lastUntil(vm, before);
+  private Optional<Restores.Point> point(String name, ReplicaVm vm, @Nullable UUID earlier)
+      throws IOException {
     if (before != null && earlier == null) {
       return Optional.empty();
     }
@@ -107,16 +156,20 @@ record SourceSurvey(
             .filter(each -> each.files().containsKey(ReplicaState.DEFINITION))
             .toList();
     return states.isEmpty()
-        ? vm.disks().getFirst().snapshots().stream()
-            .filter(each -> !each.created().isAfter(time))
-            .max(Comparator.comparing(ReplicaSnapshot::created))
-            .map(ReplicaSnapshot::id)
-            .orElse(null)
+        ? lastUntil(vm.disks().getFirst(), time)
         : states.stream()
             .filter(each -> !each.taken().isAfter(time))
             .max(Comparator.comparing(ReplicaState::taken))
             .map(each -> each.disks().getFirst().snapshot())
             .orElse(null);
+  }
+
+  private static @Nullable UUID lastUntil(ReplicaDisk disk, Instant time) {
+    return disk.snapshots().stream()
+        .filter(each -> !each.created().isAfter(time))
+        .max(Comparator.comparing(ReplicaSnapshot::created))
+        .map(ReplicaSnapshot::id)
+        .orElse(null);
   }
 
   private int cloneDepth(ReplicaDisk disk) {

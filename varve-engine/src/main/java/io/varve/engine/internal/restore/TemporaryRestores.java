@@ -9,7 +9,7 @@ import io.varve.engine.Disks;
 import io.varve.engine.Names;
 import io.varve.engine.NotFoundException;
 import io.varve.engine.VarveException;
-import io.varve.engine.internal.journal.Args;
+import io.varve.engine.internal.lifecycle.TemporaryDisks;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.pool.PoolLocks;
@@ -38,22 +38,12 @@ public final class TemporaryRestores {
   private final Disks disks;
   private final HomeRecords records;
 
-  private record Copy(String pool, String name, List<String> disks) {
-    static Copy decode(Args args) {
-      return new Copy(args.text("pool"), args.text("name"), args.list("disks"));
-    }
-
-    Args encode() {
-      return new Args().with("pool", pool).with("name", name).withList("disks", disks);
-    }
-  }
-
   public TemporaryRestores(Context context, Resolver resolver, Restores restores, Disks disks) {
     this.context = context;
     this.resolver = resolver;
     this.restores = restores;
     this.disks = disks;
-    this.records = new HomeRecords(context.config().home().resolve("verify-disks"));
+    this.records = new HomeRecords(TemporaryDisks.folder(context));
   }
 
   /// @param test receives the spec of the restored VM
@@ -76,12 +66,12 @@ public final class TemporaryRestores {
 
   /// Temporary disks, which [#close] deletes.
   final class Restored implements Closeable {
-    private final Copy copy;
+    private final TemporaryDisks copy;
     private final PoolLocks.Held lock;
     private Restores.@Nullable Plan plan;
     private boolean closed;
 
-    private Restored(Copy copy, PoolLocks.Held lock) {
+    private Restored(TemporaryDisks copy, PoolLocks.Held lock) {
       this.copy = copy;
       this.lock = lock;
     }
@@ -93,8 +83,8 @@ public final class TemporaryRestores {
     /// The same test, of these disks.
     Verifications.Spec test(Verifications.Spec like) {
       return new Verifications.Spec(
-          copy.pool,
-          copy.name,
+          copy.pool(),
+          copy.name(),
           like.pattern(),
           like.timeout(),
           like.libvirt(),
@@ -121,9 +111,11 @@ public final class TemporaryRestores {
     Restores.Transport transport = transports.apply(restore);
     // The preview refuses a name that is taken, so the record never names another disk.
     List<Restores.Disk> planned = restores.preview(restore, transport).disks();
-    Copy copy = new Copy(restore.pool(), name, planned.stream().map(Restores.Disk::name).toList());
+    TemporaryDisks copy =
+        new TemporaryDisks(
+            restore.pool(), name, planned.stream().map(Restores.Disk::name).toList());
     Restored restored =
-        new Restored(copy, Objects.requireNonNull(tryLock(resolver.pool(copy.pool), copy)));
+        new Restored(copy, Objects.requireNonNull(tryLock(resolver.pool(copy.pool()), copy)));
     try (Closeable _ =
         () -> {
           if (restored.plan == null) {
@@ -136,9 +128,10 @@ public final class TemporaryRestores {
     return restored;
   }
 
-  private PoolLocks.@Nullable Held tryLock(PoolDirectory poolDir, Copy copy) throws IOException {
+  private PoolLocks.@Nullable Held tryLock(PoolDirectory poolDir, TemporaryDisks copy)
+      throws IOException {
     poolDir.requirePresent();
-    UUID id = UUID.nameUUIDFromBytes(("verify backup " + copy.name).getBytes(UTF_8));
+    UUID id = UUID.nameUUIDFromBytes(("verify backup " + copy.name()).getBytes(UTF_8));
     return context.locks().tryJob(poolDir, id);
   }
 
@@ -148,26 +141,26 @@ public final class TemporaryRestores {
   /// @param failures receives the name of each VM that stays, and why
   void deleteAbandoned(@Nullable String pool, BiConsumer<String, VarveException> failures)
       throws IOException {
-    for (Copy copy : records.all(context, Copy::decode)) {
+    for (TemporaryDisks copy : records.all(context, TemporaryDisks::decode)) {
       try {
-        if (pool == null || pool.equals(copy.pool)) {
+        if (pool == null || pool.equals(copy.pool())) {
           deleteIfAbandoned(copy);
         }
       } catch (CancelledException e) {
         throw e;
       } catch (IOException | VarveException e) {
-        failures.accept(copy.pool + "/" + copy.name, Problems.of(e));
+        failures.accept(copy.pool() + "/" + copy.name(), Problems.of(e));
       }
     }
   }
 
-  private void deleteIfAbandoned(Copy copy) throws IOException {
+  private void deleteIfAbandoned(TemporaryDisks copy) throws IOException {
     PoolDirectory poolDir;
     try {
-      poolDir = resolver.pool(copy.pool);
+      poolDir = resolver.pool(copy.pool());
     } catch (NotFoundException _) {
       // The pool was removed from this home, with its disks.
-      records.delete(copy.name);
+      records.delete(copy.name());
       return;
     }
     try (PoolLocks.Held lock = tryLock(poolDir, copy)) {
@@ -177,16 +170,16 @@ public final class TemporaryRestores {
     }
   }
 
-  private void delete(Copy copy) throws IOException {
+  private void delete(TemporaryDisks copy) throws IOException {
     restores.pending().stream()
-        .filter(each -> each.pool().equals(copy.pool) && each.name().equals(copy.name))
+        .filter(each -> each.pool().equals(copy.pool()) && each.name().equals(copy.name()))
         .forEach(restores::abort);
-    UUID pool = resolver.pool(copy.pool).row().id();
-    for (String disk : copy.disks) {
+    UUID pool = resolver.pool(copy.pool()).row().id();
+    for (String disk : copy.disks()) {
       if (context.read(tx -> tx.disk(pool, disk).isPresent())) {
-        disks.delete(DiskAddress.disk(copy.pool, disk), true, Duration.ZERO);
+        disks.delete(DiskAddress.disk(copy.pool(), disk), true, Duration.ZERO);
       }
     }
-    records.delete(copy.name);
+    records.delete(copy.name());
   }
 }

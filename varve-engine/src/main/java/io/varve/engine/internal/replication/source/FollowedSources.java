@@ -13,6 +13,7 @@ import io.varve.engine.catalog.DiskRow;
 import io.varve.engine.catalog.PoolRow;
 import io.varve.engine.internal.lifecycle.CreatorRights;
 import io.varve.engine.internal.lifecycle.FollowerRow;
+import io.varve.engine.internal.lifecycle.TemporaryDisks;
 import io.varve.engine.internal.machine.RecordedDisk;
 import io.varve.engine.internal.machine.RemovedVms;
 import io.varve.engine.internal.machine.VmCatalog;
@@ -317,7 +318,7 @@ public final class FollowedSources {
     return view(what, "", Map.of()).disks();
   }
 
-  /// The addresses of a subject's disks.
+  /// The addresses of a subject's disks, without the [TemporaryDisks] of a pool.
   ///
   /// @throws RefusedException for a VM without a known disk in a pool
   public List<String> disks(String what) {
@@ -330,7 +331,10 @@ public final class FollowedSources {
           context.requireCurrent(poolDir);
           return true;
         });
-        yield context.read(tx -> tx.disksOfPool(poolDir.row().id())).stream()
+        List<DiskRow> disks = context.read(tx -> tx.disksOfPool(poolDir.row().id()));
+        List<String> temporary = Problems.guard(() -> TemporaryDisks.in(context, subject.name()));
+        yield disks.stream()
+            .filter(disk -> !temporary.contains(disk.name()))
             .map(disk -> subject.name() + "/" + disk.name())
             .toList();
       }
