@@ -245,8 +245,7 @@ final class VmRestore implements OverlaySwitch.Host {
         target.images());
   }
 
-  /// A dry run and a live restore check for known damage in advance. A copy would encounter it
-  /// anyway. A failback needs only the data that this host lacks.
+  /// Finds known damage before a copy would. A failback needs only the data that this host lacks.
   void requireUndamaged() {
     if (!resumed && !spec.allowDamage() && spec.target() != Restores.Target.FAILBACK) {
       RestoreFetch.requireUndamaged(reader, point);
