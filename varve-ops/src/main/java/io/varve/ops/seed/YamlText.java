@@ -114,8 +114,8 @@ final class YamlText {
               + (mark == null
                   ? ""
                   : ": line %d, column %d".formatted(mark.getLine() + 1, mark.getColumn() + 1)),
-          "Use spaces instead of tabs, and quote values that contain ': ' or start with a special"
-              + " character.");
+          "Check the indentation, which must use spaces, and quote values that contain ': ' or"
+              + " start with a special character.");
     }
   }
 
