@@ -6,12 +6,18 @@ import static io.varve.engine.TestBed.at;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.varve.engine.model.Cadence;
+import io.varve.engine.model.Keep;
+import io.varve.engine.model.Schedule;
+import io.varve.engine.model.ScheduleSubject;
 import io.varve.engine.model.SnapshotRemark;
+import io.varve.engine.model.UpkeepEvent;
 import io.varve.engine.model.VmSnapshotSpec;
 import io.varve.engine.model.VmStatus;
 import io.varve.engine.model.VmView;
 import io.varve.engine.view.VmGroups;
 import io.varve.engine.vm.FakeVm;
+import io.varve.engine.vm.VmRollbacks;
 import io.varve.testkit.Effort;
 import io.varve.testkit.MemoryFolder;
 import java.io.IOException;
@@ -125,6 +131,143 @@ class VmGroupsTest {
     assertThatThrownBy(() -> take(bed.varve, "s")).isInstanceOf(AlreadyExistsException.class);
 
     assertThat(disksWith("s")).containsExactly("db", "logs");
+    assertSettled();
+  }
+
+  /// Plain QEMU changes the disks of a paused guest one at a time.
+  private FakeVm addPlain() throws IOException {
+    bed.withDisk("plain", 4L * BLOCK);
+    FakeVm vm = new FakeVm("plain-" + root.getFileName(), file("plain"));
+    bed.varve.vms().add("plain", vm.address());
+    return vm;
+  }
+
+  private VmStatus status(String vm) {
+    return bed.varve.vms().show(vm).status();
+  }
+
+  @Test
+  void aKillDuringAChangeLeavesNoGuestPaused() throws IOException {
+    try (FakeVm _ = addPlain()) {
+      for (String victim : List.of("app", "plain")) {
+        assertThatThrownBy(() ->
+                VmGroups.of(bed.varve)
+                    .whilePaused(
+                        List.of(victim, "db"),
+                        _ -> {
+                          throw new UnknownError();
+                        }))
+            .isInstanceOf(UnknownError.class);
+        assertThat(List.of(status("app"), status("db"))).containsOnly(VmStatus.RUNNING);
+      }
+      // Its disks must be recovered first.
+      assertThat(status("plain")).isEqualTo(VmStatus.PAUSED);
+
+      bed.varve.vms().recover();
+
+      assertThat(status("plain")).isEqualTo(VmStatus.RUNNING);
+      assertThat(new PoolContents(bed).intents()).isEmpty();
+    }
+  }
+
+  @Test
+  void aRevertThatIsKilledAtAnyStepLeavesNoGuestPaused() throws IOException {
+    try (FakeVm plain = addPlain()) {
+      List<String> vms = List.of("plain", "cold");
+      VmGroups.of(bed.varve).snapshot(vms, "s", VmSnapshotSpec.PLAIN, SnapshotRemark.NONE);
+      VmRollbacks.Spec restart = new VmRollbacks.Spec(null, false, true, false, false);
+      boolean died = true;
+      for (int cut = 0; died; cut++) {
+        died =
+            bed.diesAt(
+                cut,
+                varve ->
+                    VmGroups.of(varve)
+                        .whilePaused(vms, vm -> VmRollbacks.of(varve).run(vm, "s", restart)));
+
+        bed.varve.vms().recover();
+
+        assertThat(status("plain")).isEqualTo(VmStatus.RUNNING);
+        assertThat(plain.file("vda")).isEqualTo(file("plain"));
+      }
+    }
+  }
+
+  @Test
+  void aFailedChangeResumesTheGuests() throws IOException {
+    try (FakeVm _ = addPlain()) {
+      assertThatThrownBy(() ->
+              VmGroups.of(bed.varve)
+                  .whilePaused(
+                      List.of("plain", "db"),
+                      vm -> bed.varve.vms().delete(vm, "none", Duration.ZERO)))
+          .isInstanceOf(NotFoundException.class);
+
+      assertThat(List.of(status("plain"), status("db"))).containsOnly(VmStatus.RUNNING);
+      assertThat(new PoolContents(bed).intents()).isEmpty();
+    }
+  }
+
+  private void schedule(String vm, String rule) {
+    Keep keep = Keep.parse(rule);
+    bed.varve
+        .schedules()
+        .set(
+            new Schedule(ScheduleSubject.vm(vm), keep, Cadence.of(keep), 100, false)
+                .withGroup("app,db"));
+  }
+
+  private static List<UpkeepEvent.Kind> upkeep(Varve varve) {
+    List<UpkeepEvent.Kind> kinds = new ArrayList<>();
+    varve.schedules().run(null, false, event -> kinds.add(event.kind()));
+    return kinds;
+  }
+
+  /// The size of the group of each snapshot.
+  private List<Integer> groups(String vm) {
+    return bed.varve.vms().show(vm).snapshots().stream().map(each -> each.group().size()).toList();
+  }
+
+  @Test
+  void aMemberThatIsDueTakesTheOthersAlong() {
+    schedule("app", "5d");
+    schedule("db", "5h");
+    upkeep(bed.varve);
+    bed.passes(Duration.ofHours(1));
+    db.write("vda", 0, 1, BLOCK);
+
+    upkeep(bed.varve);
+
+    assertThat(groups("db")).containsExactly(2, 2);
+    assertThat(groups("app")).last().isEqualTo(2);
+  }
+
+  @Test
+  void aScheduledSnapshotThatWasUndoneIsDueAgain() {
+    schedule("app", "5d");
+    schedule("db", "5d");
+    assertThat(bed.diesBefore("freeze", VmGroupsTest::upkeep)).isTrue();
+
+    upkeep(bed.varve);
+
+    assertThat(List.of(groups("app"), groups("db"))).containsOnly(List.of(2));
+  }
+
+  @Test
+  void upkeepReportsAFailedGroupAndTakesEachVm() {
+    schedule("app", "5d");
+    schedule("db", "5d");
+    db.answer(FakeVm.Answer.REFUSED);
+
+    assertThat(upkeep(bed.varve)).contains(UpkeepEvent.Kind.FAILED);
+    assertThat(groups("app")).containsExactly(0);
+
+    // A member that keeps failing gives the others no further snapshots.
+    for (int run = 1; run <= 2; run++) {
+      app.write("vda", 0, run, BLOCK);
+      assertThat(upkeep(bed.varve)).contains(UpkeepEvent.Kind.FAILED);
+    }
+    assertThat(groups("app")).containsExactly(0);
     assertSettled();
   }
 

@@ -22,4 +22,5 @@ public record ClonedVm(
     @Doc("The host name in its seed; null for an exact copy, or if the user data overrides it.")
         @Nullable String hostName,
     @Doc("Its `${address}` in the network configuration.") @Nullable String ipAddress,
-    @Doc("True if it was started. If that failed, `warnings` has the reason.") boolean started) {}
+    @Doc("True if it was started. If that failed, `warnings` has the reason.") boolean started,
+    @Doc("True if it lacks a disk of its snapshot, which `warnings` names.") boolean incomplete) {}

@@ -187,7 +187,8 @@ final class VmClone extends Action {
     lines.add(
         "%s in %s".formatted(Count.of(clones.size(), "VM"), Elapsed.human(Elapsed.since(start))));
     session.answer(result, lines);
-    if (startClones && !clones.stream().allMatch(ClonedVm::started)) {
+    if (clones.stream()
+        .anyMatch(clone -> clone.incomplete() || (startClones && !clone.started()))) {
       session.exitWith(ExitCode.ERROR);
     }
   }

@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal;
 
-import io.varve.engine.internal.vm.VmGroupsImpl;
-import io.varve.engine.view.VmGroups;
 import io.varve.engine.Clones;
 import io.varve.engine.Copies;
 import io.varve.engine.Diffs;
@@ -57,6 +55,7 @@ import io.varve.engine.internal.space.SpaceImpl;
 import io.varve.engine.internal.tree.PoolViews;
 import io.varve.engine.internal.upgrade.MigrationSteps;
 import io.varve.engine.internal.vm.HypervisorsImpl;
+import io.varve.engine.internal.vm.VmGroupsImpl;
 import io.varve.engine.internal.vm.VmsImpl;
 import io.varve.engine.model.PoolView;
 import io.varve.engine.recovery.Restores;
@@ -73,6 +72,7 @@ import io.varve.engine.view.Hypervisors;
 import io.varve.engine.view.Inspection;
 import io.varve.engine.view.Mirrors;
 import io.varve.engine.view.VmDirectory;
+import io.varve.engine.view.VmGroups;
 import io.varve.engine.view.VmIntakes;
 import io.varve.engine.view.VmTemplates;
 import io.varve.engine.vm.VmRollbacks;

@@ -61,7 +61,15 @@ public record Schedule(
     this(subject, keep, every, stopAt, quiesce, freezeTimeout, HistoryPolicy.NONE, null);
   }
 
-  public Schedule(ScheduleSubject subject, Keep keep, Cadence every, int stopAt, boolean quiesce, @Nullable Duration freezeTimeout, HistoryPolicy history, @Nullable LocalTime at) {
+  public Schedule(
+      ScheduleSubject subject,
+      Keep keep,
+      Cadence every,
+      int stopAt,
+      boolean quiesce,
+      @Nullable Duration freezeTimeout,
+      HistoryPolicy history,
+      @Nullable LocalTime at) {
     this(subject, keep, every, stopAt, quiesce, freezeTimeout, history, at, null);
   }
 
@@ -80,7 +88,8 @@ public record Schedule(
   }
 
   public Schedule withTime(@Nullable LocalTime changed) {
-    return new Schedule(subject, keep, every, stopAt, quiesce, freezeTimeout, history, changed, group);
+    return new Schedule(
+        subject, keep, every, stopAt, quiesce, freezeTimeout, history, changed, group);
   }
 
   /// Returns the first time after `time` at which a snapshot is due.

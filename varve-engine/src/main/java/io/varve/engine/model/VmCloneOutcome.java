@@ -18,6 +18,7 @@ import org.jspecify.annotations.Nullable;
 /// @param served `nbd` or `vhost`, by the address of each disk whose original comes from `varve
 ///   serve`. The clone is defined with files regardless, until its disks are attached
 /// @param warnings steps that failed without harm to the clone, one sentence each
+/// @param incomplete it lacks a disk of its snapshot, which `warnings` names
 public record VmCloneOutcome(
     String name,
     @Nullable String address,
@@ -26,7 +27,20 @@ public record VmCloneOutcome(
     List<String> left,
     List<VmCloneChange> changes,
     Map<String, String> served,
-    List<String> warnings) {
+    List<String> warnings,
+    boolean incomplete) {
+  public VmCloneOutcome(
+      String name,
+      @Nullable String address,
+      List<CloneOutcome> disks,
+      List<Path> files,
+      List<String> left,
+      List<VmCloneChange> changes,
+      Map<String, String> served,
+      List<String> warnings) {
+    this(name, address, disks, files, left, changes, served, warnings, false);
+  }
+
   public VmCloneOutcome(
       String name,
       @Nullable String address,

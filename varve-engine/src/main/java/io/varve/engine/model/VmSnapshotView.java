@@ -36,8 +36,35 @@ public record VmSnapshotView(
     List<String> detached,
     @Nullable SnapshotKind kind,
     List<String> group) {
-  public VmSnapshotView(String name, Instant created, @Nullable Consistency asked, @Nullable Consistency reached, long memoryBytes, List<String> files, @Nullable String program, @Nullable String problem, @Nullable String parent, boolean current, List<String> excluded, List<String> detached, @Nullable SnapshotKind kind) {
-    this(name, created, asked, reached, memoryBytes, files, program, problem, parent, current, excluded, detached, kind, List.of());
+  public VmSnapshotView(
+      String name,
+      Instant created,
+      @Nullable Consistency asked,
+      @Nullable Consistency reached,
+      long memoryBytes,
+      List<String> files,
+      @Nullable String program,
+      @Nullable String problem,
+      @Nullable String parent,
+      boolean current,
+      List<String> excluded,
+      List<String> detached,
+      @Nullable SnapshotKind kind) {
+    this(
+        name,
+        created,
+        asked,
+        reached,
+        memoryBytes,
+        files,
+        program,
+        problem,
+        parent,
+        current,
+        excluded,
+        detached,
+        kind,
+        List.of());
   }
 
   public VmSnapshotView(
@@ -110,7 +137,8 @@ public record VmSnapshotView(
         here,
         excluded,
         detached,
-        kind, group);
+        kind,
+        group);
   }
 
   /// Returns a copy for a VM whose disks have changed since.
@@ -128,7 +156,8 @@ public record VmSnapshotView(
         current,
         notInIt,
         notInVm,
-        kind, group);
+        kind,
+        group);
   }
 
   /// Returns a copy with the kind that it has on its disks.
@@ -146,11 +175,26 @@ public record VmSnapshotView(
         current,
         excluded,
         detached,
-        found, group);
+        found,
+        group);
   }
 
   /// Returns a copy that is part of a group snapshot of these VMs.
   public VmSnapshotView withGroup(List<String> vms) {
-    return new VmSnapshotView(name, created, asked, reached, memoryBytes, files, program, problem, parent, current, excluded, detached, kind, vms);
+    return new VmSnapshotView(
+        name,
+        created,
+        asked,
+        reached,
+        memoryBytes,
+        files,
+        program,
+        problem,
+        parent,
+        current,
+        excluded,
+        detached,
+        kind,
+        vms);
   }
 }

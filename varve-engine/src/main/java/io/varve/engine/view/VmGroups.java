@@ -1,14 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.view;
 
-import io.varve.engine.model.VmSnapshotSpec;
-import io.varve.engine.model.VmSnapshotOutcome;
 import io.varve.engine.Varve;
 import io.varve.engine.model.SnapshotRemark;
-import java.util.List;
+import io.varve.engine.model.VmSnapshotOutcome;
+import io.varve.engine.model.VmSnapshotSpec;
 import java.time.Duration;
+import java.util.List;
 import java.util.function.Consumer;
-
 
 /// Operations on several VMs at one instant. Every method may be called from any thread and throws
 /// [io.varve.engine.VarveException].
@@ -41,7 +40,8 @@ public interface VmGroups {
   boolean isGroupSnapshot(List<String> vms, String name);
 
   /// Runs an action for each VM while all guests are paused. Those that were running are resumed
-  /// afterwards, also after a failure or a crash. A crash leaves the VM of the interrupted action to
-  /// that action's recovery.
+  /// afterwards, also after a failure or a crash. If the interrupted action may have changed only
+  /// some disks of a guest, the next operation on that VM, or upkeep, recovers them and then
+  /// resumes it.
   void whilePaused(List<String> vms, Consumer<String> action);
 }

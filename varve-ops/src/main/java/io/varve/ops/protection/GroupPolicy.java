@@ -14,17 +14,41 @@ import io.varve.engine.model.Schedule;
 import io.varve.engine.shared.SharedPools;
 import io.varve.engine.view.EngineViews;
 import io.varve.ops.OperationContext;
+import io.varve.ops.Problems;
 import io.varve.ops.vm.VmLists;
 import java.io.IOException;
 import java.util.ArrayList;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Objects;
+import java.util.Set;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /// Protects several VMs with the same settings, and gives their schedules one group.
 final class GroupPolicy {
-  private GroupPolicy() {}
+  private record Failure(String vm, Exception cause) {}
+
+  private final ProtectVmGroup request;
+  private final OperationContext context;
+
+  /// One for each VM: its plan, until it has run.
+  private final List<ProtectionReport> reports;
+
+  private final List<String> names;
+  private final @Nullable String label;
+  private final Set<String> finished = new HashSet<>();
+  private @Nullable Failure failure;
+  private int started;
+
+  private GroupPolicy(
+      ProtectVmGroup request, OperationContext context, List<ProtectionReport> plans) {
+    this.request = request;
+    this.context = context;
+    this.reports = plans;
+    this.names = plans.stream().map(ProtectionReport::vm).toList();
+    this.label = names.size() < 2 ? null : names.stream().sorted().collect(Collectors.joining(","));
+  }
 
   static GroupProtection protect(ProtectVmGroup request, OperationContext context)
       throws IOException {
@@ -35,22 +59,57 @@ final class GroupPolicy {
       requireMember(vm, plan, context);
       reports.add(plan);
     }
-    List<String> names = reports.stream().map(ProtectionReport::vm).toList();
+    return new GroupPolicy(request, context, reports).run();
+  }
+
+  private GroupProtection run() {
     VmLists.check(names);
-    String label =
-        names.size() < 2 ? null : names.stream().sorted().collect(Collectors.joining(","));
-    for (int i = 0; i < names.size() && !request.dryRun(); i++) {
-      try {
-        reports.set(
-            i, PolicyChange.protect(requestOf(request.vms().get(i), request, false), context));
-        join(names.get(i), label, context);
-      } catch (VarveException | ApiException e) {
-        throw VmLists.stoppedAt(names.get(i), e, names.subList(0, i), "are protected");
-      }
+    while (!request.dryRun() && hasNext()) {
+      protectNext();
+    }
+    if (failure != null) {
+      throw VmLists.stoppedAt(
+          failure.vm,
+          failure.cause,
+          names.stream().filter(finished::contains).toList(),
+          "are protected");
     }
     return new GroupProtection(
         reports.stream().allMatch(ProtectionReport::ok),
-        reports.stream().map(each -> label == null ? each : withGroup(each, label)).toList());
+        reports.stream().map(each -> label == null ? each : withGroup(each)).toList());
+  }
+
+  private boolean hasNext() {
+    return started < names.size() && failure == null;
+  }
+
+  /// The plans are nested, so that all schedules are in the group when the last VM's plan takes the
+  /// first snapshot. After a failure, the plans that have begun still finish.
+  private void protectNext() {
+    int index = started++;
+    String vm = names.get(index);
+    Runnable others =
+        () -> {
+          join(vm);
+          if (hasNext()) {
+            protectNext();
+          }
+        };
+    try {
+      reports.set(
+          index,
+          PolicyChange.protect(
+              requestOf(request.vms().get(index), request, false), context, others));
+      // A plan that changes only disks has no snapshot.
+      join(vm);
+      finished.add(vm);
+    } catch (IOException | VarveException | ApiException e) {
+      if (failure != null) {
+        context.warn("VM '%s': %s".formatted(vm, Problems.of(e).detail()));
+      } else {
+        failure = new Failure(vm, e);
+      }
+    }
   }
 
   private static ProtectVm requestOf(String vm, ProtectVmGroup group, boolean dryRun) {
@@ -91,7 +150,7 @@ final class GroupPolicy {
     }
   }
 
-  private static void join(String vm, @Nullable String label, OperationContext context) {
+  private void join(String vm) {
     Schedule schedule = ProtectionRecords.of(context.varve(), vm).schedule();
     if (schedule == null) {
       throw ProtectionPlan.failure("it has no schedule of its own", "Add --keep.");
@@ -101,12 +160,18 @@ final class GroupPolicy {
     }
   }
 
-  private static ProtectionReport withGroup(ProtectionReport report, String label) {
+  private ProtectionReport withGroup(ProtectionReport report) {
     List<ProtectionStep> steps = new ArrayList<>(report.steps());
+    // The last VM's plan has taken the snapshot of all.
+    for (ProtectionStep last : reports.getLast().steps()) {
+      if (last.part() == ProtectionPart.SNAPSHOT) {
+        steps.replaceAll(step -> step.text().equals(ProtectionPlanner.NONE_DUE) ? last : step);
+      }
+    }
     steps.add(
         new ProtectionStep(
             ProtectionPart.SCHEDULE,
-            "from the next snapshot on, at one instant for " + label,
+            "scheduled snapshots at one instant for " + label,
             null,
             null));
     return new ProtectionReport(

@@ -218,7 +218,7 @@ public final class HostRuleRun {
           } else if (now.records().isUnprotected()) {
             pending.add(domain.name());
           } else {
-            policies.add(PolicyResolver.describe(now));
+            policies.add(new PolicyResolver(context).describe(now));
           }
         }
       }

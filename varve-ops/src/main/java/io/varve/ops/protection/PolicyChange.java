@@ -38,6 +38,7 @@ final class PolicyChange {
   private final @Nullable Membership membership;
 
   private final Policy wanted;
+  private Runnable beforeSnapshot = () -> {};
 
   PolicyChange(OperationContext context, ProtectVm request, PolicyResolver.Resolved now) {
     this.context = context;
@@ -61,9 +62,17 @@ final class PolicyChange {
     if (!request.forgetDisk().isEmpty()) {
       return DiskRemoval.plan(request, context).run(request.dryRun());
     }
+    return protect(request, context, () -> {});
+  }
+
+  /// @param beforeSnapshot see [ProtectionPlan#beforeSnapshot]
+  static ProtectionReport protect(
+      ProtectVm request, OperationContext context, Runnable beforeSnapshot) throws IOException {
     PolicyResolver.Resolved now =
         new PolicyResolver(context).of(request.vm(), !request.unset().isEmpty());
-    return new PolicyChange(context, request, now).run(false);
+    PolicyChange change = new PolicyChange(context, request, now);
+    change.beforeSnapshot = beforeSnapshot;
+    return change.run(false);
   }
 
   private static Set<ProtectionSetting> unset(
@@ -184,6 +193,7 @@ final class PolicyChange {
 
   private ProtectionReport apply(boolean inUpkeep) throws IOException {
     ProtectionPlan plan = new ProtectionPlanner(complete(), request, context, inUpkeep).plan();
+    plan.beforeSnapshot = beforeSnapshot;
     PolicyResolver resolver = new PolicyResolver(context);
     // Only the planner may have found the VM of a domain.
     PolicyChange known =

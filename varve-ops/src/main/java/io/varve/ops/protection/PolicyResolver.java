@@ -13,6 +13,7 @@ import io.varve.engine.view.EngineViews;
 import io.varve.engine.view.Mirrors;
 import io.varve.engine.view.VmDirectory;
 import io.varve.engine.view.VmIntakes;
+import io.varve.engine.view.VmSchedules;
 import io.varve.engine.vm.VmRollbacks;
 import io.varve.ops.OperationContext;
 import io.varve.ops.machine.UncoveredDisks;
@@ -202,7 +203,7 @@ record PolicyResolver(OperationContext context) {
     return describe(found);
   }
 
-  static VmPolicy describe(Resolved found) {
+  VmPolicy describe(Resolved found) {
     List<String> notes = new ArrayList<>();
     for (Schedule each : found.records.others()) {
       if (found.records.schedule() == null || each.subject().kind() == ScheduleSubject.Kind.DISK) {
@@ -212,7 +213,18 @@ record PolicyResolver(OperationContext context) {
     }
     Schedule own = found.records.schedule();
     if (own != null && own.group() != null) {
-      notes.add("its scheduled snapshots are taken at one instant for " + own.group());
+      // The label still names the VMs that have left the group, or were renamed.
+      List<String> members =
+          VmSchedules.of(context.varve()).stored().stream()
+              .filter(each -> Objects.equals(own.group(), each.group()))
+              .map(each -> each.subject().name())
+              .distinct()
+              .sorted()
+              .toList();
+      if (members.size() > 1) {
+        notes.add(
+            "its scheduled snapshots are taken at one instant for " + String.join(",", members));
+      }
     }
     Membership membership = found.membership;
     return new VmPolicy(

@@ -33,6 +33,9 @@ final class ProtectionPlan {
   final List<SettingChange> changes = new ArrayList<>();
   final List<RetentionEffect> retention = new ArrayList<>();
 
+  /// Runs when the schedule is stored, before it takes a snapshot.
+  Runnable beforeSnapshot = () -> {};
+
   ProtectionPlan(String vm) {
     this.vm = vm;
   }
@@ -54,6 +57,9 @@ final class ProtectionPlan {
   ProtectionReport run(boolean dryRun) throws IOException {
     List<ProtectionStep> results = new ArrayList<>();
     for (Step step : steps) {
+      if (!dryRun && step.part == ProtectionPart.SNAPSHOT) {
+        beforeSnapshot.run();
+      }
       results.add(dryRun ? new ProtectionStep(step.part, step.text, null, null) : run(step));
     }
     boolean ok = results.stream().allMatch(each -> each.problem() == null);

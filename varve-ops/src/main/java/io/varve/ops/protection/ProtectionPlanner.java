@@ -56,6 +56,8 @@ import org.jspecify.annotations.Nullable;
 
 /// Checks a request to protect a VM, and plans its steps. It changes nothing.
 final class ProtectionPlanner {
+  static final String NONE_DUE = "none is due";
+
   private static final String SCRUB_INTERVAL = "30d";
 
   private final ProtectVm request;
@@ -489,7 +491,7 @@ final class ProtectionPlanner {
       }
     }
     return events.isEmpty()
-        ? "none is due"
+        ? NONE_DUE
         : events.stream()
             .map(event -> event.text().replaceFirst("[.]$", ""))
             .distinct()

@@ -130,12 +130,13 @@ public final class ScheduleHandlers {
       Duration timeout = FreezeTimeouts.parse(request.freezeTimeout(), quiesce);
       Schedule merged =
           new Schedule(
-              subject,
-              base.keep(),
-              request.every() == null ? base.every() : Cadence.parse(request.every()),
-              request.stopAt() == null ? base.stopAt() : percent(request.stopAt()),
-              quiesce,
-              timeout == null && quiesce ? base.freezeTimeout() : timeout).withGroup(before == null ? null : before.group());
+                  subject,
+                  base.keep(),
+                  request.every() == null ? base.every() : Cadence.parse(request.every()),
+                  request.stopAt() == null ? base.stopAt() : percent(request.stopAt()),
+                  quiesce,
+                  timeout == null && quiesce ? base.freezeTimeout() : timeout)
+              .withGroup(before == null ? null : before.group());
       if (request.at() != null) {
         return merged.withTime(time(request.at()));
       }

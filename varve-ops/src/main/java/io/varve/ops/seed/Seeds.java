@@ -11,6 +11,7 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.UUID;
 import java.util.function.Consumer;
+import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /// The NoCloud seeds of one request. The constructor refuses bad input.
@@ -77,7 +78,7 @@ public final class Seeds {
         request.firstAddress() == null
             ? List.of()
             : AddressRange.of(request.firstAddress(), names.size());
-    checkNames();
+    checkNames(request.continueSeries() || Objects.requireNonNullElse(request.count(), 1) > 1);
     findOverrides(request.sysprep(), warnings);
     checkNetwork(warnings);
     SeedLogins.check(userData, keys, warnings);
@@ -138,12 +139,16 @@ public final class Seeds {
     return !keys.isEmpty();
   }
 
-  private void checkNames() {
-    String first = Names.check("VM", names.getFirst());
-    if (!hostName(first).matches(names.size() == 1 ? LABEL + "(\\." + LABEL + ")*" : LABEL)) {
-      throw ApiException.usage(
-          "'" + first + "' cannot be the host name of a clone",
-          "Use only ASCII letters, digits and '-'.");
+  /// @param series a number follows each name, so it cannot have a domain
+  private void checkNames(boolean series) {
+    Pattern valid =
+        Pattern.compile(series && names.size() > 1 ? LABEL : LABEL + "(\\." + LABEL + ")*");
+    for (String name : names) {
+      if (!valid.matcher(hostName(Names.check("VM", name))).matches()) {
+        throw ApiException.usage(
+            "'" + name + "' cannot be the host name of a clone",
+            "Use only ASCII letters, digits and '-'.");
+      }
     }
   }
 

@@ -22,7 +22,9 @@ import io.varve.engine.view.VmGroups;
 import io.varve.engine.vm.VmRollbacks;
 import io.varve.ops.OperationContext;
 import io.varve.ops.Problems;
+import io.varve.ops.auth.Authorization;
 import io.varve.ops.machine.VmResults;
+import io.varve.ops.seed.Seeds;
 import java.time.Duration;
 import java.time.ZoneOffset;
 import java.time.format.DateTimeFormatter;
@@ -31,6 +33,7 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Objects;
 import java.util.Set;
+import org.jspecify.annotations.Nullable;
 
 /// Clones several VMs from one snapshot, each as [VmCloning] does.
 record GroupCloning(CloneVmGroup request, OperationContext context) {
@@ -39,6 +42,9 @@ record GroupCloning(CloneVmGroup request, OperationContext context) {
 
   ClonedVmGroup run() {
     VmLists.check(request.vms());
+    if (request.targetPool() != null) {
+      Authorization.requirePool(context.caller(), request.targetPool());
+    }
     String snapshot =
         Objects.requireNonNullElseGet(
             request.snapshot(), () -> SNAPSHOT_NAME.format(context.clock().instant()));
@@ -52,6 +58,12 @@ record GroupCloning(CloneVmGroup request, OperationContext context) {
                 .orElseThrow()
             : 0;
     check(members, highest);
+    // The clones of different VMs must not share an identity either.
+    Seeds seeds =
+        VmCloning.seeds(
+            members.getFirst(),
+            members.stream().flatMap(each -> CloneSeries.of(each, highest).all().stream()).toList(),
+            context);
     if (request.snapshot() == null) {
       VmGroups.of(context.varve())
           .snapshot(request.vms(), snapshot, VmSnapshotSpec.PLAIN, SnapshotRemark.NONE);
@@ -61,7 +73,7 @@ record GroupCloning(CloneVmGroup request, OperationContext context) {
     List<ClonedVms> made = new ArrayList<>();
     try {
       for (CloneVm member : members) {
-        made.add(create(member, highest, made));
+        made.add(create(member, highest, seeds, made));
       }
     } finally {
       if (request.snapshot() == null && (request.full() || request.instant() || made.isEmpty())) {
@@ -142,9 +154,10 @@ record GroupCloning(CloneVmGroup request, OperationContext context) {
     }
   }
 
-  private ClonedVms create(CloneVm member, int highest, List<ClonedVms> made) {
+  private ClonedVms create(
+      CloneVm member, int highest, @Nullable Seeds seeds, List<ClonedVms> made) {
     try {
-      return VmCloning.create(member, CloneSeries.of(member, highest), context);
+      return VmCloning.create(member, CloneSeries.of(member, highest).added(), seeds, context);
     } catch (VarveException | ApiException e) {
       List<String> names =
           made.stream().flatMap(each -> each.clones().stream()).map(ClonedVm::name).toList();

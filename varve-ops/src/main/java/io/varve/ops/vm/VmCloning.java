@@ -39,15 +39,20 @@ final class VmCloning {
   private VmCloning() {}
 
   static ClonedVms create(CloneVm request, OperationContext context) {
-    return create(request, CloneSeries.of(request, context), context);
-  }
-
-  static ClonedVms create(CloneVm request, CloneSeries series, OperationContext context) {
     if (request.targetPool() != null) {
       Authorization.requirePool(context.caller(), request.targetPool());
     }
-    List<String> names = series.added();
-    Seeds seeds = Seeds.areNeeded(request) ? new Seeds(request, series.all(), context::warn) : null;
+    CloneSeries series = CloneSeries.of(request, context);
+    return create(request, series.added(), seeds(request, series.all(), context), context);
+  }
+
+  /// Checks the seeds of all these clones; null if they are exact copies.
+  static @Nullable Seeds seeds(CloneVm request, List<String> names, OperationContext context) {
+    return Seeds.areNeeded(request) ? new Seeds(request, names, context::warn) : null;
+  }
+
+  static ClonedVms create(
+      CloneVm request, List<String> names, @Nullable Seeds seeds, OperationContext context) {
     VmTemplates.Setup setup =
         new VmTemplates.Setup(
                 seeds == null ? null : seeds::image,
@@ -81,7 +86,8 @@ final class VmCloning {
               clone.address() == null ? monitorSocket(context.varve(), clone.name()) : null,
               seeds == null || !seeds.setsHostName() ? null : seeds.hostName(clone.name()),
               seeds == null ? null : seeds.address(clone.name()),
-              started));
+              started,
+              clone.incomplete()));
     }
     return new ClonedVms(
         clones, shared(request, seeds), request.instant() ? jobs(clones, context) : List.of());

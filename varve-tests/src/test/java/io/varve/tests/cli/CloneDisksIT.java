@@ -87,7 +87,7 @@ class CloneDisksIT {
     assertThat(bed.host.libvirt.stored("test")).contains("<serial>db<", "'vda'", "<interface");
 
     bed.ok("disk delete p/detached --with-snapshots --yes");
-    assertThat(bed.ok("vm clone web@v1 partial")).contains("Disk vdb");
+    assertThat(bed.fails("vm clone web@v1 partial")).contains("Disk vdb");
     assertThat(bed.files("partial")).hasSize(1);
   }
 

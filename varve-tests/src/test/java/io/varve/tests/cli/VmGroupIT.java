@@ -5,6 +5,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.varve.testkit.LibvirtDaemon;
 import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
@@ -80,6 +82,11 @@ class VmGroupIT {
     assertThat(varve.ok("vm", "flatten", "test-db", "--json").json().get("disks")).isEmpty();
     assertThat(state("test-db")).isEqualTo("running");
     varve.refused(1, "vm", "clone", "app,db@one", "other,test-db");
+    Path network =
+        Files.writeString(
+            bed.folder.resolve("network"),
+            "{version: 2, ethernets: {eth0: {macaddress: '52:54:00:aa:bb:cc', dhcp4: true}}}");
+    varve.refused(2, "vm", "clone", "app,db@one", "other", "--network-config", network.toString());
     assertThat(bed.virsh("list", "--all", "--name")).doesNotContain("other");
 
     varve.refused(2, "vm", "delete", "app,db", "--yes");
@@ -99,6 +106,9 @@ class VmGroupIT {
 
       assertThat(List.of(state("app"), state("db"))).containsOnly("running");
       assertThat(snapshots("db").at("/0/group")).hasSize(2);
+
+      varve.ok("vm", "revert", "db,app@one", "--restart", "--yes");
+      assertThat(List.of(state("app"), state("db"))).containsOnly("running");
       bed.virsh("destroy", "db");
     }
   }
@@ -110,12 +120,17 @@ class VmGroupIT {
     assertThat(snapshots("app")).isEmpty();
 
     varve.ok("vm", "protect", "app,db", "--keep", "3h");
+    assertThat(List.of(snapshots("app"), snapshots("db")))
+        .allMatch(all -> all.size() == 1 && all.at("/0/group").size() == 2);
     varve.ok("vm", "protect", "db", "--keep", "4h");
     Instant later = Instant.now().plus(Duration.ofHours(1));
     new Cli(bed.folder.resolve("home"), Map.of(), () -> later).ok("upkeep");
 
     assertThat(snapshots("db").at("/1/group")).hasSize(2);
     assertThat(snapshots("db").at("/1/name")).isEqualTo(snapshots("app").at("/1/name"));
+    assertThat(varve.ok("vm", "protect", "db", "--show").out()).contains("app,db");
+    varve.ok("vm", "protect", "app", "--off");
+    assertThat(varve.ok("vm", "protect", "db", "--show").out()).doesNotContain("app,db");
     varve.ok("vm", "protect", "app,db", "--off");
     assertThat(varve.ok("schedule", "list", "-H").out()).isEmpty();
   }

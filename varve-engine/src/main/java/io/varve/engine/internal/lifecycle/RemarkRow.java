@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.lifecycle;
 
-import java.util.List;
 import io.varve.engine.catalog.CatalogTx;
 import io.varve.engine.catalog.DiskRow;
 import io.varve.engine.internal.row.FieldReader;
@@ -9,6 +8,7 @@ import io.varve.engine.internal.row.RowTable;
 import io.varve.engine.internal.row.RowType;
 import java.time.Instant;
 import java.util.Arrays;
+import java.util.List;
 import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 
@@ -18,21 +18,26 @@ import org.jspecify.annotations.Nullable;
 /// @param expires an ISO 8601 instant. It is kept as text so that upkeep can report an invalid one
 /// @param group null unless it was taken at one instant with the snapshots of other VMs
 public record RemarkRow(
-    UUID snapshot, UUID disk, String description, @Nullable String expires, Mark mark, @Nullable Group group) {
+    UUID snapshot,
+    UUID disk,
+    String description,
+    @Nullable String expires,
+    Mark mark,
+    @Nullable Group group) {
   public static final RowType<RemarkRow> ROWS =
       RowType.<RemarkRow>of(
               "remark",
               RemarkRow::snapshot,
               (row, out) -> {
-                  out.id(row.snapshot)
-                      .id(row.disk)
-                      .text(row.description)
-                      .text(row.expires)
-                      .constant(row.mark.origin)
-                      .text(row.mark.name)
-                      .number(StoredValues.millis(row.mark.taken))
-                      .number(row.mark.sequence)
-                      .text(row.mark.vm);
+                out.id(row.snapshot)
+                    .id(row.disk)
+                    .text(row.description)
+                    .text(row.expires)
+                    .constant(row.mark.origin)
+                    .text(row.mark.name)
+                    .number(StoredValues.millis(row.mark.taken))
+                    .number(row.mark.sequence)
+                    .text(row.mark.vm);
                 if (row.group != null) {
                   out.id(row.group.id).texts(row.group.vms);
                 }
@@ -48,10 +53,12 @@ public record RemarkRow(
                           in.text(),
                           StoredValues.time(in.numberOrNull()),
                           in.number(),
-                          in.text()), Group.read(in)))
+                          in.text()),
+                      Group.read(in)))
           .ownedBy(RemarkRow::snapshot);
 
-  public RemarkRow(UUID snapshot, UUID disk, String description, @Nullable String expires, Mark mark) {
+  public RemarkRow(
+      UUID snapshot, UUID disk, String description, @Nullable String expires, Mark mark) {
     this(snapshot, disk, description, expires, mark, null);
   }
 
@@ -128,7 +135,8 @@ public record RemarkRow(
   }
 
   public RemarkRow withExpiry(@Nullable Instant time) {
-    return new RemarkRow(snapshot, disk, description, time == null ? null : time.toString(), mark, group);
+    return new RemarkRow(
+        snapshot, disk, description, time == null ? null : time.toString(), mark, group);
   }
 
   public RemarkRow withMark(Mark changed) {

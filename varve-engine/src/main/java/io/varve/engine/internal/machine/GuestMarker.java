@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.machine;
 
-import java.nio.file.StandardOpenOption;
 import io.varve.engine.Pause;
 import io.varve.engine.internal.pool.Ownership;
 import io.varve.engine.vm.RunningVm;
@@ -18,6 +17,7 @@ import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;

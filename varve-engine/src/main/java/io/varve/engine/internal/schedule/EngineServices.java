@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.schedule;
 
-import io.varve.engine.internal.vm.VmGroupsImpl;
 import io.varve.engine.Clones;
 import io.varve.engine.Diffs;
 import io.varve.engine.DiskAddress;
@@ -11,6 +10,7 @@ import io.varve.engine.Vms;
 import io.varve.engine.internal.guard.NextStartGuard;
 import io.varve.engine.internal.lifecycle.PendingRemark;
 import io.varve.engine.internal.mirror.MirrorUpkeep;
+import io.varve.engine.internal.vm.VmGroupsImpl;
 import io.varve.engine.model.SnapshotKindChoice;
 import io.varve.engine.model.SnapshotView;
 import io.varve.engine.model.VmSnapshotOutcome;

@@ -1,15 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.schedule;
 
-import io.varve.engine.view.VmGroups;
-import io.varve.engine.RefusedException;
-import java.util.function.Function;
-import java.util.concurrent.atomic.AtomicBoolean;
 import io.varve.engine.AlreadyExistsException;
 import io.varve.engine.BusyException;
 import io.varve.engine.CancelledException;
 import io.varve.engine.DiskAddress;
 import io.varve.engine.ProblemCode;
+import io.varve.engine.RefusedException;
 import io.varve.engine.Schedules;
 import io.varve.engine.VarveException;
 import io.varve.engine.catalog.DiskRow;
@@ -29,6 +26,7 @@ import io.varve.engine.model.VmSnapshotOutcome;
 import io.varve.engine.model.VmSnapshotSpec;
 import io.varve.engine.model.VmStatus;
 import io.varve.engine.model.VmView;
+import io.varve.engine.view.VmGroups;
 import java.time.Duration;
 import java.time.Instant;
 import java.time.ZoneId;
@@ -41,7 +39,10 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
 import java.util.UUID;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.Function;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /// Takes the snapshots that are due. Each commits with its mark and with the time of its run, so a
@@ -117,12 +118,15 @@ final class ScheduledSnapshots {
     }
   }
 
-  void run(List<ScheduleTarget> units, Instant now) {
+  /// @param peers are not due, and get a snapshot only together with their group
+  void run(List<ScheduleTarget> units, List<ScheduleTarget> peers, Instant now) {
     List<ResolvedDisk> unchanged = new ArrayList<>();
     List<Batch> batches = batches(units, now);
-    for (List<Batch> group : groups(batches)) {
+    for (List<Batch> group :
+        groups(batches(Stream.concat(units.stream(), peers.stream()).toList(), now))) {
       if (takeGroup(group, now)) {
-        batches.removeAll(group);
+        batches.removeIf(
+            batch -> group.stream().anyMatch(each -> each.units.containsAll(batch.units)));
       }
     }
     for (Batch batch : batches) {
@@ -156,7 +160,7 @@ final class ScheduledSnapshots {
         && !isEdited(batch);
   }
 
-  /// The VMs that are due together, and whose schedules have the same group.
+  /// The VMs whose schedules have the same group.
   private static List<List<Batch>> groups(List<Batch> batches) {
     Map<String, List<Batch>> groups = new LinkedHashMap<>();
     for (Batch batch : batches) {
@@ -173,7 +177,8 @@ final class ScheduledSnapshots {
     String name = freeName(due.stream().flatMap(batch -> batch.disks.stream()).toList(), now);
     Map<String, Batch> members = new LinkedHashMap<>();
     for (Batch batch : due) {
-      members.put(Objects.requireNonNull(batch.vm()).name(), new Batch(batch.units, batch.disks, name));
+      members.put(
+          Objects.requireNonNull(batch.vm()).name(), new Batch(batch.units, batch.disks, name));
     }
     AtomicBoolean taken = new AtomicBoolean();
     Runnable snapshot =
@@ -217,7 +222,10 @@ final class ScheduledSnapshots {
                     spec,
                     vm -> remark(Objects.requireNonNull(members.get(vm)), now));
     Batch all =
-        new Batch(members.values().stream().flatMap(batch -> batch.units.stream()).toList(), List.of(), name);
+        new Batch(
+            members.values().stream().flatMap(batch -> batch.units.stream()).toList(),
+            List.of(),
+            name);
     boolean quiesce =
         wantsQuiesce(all)
             && members.values().stream()

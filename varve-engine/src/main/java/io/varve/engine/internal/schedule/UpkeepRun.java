@@ -104,7 +104,10 @@ final class UpkeepRun {
         units.all().stream()
             .filter(unit -> unit.disks().stream().anyMatch(disk -> isIn(disk.poolDir(), only)))
             .toList();
-    run(units, selected, units.poolDirs().stream().filter(poolDir -> isIn(poolDir, only)).toList());
+    run(
+        units,
+        withPeers(units, selected),
+        units.poolDirs().stream().filter(poolDir -> isIn(poolDir, only)).toList());
     return List.copyOf(pulls.values());
   }
 
@@ -115,10 +118,25 @@ final class UpkeepRun {
         .filter(problem -> problem.subject().equals(subject))
         .forEach(
             problem -> events.failed(subject, problem.cause(), problem.text(), problem.cure()));
-    run(units, targetsOf(units, vm), List.of());
+    run(units, withPeers(units, targetsOf(units, vm)), List.of());
     if (!pulls.isEmpty()) {
       pull(vm);
     }
+  }
+
+  private static List<ScheduleTarget> withPeers(
+      ScheduleAssignments units, List<ScheduleTarget> own) {
+    return Stream.concat(own.stream(), peers(units.all(), own).stream()).toList();
+  }
+
+  /// The other members of the groups that `own` belong to.
+  private static List<ScheduleTarget> peers(List<ScheduleTarget> all, List<ScheduleTarget> own) {
+    List<String> groups =
+        own.stream().flatMap(unit -> Stream.ofNullable(unit.schedule().group())).toList();
+    return all.stream()
+        .filter(unit -> unit.schedule().group() != null && groups.contains(unit.schedule().group()))
+        .filter(unit -> !unit.mirrors() && !unit.schedule().keep().isNone() && !own.contains(unit))
+        .toList();
   }
 
   private static List<ScheduleTarget> targetsOf(ScheduleAssignments units, String vm) {
@@ -135,7 +153,7 @@ final class UpkeepRun {
             .filter(unit -> unit.mirrors() && take.isDue(unit, now))
             .toList();
     events.enter(FailureCause.Step.SNAPSHOT);
-    take.run(due, now);
+    take.run(due, List.of(), now);
     if (!due.isEmpty() && !take.isDue(due.getFirst(), now)) {
       // The VM may have other disks now.
       ScheduleAssignments units = ScheduleAssignments.resolve(context, vms, services.vms());
@@ -386,10 +404,24 @@ final class UpkeepRun {
             }
           });
     }
+    List<ScheduleTarget> peers = new ArrayList<>();
+    for (ScheduleTarget unit : peers(all, due)) {
+      events.attempt(
+          List.of(unit),
+          unit.label(),
+          "no snapshot",
+          () -> {
+            if (!take.isDue(unit, now) && hasSpace(unit, used)) {
+              peers.add(unit);
+            }
+          });
+    }
     if (dryRun) {
-      due.forEach(unit -> events.add(Kind.TAKEN, unit.label(), List.of(), "would take a snapshot"));
+      Stream.concat(due.stream(), peers.stream())
+          .forEach(
+              unit -> events.add(Kind.TAKEN, unit.label(), List.of(), "would take a snapshot"));
     } else {
-      take.run(due.stream().filter(unit -> !unit.mirrors()).toList(), now);
+      take.run(due.stream().filter(unit -> !unit.mirrors()).toList(), peers, now);
       all.stream()
           .filter(ScheduleTarget::mirrors)
           .forEach(unit -> prepare(unit, due.contains(unit)));

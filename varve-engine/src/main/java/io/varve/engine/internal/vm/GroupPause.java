@@ -1,32 +1,32 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.vm;
 
-import io.varve.engine.model.VmSnapshotSpec;
-import io.varve.engine.vm.VmException;
-import io.varve.engine.internal.snapshot.storage.TakeLiveSnapshot;
-import io.varve.engine.vm.SwitchOutcome;
-import io.varve.engine.vm.RunningVm;
-import java.nio.file.Path;
-import java.util.Objects;
-import org.jspecify.annotations.Nullable;
-import java.util.Map;
-import java.util.List;
-import java.io.IOException;
-import io.varve.engine.internal.machine.GuestMarker;
-import io.varve.engine.vm.Freeze;
-import java.nio.file.Files;
-import java.util.EnumSet;
-import java.time.Duration;
-import io.varve.engine.internal.pool.Context;
-import java.util.concurrent.ConcurrentHashMap;
-import java.io.Closeable;
 import io.varve.engine.BusyException;
-import java.util.ArrayList;
+import io.varve.engine.ProblemCode;
+import io.varve.engine.internal.machine.GuestMarker;
 import io.varve.engine.internal.machine.GuestMarker.Duty;
 import io.varve.engine.internal.machine.Machine;
+import io.varve.engine.internal.pool.Context;
+import io.varve.engine.internal.snapshot.storage.TakeLiveSnapshot;
+import io.varve.engine.model.VmSnapshotSpec;
+import io.varve.engine.vm.Freeze;
+import io.varve.engine.vm.RunningVm;
+import io.varve.engine.vm.SwitchOutcome;
+import io.varve.engine.vm.VmException;
 import io.varve.engine.vm.VmState;
-import io.varve.engine.ProblemCode;
 import io.varve.image.threads.Together;
+import java.io.Closeable;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.EnumSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.concurrent.ConcurrentHashMap;
+import org.jspecify.annotations.Nullable;
 
 /// Pauses the running guests of several VMs together. A guest that was paused before is left alone.
 ///
@@ -134,10 +134,12 @@ final class GroupPause implements Closeable {
     for (Part part : parts) {
       Guest guest = part.guest;
       outcomes.add(
-          new SwitchOutcome(guest.frozen, false, guest.running ? pause : Duration.ZERO, guest.troubles)
+          new SwitchOutcome(
+                  guest.frozen, false, guest.running ? pause : Duration.ZERO, guest.troubles)
               .and(Objects.requireNonNull(switched.get(guest)).troubles()));
     }
-    return new Result(outcomes, guests.stream().anyMatch(each -> each.running) ? pause : Duration.ZERO);
+    return new Result(
+        outcomes, guests.stream().anyMatch(each -> each.running) ? pause : Duration.ZERO);
   }
 
   private static void mark(Guest guest, RunningVm hypervisor, boolean quiesce) throws IOException {
@@ -213,19 +215,21 @@ final class GroupPause implements Closeable {
     suspend(guest, hypervisor);
   }
 
-  /// Runs work on a held guest. If this process dies meanwhile, the guest is not resumed, because
-  /// only some of its disks may have been changed.
-  void change(Guest guest, Runnable work) throws IOException {
-    guest.marker.clear();
-    try (Closeable _ = () -> markAgain(guest)) {
+  /// Runs work on a held guest. libvirt powers a guest off before it changes its files, so one that
+  /// is still paused can always be resumed. Any other guest is left to the recovery of `journaled`.
+  void change(Guest guest, Machine machine, PausedChange journaled, Runnable work)
+      throws IOException {
+    if (!guest.running || (machine.defined() && machine.exports().isEmpty())) {
       work.run();
+      return;
     }
-  }
-
-  private static void markAgain(Guest guest) throws IOException {
-    if (guest.running) {
-      guest.marker.set(guest.address, EnumSet.of(Duty.RESUME));
-    }
+    journaled.run(
+        machine,
+        () -> {
+          guest.marker.clear();
+          work.run();
+          guest.marker.set(guest.address, EnumSet.of(Duty.RESUME));
+        });
   }
 
   /// Releases the guests that still need it, and leaves those that do not respond to the watchdog.

@@ -1,28 +1,28 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.vm;
 
-import io.varve.engine.model.VmSnapshotSpec;
-import io.varve.engine.model.VmSnapshotOutcome;
-import io.varve.engine.internal.machine.VmSession;
-import io.varve.engine.view.VmGroups;
-import io.varve.engine.internal.machine.VmConnector;
-import java.util.TreeMap;
-import io.varve.engine.vm.SwitchOutcome;
-import io.varve.engine.internal.tree.ResolvedDisk;
 import io.varve.engine.internal.lifecycle.PendingRemark;
-import java.util.Map;
+import io.varve.engine.internal.machine.Machine;
 import io.varve.engine.internal.machine.MachineDisk;
-import java.util.List;
+import io.varve.engine.internal.machine.VmConnector;
+import io.varve.engine.internal.machine.VmSession;
+import io.varve.engine.internal.tree.ResolvedDisk;
+import io.varve.engine.model.VmSnapshotOutcome;
+import io.varve.engine.model.VmSnapshotSpec;
+import io.varve.engine.view.VmGroups;
+import io.varve.engine.vm.SwitchOutcome;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
-import io.varve.engine.internal.machine.Machine;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
 
 /// Takes the snapshots of a group's VMs, whose disks are locked.
 ///
 /// The members' operations are nested. Each prepares its overlays and then starts the next, the
-/// innermost pauses and switches all guests, and each commits on the way back. So the pause contains
-/// nothing but the switches, and a VM that is off keeps its images locked throughout.
+/// innermost pauses and switches all guests, and each commits on the way back. So the pause
+/// contains nothing but the switches, and a VM that is off keeps its images locked throughout.
 final class GroupRound {
   /// @param disks as they are now that they are locked
   record Member(Machine machine, List<ResolvedDisk> disks, PendingRemark remark) {}
@@ -37,7 +37,11 @@ final class GroupRound {
   private GroupPause.Result result = new GroupPause.Result(List.of(), Duration.ZERO);
 
   GroupRound(
-      VmSnapshotter snapshotter, List<Member> members, String name, VmSnapshotSpec spec, GroupPause pause) {
+      VmSnapshotter snapshotter,
+      List<Member> members,
+      String name,
+      VmSnapshotSpec spec,
+      GroupPause pause) {
     this.snapshotter = snapshotter;
     this.members = members;
     this.name = name;
@@ -63,7 +67,12 @@ final class GroupRound {
               machine.runs()
                   ? takeRunning(member, index)
                   : snapshotter.takeOffline(
-                      machine.name(), member.disks, name, machine.atRest(), member.remark, () -> takeFrom(index + 1));
+                      machine.name(),
+                      member.disks,
+                      name,
+                      machine.atRest(),
+                      member.remark,
+                      () -> takeFrom(index + 1));
           return snapshotter.outcome(machine.name(), member.disks, name, machine, outcome);
         };
     outcomes.put(
@@ -81,7 +90,9 @@ final class GroupRound {
     try (VmSession server =
             served.isEmpty()
                 ? null
-                : machine.isServed() ? connector.writer(vm) : connector.serverOf(vm, served.getFirst());
+                : machine.isServed()
+                    ? connector.writer(vm)
+                    : connector.serverOf(vm, served.getFirst());
         VmSession guest = connector.hypervisor(vm)) {
       VmSession writer = server == null ? guest : server;
       connector.catalog().paths().recordFiles(vm, guest.vm().files());

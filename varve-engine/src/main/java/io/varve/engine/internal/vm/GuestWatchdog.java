@@ -1,17 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.vm;
 
+import io.varve.engine.Pause;
+import io.varve.engine.internal.machine.GuestMarker;
 import io.varve.engine.vm.VmException;
+import java.io.BufferedReader;
+import java.io.Closeable;
+import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
-import java.util.List;
-import java.io.IOException;
-import io.varve.engine.internal.machine.GuestMarker;
 import java.time.Duration;
-import java.io.Closeable;
-import java.io.BufferedReader;
 import java.util.ArrayList;
-import io.varve.engine.Pause;
+import java.util.List;
 
 /// A separate process that resumes and thaws guests if the process that paused them dies. Until
 /// then it is only a shell that waits for its standard input to close.

@@ -121,6 +121,7 @@ public record PreparedLayers(
         clone.left(),
         clone.changes(),
         clone.served(),
-        clone.warnings());
+        clone.warnings(),
+        clone.incomplete());
   }
 }

@@ -1,33 +1,43 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.vm;
 
-import io.varve.engine.VarveException;
-import java.util.UUID;
-import io.varve.engine.internal.journal.Steps;
-import io.varve.engine.internal.journal.StepListOperation;
-import io.varve.engine.internal.tree.ResolvedDisk;
-import io.varve.engine.RefusedException;
-import io.varve.engine.internal.pool.PoolLocks;
-import io.varve.engine.internal.pool.PoolDirectory;
-import java.util.List;
-import io.varve.engine.internal.journal.Intent;
-import java.io.IOException;
-import io.varve.engine.internal.machine.GuestMarker;
-import java.time.Duration;
-import io.varve.engine.DiskAddress;
-import io.varve.engine.internal.pool.Context;
 import io.varve.engine.BusyException;
-import java.util.ArrayList;
-import io.varve.engine.internal.machine.Machine;
+import io.varve.engine.DiskAddress;
 import io.varve.engine.ProblemCode;
+import io.varve.engine.RefusedException;
+import io.varve.engine.VarveException;
+import io.varve.engine.catalog.CatalogTx;
+import io.varve.engine.catalog.DiskRow;
+import io.varve.engine.catalog.SnapshotRow;
+import io.varve.engine.internal.journal.Intent;
 import io.varve.engine.internal.journal.Journal;
+import io.varve.engine.internal.journal.StepListOperation;
+import io.varve.engine.internal.journal.Steps;
+import io.varve.engine.internal.lifecycle.RemarkRow;
+import io.varve.engine.internal.lifecycle.ScheduleRunRow;
+import io.varve.engine.internal.machine.GuestMarker;
+import io.varve.engine.internal.machine.Machine;
+import io.varve.engine.internal.pool.Context;
+import io.varve.engine.internal.pool.PoolDirectory;
+import io.varve.engine.internal.pool.PoolLocks;
 import io.varve.engine.internal.pool.Problems;
+import io.varve.engine.internal.row.RowTable;
+import io.varve.engine.internal.tree.ResolvedDisk;
+import java.io.IOException;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.UUID;
 
 /// The journal entries of a group snapshot, which make it all or none.
 ///
 /// Each VM's snapshot is an operation with its own intents. These entries, one for each VM, belong
-/// to a family without disks, and one transaction deletes them when all VMs have the snapshot. Until
-/// then, recovery releases the guests and deletes the snapshots that name the group.
+/// to a family without disks, and one transaction deletes them when all VMs have the snapshot.
+/// Until then, recovery releases the guests and deletes the snapshots that name the group.
 final class SnapshotGroup extends StepListOperation<SnapshotGroup.Member> {
   static final String NAME = "vm-group-snapshot";
 
@@ -108,7 +118,8 @@ final class SnapshotGroup extends StepListOperation<SnapshotGroup.Member> {
           "Use a token that includes all pools of the VMs.");
     }
     if (disks.stream()
-        .anyMatch(disk -> has(disk, member) || journal.hasIntents(disk.poolDir(), disk.disk().family()))) {
+        .anyMatch(disk ->
+            has(disk, member) || journal.hasIntents(disk.poolDir(), disk.disk().family()))) {
       // Locking the disks recovers their own snapshots.
       deletes
           .operations()
@@ -134,11 +145,33 @@ final class SnapshotGroup extends StepListOperation<SnapshotGroup.Member> {
         .isPresent();
   }
 
+  /// Makes a scheduled snapshot due again, because its period would otherwise be skipped.
+  private static void undoScheduleRun(CatalogTx tx, DiskRow disk, String snapshot) {
+    Map<String, Instant> runs = new HashMap<>();
+    for (SnapshotRow row : tx.snapshots(disk.id())) {
+      Instant taken = RemarkRow.of(tx, disk, row.id()).mark().taken();
+      if (taken != null) {
+        runs.put(row.name(), taken);
+      }
+    }
+    Instant undone = runs.remove(snapshot);
+    if (undone != null) {
+      RowTable<ScheduleRunRow> table = ScheduleRunRow.ROWS.in(tx, disk.pool());
+      runs.values().stream()
+          .filter(undone::isAfter)
+          .max(Comparator.naturalOrder())
+          .ifPresentOrElse(
+              time -> table.put(new ScheduleRunRow(disk.id(), time)),
+              () -> table.delete(disk.id()));
+    }
+  }
+
   /// A permanent refusal, such as a hold, only warns, so that the intent does not remain forever.
   private void deleteSnapshot(ResolvedDisk disk, Member member) throws IOException {
     if (!has(disk, member)) {
       return;
     }
+    context.write(tx -> undoScheduleRun(tx, disk.disk(), member.snapshot));
     context.step(NAME, "delete-snapshot");
     DiskAddress snapshot = DiskAddress.parse(disk.address()).at(member.snapshot);
     try {

@@ -366,7 +366,8 @@ public record VmClones(
         List.copyOf(original.left()),
         changes,
         served,
-        List.copyOf(warnings));
+        List.copyOf(warnings),
+        !original.warnings().isEmpty());
   }
 
   private static boolean hasFirmware(@Nullable SavedVmState state) throws IOException {
@@ -440,7 +441,8 @@ public record VmClones(
         clone.left(),
         clone.changes(),
         clone.served(),
-        Stream.concat(clone.warnings().stream(), Stream.of(warning)).toList());
+        Stream.concat(clone.warnings().stream(), Stream.of(warning)).toList(),
+        clone.incomplete());
   }
 
   private List<VmCloneChange> changes(CloneOriginal original, VmCopy copy) throws IOException {

@@ -1,39 +1,39 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.vm;
 
-import io.varve.engine.model.VmSnapshotSpec;
-import io.varve.engine.internal.machine.VmSession;
-import io.varve.engine.view.VmGroups;
-import java.util.UUID;
-import io.varve.engine.model.SnapshotKindChoice;
-import java.util.Set;
-import io.varve.engine.internal.tree.ResolvedDisk;
-import io.varve.engine.internal.lifecycle.RemarkRow;
-import io.varve.engine.internal.machine.RegisteredVm;
-import io.varve.engine.RefusedException;
-import io.varve.engine.internal.lifecycle.PendingRemark;
-import io.varve.engine.internal.attach.OwnerRows;
-import java.util.Optional;
-import io.varve.engine.Names;
-import java.util.Map;
-import java.util.List;
 import io.varve.engine.InvalidRequestException;
-import java.io.IOException;
-import java.util.HashSet;
-import java.util.HashMap;
-import java.util.function.Function;
-import io.varve.engine.internal.pool.EngineCall;
-import io.varve.engine.shared.DiskOwner;
-import io.varve.engine.internal.pool.Context;
-import java.util.function.Consumer;
-import java.util.stream.Collectors;
-import java.util.ArrayList;
-import io.varve.engine.internal.machine.Machine;
+import io.varve.engine.Names;
 import io.varve.engine.ProblemCode;
+import io.varve.engine.RefusedException;
+import io.varve.engine.internal.attach.OwnerRows;
 import io.varve.engine.internal.journal.Journal;
+import io.varve.engine.internal.lifecycle.PendingRemark;
+import io.varve.engine.internal.lifecycle.RemarkRow;
+import io.varve.engine.internal.machine.Machine;
+import io.varve.engine.internal.machine.RegisteredVm;
+import io.varve.engine.internal.machine.VmSession;
+import io.varve.engine.internal.pool.Context;
+import io.varve.engine.internal.pool.EngineCall;
 import io.varve.engine.internal.pool.Problems;
+import io.varve.engine.internal.tree.ResolvedDisk;
 import io.varve.engine.model.ExcludedDisk;
+import io.varve.engine.model.SnapshotKindChoice;
 import io.varve.engine.model.SnapshotRemark;
+import io.varve.engine.model.VmSnapshotSpec;
+import io.varve.engine.shared.DiskOwner;
+import io.varve.engine.view.VmGroups;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.UUID;
+import java.util.function.Consumer;
+import java.util.function.Function;
+import java.util.stream.Collectors;
 
 /// Implements [VmGroups].
 public final class VmGroupsImpl implements VmGroups {
@@ -41,25 +41,32 @@ public final class VmGroupsImpl implements VmGroups {
   private final VmsImpl vms;
   private final VmSnapshotter snapshotter;
   private final SnapshotGroup operation;
+  private final PausedChange change;
 
-  /// Registers its operation with the journal.
+  /// Registers its operations with the journal.
   public VmGroupsImpl(VmsImpl vms, Journal journal) {
     this.context = vms.context();
     this.vms = vms;
     this.snapshotter = vms.snapshotter();
     this.operation = new SnapshotGroup(context, journal, vms.deletes());
+    this.change = new PausedChange(context, journal, snapshotter.operations(), vms.connector());
     journal.register(operation);
+    journal.register(change);
   }
 
   @Override
-  public Outcome snapshot(List<String> names, String name, VmSnapshotSpec spec, SnapshotRemark remark) {
+  public Outcome snapshot(
+      List<String> names, String name, VmSnapshotSpec spec, SnapshotRemark remark) {
     PendingRemark pending = PendingRemark.of(remark, context.config().clock().instant());
     return take(names, name, spec, _ -> pending);
   }
 
   /// Like [#snapshot], with any remark for each VM.
   public Outcome take(
-      List<String> names, String name, VmSnapshotSpec spec, Function<String, PendingRemark> remarks) {
+      List<String> names,
+      String name,
+      VmSnapshotSpec spec,
+      Function<String, PendingRemark> remarks) {
     Names.check("snapshot", name);
     if (spec.memory() || spec.kind() == SnapshotKindChoice.COMPUTE) {
       throw new InvalidRequestException(
@@ -90,13 +97,18 @@ public final class VmGroupsImpl implements VmGroups {
               group.id(),
               machines,
               name,
-              () -> outcome.add(lockAndTake(machines, name, spec, vm -> remarks.apply(vm).in(group))));
+              () ->
+                  outcome.add(
+                      lockAndTake(machines, name, spec, vm -> remarks.apply(vm).in(group))));
           return outcome.getFirst();
         }));
   }
 
   private Outcome lockAndTake(
-      List<Machine> machines, String name, VmSnapshotSpec spec, Function<String, PendingRemark> remarks) {
+      List<Machine> machines,
+      String name,
+      VmSnapshotSpec spec,
+      Function<String, PendingRemark> remarks) {
     return snapshotter
         .operations()
         .onDisks(
@@ -107,7 +119,8 @@ public final class VmGroupsImpl implements VmGroups {
                 List<ResolvedDisk> own =
                     found.stream().filter(disk -> machine.disk(disk).isPresent()).toList();
                 PendingRemark remark = remarks.apply(machine.name());
-                snapshotter.check(machine, own, name, spec.withKind(SnapshotKindChoice.STORAGE), remark);
+                snapshotter.check(
+                    machine, own, name, spec.withKind(SnapshotKindChoice.STORAGE), remark);
                 members.add(new GroupRound.Member(machine, own, remark));
               }
               try (GroupPause pause = new GroupPause(context)) {
@@ -163,7 +176,8 @@ public final class VmGroupsImpl implements VmGroups {
       if (owner != null) {
         throw refusal(
             entry.name(),
-            "it is on host '%s', and all members must be on one host".formatted(owner.host().name()),
+            "it is on host '%s', and all members must be on one host"
+                .formatted(owner.host().name()),
             "Leave it out, or move it: varve vm migrate %s HOST".formatted(entry.name()));
       }
     }
@@ -184,18 +198,24 @@ public final class VmGroupsImpl implements VmGroups {
       throw refusal(
           name,
           "it writes to disks outside the pools: "
-              + machine.excluded().stream().map(ExcludedDisk::label).collect(Collectors.joining(", ")),
-          "Move them into a pool, or add --force to leave them out.");
+              + machine.excluded().stream()
+                  .map(ExcludedDisk::label)
+                  .collect(Collectors.joining(", ")),
+          "Move them into a pool, or leave them out with: varve vm snapshot VMS@NAME --force");
     }
     if (spec.quiesce() && machine.saved() != null) {
       throw refusal(
-          name, "it has a managed save, so its guest cannot be frozen", "Start it, or omit --quiesce.");
+          name,
+          "it has a managed save, so its guest cannot be frozen",
+          "Start it, or omit --quiesce.");
     }
   }
 
   private static RefusedException refusal(String vm, String reason, String cure) {
     return new RefusedException(
-        ProblemCode.VM_REFUSED, "VM '%s' cannot be part of a group: %s".formatted(vm, reason), cure);
+        ProblemCode.VM_REFUSED,
+        "VM '%s' cannot be part of a group: %s".formatted(vm, reason),
+        cure);
   }
 
   @Override
@@ -225,12 +245,13 @@ public final class VmGroupsImpl implements VmGroups {
             held.put(machine.name(), guest);
           }
         }
-        for (String name : names) {
+        for (Machine machine : machines) {
+          String name = machine.name();
           GroupPause.Guest guest = held.get(name);
           if (guest == null) {
             action.accept(name);
           } else {
-            pause.change(guest, () -> action.accept(name));
+            pause.change(guest, machine, change, () -> action.accept(name));
           }
         }
       }

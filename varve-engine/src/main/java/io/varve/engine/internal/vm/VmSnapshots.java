@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.vm;
 
-import io.varve.engine.internal.lifecycle.RemarkRow;
 import io.varve.engine.DiskAddress;
 import io.varve.engine.NotFoundException;
 import io.varve.engine.ProblemCode;
@@ -9,6 +8,7 @@ import io.varve.engine.RefusedException;
 import io.varve.engine.catalog.DiskRow;
 import io.varve.engine.catalog.PoolRow;
 import io.varve.engine.catalog.SnapshotRow;
+import io.varve.engine.internal.lifecycle.RemarkRow;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.space.SnapshotViews;

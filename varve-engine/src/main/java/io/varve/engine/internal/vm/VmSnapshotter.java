@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.vm;
 
-import io.varve.engine.internal.journal.Steps;
 import io.varve.engine.DiskAddress;
 import io.varve.engine.Names;
 import io.varve.engine.ProblemCode;
@@ -12,6 +11,7 @@ import io.varve.engine.internal.guard.NextStartGuard;
 import io.varve.engine.internal.integrity.OutsideChanges;
 import io.varve.engine.internal.job.BeforeSnapshot;
 import io.varve.engine.internal.job.OperationRunner;
+import io.varve.engine.internal.journal.Steps;
 import io.varve.engine.internal.lifecycle.PendingRemark;
 import io.varve.engine.internal.machine.LiveDisk;
 import io.varve.engine.internal.machine.Machine;
@@ -173,22 +173,27 @@ public record VmSnapshotter(
   }
 
   /// Refuses a snapshot of locked disks that cannot be taken, and returns its kind.
-  SnapshotKind check(Machine machine, List<ResolvedDisk> found, String snapshot, VmSnapshotSpec spec, PendingRemark remark) throws IOException {
-          disks.requireUnchanged(machine);
-          new DriftGuard(context, connector).requireNone(machine);
-          SnapshotKind kind = kinds().choose(machine.name(), found, spec.kind(), remark.isUnattended());
-          for (ResolvedDisk disk : found) {
-            new FreeNames(context).require(disk, snapshot);
-          }
-          if (kind == SnapshotKind.STORAGE) {
-            kinds().requireNoCompute(machine, found, "a storage snapshot would make unreachable");
-          }
-          if (!spec.force() && kind == SnapshotKind.STORAGE) {
-            new NextStartGuard(context, connector).requireForSnapshot(found, remark.isUnattended());
-          }
-          List<PoolDirectory> poolDirs =
-              found.stream().map(ResolvedDisk::poolDir).distinct().toList();
-          poolDirs.forEach(poolDir -> FreeSpaceGuard.requireForLayer(context, poolDir));
+  SnapshotKind check(
+      Machine machine,
+      List<ResolvedDisk> found,
+      String snapshot,
+      VmSnapshotSpec spec,
+      PendingRemark remark)
+      throws IOException {
+    disks.requireUnchanged(machine);
+    new DriftGuard(context, connector).requireNone(machine);
+    SnapshotKind kind = kinds().choose(machine.name(), found, spec.kind(), remark.isUnattended());
+    for (ResolvedDisk disk : found) {
+      new FreeNames(context).require(disk, snapshot);
+    }
+    if (kind == SnapshotKind.STORAGE) {
+      kinds().requireNoCompute(machine, found, "a storage snapshot would make unreachable");
+    }
+    if (!spec.force() && kind == SnapshotKind.STORAGE) {
+      new NextStartGuard(context, connector).requireForSnapshot(found, remark.isUnattended());
+    }
+    List<PoolDirectory> poolDirs = found.stream().map(ResolvedDisk::poolDir).distinct().toList();
+    poolDirs.forEach(poolDir -> FreeSpaceGuard.requireForLayer(context, poolDir));
     return kind;
   }
 

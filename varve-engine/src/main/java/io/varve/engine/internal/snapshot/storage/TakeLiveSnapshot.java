@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.snapshot.storage;
 
-import java.time.Duration;
 import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.internal.journal.Journal;
 import io.varve.engine.internal.journal.StepListOperation;
@@ -37,6 +36,7 @@ import io.varve.image.qcow2.Qcow2Layer;
 import io.varve.image.threads.Together;
 import java.io.IOException;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.UUID;
@@ -181,7 +181,8 @@ public final class TakeLiveSnapshot extends StepListOperation<TakeLiveSnapshot.T
     Switcher switcher =
         (layers, _) ->
             rendezvous.join(() -> {
-              SwitchOutcome first = switchPlain(guest, layers.subList(served.size(), layers.size()));
+              SwitchOutcome first =
+                  switchPlain(guest, layers.subList(served.size(), layers.size()));
               return switchPlain(server, layers.subList(0, served.size())).and(first.troubles());
             });
     return take(guest, ready, switcher, name, spec, true, false, remark);
