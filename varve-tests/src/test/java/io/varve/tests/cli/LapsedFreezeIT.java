@@ -15,6 +15,7 @@ import java.nio.channels.Channels;
 import java.nio.channels.ServerSocketChannel;
 import java.nio.channels.SocketChannel;
 import java.nio.file.Path;
+import java.util.List;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import tools.jackson.databind.JsonNode;
@@ -124,6 +125,16 @@ class LapsedFreezeIT {
       agent.thaw = HELD;
       requireReached(cli, "quiesced", "");
       requireReached(cli, "quiesced", "--freeze-timeout 30s");
+
+      bed.define("cold", "<devices>" + bed.diskXml("cold", "vda") + "</devices>");
+      for (String thaw : List.of(HELD, TIMED_OUT)) {
+        agent.thaw = thaw;
+        JsonNode group =
+            cli.ok("vm", "snapshot", "web,cold@s" + ++snapshots, "--quiesce", "--json").json();
+        assertThat(group.at("/vms/0/reached").asString())
+            .isEqualTo(thaw.equals(HELD) ? "quiesced" : "crash");
+        assertThat(agent.frozen).isFalse();
+      }
     }
   }
 }
