@@ -90,7 +90,7 @@ final class VmCloning {
               clone.incomplete()));
     }
     return new ClonedVms(
-        clones, shared(request, seeds), request.instant() ? jobs(clones, context) : List.of());
+        clones, shared(seeds), request.instant() ? jobs(clones, context) : List.of());
   }
 
   /// The unfinished jobs that flatten the clones.
@@ -107,7 +107,7 @@ final class VmCloning {
             .toList());
   }
 
-  private static List<String> shared(CloneVm request, @Nullable Seeds seeds) {
+  private static List<String> shared(@Nullable Seeds seeds) {
     List<String> shared =
         new ArrayList<>(
             seeds == null
