@@ -59,7 +59,10 @@ public record AutoPrune(
     }
     Connection connection = Connection.to(entry.settings(), environment);
     try (ObjectStore _ = connection.store()) {
-      return run(connection, connection.files(entry, null));
+      ResticRepository files = connection.files(entry, null);
+      // From now on, the store fails if another drive takes the place of this one.
+      files.readConfig();
+      return run(connection, files);
     } catch (BusyException e) {
       return blocked(new UnusedSpace.Obstacle(e.reason(), e.cure()));
     } catch (StoreException | DamagedException e) {
@@ -208,6 +211,8 @@ public record AutoPrune(
 
   private @Nullable String restic(Path program, ResticRepository files, String... options)
       throws IOException {
+    // This fails on another drive, which restic would open if it has the same password.
+    files.list("keys");
     ResticProcess restic = new ResticProcess(home, entry, environment);
     try {
       return restic.run(program, Stream.concat(Stream.of("prune"), Stream.of(options)).toList());

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.backup;
 
+import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.varve.backup.restic.Json;
@@ -13,7 +14,6 @@ import io.varve.engine.file.RecordFolder;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -34,10 +34,39 @@ record ResticProcess(
   /// Other variables could make restic use another repository, password or account.
   private static final String INHERITED = "(?i)(https?|no)_proxy|TMPDIR|SSL_CERT_(FILE|DIR)";
 
-  private record Started(long pid, String time) {
-    static Started of(ProcessHandle process) {
+  /// `starttime` of proc_pid_stat(5), counted from the field after the program's name.
+  private static final int START_FIELD = 19;
+
+  /// Identifies a process without the wall clock, which may be set while it runs.
+  ///
+  /// @param namespace in which `pid` is valid
+  /// @param ticks its start since the boot; empty if it does not exist
+  private record Started(String boot, String namespace, long pid, String ticks) {
+    static Started of(long pid) throws IOException {
       return new Started(
-          process.pid(), process.info().startInstant().map(Instant::toString).orElse(""));
+          Files.readString(Path.of("/proc/sys/kernel/random/boot_id")).strip(),
+          Files.readSymbolicLink(Path.of("/proc/self/ns/pid")).toString(),
+          pid,
+          startTicks(Path.of("/proc", Long.toString(pid), "stat")));
+    }
+
+    private static String startTicks(Path file) throws IOException {
+      try {
+        String stat = Files.readString(file, ISO_8859_1);
+        return stat.substring(stat.lastIndexOf(')') + 2).split(" ", -1)[START_FIELD];
+      } catch (IOException e) {
+        if (Files.exists(file)) {
+          throw e;
+        }
+        return "";
+      }
+    }
+
+    /// False if this process cannot tell.
+    boolean hasEnded() throws IOException {
+      Started now = of(pid);
+      return !boot.equals(now.boot)
+          || (namespace.equals(now.namespace) && (now.ticks.isEmpty() || !ticks.equals(now.ticks)));
     }
   }
 
@@ -62,10 +91,16 @@ record ResticProcess(
     Process process = command(program, arguments).start();
     try {
       process.getOutputStream().close();
-      Started started = Started.of(process.toHandle());
+      Started started = Started.of(process.pid());
       folder()
           .write(
-              RECORD, Json.object().put("pid", started.pid).put("time", started.time).toString());
+              RECORD,
+              Json.object()
+                  .put("boot", started.boot)
+                  .put("namespace", started.namespace)
+                  .put("pid", started.pid)
+                  .put("ticks", started.ticks)
+                  .toString());
       while (!process.waitFor(1, TimeUnit.SECONDS)) {
         environment.progress().progress("prune", 0, 0);
       }
@@ -141,9 +176,13 @@ record ResticProcess(
         Inventory.read(
             folder(),
             RECORD,
-            json -> new Started(Json.number(json, "pid", Long.MAX_VALUE), Json.text(json, "time")));
-    if (started != null
-        && ProcessHandle.of(started.pid).map(Started::of).filter(started::equals).isEmpty()) {
+            json ->
+                new Started(
+                    Json.text(json, "boot"),
+                    Json.text(json, "namespace"),
+                    Json.number(json, "pid", Long.MAX_VALUE),
+                    Json.text(json, "ticks")));
+    if (started != null && started.hasEnded()) {
       SharedLock.removeExclusive(files, environment.host(), started.pid);
       folder().delete(RECORD);
     }

@@ -85,6 +85,9 @@ final class RepositoryHandlers {
           "If the drives take turns, give each its own name: %s. To replace the old one, remove it first: varve repo remove %s"
               .formatted(home.commandToAdd(expected), name));
     }
+    if (known == null || !known.id().equals(added.entry().id())) {
+      requireOwnDrive(home, added.entry());
+    }
     Instant lockedUntil = added.lockedUntil();
     if (request.lock() == null
         && lockedUntil != null
@@ -115,6 +118,28 @@ final class RepositoryHandlers {
           "%s is not stored; set that variable for the service varve-upkeep too".formatted(proxy));
     }
     return new AddedRepository(describe(added.entry(), context), added.created());
+  }
+
+  /// A drive that was not swapped would otherwise pass for two destinations.
+  private static void requireOwnDrive(Repositories home, Repositories.Entry added)
+      throws IOException {
+    for (String name : added.settings().s3() == null ? home.names() : List.<String>of()) {
+      Repositories.Entry other;
+      try {
+        other = home.get(name);
+      } catch (RefusedException _) {
+        // The checks report a damaged record, which no backup can use.
+        continue;
+      }
+      if (other.id().equals(added.id())
+          && other.settings().location().equals(added.settings().location())) {
+        throw new AlreadyExistsException(
+            ProblemCode.REPOSITORY_EXISTS,
+            "%s has repository '%s' already".formatted(added.settings().location(), name),
+            "Mount the other drive there, and repeat this command. A further drive needs a new"
+                + " repository, not a copy of this one.");
+      }
+    }
   }
 
   /// restic cannot use the master key that the home stores.

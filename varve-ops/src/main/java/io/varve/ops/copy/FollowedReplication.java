@@ -4,6 +4,7 @@ package io.varve.ops.copy;
 import io.varve.api.Problem;
 import io.varve.engine.Copies;
 import io.varve.engine.ProblemCode;
+import io.varve.engine.StoreException;
 import io.varve.engine.VarveException;
 import io.varve.engine.model.CopyOutcome;
 import io.varve.engine.model.CopyView;
@@ -258,7 +259,14 @@ public final class FollowedReplication {
         }
         Reporter reporter = new Reporter(route.to, events);
         session.send(List.copyOf(disks), reporter);
-        reporter.updated.forEach(this::applyRetention);
+        try {
+          reporter.updated.forEach(this::applyRetention);
+        } catch (StoreException e) {
+          // The drive has just been removed. Its next transfer sets the retention.
+          if (LocalDrive.absent(context, route.to).isEmpty()) {
+            throw e;
+          }
+        }
       }
     }
 

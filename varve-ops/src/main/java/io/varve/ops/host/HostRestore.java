@@ -40,6 +40,7 @@ import java.util.Objects;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
+import java.util.UUID;
 import java.util.concurrent.CancellationException;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -133,6 +134,7 @@ public final class HostRestore {
     }
     for (int i = 0; i < vms.size(); i++) {
       protect(plan.entries().get(i), vms.get(i));
+      nameFormerRecord(plan.entries().get(i), vms.get(i));
     }
     settings
         .unusable()
@@ -346,6 +348,26 @@ public final class HostRestore {
                           : "its settings cannot be read: " + invalid)
                       + ", so it is neither protected nor started",
                   "Protect it yourself: " + command));
+    }
+  }
+
+  /// A pool of mirrors still lists a VM that was restored into another pool. The restore does not
+  /// remove it there, because the drive may go back to its host.
+  private void nameFormerRecord(HostRestorePlan.Entry entry, HostRestoreVm result) {
+    UUID id = entry.vm().stored().id();
+    if (id == null || request.dryRun() || result.state() == HostRestoreState.FAILED) {
+      return;
+    }
+    VmDirectory directory = VmDirectory.of(context.varve());
+    for (VmDirectory.Listing vm : directory.list()) {
+      if (HostRestorePlan.isOnlyMirrors(vm, plan.source(), context)
+          && directory.id(vm.name()).filter(id::equals).isPresent()) {
+        String text =
+            ("%s still lists the old VM as %s, which fails the status. Unless the drive goes back"
+                    + " to its host, run: varve vm protect %2$s --off && varve vm remove %2$s")
+                .formatted(plan.source().name(), vm.name());
+        result.steps().add(new HostRestoreStep(DISKS, text, null, null, null));
+      }
     }
   }
 

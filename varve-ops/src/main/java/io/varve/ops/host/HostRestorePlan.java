@@ -160,7 +160,7 @@ record HostRestorePlan(HostSource source, List<Entry> entries, List<String> skip
   }
 
   /// A pool of mirrors lists the VMs of the lost host, which this host does not have.
-  private static boolean isOnlyMirrors(
+  static boolean isOnlyMirrors(
       VmDirectory.Listing vm, HostSource source, OperationContext context) {
     return !vm.disks().isEmpty()
         && vm.disks().stream().map(Addresses::pool).allMatch(source.name()::equals)

@@ -208,6 +208,28 @@ class AutoPruneTest {
   }
 
   @Test
+  void aDriveThatIsSwappedDuringAPruneIsUnlockedWhenItReturns() throws IOException {
+    automate(Restic.PASSWORD);
+    expireOne();
+    Path other = drive.root().resolve("other");
+    Path away = drive.root().resolve("away");
+    new Restic(other.toString()).run("init").ok();
+    install(
+        ("(until set -- locks/*; [ -s \"$1\" ] && [ ${#1} = 70 ]; do :; done; kill -STOP $$;"
+                + " mv %1$s %2$s; mv %3$s %1$s; kill -9 $$) & exec restic \"$@\"")
+            .formatted(directory, away, other));
+    bed.upkeep();
+    assertThat(away.resolve("locks")).isNotEmptyDirectory();
+
+    Files.move(directory, other);
+    Files.move(away, directory);
+    install("exec restic \"$@\"");
+    bed.write("a", 0, MIB);
+    upkeep();
+    assertThat(findings()).isEmpty();
+  }
+
+  @Test
   void aKilledPruneBlocksNoBackupAndAHarmfulOneIsNoticed() throws IOException {
     automate(Restic.PASSWORD);
     expireOne();

@@ -26,12 +26,16 @@ import io.varve.engine.model.PoolSpec;
 import io.varve.engine.view.VmSchedules;
 import io.varve.ops.OpsBed;
 import io.varve.ops.io.Folders;
+import io.varve.testkit.Restic;
+import java.io.File;
 import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterEach;
@@ -205,6 +209,85 @@ class AwayTest {
         .allMatch(
             item -> item.fix().description().contains(kind.isEmpty() ? "pool rescan" : "repo add"));
     assertThat(bed.log(HookEvent.FAILURE)).isEmptyFile();
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"usb", "repo::usb"})
+  void anInterruptedUpdateCountsOnlyAsFarAsItGot(String to) throws IOException {
+    shop = Guest.create(host, "main", "web", "web", List.of("web"));
+    add("a", to);
+    bed.protect(ProtectVm.of("web").keep("9d").to(List.of(to)).away(List.of("7d")));
+    mount(null);
+    for (int day = 1; day <= 6; day++) {
+      nextDay();
+    }
+
+    mount("a");
+    File stored = bed.mountPoint.resolve(to.equals("usb") ? "layers" : "snapshots").toFile();
+    int before = stored.list().length;
+    bed.onClock =
+        () ->
+            removeIf(Objects.requireNonNullElse(stored.list(), new String[0]).length >= before + 3);
+    bed.upkeep();
+    bed.onClock = () -> {};
+    assertThat(bed.drives()).containsEntry(to, DriveState.AWAY);
+
+    bed.pass(DAY.multipliedBy(5));
+    bed.upkeep();
+    assertThat(bed.drives()).as("it has day 3 on day 11").containsEntry(to, DriveState.OVERDUE);
+  }
+
+  @Test
+  void aDriveThatIsRemovedJustAfterItsTransferIsNoFailure() throws IOException {
+    add("a", "usb");
+    bed.protect(
+        ProtectVm.of("shop").keep("2d").destKeep("3d").to(List.of("usb")).away(List.of("7d")));
+    // The audit log reads the clock for a transfer that has ended.
+    bed.onClock =
+        () ->
+            removeIf(
+                StackWalker.getInstance()
+                    .walk(frames ->
+                        frames.anyMatch(frame ->
+                            frame.getClassName().endsWith(".UpkeepLog")
+                                && frame.getMethodName().equals("replicated"))));
+
+    UpkeepReport report = nextDay();
+
+    assertThat(mounted).isNull();
+    assertThat(report.exitCode()).as("%s", report).isZero();
+    assertThat(bed.mountPoint).isEmptyDirectory();
+  }
+
+  private synchronized void removeIf(boolean condition) {
+    try {
+      if (condition && mounted != null) {
+        mount(null);
+      }
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
+    }
+  }
+
+  @Test
+  void oneDriveCannotPassForTwo() throws IOException {
+    add("a", "repo::a");
+    assertThat(OpsBed.refusal(() -> bed.add("repo::b", bed.mountPoint, false)))
+        .isEqualTo("repository-exists");
+
+    add("b", "repo::b");
+    Map<String, ?> recreate =
+        Map.of(
+            "repository",
+            "a",
+            "location",
+            bed.mountPoint.toString(),
+            "password",
+            Restic.PASSWORD,
+            "recreate",
+            true);
+    assertThat(OpsBed.refusal(() -> DriveBed.call(host, BackupOperations.ADD_REPOSITORY, recreate)))
+        .isEqualTo("repository-exists");
   }
 
   private List<String> listing() throws IOException {

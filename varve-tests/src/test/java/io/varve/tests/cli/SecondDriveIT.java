@@ -16,6 +16,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Random;
+import java.util.regex.Pattern;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
@@ -41,6 +42,9 @@ class SecondDriveIT {
       Files.delete(images.resolve("shop.raw"));
       Files.delete(images.resolve("db.raw"));
       restore(fresh, pool);
+      try (LibvirtDaemon spare = LibvirtDaemon.startWithoutHook()) {
+        restoreIntoPool(spare, pool);
+      }
     }
   }
 
@@ -82,12 +86,33 @@ class SecondDriveIT {
         .containsExactlyInAnyOrder("beside", "second");
   }
 
+  private void restoreIntoPool(LibvirtDaemon libvirt, Path pool) throws IOException {
+    Cli varve = new Cli(libvirt.images().resolve("home"));
+    ok(varve, "pool rescan " + pool);
+    ok(varve, "pool create new " + directory(libvirt, "new"));
+    String restore = "vm restore second --all --yes --pool new --libvirt " + libvirt.uri();
+    String output = ok(varve, restore + " --start");
+
+    assertThat(libvirt.virsh("list --name --state-running").ok().out().strip()).isEqualTo("shop");
+    for (String vm : List.of("shop", "db")) {
+      Path copy = libvirt.images().resolve(vm + ".copy");
+      ok(varve, "disk export new/%s %s --format raw".formatted(vm, copy));
+      assertThat(copy).hasBinaryContent(content(vm));
+    }
+    Pattern.compile("varve (vm (protect \\S+ --off|remove \\S+))")
+        .matcher(output)
+        .results()
+        .forEach(command -> ok(varve, command.group(1)));
+    ok(varve, "upkeep");
+    ok(varve, "status");
+    assertThat(ok(varve, "snapshot list second/db")).contains("auto-");
+    libvirt.virsh("destroy", "shop").ok();
+  }
+
   private void restore(LibvirtDaemon libvirt, Path pool) throws IOException {
     Cli varve = new Cli(libvirt.images().resolve("home"));
     ok(varve, "pool rescan " + pool);
     String restore = "vm restore second --all --yes --libvirt " + libvirt.uri();
-    ok(varve, "pool create new " + directory(libvirt, "new"));
-    ok(varve, restore + " --pool new --dry-run");
     ok(varve, restore + " --pool second --to-original --trust-definition --start");
 
     assertThat(libvirt.virsh("list --name --state-running").ok().out().strip()).isEqualTo("shop");

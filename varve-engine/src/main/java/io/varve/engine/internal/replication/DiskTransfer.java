@@ -22,6 +22,7 @@ import io.varve.engine.model.Keep;
 import io.varve.engine.model.SnapshotView;
 import io.varve.image.words.ShellWord;
 import java.io.IOException;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.HashSet;
@@ -282,7 +283,7 @@ final class DiskTransfer {
     for (SnapshotView next : missing) {
       take(base, next);
       // An interrupted run resumes from here.
-      record(next, false);
+      record(next, false, next.created());
       base = base(next);
     }
   }
@@ -510,9 +511,15 @@ final class DiskTransfer {
   }
 
   private void record(SnapshotView base, boolean current) throws IOException {
+    record(base, current, null);
+  }
+
+  /// @param reached see [ReplicationState#replicated]
+  private void record(SnapshotView base, boolean current, @Nullable Instant reached)
+      throws IOException {
     List<UUID> others =
         history.besides(base).stream().map(SnapshotView::id).filter(received::contains).toList();
-    replication.replicated(disk, to, name, base.id(), others, current, problem);
+    replication.replicated(disk, to, name, base.id(), others, current, problem, reached);
     dependencies.replicaHolds().afterTransfer(address());
   }
 

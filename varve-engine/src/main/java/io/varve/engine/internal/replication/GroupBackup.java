@@ -85,7 +85,8 @@ record GroupBackup(
 
   private record Written(BackupTarget.Source source, BackupTarget.Stored stored) {}
 
-  private Written write(SourceSnapshots.Selection selection, BackupTarget target)
+  /// @param last no newer snapshot follows in this run
+  private Written write(SourceSnapshots.Selection selection, BackupTarget target, boolean last)
       throws IOException {
     BackupTarget.Source source;
     BackupTarget.Stored stored;
@@ -106,7 +107,7 @@ record GroupBackup(
         GenerationRow.raise(
             context, disk.disk(), stored.generation(), GenerationRow.isCopy(context, disk.disk()));
       }
-      record(disk, source.disks().get(i));
+      record(disk, source.disks().get(i), last);
     }
     return new Written(source, stored);
   }
@@ -128,7 +129,7 @@ record GroupBackup(
     for (SourceSnapshots.Selection missed :
         EngineCall.withCachedRows(() -> snapshots.missed(selection, to, !rule.isNone()))) {
       try {
-        written.add(write(missed, target));
+        written.add(write(missed, target, false));
       } catch (DamagedException | RefusedException e) {
         // It must not prevent the backup of the newest state.
         warnings.add(
@@ -136,7 +137,7 @@ record GroupBackup(
                 .formatted(missed.snapshots().values().iterator().next().name(), e.reason()));
       }
     }
-    written.add(write(selection, target));
+    written.add(write(selection, target, true));
     group.disks().forEach(disk -> recordListing(disk, written.getLast().stored, rule));
     warnings.addAll(selection.warnings());
     written.forEach(each -> warnings.addAll(each.stored.notes()));
@@ -256,13 +257,21 @@ record GroupBackup(
             "Take a snapshot, and schedule a VM instead of its disks.");
   }
 
-  private void record(ResolvedDisk found, BackupTarget.Disk disk) {
+  private void record(ResolvedDisk found, BackupTarget.Disk disk, boolean last) {
     SourceHistory history = SourceHistory.of(services, address(found));
     // A backup has no history, so other branches do not count as omitted.
     List<UUID> others =
         history.besides(history.find(disk.snapshot().id())).stream().map(SnapshotView::id).toList();
     new ReplicationState(dependencies.context())
-        .replicated(found, to, disk.name(), disk.snapshot().id(), others, true, null);
+        .replicated(
+            found,
+            to,
+            disk.name(),
+            disk.snapshot().id(),
+            others,
+            true,
+            null,
+            last ? null : disk.snapshot().created());
     Set<UUID> stored = Set.of(disk.snapshot().id());
     new ReplicationState(dependencies.context()).delivered(found, to, stored, stored);
     dependencies.replicaHolds().afterTransfer(address(found));

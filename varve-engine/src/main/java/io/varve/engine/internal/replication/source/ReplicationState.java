@@ -91,6 +91,7 @@ public record ReplicationState(Context context) {
   ///
   /// @param others the snapshots that it also has, except the ancestors of `base`
   /// @param current the replica has been moved to it
+  /// @param reached the creation time of `base` if the update is not finished, otherwise null
   public void replicated(
       ResolvedDisk disk,
       String to,
@@ -98,17 +99,29 @@ public record ReplicationState(Context context) {
       UUID base,
       List<UUID> others,
       boolean current,
-      @Nullable String problem) {
-    ReplicationRow.Position position =
-        new ReplicationRow.Position(base, !current, others, Instant.ofEpochMilli(context.now()));
+      @Nullable String problem,
+      @Nullable Instant reached) {
+    Instant now = Instant.ofEpochMilli(context.now());
     change(
         disk,
         to,
         true,
         row ->
             row.withName(name)
-                .withPosition(position)
+                .withPosition(
+                    new ReplicationRow.Position(base, !current, others, updated(row, reached, now)))
                 .withProblem(problem == null ? "" : problem, null));
+  }
+
+  /// An interrupted update counts only up to its last snapshot. Otherwise it would restart the time
+  /// for which a destination may be away, however old that snapshot is.
+  private static Instant updated(ReplicationRow row, @Nullable Instant reached, Instant now) {
+    Instant before = row.position().time() != null ? row.position().time() : row.firstFailure();
+    if (reached == null || before == null) {
+      return now;
+    }
+    Instant latest = reached.isAfter(before) ? reached : before;
+    return latest.isAfter(now) ? now : latest;
   }
 
   /// The snapshots that the receiver is known to have.
