@@ -25,6 +25,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.UUID;
+import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -35,6 +36,11 @@ class WorkFolderTest {
   private static final UUID OTHER = new UUID(2, 4);
 
   @TempDir Path root;
+
+  @BeforeEach
+  void makePoolPresent() throws IOException {
+    Files.createDirectory(TestPools.poolDir(root).folder());
+  }
 
   private static List<String> workFolders(Path pool) {
     return TestBed.files(pool.resolve("work")).stream()
