@@ -128,9 +128,9 @@ class ReplicaFollowsTest {
   void anOlderPeerFollowsARevertThroughANewSnapshot() {
     ReplicaLink older = link.withoutTrees();
     assertThat(older.send("a").warnings())
-        .hasSize(3)
+        .hasSize(4)
         .asString()
-        .contains("times", "generations", "checksums");
+        .contains("times", "generations", "checksums", "policies");
     here.varve.snapshots().revert(at("a@good"), null);
     CopyOutcome outcome = older.send("a");
     assertThat(outcome.warnings()).anyMatch(each -> each.contains("to another branch"));
