@@ -36,6 +36,7 @@ class FencingRulesTest {
           "LocalIntents",
           "LogCache",
           "OpenLogs",
+          "OriginalFile",
           "PoolMigration",
           "RecordFolder",
           "ReleaseDisks",

@@ -85,9 +85,6 @@ final class RepositoryHandlers {
           "If the drives take turns, give each its own name: %s. To replace the old one, remove it first: varve repo remove %s"
               .formatted(home.commandToAdd(expected), name));
     }
-    if (known == null || !known.id().equals(added.entry().id())) {
-      requireOwnDrive(home, added.entry());
-    }
     Instant lockedUntil = added.lockedUntil();
     if (request.lock() == null
         && lockedUntil != null
@@ -102,6 +99,7 @@ final class RepositoryHandlers {
       home.remove(known);
     }
     home.put(added.entry());
+    warnOfSecondName(home, added.entry(), context);
     try (Repository repository = RepositoryAccess.open(context, added.entry())) {
       repository.recordKeys(known == null || !known.id().equals(added.entry().id()));
     }
@@ -121,8 +119,8 @@ final class RepositoryHandlers {
   }
 
   /// A drive that was not swapped would otherwise pass for two destinations.
-  private static void requireOwnDrive(Repositories home, Repositories.Entry added)
-      throws IOException {
+  private static void warnOfSecondName(
+      Repositories home, Repositories.Entry added, OperationContext context) throws IOException {
     for (String name : added.settings().s3() == null ? home.names() : List.<String>of()) {
       Repositories.Entry other;
       try {
@@ -131,13 +129,12 @@ final class RepositoryHandlers {
         // The checks report a damaged record, which no backup can use.
         continue;
       }
-      if (other.id().equals(added.id())
+      if (!name.equals(added.name())
+          && other.id().equals(added.id())
           && other.settings().location().equals(added.settings().location())) {
-        throw new AlreadyExistsException(
-            ProblemCode.REPOSITORY_EXISTS,
-            "%s has repository '%s' already".formatted(added.settings().location(), name),
-            "Mount the other drive there, and repeat this command. A further drive needs a new"
-                + " repository, not a copy of this one.");
+        context.warn(
+            "'%s' is only another name for repository '%s', so both are one copy. For a further drive, run 'varve repo remove %s', mount that drive, and add it"
+                .formatted(added.name(), name, added.name()));
       }
     }
   }

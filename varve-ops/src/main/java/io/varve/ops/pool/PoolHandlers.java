@@ -33,7 +33,6 @@ import io.varve.ops.Handlers;
 import io.varve.ops.NameFilter;
 import io.varve.ops.OperationContext;
 import io.varve.ops.cluster.Cluster;
-import io.varve.ops.health.CopyPlacement;
 import io.varve.ops.sharing.PoolDirectory;
 import io.varve.ops.sharing.RootSquash;
 import java.io.IOException;

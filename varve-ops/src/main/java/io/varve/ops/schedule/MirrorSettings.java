@@ -9,7 +9,7 @@ import io.varve.engine.view.Mirrors;
 import io.varve.engine.view.VmDirectory;
 import io.varve.ops.Addresses;
 import io.varve.ops.OperationContext;
-import io.varve.ops.health.CopyPlacement;
+import io.varve.ops.pool.CopyPlacement;
 import java.util.List;
 import java.util.function.Predicate;
 

@@ -270,12 +270,13 @@ class AwayTest {
   }
 
   @Test
-  void oneDriveCannotPassForTwo() throws IOException {
+  void aSecondNameForOneDriveIsReported() throws IOException {
     add("a", "repo::a");
-    assertThat(OpsBed.refusal(() -> bed.add("repo::b", bed.mountPoint, false)))
-        .isEqualTo("repository-exists");
+    bed.add("repo::c", bed.mountPoint, false);
+    assertThat(host.warnings).anyMatch(each -> each.contains("repo remove c"));
 
     add("b", "repo::b");
+    assertThat(host.warnings).noneMatch(each -> each.contains("repo remove"));
     Map<String, ?> recreate =
         Map.of(
             "repository",
@@ -286,8 +287,8 @@ class AwayTest {
             Restic.PASSWORD,
             "recreate",
             true);
-    assertThat(OpsBed.refusal(() -> DriveBed.call(host, BackupOperations.ADD_REPOSITORY, recreate)))
-        .isEqualTo("repository-exists");
+    DriveBed.call(host, BackupOperations.ADD_REPOSITORY, recreate);
+    assertThat(host.warnings).anyMatch(each -> each.contains("repo remove a"));
   }
 
   private List<String> listing() throws IOException {

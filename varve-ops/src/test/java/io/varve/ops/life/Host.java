@@ -44,6 +44,10 @@ final class Host implements AutoCloseable {
   final List<String> pools;
   final Varve varve;
   final SimulatedLibvirt.Daemon libvirt;
+
+  /// Those of the last successful command.
+  List<String> warnings = List.of();
+
   private final SimulatedSsh ssh;
   private final Dispatcher dispatcher;
 
@@ -80,7 +84,9 @@ final class Host implements AutoCloseable {
 
   <Q extends Record, R> R call(Caller caller, Operation<Q, R> operation, Q request) {
     try {
-      return dispatcher.client(caller).call(operation, request, Observer.NONE).result();
+      var response = dispatcher.client(caller).call(operation, request, Observer.NONE);
+      warnings = response.warnings();
+      return response.result();
     } finally {
       ssh.settle();
     }

@@ -8,7 +8,6 @@ import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
 import io.varve.engine.Snapshots;
 import io.varve.engine.catalog.DiskRow;
-import io.varve.engine.file.AtomicFile;
 import io.varve.engine.internal.journal.Steps;
 import io.varve.engine.internal.lifecycle.MirrorRow;
 import io.varve.engine.internal.lifecycle.RestoreRow;
@@ -20,6 +19,8 @@ import io.varve.engine.internal.mirror.OriginalLayout;
 import io.varve.engine.internal.mirror.OriginalLayout.Entry;
 import io.varve.engine.internal.mirror.OriginalWriter;
 import io.varve.engine.internal.pool.Context;
+import io.varve.engine.internal.pool.Fence;
+import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.pool.PoolLocks;
 import io.varve.engine.internal.pool.SetAside;
 import io.varve.engine.internal.replication.TreeFetch;
@@ -33,8 +34,10 @@ import io.varve.engine.view.Mirrors;
 import io.varve.engine.vm.NewVm;
 import io.varve.engine.vm.VmImages.Guard;
 import io.varve.engine.vm.VmImages.Image;
+import io.varve.image.device.Attempt;
 import io.varve.image.words.ShellWord;
 import java.io.IOException;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -464,8 +467,10 @@ final class OriginalImages implements RestoreTarget {
       return;
     }
     if (definesDomain && !kept) {
-      Path aside = new SetAside(attempt.overlays().poolDir()).unused(spec.name() + ".xml");
-      AtomicFile.of(aside).create(Objects.requireNonNull(vm.state().definition()));
+      PoolDirectory poolDir = attempt.overlays().poolDir();
+      Path aside = new SetAside(poolDir).unused(spec.name() + ".xml");
+      String definition = Objects.requireNonNull(vm.state().definition());
+      Fence.current(poolDir).write(aside, definition.getBytes(StandardCharsets.UTF_8));
       attempt.warn("the former definition is kept as " + aside);
     }
     if (vm.isSavedToFile()) {

@@ -10,6 +10,7 @@ import io.varve.image.qcow2.Qcow2CreateOptions;
 import io.varve.image.storage.FileStorage;
 import io.varve.image.storage.LockMode;
 import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.UUID;
 
@@ -18,9 +19,12 @@ public final class TestPools {
   private TestPools() {}
 
   public static PoolDirectory poolDir(Path root) {
+    return poolDir(new UUID(0, 1), root);
+  }
+
+  private static PoolDirectory poolDir(UUID id, Path root) {
     return new PoolDirectory(
-        new PoolRow(
-            new UUID(0, 1), "p", root.toString(), PoolKind.VIRTUAL, QuorumProfile.QUORUM, 0));
+        new PoolRow(id, "p", root.toString(), PoolKind.VIRTUAL, QuorumProfile.QUORUM, 0));
   }
 
   public static PoolLocks locks(Path home) {
@@ -28,9 +32,11 @@ public final class TestPools {
   }
 
   public static void write(PoolFile file, Path root) throws IOException {
+    Files.createDirectories(poolDir(root).folder());
     locks(root)
         .withAnyFence(
-            poolDir(root), fence -> fence.write(root.resolve(PoolFile.FILE_NAME), file.bytes()));
+            poolDir(file.id(), root),
+            fence -> fence.write(root.resolve(PoolFile.FILE_NAME), file.bytes()));
   }
 
   public static void createImage(Path file, long size) throws IOException {

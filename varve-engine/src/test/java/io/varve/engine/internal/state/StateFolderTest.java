@@ -29,6 +29,7 @@ class StateFolderTest {
 
   @Test
   void theNotesOnAStateAreReadOnceAndForgottenWithIt() throws IOException {
+    Files.createDirectory(TestPools.poolDir(folder).folder());
     StateFolder states =
         new StateFolder(
             folder.resolve("states"),

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-package io.varve.ops.health;
+package io.varve.ops.pool;
 
 import io.varve.api.system.Redundancy;
 import io.varve.backup.Repositories;
