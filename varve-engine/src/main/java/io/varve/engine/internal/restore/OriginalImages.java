@@ -34,7 +34,6 @@ import io.varve.engine.view.Mirrors;
 import io.varve.engine.vm.NewVm;
 import io.varve.engine.vm.VmImages.Guard;
 import io.varve.engine.vm.VmImages.Image;
-import io.varve.image.device.Attempt;
 import io.varve.image.words.ShellWord;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
