@@ -384,7 +384,9 @@ class CopiesTest {
     there.varve.copies().receive(TestBed.POOL, "a", new ByteArrayInputStream(in), out);
     assertThat(out.toString(StandardCharsets.UTF_8).lines())
         .satisfiesExactly(
-            line -> assertThat(line).isEqualTo("varve-copy 1 clones trees generations checksums settings"),
+            line ->
+                assertThat(line)
+                    .isEqualTo("varve-copy 1 clones trees generations checksums settings"),
             line -> assertThat(line).startsWith("refused NOT_ALLOWED_HERE"),
             line -> assertThat(line).isEqualTo("end new"));
   }

@@ -111,7 +111,7 @@ class RestoreHoldsTest {
     ReplicaLink older =
         link.filtered(text -> {
           assertThat(text).doesNotMatch("(?s)(hold|release) .*");
-          return text.replaceFirst("^(varve-copy .*) holds", "$1");
+          return text.replaceFirst("^(varve-.*) holds", "$1");
         });
     assertThatThrownBy(() -> over(older, reader -> reader.hold(snapshot, FIRST, "web on a")))
         .hasMessageContaining("older Varve");

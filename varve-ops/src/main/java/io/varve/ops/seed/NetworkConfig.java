@@ -102,7 +102,7 @@ final class NetworkConfig {
       String cure =
           matchesMac
               ? "Select it by its name instead, such as enp1s0 or, in format 2, match: {name:"
-                    + " 'e*'}."
+                  + " 'e*'}."
               : "Remove that address.";
       if (clones > 1) {
         throw ApiException.usage(problem, cure);

@@ -62,7 +62,7 @@ final class SeedText {
           given.contains("PRIVATE KEY")
               ? "the SSH key is a private key"
               : "the SSH keys are cut off, or are not public keys in OpenSSH's format, one per"
-                    + " line",
+                  + " line",
           "Give a public key, such as ~/.ssh/id_ed25519.pub. Convert one from PuTTY with:"
               + " ssh-keygen -i -f FILE");
     }

@@ -281,7 +281,8 @@ class OriginalImagesIT {
       sh("rm -r %s", folder);
       assertThat(fresh.ok(restore + " --dry-run")).contains("create " + files.getFirst());
       assertThat(folder).doesNotExist();
-      assertThat(fresh.ok(restore.replace("/web", " --all"))).contains("created " + files.getFirst());
+      assertThat(fresh.ok(restore.replace("/web", " --all")))
+          .contains("created " + files.getFirst());
       assertThat(fresh.files("web")).isEqualTo(files);
       MirrorBed.assertEqual(fresh.contents("web"), good);
       assertThat(fresh.virsh("domuuid web")).isEqualTo(uuid);
