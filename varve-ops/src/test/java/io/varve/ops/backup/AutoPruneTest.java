@@ -110,7 +110,7 @@ class AutoPruneTest {
   void aFillingDriveIsForecastAndThenReported() throws IOException {
     for (int day = 0; day < 3; day++) {
       bed.offset = Duration.ofDays(day);
-      bed.write("a", day * MIB, MIB);
+      bed.write("a", (long) day * MIB, MIB);
       bed.backUp("a", "1", null, true);
       upkeep();
     }
@@ -138,7 +138,7 @@ class AutoPruneTest {
     bed.backUp("a", "2", null, true);
     for (int day = 1; day <= 8; day++) {
       bed.offset = Duration.ofDays(day);
-      bed.write("a", day % 3 * 2 * MIB, 3 * MIB);
+      bed.write("a", day % 3 * 2L * MIB, 3 * MIB);
       upkeep();
       assertThat(findings()).as("day %d", day).isSubsetOf(FindingCode.LOW_SPACE);
       assertThat(free()).isGreaterThan(2 * MIB);
