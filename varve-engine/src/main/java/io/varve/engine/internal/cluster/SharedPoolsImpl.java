@@ -210,7 +210,7 @@ public record SharedPoolsImpl(
 
   private PoolLocks.Held lockCreation(PoolDirectory poolDir) throws IOException {
     for (long i = CREATION_WAIT.dividedBy(POLL); i > 0; i--) {
-      PoolLocks.Held held = context.locks().tryJob(poolDir, CREATION);
+      PoolLocks.Held held = context.locks().tryCreation(poolDir, CREATION);
       if (held != null) {
         return held;
       }

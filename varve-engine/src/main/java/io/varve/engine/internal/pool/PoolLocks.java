@@ -119,7 +119,16 @@ public final class PoolLocks {
   /// Locks a job, or returns null if another runner has it. It conflicts with no other lock, so a
   /// job blocks no operation.
   public @Nullable Held tryJob(PoolDirectory poolDir, UUID job) throws IOException {
-    Held held = take(lockFile(poolDir), true, locks -> locks.tryExclusive(position(job), 1));
+    return tryJob(lockFile(poolDir), poolDir, job);
+  }
+
+  /// Like [#tryJob], in a directory where another host may be creating a pool with another ID.
+  public @Nullable Held tryCreation(PoolDirectory poolDir, UUID job) throws IOException {
+    return tryJob(uncheckedLockFile(poolDir), poolDir, job);
+  }
+
+  private @Nullable Held tryJob(Path file, PoolDirectory poolDir, UUID job) throws IOException {
+    Held held = take(file, true, locks -> locks.tryExclusive(position(job), 1));
     return fenced(poolDir, LockScope.job(job), held);
   }
 
@@ -340,6 +349,10 @@ public final class PoolLocks {
     if (poolDir.isAbsent()) {
       poolDir.requirePresent();
     }
+    return uncheckedLockFile(poolDir);
+  }
+
+  private Path uncheckedLockFile(PoolDirectory poolDir) throws IOException {
     return poolDir.virtual() ? poolDir.root().resolve(LOCK_FILE) : homeLockFile(poolDir);
   }
 
