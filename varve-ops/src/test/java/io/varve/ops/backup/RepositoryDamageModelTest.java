@@ -105,20 +105,21 @@ class RepositoryDamageModelTest {
   private void apply(Step step, Writer own, Writer foreign, RandomGenerator random)
       throws IOException {
     String key = own.pick(step.kind);
-    byte[] original = own.store.get(key);
+    byte[] original = own.store().get(key);
     String other = foreign.pick(step.kind);
     switch (step.fault) {
       case FLIP -> {
         byte[] changed = original.clone();
         changed[random.nextInt(changed.length)] ^= 1;
-        own.store.put(key, changed);
+        own.store().put(key, changed);
       }
-      case TRUNCATE -> own.store.put(key, Arrays.copyOf(original, random.nextInt(original.length)));
-      case DELETE -> own.store.delete(key);
-      case OVERWRITE -> own.store.put(key, foreign.store.get(other));
+      case TRUNCATE ->
+          own.store().put(key, Arrays.copyOf(original, random.nextInt(original.length)));
+      case DELETE -> own.store().delete(key);
+      case OVERWRITE -> own.store().put(key, foreign.store().get(other));
       case REPLACE -> {
-        own.store.delete(key);
-        own.store.put(other, foreign.store.get(other));
+        own.store().delete(key);
+        own.store().put(other, foreign.store().get(other));
       }
     }
     if (own.passesCheck()) {
@@ -135,13 +136,13 @@ class RepositoryDamageModelTest {
       }
     }
 
-    own.store.delete(other);
+    own.store().delete(other);
     // The retention may have deleted that backup meanwhile.
     if (step.kind == Kind.SNAPSHOTS) {
-      own.store.delete(key);
+      own.store().delete(key);
       own.backUp();
     } else {
-      own.store.put(key, original);
+      own.store().put(key, original);
     }
     own.passesCheck();
     if (!own.bed.losses().isEmpty()) {
@@ -176,19 +177,24 @@ class RepositoryDamageModelTest {
     private final RandomGenerator random;
     private final String location;
     private final BackupBed bed;
-    private final ObjectStore store;
+    private final ObjectStore bucket;
 
     /// The objects that the newest backup has added, and their sizes.
     private final Map<String, Long> added = new TreeMap<>();
+
+    /// A directory store refuses to continue once the file `config` that it has read is damaged.
+    ObjectStore store() {
+      return bucket != null ? bucket : new DirectoryStore(Path.of(location), Throttle.NONE);
+    }
 
     Writer(RandomGenerator random) throws IOException {
       this.random = random;
       String name = "repository" + ++serial;
       location = server == null ? root.resolve(name).toString() : server.bucket(name, false);
       bed = open(location);
-      store =
+      bucket =
           server == null
-              ? new DirectoryStore(Path.of(location), Throttle.NONE)
+              ? null
               : new S3Store(
                   new Repositories(bed.folder.resolve("home")).get(BackupBed.REPO).settings().s3(),
                   null,
@@ -200,8 +206,8 @@ class RepositoryDamageModelTest {
     }
 
     private Map<String, Long> objects() {
-      Map<String, Long> all = new HashMap<>(store.list("index"));
-      all.putAll(store.list("data"));
+      Map<String, Long> all = new HashMap<>(store().list("index"));
+      all.putAll(store().list("data"));
       return all;
     }
 
@@ -222,7 +228,7 @@ class RepositoryDamageModelTest {
       List<String> keys =
           switch (kind) {
             case CONFIG -> List.of("config");
-            case KEYS -> List.copyOf(store.list("keys").keySet());
+            case KEYS -> List.copyOf(store().list("keys").keySet());
             case SNAPSHOTS -> bed.list().stream().map(each -> "snapshots/" + each.id()).toList();
             case INDEX -> added.keySet().stream().filter(key -> key.startsWith("index/")).toList();
             case DATA, TREES ->
@@ -246,7 +252,7 @@ class RepositoryDamageModelTest {
 
     @Override
     public void close() {
-      store.close();
+      store().close();
       bed.close();
     }
   }

@@ -116,8 +116,12 @@ class PolicyIT {
           .contains("other keeps everything");
     }
 
-    // Low space depends on the machine, and takes two lines for each pool.
-    String status = bed.ok("status").replaceAll("note: pool .* nearly full.*\n.*\n", "");
+    // Low space depends on the machine, and takes two lines for each pool. A healthy host has its
+    // replicas on another file system, which this one lacks.
+    String status =
+        bed.ok("status")
+            .replaceAll("note: pool .* nearly full.*\n.*\n", "")
+            .replaceFirst("note: other is on the same file system .*\n", "");
 
     assertThat(status.lines()).as(status).hasSizeLessThanOrEqualTo(15);
   }
