@@ -273,9 +273,9 @@ class DirectoryBackupTest {
     assertThat(bed.upkeep().exitCode()).isOne();
     assertThat(bed.folder.resolve("home/failures"))
         .content()
-        .contains("main/shop", BackupBed.PLACE, "is missing");
+        .contains("main/shop", BackupBed.PLACE, "is not there");
     assertThat(bed.status().attention())
-        .anyMatch(item -> item.urgent() && item.message().contains("is missing"));
+        .anyMatch(item -> item.urgent() && item.message().contains("is not there"));
     assertThat(directory).doesNotExist();
     Files.move(folder.resolve("unmounted"), directory);
     assertThat(bed.upkeep().exitCode()).isZero();
