@@ -65,13 +65,16 @@ class ExamplesIT {
           Map.entry("varve hook remove", "hook set syslog --on failure --command true"),
           Map.entry("varve vm snapshot", "vm"),
           Map.entry("varve vm revert", "vm; vm snapshot shop@before-upgrade; vm off"),
-          Map.entry("varve vm clone", "vm"),
+          Map.entry("varve vm clone", "pool create ssd /srv/ssd; vm"),
           Map.entry("varve vm delete", "vm; vm snapshot shop@before-upgrade; vm off"),
           Map.entry(
               "varve schedule",
               "disk create main/db 1G; disk create main/scratch 1G; schedule set main/db --keep"
                   + " 24h"),
-          Map.entry("varve vm protect", "vm"),
+          Map.entry(
+              "varve vm protect",
+              "repo add usb-a /srv/usb-a --password-file backup.password;"
+                  + "repo add usb-b /srv/usb-b --password-file backup.password; vm"),
           Map.entry("varve replica", "pool create usb /srv/usb"),
           Map.entry("varve disk send", "pool create usb /srv/usb"),
           Map.entry("varve repo remove", REPO),

@@ -26,10 +26,12 @@ final class TypedStage implements AutoCloseable {
       Pattern.compile(
           "varve (demo|console|(copy|replica) serve|pool (un)?share|cluster (?!status)|host|vm"
               + " take-in|vm"
-              + " (add|verify|restore|adopt|define|migrate|release|resume|serve|set|start|stop)|\\w+"
+              + " (add|verify|restore|adopt|define|flatten|migrate|release|resume|serve|set|start|stop)|\\w+"
               + " (receive|(send|vms|protect|replicate)"
-              + " .*(nas|vmhost):)|.*(\\.ova|--memory|@lunch|vm snapshot"
-              + " web@|--undefine|--leave-disks|--cloud-init|--sysprep|protect (--all|DOMAIN))).*");
+              + " .*(nas|vmhost):)|.*(\\.ova|--memory|@lunch|vm snapshot web@|"
+              + " app,db|--to-original|--instant"
+              + " --start|--undefine|--leave-disks|--cloud-init|--sysprep|protect"
+              + " (--all|DOMAIN))).*");
 
   /// They leave the stage as it was.
   private static final Pattern LOOKS =
