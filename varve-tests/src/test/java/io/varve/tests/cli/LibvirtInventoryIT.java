@@ -130,7 +130,8 @@ class LibvirtInventoryIT {
     cli.ok("vm", "snapshot", "web@one");
     cli.ok("vm", "snapshot", "web@two");
     cli.ok("vm", "delete", "web@one", "--yes", "--background");
-    cli.ok("pool", "set", "p", "--auto-refresh", "off");
+    // The chain is deeper than that, so its merge is not postponed.
+    cli.ok("pool", "set", "p", "--auto-refresh", "off", "--compact-depth", "2");
     cli.ok("upkeep");
     bed.virsh("managedsave", "web");
 
