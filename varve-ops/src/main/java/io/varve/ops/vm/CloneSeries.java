@@ -22,7 +22,7 @@ record CloneSeries(List<String> all, List<String> added) {
     return of(request, request.continueSeries() ? highest(request.name(), context) : 0);
   }
 
-  /// @param highest the number after which a continued series goes on
+  /// @param highest the highest number in use; a continued series starts after it
   static CloneSeries of(CloneVm request, int highest) {
     List<String> fresh =
         CloneNames.of(request.name(), Objects.requireNonNullElse(request.count(), 1));
