@@ -8,7 +8,13 @@ import { longApi } from "../api/operations";
 import { overviewQuery } from "../api/queries";
 import { command, option } from "../format/command";
 import { interval } from "../format/policy";
-import { INTERVALS, useExcludedDisks, useLibvirtChoice, usePattern } from "../protection/choices";
+import {
+  INTERVALS,
+  useExcludedDisks,
+  useLibvirtChoice,
+  useNetworkMapping,
+  usePattern,
+} from "../protection/choices";
 import { REPLACE_EFFECT, restoreRemarks, showPlan } from "../protection/RestoreDialog";
 import { usePoolChoice } from "../settings/PoolChoice";
 import { ActionDialog } from "../ui/ActionDialog";
@@ -41,6 +47,7 @@ export function RestoreBackupDialog({ repository, backup }: Props) {
   const [wantsReplace, replaceInput] = useFlag();
   const replaceable = exists === true && !disksOnly;
   const replace = wantsReplace && replaceable;
+  const [network, networkOptions, networkField] = useNetworkMapping(!disksOnly);
   const body = {
     source,
     snapshot: backup.id,
@@ -50,6 +57,7 @@ export function RestoreBackupDialog({ repository, backup }: Props) {
     trustDefinition: wantsTrust && !disksOnly,
     allowDamage,
     exclude,
+    network,
   };
   const restore = (dryRun: boolean) =>
     result((dryRun ? api : longApi).POST("/restores", { body: { ...body, dryRun } }));
@@ -78,6 +86,7 @@ export function RestoreBackupDialog({ repository, backup }: Props) {
         body.trustDefinition && "--trust-definition",
         allowDamage && "--allow-damage",
         excludeOptions,
+        networkOptions,
       )}
       ready={replace || (pool !== "" && libvirt !== undefined && exists !== undefined)}
       plan={plan}
@@ -104,6 +113,7 @@ export function RestoreBackupDialog({ repository, backup }: Props) {
         </>
       )}
       {excludeField}
+      {networkField}
       <Checkbox label="Restore only the disks" name="disksOnly" {...disksOnlyInput} />
       {!disksOnly && (
         <>

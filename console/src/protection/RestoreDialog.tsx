@@ -15,7 +15,7 @@ import { useChoice } from "../ui/choice";
 import { usePlan } from "../ui/plan";
 import { useFlag, useText } from "../ui/state";
 import { ErrorNote, Note, Warnings } from "../ui/states";
-import { useExcludedDisks, useLibvirtChoice } from "./choices";
+import { useExcludedDisks, useLibvirtChoice, useNetworkMapping } from "./choices";
 import { backupsQuery } from "./queries";
 import { type Preset, useReplicaChoice } from "./ReplicaChoice";
 
@@ -116,6 +116,7 @@ export function RestoreDialog({ state, ...preset }: Preset & { state?: Schemas["
   const [trustDefinition, trustInput] = useFlag();
   const [allowDamage, damageInput] = useFlag();
   const [exclude, excludeOptions, excludeField] = useExcludedDisks();
+  const [network, networkOptions, networkField] = useNetworkMapping(replace || !disksOnly);
   const body = {
     source,
     snapshot: snapshot || undefined,
@@ -133,6 +134,7 @@ export function RestoreDialog({ state, ...preset }: Preset & { state?: Schemas["
     trustDefinition,
     allowDamage,
     exclude,
+    network,
   };
   const restore = (dryRun: boolean) =>
     result((dryRun ? api : longApi).POST("/restores", { body: { ...body, dryRun } }));
@@ -167,6 +169,7 @@ export function RestoreDialog({ state, ...preset }: Preset & { state?: Schemas["
         trustDefinition && "--trust-definition",
         allowDamage && "--allow-damage",
         excludeOptions,
+        networkOptions,
       )}
       ready={
         source !== "" &&
@@ -211,6 +214,7 @@ export function RestoreDialog({ state, ...preset }: Preset & { state?: Schemas["
         </>
       )}
       {excludeField}
+      {networkField}
       {!toOriginal && (
         <Checkbox label="Start it at once, and copy while it runs" name="live" {...liveInput} />
       )}

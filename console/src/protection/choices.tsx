@@ -96,6 +96,21 @@ export function useExcludedDisks(vm?: Schemas["Vm"]) {
   return [devices, devices.flatMap((device) => ["--exclude", device]), field] as const;
 }
 
+/** The networks to replace, the same as command-line options, and their field. */
+export function useNetworkMapping(applies: boolean) {
+  const [text, input] = useText();
+  const pairs = (applies ? text.split(",") : []).map((pair) => pair.trim()).filter(Boolean);
+  const field = applies && (
+    <TextInput
+      label="Other networks"
+      name="network"
+      placeholder="None; or pairs of old and new, such as office=default, br0=br1"
+      {...input}
+    />
+  );
+  return [pairs, pairs.flatMap((pair) => ["--network", pair]), field] as const;
+}
+
 /** The text that a boot test waits for, and its field. */
 export function usePattern(initial: string | null | undefined) {
   const [pattern, input] = useText(initial ?? "");
