@@ -62,7 +62,7 @@ public interface Restores {
   /// @param allowDamage restore a damaged snapshot, with zeros in place of its damaged blocks
   /// @param networks the new names of the VM's networks and bridges, by their old ones
   /// @param sharedNetworks `networks` is for several VMs, so this one need not have them all
-  /// @param plannedNetworks a dry run assumes that these networks will be set up first
+  /// @param planned in a dry run of several VMs, what precedes this one; its preview adds to it
   record Spec(
       String source,
       String vm,
@@ -78,7 +78,7 @@ public interface Restores {
       Target target,
       Map<String, String> networks,
       boolean sharedNetworks,
-      List<String> plannedNetworks) {
+      @Nullable PlannedRestores planned) {
     /// Starts a request that restores the latest snapshot into new disks, and defines the VM.
     public static Builder of(String source, String vm, String pool) {
       return new Builder(
@@ -97,7 +97,7 @@ public interface Restores {
               Target.NEW_DISKS,
               Map.of(),
               false,
-              List.of()));
+              null));
     }
 
     public boolean replace() {
@@ -124,7 +124,7 @@ public interface Restores {
       private Target target;
       private Map<String, String> networks;
       private boolean sharedNetworks;
-      private List<String> plannedNetworks;
+      private @Nullable PlannedRestores planned;
 
       private Builder(Spec from) {
         source = from.source;
@@ -141,7 +141,7 @@ public interface Restores {
         target = from.target;
         networks = from.networks;
         sharedNetworks = from.sharedNetworks;
-        plannedNetworks = from.plannedNetworks;
+        planned = from.planned;
       }
 
       public Builder source(String value) {
@@ -204,8 +204,8 @@ public interface Restores {
         return this;
       }
 
-      public Builder plannedNetworks(List<String> value) {
-        plannedNetworks = value;
+      public Builder planned(@Nullable PlannedRestores value) {
+        planned = value;
         return this;
       }
 
@@ -230,7 +230,7 @@ public interface Restores {
             target,
             networks,
             sharedNetworks,
-            plannedNetworks);
+            planned);
       }
     }
   }

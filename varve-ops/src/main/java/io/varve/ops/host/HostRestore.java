@@ -19,6 +19,7 @@ import io.varve.api.recovery.RestoreHost;
 import io.varve.api.recovery.RestoredHost;
 import io.varve.api.recovery.RestoredVm;
 import io.varve.engine.CancelledException;
+import io.varve.engine.recovery.PlannedRestores;
 import io.varve.engine.recovery.Restores;
 import io.varve.engine.view.Hypervisors;
 import io.varve.engine.view.VmDirectory;
@@ -57,8 +58,7 @@ public final class HostRestore {
   private final Hypervisors hypervisors;
   private final List<HostRestoreStep> steps = new ArrayList<>();
 
-  /// The networks that a dry run has not set up.
-  private final List<String> planned = new ArrayList<>();
+  private final PlannedRestores planned = new PlannedRestores();
 
   private interface Step {
     /// Returns what it has done; null if there was nothing to do.
@@ -104,7 +104,7 @@ public final class HostRestore {
     // The VM that was sent last knows the host best.
     List<HostSettings> newestFirst =
         plan.entries().stream()
-            .filter(entry -> !entry.own())
+            .filter(entry -> !entry.own() && entry.vm().stored().point() != null)
             .map(HostRestorePlan.Entry::vm)
             .sorted(Comparator.comparing(HostRestore::taken).reversed())
             .map(HostSource.Vm::settings)
@@ -199,7 +199,7 @@ public final class HostRestore {
     if (request.dryRun()) {
       byName.values().stream()
           .filter(HostSettings.Network::active)
-          .forEach(it -> planned.add(it.name()));
+          .forEach(it -> planned.addNetwork(it.name()));
     }
     String address =
         VmAddresses.LIBVIRT + (request.libvirt() == null ? "" : request.libvirt() + "#") + "*";
@@ -228,7 +228,11 @@ public final class HostRestore {
             RestoreHandlers.restore(
                 entry.request(),
                 context,
-                spec -> spec.toBuilder().sharedNetworks(true).plannedNetworks(planned).build());
+                spec ->
+                    spec.toBuilder()
+                        .sharedNetworks(true)
+                        .planned(request.dryRun() ? planned : null)
+                        .build());
       } catch (IOException | RuntimeException e) {
         problem = problemOf(e);
       }

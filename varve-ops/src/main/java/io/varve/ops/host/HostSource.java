@@ -7,8 +7,11 @@ import io.varve.backup.Backup;
 import io.varve.backup.BackupList;
 import io.varve.backup.Manifest;
 import io.varve.backup.Repository;
+import io.varve.engine.NotFoundException;
+import io.varve.engine.ProblemCode;
 import io.varve.engine.recovery.Restores;
 import io.varve.engine.replica.ReplicaReader;
+import io.varve.image.words.ShellWord;
 import io.varve.ops.Glob;
 import io.varve.ops.OperationContext;
 import io.varve.ops.peer.Destination;
@@ -49,6 +52,35 @@ record HostSource(String name, List<Vm> vms, List<String> skipped, List<String> 
       return new Vm(stored, selector, cloneDepth, changed, null);
     }
 
+    /// An earlier retention may delete backups that the latest one has kept, and the latest one may
+    /// be an intruder's. If they differ, neither applies to the destinations.
+    private Vm keepingHistory(List<Restores.Stored> latest, OperationContext context) {
+      if (settings == null
+          || latest.stream()
+              .map(each -> of(each, null, 0).settings)
+              .anyMatch(settings::hasRetentionOf)) {
+        return this;
+      }
+      context.warn(
+          "the retention of VM '%s' may have changed after that backup, so its destinations will keep everything. Once it writes to them, set a limit, such as: varve vm protect %s --dest-keep 30d,12m"
+              .formatted(name(), ShellWord.of(name())));
+      return withSettings(settings.keepingAllAtDestinations());
+    }
+
+    /// It may be as old as the others, and only have a shorter retention.
+    private static Vm tooNew(Restores.Stored vm) {
+      NotFoundException problem =
+          new NotFoundException(
+              ProblemCode.SNAPSHOT_NOT_FOUND,
+              "it has no snapshot that is old enough",
+              "Choose a later time with --before, or leave it out with --except "
+                  + ShellWord.of(vm.name()));
+      return of(
+          new Restores.Stored(vm.name(), vm.key(), vm.id(), null, null, problem, vm.settings(), 0),
+          null,
+          0);
+    }
+
     private static Vm of(Restores.Stored stored, @Nullable String selector, int depth) {
       String text = stored.settings();
       try {
@@ -72,43 +104,38 @@ record HostSource(String name, List<Vm> vms, List<String> skipped, List<String> 
     }
     HostSource all =
         new HostSource(place.toString(), new ArrayList<>(), new ArrayList<>(), new ArrayList<>());
-    List<String> later = new ArrayList<>();
+
     if (place.isRepository()) {
-      all.addBackups(place, request, context, later);
+      all.addBackups(place, request, context);
     } else {
-      all.addReplicas(place, request, context, later);
+      all.addReplicas(place, request, context);
     }
     for (String pattern : request.except()) {
       Predicate<String> matches = Glob.of(pattern).asMatchPredicate();
       List<Vm> excepted = all.vms.stream().filter(vm -> matches.test(vm.name())).toList();
-      if (excepted.isEmpty() && later.stream().noneMatch(matches)) {
+      if (excepted.isEmpty()) {
         context.warn("'%s' matches no further VM in %s".formatted(pattern, all.name));
       }
       excepted.forEach(vm -> all.skipped.add(vm.name() + ": excepted"));
       all.vms.removeAll(excepted);
     }
-    later.forEach(vm -> all.skipped.add(vm + ": has no snapshot that is old enough"));
+
     all.vms.sort(Comparator.comparingInt(Vm::cloneDepth).thenComparing(Vm::name));
     return all;
   }
 
-  private void addReplicas(
-      Destination place, RestoreHost request, OperationContext context, List<String> later)
+  private void addReplicas(Destination place, RestoreHost request, OperationContext context)
       throws IOException {
     try (ReplicaReader reader = ReplicaLinks.read(context, place, !request.interactive())) {
       for (Restores.Stored each :
           Restores.of(context.varve()).survey(reader, name, request.before())) {
-        if (each.point() == null && each.problem() == null) {
-          later.add(each.name());
-        } else {
-          vms.add(Vm.of(each, each.selector(), each.cloneDepth()));
-        }
+        boolean tooNew = each.point() == null && each.problem() == null;
+        vms.add(tooNew ? Vm.tooNew(each) : Vm.of(each, each.selector(), each.cloneDepth()));
       }
     }
   }
 
-  private void addBackups(
-      Destination place, RestoreHost request, OperationContext context, List<String> later)
+  private void addBackups(Destination place, RestoreHost request, OperationContext context)
       throws IOException {
     try (Repository repository = RepositoryAccess.open(context, place.pool(), request.asOf())) {
       BackupList list = repository.list();
@@ -127,15 +154,24 @@ record HostSource(String name, List<Vm> vms, List<String> skipped, List<String> 
                             .thenComparing(Backup.ORDER))
                     .orElse(null);
         if (backup == null) {
-          later.add(history.getLast().manifest().name());
+          survey(repository, history.getLast(), context).forEach(each -> vms.add(Vm.tooNew(each)));
           continue;
         }
         int depth = backup.manifest().disks().stream().anyMatch(Manifest.Disk::isClone) ? 1 : 0;
-        // Closing this reader would close the repository.
-        Restores.of(context.varve())
-            .survey(repository.reader(List.of(backup)), name, null)
-            .forEach(each -> vms.add(Vm.of(each, backup.id(), depth)));
+        for (Restores.Stored each : survey(repository, backup, context)) {
+          Vm vm = Vm.of(each, backup.id(), depth);
+          vms.add(
+              backup.equals(history.getLast())
+                  ? vm
+                  : vm.keepingHistory(survey(repository, history.getLast(), context), context));
+        }
       }
     }
+  }
+
+  private List<Restores.Stored> survey(
+      Repository repository, Backup backup, OperationContext context) throws IOException {
+    // Closing this reader would close the repository.
+    return Restores.of(context.varve()).survey(repository.reader(List.of(backup)), name, null);
   }
 }

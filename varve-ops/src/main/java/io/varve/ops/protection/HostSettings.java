@@ -3,11 +3,14 @@ package io.varve.ops.protection;
 
 import io.varve.api.protection.ProtectHost;
 import io.varve.api.protection.ProtectionSetting;
+import io.varve.engine.model.Keep;
 import io.varve.ops.Enums;
 import io.varve.ops.hook.HookOutline;
 import io.varve.ops.json.ApiJson;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import tools.jackson.core.JacksonException;
 import tools.jackson.databind.JsonNode;
@@ -98,6 +101,20 @@ public record HostSettings(
   /// What its boot test waits for on the serial console; null for its guest agent.
   public @Nullable String bootPattern() {
     return values(ProtectionSetting.PATTERN).stream().findFirst().orElse(null);
+  }
+
+  public boolean hasRetentionOf(@Nullable HostSettings other) {
+    return other != null
+        && Stream.of(ProtectionSetting.KEEP, ProtectionSetting.DEST_KEEP)
+            .allMatch(name -> values(name).equals(other.values(name)));
+  }
+
+  /// These settings with `--dest-keep all`.
+  public HostSettings keepingAllAtDestinations() {
+    Map<String, List<String>> changed = new LinkedHashMap<>(policy);
+    changed.put(Enums.word(ProtectionSetting.DEST_KEEP), RequestSettings.destKeep(Keep.NONE));
+    return new HostSettings(
+        format, host, via, domain, running, autostart, changed, own, rule, networks, hooks);
   }
 
   public boolean isInPlace() {

@@ -11,6 +11,9 @@ import static org.assertj.core.api.Assertions.tuple;
 import io.varve.api.ApiException;
 import io.varve.api.Channel;
 import io.varve.api.Role;
+import io.varve.api.backup.BackupOperations;
+import io.varve.api.backup.ListBackups;
+import io.varve.api.backup.StoredBackup;
 import io.varve.api.copy.CopyOperations;
 import io.varve.api.copy.SendDisks;
 import io.varve.api.protection.ProtectHost;
@@ -97,8 +100,11 @@ final class HostRestoreTest {
     site.upkeep(site.kvm1);
 
     RestoredHost result = restore(to(site.kvm2).before(before));
-    assertThat(result.ok()).as(result.toString()).isTrue();
-    assertThat(result.skipped()).singleElement().asString().startsWith("young:");
+    assertThat(result.ok()).isFalse();
+    assertThat(result.vms().getLast().steps())
+        .extracting(HostRestoreStep::code)
+        .containsExactly("snapshot-not-found");
+    assertThat(restore(to(site.kvm2).before(before).except(List.of("young"))).ok()).isTrue();
     assertThat(SimulatedLibvirt.at(result.vms().getFirst().restored().address()).read())
         .isEqualTo(early);
     assertThat(setting("web", ProtectionSetting.KEEP)).containsExactly("3d");
@@ -109,6 +115,46 @@ final class HostRestoreTest {
     assertThat(setting("web", ProtectionSetting.KEEP)).containsExactly("5d");
     assertThat(setting("web", ProtectionSetting.TO)).containsExactly(Site.VAULT);
     assertThat(site.upkeep(site.kvm1).ok()).as("the old host is superseded").isFalse();
+  }
+
+  @Test
+  void anEarlierRetentionDeletesNoBackupThatALaterOneHasKept() throws IOException {
+    String usb = "repo::usb";
+    Map<String, String> repository =
+        Map.of(
+            "repository", "usb", "location", root.resolve("usb").toString(), "password", "secret");
+    DriveBed.call(site.kvm1, BackupOperations.ADD_REPOSITORY, repository);
+    Guest web = Guest.create(site.kvm1, "main", "web", "web", List.of("web"));
+    site.kvm1.call(
+        ProtectionOperations.PROTECT, ProtectVm.of("web").keep("2h").to(List.of(usb)).build());
+    Instant before =
+        site.kvm1.varve.vms().show("web").snapshots().getLast().created().plusSeconds(60);
+    for (int hour = 1; hour <= 4; hour++) {
+      web.write("vda", 1, hour);
+      site.upkeep(site.kvm1);
+      site.kvm1.call(ProtectionOperations.PROTECT, ProtectVm.of("web").destKeep("24h").build());
+    }
+    DriveBed.call(site.kvm2, BackupOperations.ADD_REPOSITORY, repository);
+    ListBackups list = new ListBackups("usb", null, null);
+    List<String> kept =
+        site.kvm2.call(BackupOperations.LIST, list).backups().stream()
+            .map(StoredBackup::snapshot)
+            .toList();
+    assertThat(kept).hasSize(5);
+
+    RestoredHost result =
+        restore(
+            RestoreHost.of(usb, "main")
+                .libvirt(site.kvm2.libvirt.uri())
+                .before(before)
+                .takeOver(true));
+    site.upkeep(site.kvm2);
+
+    assertThat(result.ok()).as("%s", result).isTrue();
+    assertThat(site.kvm2.call(BackupOperations.LIST, list).backups())
+        .extracting(StoredBackup::snapshot)
+        .containsAll(kept);
+    assertThat(setting("web", ProtectionSetting.DEST_KEEP)).containsExactly("all");
   }
 
   @Test

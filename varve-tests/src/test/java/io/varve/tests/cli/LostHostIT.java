@@ -24,6 +24,7 @@ import io.varve.testkit.Effort;
 import io.varve.testkit.LibvirtDaemon;
 import io.varve.testkit.QemuTools;
 import io.varve.testkit.S3Server;
+import io.varve.testkit.ScratchFileSystem;
 import io.varve.testkit.ToolRun;
 import io.varve.testkit.VirtInstall;
 import java.io.IOException;
@@ -376,6 +377,26 @@ class LostHostIT {
     assertThat(result(0, command + " --yes --before 0s").vms())
         .extracting(HostRestoreVm::state)
         .containsExactly(HostRestoreState.RESTORED, HostRestoreState.PRESENT);
+  }
+
+  /// The template has 24 MiB, each clone 256 KiB of its own, and `db` and `files` 1 MiB each.
+  @ParameterizedTest
+  @ValueSource(strings = {"repo::dir", "vault"})
+  @Order(3)
+  void thePlanAddsUpTheSpaceOfAllVmsAndCountsSharedDataOnce(String source) throws IOException {
+    connect(source);
+    ok(varve, "pool forget new --yes");
+    try (ScratchFileSystem small = ScratchFileSystem.tmpfs(pool.getParent(), 32 << 20)) {
+      ok(varve, "pool create new " + small.root().resolve("pool"));
+      result(0, restoreAll(source, "--dry-run"));
+
+      // Beyond the reserve, this leaves a little more than 25 MiB.
+      Files.write(small.root().resolve("filler"), new byte[5 << 20]);
+      result(0, restoreAll(source, "--except db --except files --dry-run"));
+      assertThat(result(1, restoreAll(source, "--except app? --dry-run")).vms().getLast().steps())
+          .extracting(HostRestoreStep::code)
+          .containsExactly("no-space");
+    }
   }
 
   /// It is last, because it writes to the sources.

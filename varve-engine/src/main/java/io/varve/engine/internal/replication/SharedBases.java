@@ -28,6 +28,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.UUID;
+import java.util.function.Predicate;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
@@ -48,18 +49,8 @@ public record SharedBases(
   /// @param family the only one that may have the copy; null for any
   public @Nullable Base find(String disk, ReplicaSnapshot next, @Nullable UUID family)
       throws IOException {
-    Map<UUID, ReplicaSnapshot> all = new LinkedHashMap<>();
-    inventory.disks().forEach(each -> each.snapshots().forEach(one -> all.put(one.id(), one)));
-    Map<UUID, UUID> roots = new HashMap<>();
-    for (ReplicaSnapshot each : TreeFetch.parentsFirst(List.copyOf(all.values()))) {
-      roots.put(each.id(), roots.getOrDefault(each.parent(), each.id()));
-    }
-    List<ReplicaSnapshot> relatives = new ArrayList<>(source.relatives(disk));
-    all.values().stream()
-        .filter(each -> Objects.equals(roots.get(each.id()), roots.get(next.id())))
-        .filter(each -> !each.equals(next) && each.size() <= next.size())
-        .forEach(relatives::add);
-    Map<UUID, SnapshotRow> copies = copies(relatives, family);
+    Map<UUID, ReplicaSnapshot> all = snapshots();
+    Map<UUID, SnapshotRow> copies = copies(relatives(disk, next), family);
     for (ReplicaSnapshot at = all.remove(next.parent()); at != null; at = all.remove(at.parent())) {
       SnapshotRow copy = copies.get(at.id());
       if (copy != null && isIntact(copy)) {
@@ -67,6 +58,45 @@ public record SharedBases(
       }
     }
     return copies.isEmpty() ? null : closest(disk, next, copies);
+  }
+
+  /// Estimates the base among snapshots that are not restored yet, and returns its id at the
+  /// source.
+  ///
+  /// @param planned tests the origin of a snapshot
+  public @Nullable UUID findPlanned(String disk, ReplicaSnapshot next, Predicate<UUID> planned) {
+    List<UUID> candidates =
+        relatives(disk, next).stream()
+            .filter(each -> planned.test(each.origin()))
+            .map(ReplicaSnapshot::id)
+            .toList();
+    if (candidates.stream().anyMatch(id -> id.equals(next.parent()))) {
+      return next.parent();
+    }
+    return candidates.stream()
+        .limit(MAX_COMPARED)
+        .min(Comparator.comparingLong(id -> dataBytes(disk, id, next)))
+        .orElse(null);
+  }
+
+  private Map<UUID, ReplicaSnapshot> snapshots() {
+    Map<UUID, ReplicaSnapshot> all = new LinkedHashMap<>();
+    inventory.disks().forEach(each -> each.snapshots().forEach(one -> all.put(one.id(), one)));
+    return all;
+  }
+
+  private List<ReplicaSnapshot> relatives(String disk, ReplicaSnapshot next) {
+    List<ReplicaSnapshot> all = List.copyOf(snapshots().values());
+    Map<UUID, UUID> roots = new HashMap<>();
+    for (ReplicaSnapshot each : TreeFetch.parentsFirst(all)) {
+      roots.put(each.id(), roots.getOrDefault(each.parent(), each.id()));
+    }
+    List<ReplicaSnapshot> relatives = new ArrayList<>(source.relatives(disk));
+    all.stream()
+        .filter(each -> Objects.equals(roots.get(each.id()), roots.get(next.id())))
+        .filter(each -> !each.equals(next) && each.size() <= next.size())
+        .forEach(relatives::add);
+    return relatives;
   }
 
   /// The shortest chains are compared, so that clones do not pile up on one another.

@@ -7,6 +7,7 @@ import io.varve.engine.internal.lifecycle.StoredValues;
 import io.varve.engine.internal.machine.VmConnector;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.model.VmCloneChange;
+import io.varve.engine.recovery.PlannedRestores;
 import io.varve.engine.recovery.Restores;
 import io.varve.engine.replica.ReplicaInventory;
 import io.varve.engine.replica.ReplicaReader;
@@ -88,9 +89,10 @@ record HostCheck(
 
   /// @param defining `--network` applies
   private void networks(List<VmNetwork.Fault> all, boolean defining) {
+    PlannedRestores planned = spec.planned();
     List<VmNetwork.Fault> faults =
         all.stream()
-            .filter(each -> !spec.plannedNetworks().contains(each.network().name()))
+            .filter(each -> planned == null || !planned.hasNetwork(each.network().name()))
             .toList();
     boolean starts = spec.mode() == Restores.Mode.START || spec.mode() == Restores.Mode.LIVE;
     if (starts && !resumed && !faults.isEmpty()) {

@@ -12,6 +12,7 @@ import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.replication.SharedBases;
 import io.varve.engine.internal.tree.Resolver;
 import io.varve.engine.model.SnapshotKind;
+import io.varve.engine.recovery.PlannedRestores;
 import io.varve.engine.recovery.Restores;
 import io.varve.engine.replica.DamagedReads;
 import io.varve.engine.replica.ReplicaDisk;
@@ -64,30 +65,39 @@ final class SpaceCheck {
       PoolDirectory poolDir = new Resolver(context).pool(each.getKey());
       FreeSpaceGuard space = FreeSpaceGuard.in(context, poolDir.folder());
       // The virtual sizes cost no request to the source, and bound the data.
-      if (each.getValue().stream()
-              .flatMap(disk -> replica(disk).snapshots().stream())
-              .mapToDouble(ReplicaSnapshot::size)
-              .sum()
-          > space.usable()) {
-        double needed = 0;
+      if (spec.planned() != null
+          || each.getValue().stream()
+                  .flatMap(disk -> replica(disk).snapshots().stream())
+                  .mapToDouble(ReplicaSnapshot::size)
+                  .sum()
+              > space.usable()) {
+        List<Transfer> transfers = new ArrayList<>();
         for (Restores.Disk disk : each.getValue()) {
-          needed += transfers(disk, poolDir).stream().mapToDouble(this::dataBytes).sum();
+          transfers.addAll(transfers(disk, poolDir));
         }
-        require(space, (long) needed);
+        require(space, transfers);
       }
     }
   }
 
-  private void require(FreeSpaceGuard space, long needed) {
+  private void require(FreeSpaceGuard space, List<Transfer> transfers) {
+    PlannedRestores planned = Objects.requireNonNullElseGet(spec.planned(), PlannedRestores::new);
+    double own = transfers.stream().mapToDouble(this::dataBytes).sum();
+    long needed = (long) (own + planned.bytes());
     if (needed > space.usable()) {
       throw new StoreException(
           ProblemCode.NO_SPACE,
-          space.lack("the restore of VM '%s'".formatted(spec.name()), needed),
+          space.lack(
+              "the restore of VM '%s'%s"
+                  .formatted(spec.name(), planned.bytes() > 0 ? " and those before it" : ""),
+              needed),
           space.cure(needed)
               + (spec.target() == Restores.Target.NEW_DISKS
                   ? " Or choose another --pool, or leave out a disk with --exclude."
                   : ""));
     }
+    planned.addSnapshots(
+        transfers.stream().map(each -> each.snapshot.origin()).toList(), (long) own);
   }
 
   private ReplicaDisk replica(Restores.Disk disk) {
@@ -107,12 +117,8 @@ final class SpaceCheck {
       if (spec.target() != Restores.Target.NEW_DISKS && has(poolDir, at)) {
         reused = at.id();
       } else {
-        SharedBases.Base shared =
-            own == null && RestoreFetch.sharesData(spec)
-                ? new SharedBases(context, poolDir, reader, inventory)
-                    .find(disk.replica(), at, null)
-                : null;
-        reused = shared == null ? null : shared.id();
+        reused =
+            own == null && RestoreFetch.sharesData(spec) ? sharedBase(disk, at, poolDir) : null;
         transfers.add(new Transfer(disk.replica(), own == null ? reused : own.id(), at));
       }
       at = own;
@@ -120,6 +126,17 @@ final class SpaceCheck {
     return spec.mode() == Restores.Mode.LIVE && !transfers.isEmpty()
         ? List.of(new Transfer(disk.replica(), reused, transfers.getFirst().snapshot))
         : transfers;
+  }
+
+  private @Nullable UUID sharedBase(
+      Restores.Disk disk, ReplicaSnapshot first, PoolDirectory poolDir) throws IOException {
+    SharedBases bases = new SharedBases(context, poolDir, reader, inventory);
+    SharedBases.Base restored = bases.find(disk.replica(), first, null);
+    if (restored != null) {
+      return restored.id();
+    }
+    PlannedRestores planned = spec.planned();
+    return planned == null ? null : bases.findPlanned(disk.replica(), first, planned::hasSnapshot);
   }
 
   /// True if the pool has the original of a snapshot, or a copy.
