@@ -51,7 +51,8 @@ class ServedDiskIT {
         assertThat(Attachments.of(bed.verbs).isAttached(at("p/a"))).isTrue();
       }
       assertThat(bed.read("a", 65536)).isEqualTo(7);
-      assertThat(Attachments.of(bed.verbs).isAttached(at("p/a"))).isFalse();
+      // The server deletes the attachment after it has closed the disk.
+      ServerBed.await(() -> !Attachments.of(bed.verbs).isAttached(at("p/a")));
       QemuTools.require().check(bed.verbs.disks().path(at("a")));
     }
   }
