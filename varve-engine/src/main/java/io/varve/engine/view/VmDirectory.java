@@ -29,6 +29,9 @@ public interface VmDirectory {
   /// Sorted by name.
   List<Listing> list();
 
+  /// The entry of [#list] with this name.
+  Optional<Listing> find(String vm);
+
   /// The permanent id of a VM; empty until it has a disk in a pool.
   Optional<UUID> id(String vm);
 

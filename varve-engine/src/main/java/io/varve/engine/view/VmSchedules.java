@@ -41,6 +41,9 @@ public interface VmSchedules {
   /// The readable schedules, without their state. It asks no VM.
   List<Schedule> stored();
 
+  /// Like [#stored()], without the schedules of other VMs, which it does not read.
+  List<Schedule> stored(String vm);
+
   /// The names of the VMs with [io.varve.engine.model.HistoryPolicy#offload].
   default Set<String> offloading() {
     return stored().stream()

@@ -63,7 +63,7 @@ record PolicyResolver(OperationContext context) {
   }
 
   boolean isRegistered(String vm) {
-    return directory().list().stream().anyMatch(each -> each.name().equals(vm));
+    return directory().find(vm).isPresent();
   }
 
   /// Resolves the subject of a request.

@@ -35,12 +35,9 @@ record ProtectionRecords(
   static final String EVERY = "every ";
 
   static ProtectionRecords of(Varve varve, String vm) {
-    List<Schedule> schedules = VmSchedules.of(varve).stored();
+    List<Schedule> schedules = VmSchedules.of(varve).stored(vm);
     List<String> disks =
-        VmDirectory.of(varve).list().stream()
-            .filter(each -> each.name().equals(vm))
-            .flatMap(each -> each.disks().stream())
-            .toList();
+        VmDirectory.of(varve).find(vm).map(VmDirectory.Listing::disks).orElse(List.of());
     return new ProtectionRecords(
         schedules.stream()
             .filter(each -> each.subject().equals(ScheduleSubject.vm(vm)))

@@ -65,6 +65,11 @@ public final class VmDirectoryImpl implements VmDirectory {
   }
 
   @Override
+  public Optional<Listing> find(String vm) {
+    return Problems.reading(() -> catalog.findListed(vm).map(membership::of));
+  }
+
+  @Override
   public Optional<UUID> id(String vm) {
     return Problems.guard(() -> catalog.isVisible(vm) ? catalog.id(vm) : Optional.empty());
   }

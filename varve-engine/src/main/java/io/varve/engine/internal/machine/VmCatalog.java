@@ -118,14 +118,16 @@ public final class VmCatalog {
   ///
   /// @throws NotFoundException if there is none
   public RegisteredVm requireListed(String name) throws IOException {
+    return findListed(name).orElseThrow(() -> notFound(name));
+  }
+
+  /// Finds one of the [#listed] VMs. If it is connected, no other is read.
+  public Optional<RegisteredVm> findListed(String name) throws IOException {
     Optional<RegisteredVm> connected = connections.find(name).flatMap(this::entry);
     if (connected.isPresent() && isVisible(name)) {
-      return connected.get();
+      return connected;
     }
-    return listed().stream()
-        .filter(entry -> entry.name().equals(name))
-        .findFirst()
-        .orElseThrow(() -> notFound(name));
+    return listed().stream().filter(entry -> entry.name().equals(name)).findFirst();
   }
 
   /// Finds a connected VM, regardless of the caller's pool restrictions.

@@ -105,6 +105,17 @@ final class ScheduleAssignments {
     return all.schedules;
   }
 
+  /// Like [#stored(Context)], without the schedules of other VMs.
+  static List<Schedule> stored(Context context, String vm) throws IOException {
+    ScheduleAssignments all = new ScheduleAssignments(context);
+    context.read(CatalogTx::pools).stream().map(PoolDirectory::new).forEach(all::readPool);
+    VmCatalog catalog = new VmCatalog(context);
+    if (catalog.isVisible(vm)) {
+      catalog.schedule(vm).ifPresent(rule -> all.add(rule, ScheduleSubject.vm(vm), Set.of()));
+    }
+    return all.schedules;
+  }
+
   /// The pools that could be read.
   List<PoolDirectory> poolDirs() {
     return poolDirs;

@@ -232,6 +232,11 @@ public final class SchedulesImpl implements Schedules, VmSchedules {
   }
 
   @Override
+  public List<Schedule> stored(String vm) {
+    return Problems.reading(() -> ScheduleAssignments.stored(context, vm));
+  }
+
+  @Override
   public Expiry expiry(List<String> disks, Keep keep) {
     Instant now = context.config().clock().instant();
     Set<String> stored = new HashSet<>();
