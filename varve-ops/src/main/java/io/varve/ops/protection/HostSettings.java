@@ -10,7 +10,6 @@ import io.varve.ops.json.ApiJson;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import tools.jackson.core.JacksonException;
 import tools.jackson.databind.JsonNode;
@@ -103,10 +102,10 @@ public record HostSettings(
     return values(ProtectionSetting.PATTERN).stream().findFirst().orElse(null);
   }
 
+  /// True if both have the same retention at their destinations.
   public boolean hasRetentionOf(@Nullable HostSettings other) {
     return other != null
-        && Stream.of(ProtectionSetting.KEEP, ProtectionSetting.DEST_KEEP)
-            .allMatch(name -> values(name).equals(other.values(name)));
+        && values(ProtectionSetting.DEST_KEEP).equals(other.values(ProtectionSetting.DEST_KEEP));
   }
 
   /// These settings with `--dest-keep all`.

@@ -126,7 +126,8 @@ final class HostRestoreTest {
     DriveBed.call(site.kvm1, BackupOperations.ADD_REPOSITORY, repository);
     Guest web = Guest.create(site.kvm1, "main", "web", "web", List.of("web"));
     site.kvm1.call(
-        ProtectionOperations.PROTECT, ProtectVm.of("web").keep("2h").to(List.of(usb)).build());
+        ProtectionOperations.PROTECT,
+        ProtectVm.of("web").keep("2h").destKeep("2h").to(List.of(usb)).build());
     Instant before =
         site.kvm1.varve.vms().show("web").snapshots().getLast().created().plusSeconds(60);
     for (int hour = 1; hour <= 4; hour++) {
