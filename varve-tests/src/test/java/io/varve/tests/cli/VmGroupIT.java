@@ -60,6 +60,17 @@ class VmGroupIT {
     return bed.virsh("domstate", vm).strip();
   }
 
+  /// Under libvirt before 9.2, a served guest's first request after a revert pauses it, and the
+  /// server resumes it. No other pause is accepted.
+  private void awaitReconnect(String vm) throws IOException {
+    Instant deadline = Instant.now().plus(Duration.ofMinutes(2));
+    String state;
+    while (!(state = bed.virsh("domstate", vm, "--reason").strip()).startsWith("running")) {
+      assertThat(state).isEqualTo("paused (I/O error)");
+      assertThat(Instant.now()).as("the server resumes the guest").isBefore(deadline);
+    }
+  }
+
   @Test
   void aGroupIsSnapshottedClonedRevertedAndLosesItsSnapshot() throws IOException {
     bed.virsh("start", "app");
@@ -108,7 +119,8 @@ class VmGroupIT {
       assertThat(snapshots("db").at("/0/group")).hasSize(2);
 
       varve.ok("vm", "revert", "db,app@one", "--restart", "--yes");
-      assertThat(List.of(state("app"), state("db"))).containsOnly("running");
+      assertThat(state("app")).isEqualTo("running");
+      awaitReconnect("db");
       bed.virsh("destroy", "db");
     }
   }
