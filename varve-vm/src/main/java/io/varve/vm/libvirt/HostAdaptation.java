@@ -70,6 +70,7 @@ final class HostAdaptation {
       machine(architecture);
     }
     processor();
+    chipsetWatchdog();
     if (builder.isTrusted() && !hasUsableFirmware()) {
       builder.discardFirmware();
     }
@@ -195,6 +196,21 @@ final class HostAdaptation {
     throw refusal(
         "this host cannot provide the %s: %s".formatted(item, failure.getMessage()),
         "Use another host, or ");
+  }
+
+  /// Newer versions of libvirt add the chipset's watchdog to every q35 domain. Older ones refuse
+  /// that element, although the guest has the device with them too.
+  private void chipsetWatchdog() {
+    for (Element watchdog : builder.devices("watchdog")) {
+      if (watchdog.getAttribute("model").equals("itco")) {
+        Element probe = probe();
+        Xml.addCopy(Xml.child(probe, "devices").orElseThrow(), watchdog);
+        if (failure(probe) != null) {
+          watchdog.getParentNode().removeChild(watchdog);
+          changed("watchdog itco", "the machine type's default");
+        }
+      }
+    }
   }
 
   private Element processorProbe() {
