@@ -249,7 +249,7 @@ public final class HostRestore {
       own.add(
           new HostRestoreStep(
               DISKS,
-              alone == null ? "restore it" : alone,
+              alone == null ? "not restored" : alone,
               problem.code(),
               problem.detail(),
               problem.cure()));
@@ -269,7 +269,11 @@ public final class HostRestore {
     if (entry.present() != null && !entry.own() && request.before() != null) {
       own.add(
           new HostRestoreStep(
-              DISKS, "it was here already, so its disks are not set back", null, null, null));
+              DISKS,
+              "it already exists on this host, so its disks were not restored",
+              null,
+              null,
+              null));
     }
     HostRestoreState state =
         problem != null

@@ -24,6 +24,7 @@ import tools.jackson.databind.node.ObjectNode;
 /// @param policy the values of its [Policy], by the names of the settings
 /// @param own those that the VM does not inherit
 /// @param rule null if its libvirt connection has none
+/// @param group the label that its schedule shares with those of other VMs; null for none
 public record HostSettings(
     int format,
     String host,
@@ -35,7 +36,8 @@ public record HostSettings(
     List<String> own,
     @Nullable ProtectHost rule,
     List<Network> networks,
-    List<HookOutline> hooks) {
+    List<HookOutline> hooks,
+    @Nullable String group) {
   static final int FORMAT = 1;
 
   /// See [VmLink.Network].
@@ -113,7 +115,7 @@ public record HostSettings(
     Map<String, List<String>> changed = new LinkedHashMap<>(policy);
     changed.put(Enums.word(ProtectionSetting.DEST_KEEP), RequestSettings.destKeep(Keep.NONE));
     return new HostSettings(
-        format, host, via, domain, running, autostart, changed, own, rule, networks, hooks);
+        format, host, via, domain, running, autostart, changed, own, rule, networks, hooks, group);
   }
 
   public boolean isInPlace() {

@@ -82,6 +82,7 @@ public record SettingsCapture(OperationContext context) {
         Enums.word(ProtectionSetting.EXCLUDE),
         (_, disks) -> disks.stream().map(each -> each.split(" ", 2)[0]).toList());
     Membership membership = now.membership();
+    Schedule schedule = now.records().schedule();
     return new HostSettings(
         HostSettings.FORMAT,
         Hypervisors.of(context.varve()).hostName(),
@@ -96,7 +97,8 @@ public record SettingsCapture(OperationContext context) {
             .map(it ->
                 new HostSettings.Network(it.name(), it.definition(), it.active(), it.autostart()))
             .toList(),
-        HookOutline.all(context));
+        HookOutline.all(context),
+        schedule == null ? null : schedule.group());
   }
 
   /// Makes the schedule and the replication of a VM's pool or disks its own.

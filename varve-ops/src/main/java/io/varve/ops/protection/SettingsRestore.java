@@ -19,6 +19,8 @@ import io.varve.api.schedule.SetSchedule;
 import io.varve.engine.CancelledException;
 import io.varve.engine.VarveException;
 import io.varve.engine.model.AwayLimits;
+import io.varve.engine.model.Schedule;
+import io.varve.engine.shared.SharedPools;
 import io.varve.engine.view.VmDirectory;
 import io.varve.ops.Enums;
 import io.varve.ops.OperationContext;
@@ -37,6 +39,7 @@ import java.util.UUID;
 import java.util.function.Predicate;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 
 /// Gives restored VMs and their new host the protection in their [HostSettings]. It adds what is
 /// missing and changes nothing that was set on this host, so it can be repeated.
@@ -234,7 +237,24 @@ public final class SettingsRestore {
     }
     requireOk(
         PolicyChange.protect(change.toBuilder().testBoot(null).pattern(null).build(), context));
+    joinGroup(vm, old.group());
     return describe(resolver.stored(vm));
+  }
+
+  private void joinGroup(String vm, @Nullable String group) {
+    Schedule schedule = ProtectionRecords.of(context.varve(), vm).schedule();
+    if (group == null || schedule == null || schedule.group() != null) {
+      return;
+    }
+    if (SharedPools.of(context.varve()).list().stream()
+        .anyMatch(pool -> pool.name().equals(request.pool()))) {
+      context.warn(
+          "VM '%s' leaves the group %s: a shared pool has no scheduled group snapshots"
+              .formatted(vm, group));
+    } else {
+      // The label is untrusted, and must remain one word of the stored schedule.
+      context.varve().schedules().set(schedule.withGroup(group.replaceAll("[\\s=]", "_")));
+    }
   }
 
   private ProtectVm change(

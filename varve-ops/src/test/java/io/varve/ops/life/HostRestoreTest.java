@@ -159,6 +159,26 @@ final class HostRestoreTest {
   }
 
   @Test
+  void aGroupGetsItsScheduledSnapshotsTogetherAgain() throws IOException {
+    List<String> vms = List.of("app", "db");
+    for (String vm : vms) {
+      Guest.create(site.kvm1, "main", vm, vm, List.of(vm));
+    }
+    DriveBed.call(
+        site.kvm1,
+        ProtectionOperations.PROTECT_GROUP,
+        Map.of("vms", vms, "keep", "3h", "to", List.of(Site.VAULT)));
+
+    for (HostRestoreVm vm : restore(to(site.kvm2)).vms()) {
+      Guest.restored(site.kvm2, "main", vm.restored()).write("vda", 1, 7);
+    }
+    site.upkeep(site.kvm2);
+
+    assertThat(site.kvm2.varve.vms().show("db").snapshots().getLast().group())
+        .containsExactlyInAnyOrderElementsOf(vms);
+  }
+
+  @Test
   void aSourceWithSeveralHostsNeedsAChoice() throws IOException {
     protect(site.kvm1, "web", "web");
     protect(site.kvm2, "db", "db");
