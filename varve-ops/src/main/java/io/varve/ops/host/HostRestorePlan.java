@@ -125,7 +125,10 @@ record HostRestorePlan(HostSource source, List<Entry> entries, List<String> skip
               ? lostDisks(present.get(vm), single, registered)
               : unreadable != null
                   ? Problems.of(unreadable)
-                  : namesakes.stream().filter(each -> !present.containsKey(each)).count() > 1
+                  : namesakes.stream()
+                              .filter(each -> !present.containsKey(each) && !each.isTooNew())
+                              .count()
+                          > 1
                       ? ambiguous(vm, single)
                       : null;
       String name = present.get(vm);

@@ -9,6 +9,7 @@ import io.varve.backup.Manifest;
 import io.varve.backup.Repository;
 import io.varve.engine.NotFoundException;
 import io.varve.engine.ProblemCode;
+import io.varve.engine.VarveException;
 import io.varve.engine.recovery.Restores;
 import io.varve.engine.replica.ReplicaReader;
 import io.varve.image.words.ShellWord;
@@ -46,6 +47,12 @@ record HostSource(String name, List<Vm> vms, List<String> skipped, List<String> 
       @Nullable String invalidSettings) {
     String name() {
       return stored.name();
+    }
+
+    /// True if all its snapshots are newer than the selected time.
+    boolean isTooNew() {
+      VarveException problem = stored.problem();
+      return problem != null && problem.code() == ProblemCode.SNAPSHOT_NOT_FOUND;
     }
 
     Vm withSettings(HostSettings changed) {

@@ -7,9 +7,11 @@ import io.varve.engine.model.Keep;
 import io.varve.ops.Enums;
 import io.varve.ops.hook.HookOutline;
 import io.varve.ops.json.ApiJson;
+import io.varve.ops.repository.RepositoryTarget;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 import tools.jackson.core.JacksonException;
 import tools.jackson.databind.JsonNode;
@@ -107,15 +109,26 @@ public record HostSettings(
   /// True if both have the same retention at their destinations.
   public boolean hasRetentionOf(@Nullable HostSettings other) {
     return other != null
-        && values(ProtectionSetting.DEST_KEEP).equals(other.values(ProtectionSetting.DEST_KEEP));
+        && values(ProtectionSetting.DEST_KEEP).equals(other.values(ProtectionSetting.DEST_KEEP))
+        && (rule == null
+            || Objects.equals(rule.destKeep(), other.rule == null ? null : other.rule.destKeep()));
   }
 
-  /// These settings with `--dest-keep all`.
+  /// These settings with `--dest-keep all`, also in the rule, which covers VMs that are restored
+  /// later.
   public HostSettings keepingAllAtDestinations() {
     Map<String, List<String>> changed = new LinkedHashMap<>(policy);
     changed.put(Enums.word(ProtectionSetting.DEST_KEEP), RequestSettings.destKeep(Keep.NONE));
+    ProtectHost unlimited =
+        rule == null
+            ? null
+            : ApiJson.mapper()
+                .treeToValue(
+                    ((ObjectNode) ApiJson.tree(rule)).put("destKeep", RepositoryTarget.KEEP_ALL),
+                    ProtectHost.class);
     return new HostSettings(
-        format, host, via, domain, running, autostart, changed, own, rule, networks, hooks, group);
+        format, host, via, domain, running, autostart, changed, own, unlimited, networks, hooks,
+        group);
   }
 
   public boolean isInPlace() {

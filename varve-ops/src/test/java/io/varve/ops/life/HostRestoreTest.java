@@ -206,6 +206,21 @@ final class HostRestoreTest {
   }
 
   @Test
+  void aLaterNamesakeDoesNotBlockAnEarlierState() throws IOException {
+    Guest first = protect(site.kvm1, "web", "first");
+    Instant before =
+        site.kvm1.varve.vms().show("web").snapshots().getLast().created().plusSeconds(60);
+    first.delete();
+    site.upkeep(site.kvm1);
+    protect(site.kvm1, "web", "second");
+
+    assertThat(restore(to(site.kvm2).before(before)).vms())
+        .extracting(HostRestoreVm::state)
+        .containsExactlyInAnyOrder(RESTORED, FAILED);
+    assertThat(restore(to(site.kvm2).before(before)).ok()).isTrue();
+  }
+
+  @Test
   void aDiskWithoutAVmIsRestoredOnce() {
     site.kvm1.varve.disks().create("main", "iso", DiskSpec.of(1 << 20));
     site.kvm1.call(

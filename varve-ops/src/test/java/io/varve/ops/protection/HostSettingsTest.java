@@ -44,4 +44,23 @@ class HostSettingsTest {
     assertThatIllegalArgumentException()
         .isThrownBy(() -> HostSettings.parse(VALID.replace(part, replacement)));
   }
+
+  private static HostSettings withRuleKeeping(String destKeep) {
+    return HostSettings.parse(
+        """
+        {"format": 1, "host": "kvm1", "via": "repo::usb", "policy": {},
+         "domain": "00000000-0000-0000-0000-000000000001",
+         "rule": {"keep": "7d", "to": ["repo::usb"], "destKeep": "%s"}}
+        """
+            .formatted(destKeep));
+  }
+
+  @Test
+  void anOutdatedRetentionIsLiftedInTheRuleToo() {
+    HostSettings earlier = withRuleKeeping("1");
+
+    assertThat(earlier.hasRetentionOf(withRuleKeeping("1"))).isTrue();
+    assertThat(earlier.hasRetentionOf(withRuleKeeping("10"))).isFalse();
+    assertThat(earlier.keepingAllAtDestinations().rule()).isEqualTo(withRuleKeeping("all").rule());
+  }
 }
