@@ -256,6 +256,8 @@ test("discards a restore that damage has interrupted", async ({ page }) => {
   const target = ["--pool", "main", "--as", "web-drill", "--libvirt", libvirt.uri];
   await expect(site.varve("vm", "restore", "backup/web", ...target)).rejects.toThrow("checksum");
   editReplica("LOGIN:", "login:");
+  // The server may have recorded the damage meanwhile.
+  await site.varve("scrub", "backup");
 
   await page.goto(`${origin}/protection`);
   await expect(region(page, "Unfinished restores")).toContainText("web-drill into main");
