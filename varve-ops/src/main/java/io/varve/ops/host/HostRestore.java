@@ -104,7 +104,7 @@ public final class HostRestore {
     // The VM that was sent last knows the host best.
     List<HostSettings> newestFirst =
         plan.entries().stream()
-            .filter(entry -> !entry.own() && entry.vm().stored().point() != null)
+            .filter(entry -> !entry.own() && (entry.present() != null || !entry.vm().isTooNew()))
             .map(HostRestorePlan.Entry::vm)
             .sorted(Comparator.comparing(HostRestore::taken).reversed())
             .map(HostSource.Vm::settings)
