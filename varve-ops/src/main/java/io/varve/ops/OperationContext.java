@@ -2,6 +2,7 @@
 package io.varve.ops;
 
 import io.varve.api.Problem;
+import io.varve.engine.ProgressListener;
 import io.varve.engine.Varve;
 import io.varve.engine.model.VmView;
 import io.varve.ops.auth.Caller;
@@ -33,6 +34,10 @@ public interface OperationContext {
   ///
   /// @param only empty for no further limit
   Varve varve(Set<String> only);
+
+  /// This request, for one of several parallel steps. The step has its own view of the engine, and
+  /// its progress goes to `listener`. Its warnings still go to the request.
+  OperationContext reportingTo(ProgressListener listener);
 
   /// The home directory.
   Path home();

@@ -19,6 +19,12 @@ public final class ProgressLine implements AutoCloseable {
   private final long startNanos = System.nanoTime();
   private long shownNanos = startNanos + SILENT_NANOS - BETWEEN_NANOS;
   private int shownWidth;
+
+  /// The report from which the rate is measured. Work may resume, or start again from zero.
+  private long firstNanos;
+
+  private long firstDone;
+  private long lastDone = Long.MAX_VALUE;
   private boolean closed;
 
   /// @param columns of the terminal; a line that went on below could not be written over
@@ -56,11 +62,16 @@ public final class ProgressLine implements AutoCloseable {
   /// @param total bytes to do in all, 0 if unknown
   public synchronized void show(long done, long total) {
     long now = System.nanoTime();
+    if (done < lastDone) {
+      firstNanos = now;
+      firstDone = done;
+    }
+    lastDone = done;
     if (now - shownNanos < BETWEEN_NANOS) {
       return;
     }
     shownNanos = now;
-    print(figures(done, total, Duration.ofNanos(now - startNanos)));
+    print(figures(done, total, done - firstDone, Duration.ofNanos(now - firstNanos)));
   }
 
   private void print(String figures) {
@@ -73,15 +84,16 @@ public final class ProgressLine implements AutoCloseable {
     shownWidth = width;
   }
 
-  static String figures(long done, long total, Duration elapsed) {
+  /// @param recent the bytes that were done during `elapsed`
+  static String figures(long done, long total, long recent, Duration elapsed) {
     double seconds = Math.max(elapsed.toNanos() / 1e9, 1e-3);
-    double rate = done / seconds;
+    double rate = recent / seconds;
     String speed = "  " + ByteSize.human((long) rate) + "/s";
     if (total <= 0) {
       return "  " + ByteSize.human(done) + speed;
     }
     String left =
-        done == 0 || done >= total
+        recent == 0 || done >= total
             ? ""
             : "  about "
                 + Elapsed.human(Duration.ofSeconds((long) Math.ceil((total - done) / rate)))

@@ -12,21 +12,23 @@ import org.junit.jupiter.api.Test;
 class ProgressLineTest {
   @Test
   void saysHowFarHowFastAndHowLong() {
-    assertThat(ProgressLine.figures(1 << 30, 3L << 30, Duration.ofSeconds(2)))
+    assertThat(ProgressLine.figures(1 << 30, 3L << 30, 1 << 30, Duration.ofSeconds(2)))
         .isEqualTo("   33%  1 GiB of 3 GiB  512 MiB/s  about 4.0 s left");
   }
 
   @Test
   void saysAHundredOnlyWhenAllIsDone() {
-    assertThat(ProgressLine.figures(999_999, 1_000_000, Duration.ofSeconds(1))).contains(" 99%");
-    assertThat(ProgressLine.figures(1_000_000, 1_000_000, Duration.ofSeconds(1)))
+    assertThat(ProgressLine.figures(999_999, 1_000_000, 999_999, Duration.ofSeconds(1)))
+        .contains(" 99%");
+    assertThat(ProgressLine.figures(1_000_000, 1_000_000, 1_000_000, Duration.ofSeconds(1)))
         .contains("100%")
         .doesNotContain("left");
   }
 
   @Test
   void doesWithoutATotal() {
-    assertThat(ProgressLine.figures(2048, 0, Duration.ofSeconds(1))).isEqualTo("  2 KiB  2 KiB/s");
+    assertThat(ProgressLine.figures(2048, 0, 2048, Duration.ofSeconds(1)))
+        .isEqualTo("  2 KiB  2 KiB/s");
   }
 
   @Test

@@ -2,7 +2,9 @@
 package io.varve.engine.recovery;
 
 import java.util.Collection;
+import java.util.HashMap;
 import java.util.HashSet;
+import java.util.Map;
 import java.util.Set;
 import java.util.UUID;
 
@@ -11,6 +13,7 @@ import java.util.UUID;
 public final class PlannedRestores {
   private final Set<String> networks = new HashSet<>();
   private final Set<UUID> origins = new HashSet<>();
+  private final Map<String, Set<UUID>> relatives = new HashMap<>();
   private long bytes;
 
   public void addNetwork(String name) {
@@ -24,6 +27,16 @@ public final class PlannedRestores {
   public void addSnapshots(Collection<UUID> snapshotOrigins, long dataBytes) {
     origins.addAll(snapshotOrigins);
     bytes += dataBytes;
+  }
+
+  public void addRelatives(String vm, Collection<UUID> snapshotOrigins) {
+    relatives.computeIfAbsent(vm, _ -> new HashSet<>()).addAll(snapshotOrigins);
+  }
+
+  /// The origins of a VM's snapshots, and of those that it could share data with. Empty if it
+  /// shares none in any case, or continues an unfinished restore.
+  public Set<UUID> relatives(String vm) {
+    return relatives.getOrDefault(vm, Set.of());
   }
 
   public boolean hasSnapshot(UUID origin) {

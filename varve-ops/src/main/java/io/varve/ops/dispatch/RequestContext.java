@@ -40,8 +40,12 @@ final class RequestContext implements OperationContext, ProgressListener {
   private final AuditLog audit;
   private final Caller caller;
   private final Observer observer;
-  private final Set<String> warnings = new LinkedHashSet<>();
-  private final Set<String> pools = new TreeSet<>();
+  private final ProgressListener progress;
+
+  /// Shared with the contexts from [#reportingTo]. Its monitor also guards `pools`.
+  private final Set<String> warnings;
+
+  private final Set<String> pools;
   private final Map<Set<String>, Varve> restricted = new HashMap<>();
   private @Nullable Varve view;
 
@@ -50,6 +54,24 @@ final class RequestContext implements OperationContext, ProgressListener {
     this.audit = audit;
     this.caller = caller;
     this.observer = observer;
+    this.progress = observer::progress;
+    this.warnings = new LinkedHashSet<>();
+    this.pools = new TreeSet<>();
+  }
+
+  private RequestContext(RequestContext request, ProgressListener progress) {
+    this.host = request.host;
+    this.audit = request.audit;
+    this.caller = request.caller;
+    this.observer = request.observer;
+    this.progress = progress;
+    this.warnings = request.warnings;
+    this.pools = request.pools;
+  }
+
+  @Override
+  public OperationContext reportingTo(ProgressListener listener) {
+    return new RequestContext(this, listener);
   }
 
   @Override
@@ -108,7 +130,7 @@ final class RequestContext implements OperationContext, ProgressListener {
 
   @Override
   public void progress(String phase, long doneBytes, long totalBytes) {
-    observer.progress(phase, doneBytes, totalBytes);
+    progress.progress(phase, doneBytes, totalBytes);
   }
 
   @Override
@@ -117,13 +139,15 @@ final class RequestContext implements OperationContext, ProgressListener {
   }
 
   @Override
-  public synchronized void warn(String message) {
-    if (warnings.size() > MAX_WARNINGS) {
-      return;
-    }
-    String text = warnings.size() < MAX_WARNINGS ? message : "further warnings are not shown";
-    if (warnings.add(text)) {
-      observer.warning(text);
+  public void warn(String message) {
+    synchronized (warnings) {
+      if (warnings.size() > MAX_WARNINGS) {
+        return;
+      }
+      String text = warnings.size() < MAX_WARNINGS ? message : "further warnings are not shown";
+      if (warnings.add(text)) {
+        observer.warning(text);
+      }
     }
   }
 
@@ -138,17 +162,23 @@ final class RequestContext implements OperationContext, ProgressListener {
   }
 
   @Override
-  public synchronized List<String> warnings() {
-    return List.copyOf(warnings);
+  public List<String> warnings() {
+    synchronized (warnings) {
+      return List.copyOf(warnings);
+    }
   }
 
   @Override
-  public synchronized void concerns(String pool) {
-    pools.add(pool);
+  public void concerns(String pool) {
+    synchronized (warnings) {
+      pools.add(pool);
+    }
   }
 
-  synchronized List<String> pools() {
-    return List.copyOf(pools);
+  List<String> pools() {
+    synchronized (warnings) {
+      return List.copyOf(pools);
+    }
   }
 
   @Override

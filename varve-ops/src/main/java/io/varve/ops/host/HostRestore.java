@@ -16,11 +16,14 @@ import io.varve.api.recovery.HostRestoreState;
 import io.varve.api.recovery.HostRestoreStep;
 import io.varve.api.recovery.HostRestoreVm;
 import io.varve.api.recovery.RestoreHost;
+import io.varve.api.recovery.RestoreVm;
 import io.varve.api.recovery.RestoredHost;
 import io.varve.api.recovery.RestoredVm;
 import io.varve.engine.CancelledException;
+import io.varve.engine.ProgressListener;
 import io.varve.engine.recovery.PlannedRestores;
 import io.varve.engine.recovery.Restores;
+import io.varve.engine.view.EngineViews;
 import io.varve.engine.view.Hypervisors;
 import io.varve.engine.view.VmDirectory;
 import io.varve.engine.vm.VmLink;
@@ -35,14 +38,18 @@ import java.io.IOException;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Comparator;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.UUID;
 import java.util.concurrent.CancellationException;
+import java.util.concurrent.ConcurrentSkipListMap;
+import java.util.function.Consumer;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
@@ -125,13 +132,7 @@ public final class HostRestore {
         .findFirst()
         .ifPresent(
             old -> attempt(steps, RULE, "the rule for all domains", () -> settings.rule(old)));
-    List<HostRestoreVm> vms = new ArrayList<>();
-    for (HostRestorePlan.Entry entry : plan.entries()) {
-      vms.add(restore(entry));
-      if (!request.dryRun()) {
-        context.event(vms.getLast());
-      }
-    }
+    List<HostRestoreVm> vms = restoreAll();
     for (int i = 0; i < vms.size(); i++) {
       protect(plan.entries().get(i), vms.get(i));
       nameFormerRecord(plan.entries().get(i), vms.get(i));
@@ -218,25 +219,94 @@ public final class HostRestore {
                         request.dryRun())));
   }
 
-  private HostRestoreVm restore(HostRestorePlan.Entry entry) {
-    List<HostRestoreStep> own = new ArrayList<>();
+  /// Returns the results in the order of the plan.
+  private List<HostRestoreVm> restoreAll() {
+    Map<Integer, HostRestoreVm> results = new ConcurrentSkipListMap<>();
+    List<ParallelRestores.Restore> parallel = new ArrayList<>();
+    List<Integer> last = new ArrayList<>();
+    for (int i = 0; i < plan.entries().size(); i++) {
+      HostRestorePlan.Entry entry = plan.entries().get(i);
+      // The others may share the data of an unfinished one.
+      if (request.dryRun() || !entry.needsRestore() || entry.unfinished()) {
+        results.put(i, restore(entry, context));
+      }
+    }
+    for (int i = 0; i < plan.entries().size(); i++) {
+      int index = i;
+      HostRestorePlan.Entry entry = plan.entries().get(i);
+      if (!results.containsKey(i)) {
+        preview(
+                entry,
+                progress -> results.put(index, restore(entry, context.reportingTo(progress))))
+            .ifPresentOrElse(parallel::add, () -> last.add(index));
+      }
+    }
+    new ParallelRestores(parallel, context::progress).run();
+    last.forEach(i -> results.put(i, restore(plan.entries().get(i), context)));
+    return List.copyOf(results.values());
+  }
+
+  /// Empty if a VM must be restored alone: it may not fit beside the others, or ssh may ask for a
+  /// password. The space of original images is not added up.
+  private Optional<ParallelRestores.Restore> preview(
+      HostRestorePlan.Entry entry, Consumer<ProgressListener> work) {
+    if (entry.request().toOriginal()) {
+      return Optional.empty();
+    }
+    long before = planned.bytes();
+    Set<Object> keys = new HashSet<>();
+    try {
+      RestoredVm vm =
+          copy(entry.request().toBuilder().dryRun(true).interactive(false).build(), context);
+      vm.disks().forEach(disk -> keys.add(disk.disk()));
+      keys.add(Objects.requireNonNullElse(vm.address(), entry.name()));
+    } catch (CancelledException | CancellationException e) {
+      throw e;
+    } catch (IOException | RuntimeException _) {
+      // The restore reports the problem if it remains.
+      return Optional.empty();
+    }
+    keys.addAll(planned.relatives(entry.name()));
+    // Of two VMs with one UUID, the second must find the first.
+    Optional.ofNullable(entry.vm().settings()).map(HostSettings::domain).ifPresent(keys::add);
+    return Optional.of(new ParallelRestores.Restore(keys, planned.bytes() - before, work));
+  }
+
+  private RestoredVm copy(RestoreVm single, OperationContext reporting) throws IOException {
+    return RestoreHandlers.restore(
+        single,
+        reporting,
+        spec ->
+            spec.toBuilder()
+                .sharedNetworks(true)
+                .planned(single.dryRun() ? planned : null)
+                .build());
+  }
+
+  private HostRestoreVm restore(HostRestorePlan.Entry entry, OperationContext reporting) {
     RestoredVm restored = null;
     Problem problem = entry.refusal();
-    if (problem == null && entry.present() == null) {
+    if (entry.needsRestore()) {
       try {
-        restored =
-            RestoreHandlers.restore(
-                entry.request(),
-                context,
-                spec ->
-                    spec.toBuilder()
-                        .sharedNetworks(true)
-                        .planned(request.dryRun() ? planned : null)
-                        .build());
+        restored = copy(entry.request(), reporting);
       } catch (IOException | RuntimeException e) {
         problem = problemOf(e);
       }
     }
+    synchronized (this) {
+      // Another view of the engine may have registered the VM.
+      EngineViews.of(context.varve()).renewHostView();
+      HostRestoreVm result = complete(entry, restored, problem);
+      if (!request.dryRun()) {
+        context.event(result);
+      }
+      return result;
+    }
+  }
+
+  private HostRestoreVm complete(
+      HostRestorePlan.Entry entry, @Nullable RestoredVm restored, @Nullable Problem problem) {
+    List<HostRestoreStep> own = new ArrayList<>();
     HostSettings old = entry.vm().settings();
     if (problem != null) {
       String alone =

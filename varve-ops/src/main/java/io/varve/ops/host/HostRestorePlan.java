@@ -43,12 +43,18 @@ record HostRestorePlan(HostSource source, List<Entry> entries, List<String> skip
   /// @param request restores it, and does not start it
   /// @param refusal why it cannot be restored; null unless the plan knows that
   /// @param own this host has written its settings to the source, so there are none to restore
+  /// @param unfinished an earlier run has begun to restore it
   record Entry(
       HostSource.Vm vm,
       @Nullable String present,
       RestoreVm request,
       @Nullable Problem refusal,
-      boolean own) {
+      boolean own,
+      boolean unfinished) {
+    boolean needsRestore() {
+      return refusal == null && present == null;
+    }
+
     String name() {
       return present == null ? vm.name() : present;
     }
@@ -133,7 +139,13 @@ record HostRestorePlan(HostSource source, List<Entry> entries, List<String> skip
                       : null;
       String name = present.get(vm);
       entries.add(
-          new Entry(vm, name, single, refusal, name != null && isOwn(vm, name, source, context)));
+          new Entry(
+              vm,
+              name,
+              single,
+              refusal,
+              name != null && isOwn(vm, name, source, context),
+              unfinished.contains(vm.name())));
     }
     if (entries.isEmpty()) {
       throw new ApiException(

@@ -85,7 +85,8 @@ public record SharedBases(
     return all;
   }
 
-  private List<ReplicaSnapshot> relatives(String disk, ReplicaSnapshot next) {
+  /// The snapshots at the source that could be the base of `next`.
+  public List<ReplicaSnapshot> relatives(String disk, ReplicaSnapshot next) {
     List<ReplicaSnapshot> all = List.copyOf(snapshots().values());
     Map<UUID, UUID> roots = new HashMap<>();
     for (ReplicaSnapshot each : TreeFetch.parentsFirst(all)) {

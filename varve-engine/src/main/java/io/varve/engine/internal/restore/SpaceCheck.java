@@ -32,6 +32,7 @@ import java.util.Objects;
 import java.util.Set;
 import java.util.UUID;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /// Refuses a restore whose selected snapshots do not fit into their pools, before anything is
@@ -131,11 +132,20 @@ final class SpaceCheck {
   private @Nullable UUID sharedBase(
       Restores.Disk disk, ReplicaSnapshot first, PoolDirectory poolDir) throws IOException {
     SharedBases bases = new SharedBases(context, poolDir, reader, inventory);
+    PlannedRestores planned = spec.planned();
+    if (planned != null) {
+      planned.addRelatives(
+          spec.name(),
+          Stream.concat(
+                  replica(disk).snapshots().stream(),
+                  bases.relatives(disk.replica(), first).stream())
+              .map(ReplicaSnapshot::origin)
+              .toList());
+    }
     SharedBases.Base restored = bases.find(disk.replica(), first, null);
     if (restored != null) {
       return restored.id();
     }
-    PlannedRestores planned = spec.planned();
     return planned == null ? null : bases.findPlanned(disk.replica(), first, planned::hasSnapshot);
   }
 
