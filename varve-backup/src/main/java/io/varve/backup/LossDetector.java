@@ -28,8 +28,8 @@ record LossDetector(
   /// Has a tombstone for each backup that was deleted by another home than the one that wrote it.
   private static final String TOMBSTONES = "varve-deleted";
 
-  /// Providers bill each page of a listing, so an idle upkeep lists a bucket's packs only this
-  /// often.
+  /// An idle upkeep lists the packs only this often. Their number grows with the history, and
+  /// providers bill each page of a listing.
   static final Duration LISTING_INTERVAL = Duration.ofDays(1);
 
   /// The records of this many uploads are merged into one.
@@ -184,8 +184,7 @@ record LossDetector(
 
   /// True if the packs should be compared although there is nothing to upload.
   boolean isListingDue() throws IOException {
-    return entry.settings().s3() == null
-        || isOutdated(inventory().objects().listed(), environment.clock().instant());
+    return isOutdated(inventory().objects().listed(), environment.clock().instant());
   }
 
   static boolean isOutdated(@Nullable Instant listed, Instant now) {

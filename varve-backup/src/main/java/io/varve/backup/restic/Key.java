@@ -44,6 +44,9 @@ public final class Key {
 
   private static final SecureRandom RANDOM = new SecureRandom();
 
+  private static final ThreadLocal<Cipher> COUNTER_MODE = cipher("AES/CTR/NoPadding");
+  private static final ThreadLocal<Cipher> ONE_BLOCK = cipher("AES/ECB/NoPadding");
+
   /// 32 bytes for encryption, then `k` and `r` of Poly1305-AES.
   private final byte[] bytes;
 
@@ -52,6 +55,18 @@ public final class Key {
       throw new IllegalArgumentException("a key does not have 64 bytes");
     }
     this.bytes = bytes;
+  }
+
+  /// Looking a cipher up costs as much as decrypting a chunk.
+  @SuppressWarnings("InsecureCryptoUsage") // ECB is used for a single block.
+  private static ThreadLocal<Cipher> cipher(String name) {
+    return ThreadLocal.withInitial(() -> {
+      try {
+        return Cipher.getInstance(name);
+      } catch (GeneralSecurityException e) {
+        throw new IllegalStateException("every Java has AES", e);
+      }
+    });
   }
 
   static byte[] random(int length) {
@@ -122,7 +137,7 @@ public final class Key {
   }
 
   private Cipher counterMode(byte[] message, int offset) throws GeneralSecurityException {
-    Cipher cipher = Cipher.getInstance("AES/CTR/NoPadding");
+    Cipher cipher = COUNTER_MODE.get();
     cipher.init(
         Cipher.ENCRYPT_MODE,
         new SecretKeySpec(bytes, 0, 32, "AES"),
@@ -131,9 +146,9 @@ public final class Key {
   }
 
   /// Poly1305-AES is Poly1305 with the one-time key `r || AES(k, IV)`.
-  @SuppressWarnings("InsecureCryptoUsage") // One block.
+
   private byte[] mac(byte[] message, int offset, int length) throws GeneralSecurityException {
-    Cipher aes = Cipher.getInstance("AES/ECB/NoPadding");
+    Cipher aes = ONE_BLOCK.get();
     aes.init(Cipher.ENCRYPT_MODE, new SecretKeySpec(bytes, 32, BLOCK, "AES"));
     byte[] oneTime = Arrays.copyOfRange(bytes, 48, 48 + 2 * BLOCK);
     aes.doFinal(message, offset, BLOCK, oneTime, BLOCK);

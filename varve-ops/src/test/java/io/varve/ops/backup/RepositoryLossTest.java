@@ -19,6 +19,7 @@ import io.varve.testkit.Restic;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.stream.Stream;
@@ -96,6 +97,12 @@ class RepositoryLossTest {
         Files.delete(file);
       }
     }
+    if (!kinds.contains("snapshots")) {
+      bed.upkeep();
+      assertThat(bed.losses()).as("the packs are listed only once a day").isEmpty();
+      bed.offset = Duration.ofDays(1);
+    }
+
     bed.upkeep();
     assertNewHostRestores();
     bed.upkeep();
@@ -156,6 +163,7 @@ class RepositoryLossTest {
     assertThat(bed.backUp("shop", "1", null, false).expired()).hasSize(1);
     restic.run("tag", "--add", "checked").ok();
     restic.run("prune", "--max-unused", "0").ok();
+    bed.offset = Duration.ofDays(1);
 
     assertThat(bed.upkeep().ok()).isTrue();
     assertThat(bed.losses()).isEmpty();
