@@ -3,6 +3,8 @@ package io.varve.engine.internal.diff;
 
 import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.catalog.SnapshotRow;
+import io.varve.engine.internal.integrity.OriginRow;
+import io.varve.engine.internal.journal.FileStamps;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.LayerFiles;
 import io.varve.engine.internal.pool.PoolDirectory;
@@ -11,7 +13,11 @@ import io.varve.engine.internal.tree.ResolvedDisk;
 import io.varve.engine.model.SnapshotKind;
 import io.varve.image.qcow2.format.VarveIdentity;
 import java.io.IOException;
+import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.SequencedMap;
 import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 
@@ -55,6 +61,31 @@ public final class CopyOfSnapshot {
       }
     }
     return null;
+  }
+
+  /// The [#origin] of each of these snapshots that has one, in their order. It opens no received
+  /// layer that is unchanged since it was last verified.
+  public static SequencedMap<SnapshotRow, UUID> origins(
+      Context context, PoolDirectory poolDir, List<SnapshotRow> rows) throws IOException {
+    FileStamps stamps = new FileStamps(context, poolDir);
+    Map<UUID, FileStamps.Stamp> verified =
+        stamps.recorded(rows.stream().map(SnapshotRow::layer).toList());
+    List<Optional<UUID>> recorded =
+        context.read(tx ->
+            rows.stream().map(row -> OriginRow.ofIntact(tx, poolDir.row().id(), row)).toList());
+    SequencedMap<SnapshotRow, UUID> origins = new LinkedHashMap<>();
+    for (int i = 0; i < rows.size(); i++) {
+      SnapshotRow row = rows.get(i);
+      UUID origin = recorded.get(i).orElse(null);
+      FileStamps.Stamp stamp = verified.get(row.layer());
+      if (origin == null || stamp == null || !stamp.equals(stamps.actual(row.layer()))) {
+        origin = origin(context, poolDir, row);
+      }
+      if (origin != null) {
+        origins.put(row, origin);
+      }
+    }
+    return origins;
   }
 
   /// The id at the source of a received storage snapshot; null for any other snapshot.

@@ -123,8 +123,8 @@ record DiskInspector(Context context, PoolDirectory poolDir) {
   private Map<UUID, DiskFault> incompleteStates() throws IOException {
     Map<UUID, DiskFault> faults = new HashMap<>();
     for (SavedVmState state : StateFolder.of(context, poolDir).all()) {
-      Path file = state.isReceived() ? null : state.missingFile();
-      if (file == null || state.record().disks().isEmpty()) {
+      Path file = state.missingFile();
+      if (file == null || state.isReceived() || state.record().disks().isEmpty()) {
         continue;
       }
       StateRecord.Member first = state.record().disks().getFirst();

@@ -18,6 +18,7 @@ import io.varve.engine.internal.row.RowType;
 import io.varve.engine.internal.state.SavedVmState;
 import io.varve.engine.internal.state.StateFolder;
 import io.varve.engine.internal.state.StateRecord;
+import io.varve.engine.model.Consistency;
 import io.varve.engine.replica.ReplicaState;
 import io.varve.image.qcow2.format.VarveIdentity;
 import io.varve.image.storage.Directories;
@@ -33,9 +34,12 @@ import java.nio.file.LinkOption;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.Collection;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
+import java.util.TreeSet;
 import java.util.UUID;
 import java.util.function.Predicate;
 import java.util.stream.Stream;
@@ -68,12 +72,30 @@ public record StateFileChecksums(Context context, PoolDirectory poolDir) {
     rows().forEach(row -> rows.put(row.name, row));
     for (SavedVmState state : states) {
       String subject = "VM %s@%s".formatted(state.record().vm(), state.record().name());
-      for (Path file : state.contents().values()) {
+      for (Path file : contents(state, rows)) {
         String name = state.record().id() + "/" + file.getFileName();
         files.add(new StateFile(file, name, subject, rows.get(name), state.record().disks()));
       }
     }
     return files;
+  }
+
+  /// Lists a state's folder only if it may have a file without a checksum, or a damaged one.
+  private static Collection<Path> contents(SavedVmState state, Map<String, Row> rows)
+      throws IOException {
+    StateRecord record = state.record();
+    Set<String> names = new TreeSet<>(List.of(ReplicaState.DEFINITION));
+    record.files().forEach(file -> names.add(ReplicaState.FILE + file.name()));
+    if (Files.exists(state.folder().resolve(ReplicaState.BOOT_DEFINITION))) {
+      names.add(ReplicaState.BOOT_DEFINITION);
+    }
+    boolean known =
+        record.asked() != Consistency.MEMORY
+            && record.reached() != Consistency.MEMORY
+            && names.stream()
+                .map(name -> rows.get(record.id() + "/" + name))
+                .allMatch(row -> row != null && !row.damaged);
+    return known ? names.stream().map(state.folder()::resolve).toList() : state.contents().values();
   }
 
   /// Records the checksum of a file, or compares it with the recorded one.

@@ -15,7 +15,7 @@ import io.varve.engine.model.PoolKind;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
-import java.util.Comparator;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -120,13 +120,22 @@ final class OpenLogs {
 
   /// The virtual pools among these, the most recently used first.
   List<PoolRow> byRecentUse(List<PoolRow> pools) {
-    Map<UUID, Long> uses = pools.size() > 1 ? Map.copyOf(lastUse) : Map.of();
-    return pools.stream()
-        .filter(pool -> pool.kind() == PoolKind.VIRTUAL)
-        .sorted(
-            Comparator.comparing((PoolRow pool) -> uses.getOrDefault(pool.id(), Long.MIN_VALUE))
-                .reversed())
-        .toList();
+    // An insertion sort: each query by id gets here, and other threads change the keys meanwhile.
+    List<PoolRow> sorted = new ArrayList<>(pools.size());
+    for (PoolRow pool : pools) {
+      if (pool.kind() == PoolKind.VIRTUAL) {
+        int at = sorted.size();
+        while (at > 0 && lastUse(sorted.get(at - 1)) < lastUse(pool)) {
+          at--;
+        }
+        sorted.add(at, pool);
+      }
+    }
+    return sorted;
+  }
+
+  private long lastUse(PoolRow pool) {
+    return lastUse.getOrDefault(pool.id(), Long.MIN_VALUE);
   }
 
   /// Creates the log of a pool that is being added to the catalog, unless it has one.

@@ -59,7 +59,12 @@ final class PoolRouter {
   }
 
   private Optional<PoolRow> find(UUID id) {
-    return pools.stream().filter(pool -> pool.id().equals(id)).findFirst();
+    for (PoolRow pool : pools) {
+      if (pool.id().equals(id)) {
+        return Optional.of(pool);
+      }
+    }
+    return Optional.empty();
   }
 
   private PoolRow require(UUID id) {

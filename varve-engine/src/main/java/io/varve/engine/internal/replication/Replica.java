@@ -47,12 +47,8 @@ final class Replica {
     List<SnapshotRow> rows =
         new ArrayList<>(context.read(tx -> Beneath.of(tx, found.disk())).reversed());
     rows.addAll(own);
-    for (SnapshotRow each : rows) {
-      UUID origin = CopyOfSnapshot.origin(context, found.poolDir(), each);
-      if (origin != null) {
-        received.putLast(origin, each);
-      }
-    }
+    CopyOfSnapshot.origins(context, found.poolDir(), rows)
+        .forEach((each, origin) -> received.putLast(origin, each));
     this.hasSnapshots = !own.isEmpty();
     this.row = context.read(tx -> ReplicaRow.of(tx, found.disk())).orElse(null);
   }
@@ -80,12 +76,9 @@ final class Replica {
   static Map<UUID, UUID> origins(Context context, ResolvedDisk disk) throws IOException {
     return EngineCall.withCachedRows(() -> {
       Map<UUID, UUID> origins = new HashMap<>();
-      for (SnapshotRow each : context.read(tx -> tx.snapshots(disk.disk().id()))) {
-        UUID origin = CopyOfSnapshot.origin(context, disk.poolDir(), each);
-        if (origin != null) {
-          origins.put(each.id(), origin);
-        }
-      }
+      CopyOfSnapshot.origins(
+              context, disk.poolDir(), context.read(tx -> tx.snapshots(disk.disk().id())))
+          .forEach((each, origin) -> origins.put(each.id(), origin));
       return origins;
     });
   }

@@ -93,6 +93,14 @@ record StateLine(Map<String, String> beneath, @Nullable String here) {
   /// @param snapshot the snapshot whose ancestor is wanted, or null for the current state
   static @Nullable String common(
       Map<String, StateLine> disks, Map<String, List<String>> excluded, @Nullable String snapshot) {
+    if (disks.size() == 1) {
+      // The usual case needs no sets, which would make a listing quadratic in the snapshots.
+      StateLine only = disks.values().iterator().next();
+      String parent = snapshot == null ? only.here : only.beneath.get(snapshot);
+      if (parent == null || excluded.containsKey(parent)) {
+        return parent;
+      }
+    }
     Map<String, Set<String>> ancestors = new LinkedHashMap<>();
     disks.forEach(
         (disk, line) -> ancestors.put(disk, new LinkedHashSet<>(line.ancestorsOf(snapshot))));
