@@ -32,6 +32,11 @@ public interface RunningVm extends DiskWriter, GuestControl {
         Map.of());
   }
 
+  /// Like [#describe], with what else the checks need.
+  default VmSurvey survey() throws VmException {
+    return new VmSurvey(describe(), null, autostart() != null, true, true, _ -> false);
+  }
+
   /// Its remaining disks. Every disk that has a medium is in exactly one of [#disks()], [#served()]
   /// and this list; a driver lists a disk here if it does not understand the source.
   default List<NonFileDisk> nonFileDisks() throws VmException {

@@ -78,11 +78,18 @@ public interface VmLink {
     return Optional.empty();
   }
 
-  /// What the hypervisor has set up for a VM outside its definition.
+  /// Those of these networks that the hypervisor of an address has.
+  default List<Network> networks(String where, List<String> names) throws VmException {
+    return List.of();
+  }
+
+  /// Makes the hypervisor's hook refuse to start a VM on these files.
   ///
-  /// @param networks the names of those that it uses
-  default Surroundings surroundings(String where, List<String> networks) throws VmException {
-    throw new VmException("a VM of kind '" + scheme() + "' has no stored settings", "");
+  /// @param vm its name in Varve
+  /// @return the record, whose deletion ends that; empty if there is no hook
+  default Optional<Path> refuseStartOn(
+      String where, VmIdentity identity, String vm, List<Path> files) throws VmException {
+    return Optional.empty();
   }
 
   /// Creates a network from an untrusted description, unless one has its name. Then starts it and
@@ -96,7 +103,9 @@ public interface VmLink {
     throw new VmException("Varve cannot create networks of kind '" + scheme() + "'", "");
   }
 
-  /// @param networks those of them that exist
+  /// What the hypervisor has set up for a VM outside its definition.
+  ///
+  /// @param networks those of its networks that exist
   record Surroundings(String uuid, boolean autostart, List<Network> networks) {}
 
   /// A virtual network of a hypervisor.

@@ -109,12 +109,4 @@ public interface VmStorage {
   default byte[] memoryHeader(String definition) throws VmException {
     throw new VmException("the hypervisor cannot load the memory of an internal snapshot", "");
   }
-
-  /// Makes the hypervisor's hook refuse to start this VM on these files.
-  ///
-  /// @param vm its name in Varve
-  /// @return the record, whose deletion ends that; null if there is no hook
-  default @Nullable Path refuseStartOn(String vm, List<Path> files) throws VmException {
-    return null;
-  }
 }

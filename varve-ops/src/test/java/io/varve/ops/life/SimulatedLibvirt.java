@@ -132,11 +132,6 @@ public final class SimulatedLibvirt implements VmLink {
   }
 
   @Override
-  public Surroundings surroundings(String where, List<String> networks) throws VmException {
-    return new Surroundings(find(where).uuid, false, List.of());
-  }
-
-  @Override
   public List<String> addressesOf(long process) {
     return List.of();
   }

@@ -12,11 +12,13 @@ import io.varve.engine.model.VmDiskView;
 import io.varve.engine.model.VmStatus;
 import io.varve.engine.view.EngineViews;
 import io.varve.testkit.LibvirtDaemon;
+import io.varve.testkit.VirtInstall;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
+import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
@@ -121,6 +123,39 @@ class HostViewIT {
     assertThat(six.get("idle").definitions).as(all).isLessThanOrEqualTo(2 * 6);
     // Workers that overlap on a slow machine have a connection each.
     assertThat(six.values()).as(all).allMatch(cost -> cost.connections <= 6);
+  }
+
+  @Test
+  void statusAndAnIdleUpkeepReadEachVmOnce() throws IOException {
+    cli.ok("pool", "create", "vault", bed.folder + "/vault");
+    define("stopped");
+    bed.define(VirtInstall.UEFI, "uefi", "<devices>" + bed.diskXml("uefi", "vda") + "</devices>");
+    bed.virsh("start uefi --paused; destroy uefi; autostart uefi");
+    bed.define(
+        "two", "<devices>" + bed.diskXml("a", "vda") + bed.diskXml("b", "vdb") + "</devices>");
+    bed.start("two");
+    for (String vm : List.of("stopped", "uefi", "two")) {
+      cli.ok("vm", "protect", vm, "--keep", "24h", "--to", "vault");
+    }
+    cli.ok("upkeep");
+
+    for (String command : List.of("status", "upkeep")) {
+      long before = lookups();
+      // A running VM has two definitions.
+      assertThat(cost(command).definitions).as(command).isEqualTo(4);
+      // One more lookup checks the daemon's hook.
+      assertThat(lookups() - before).as(command).isEqualTo(3 + 1);
+    }
+
+    bed.virsh("desc stopped --config edited");
+    now = now.plus(Duration.ofHours(1));
+    cli.ok("upkeep");
+    assertThat(cli.ok("snapshot", "list", "vault/stopped", "-H")).hasLineCount(2);
+    assertThat(cli.ok("snapshot", "list", "vault/uefi", "-H")).hasLineCount(1);
+  }
+
+  private static long lookups() throws IOException {
+    return daemon.calls("virDomainLookupByName") + daemon.calls("virDomainLookupByUUID");
   }
 
   @Test

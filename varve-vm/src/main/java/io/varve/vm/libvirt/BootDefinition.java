@@ -8,6 +8,7 @@ import io.varve.ffi.libvirt.LibvirtException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.function.Predicate;
 import org.w3c.dom.Element;
 import org.w3c.dom.Node;
 
@@ -30,6 +31,26 @@ final class BootDefinition {
     nameVariables(stored, domain);
     return (stored.root().isEqualNode(unchanged) ? xml : stored.xml() + "\n")
         + (domain.calls().autostart() ? AUTOSTART + "\n" : "");
+  }
+
+  /// Like [#isSame] for a domain that is off, without another request. A definition with passwords
+  /// never matches.
+  ///
+  /// @param stored it takes this over
+  static Predicate<String> matcher(Domain domain, Definition stored, boolean autostart)
+      throws LibvirtException {
+    nameVariables(stored, domain);
+    return earlier -> {
+      // A DOM is not thread-safe, even for readers.
+      synchronized (stored) {
+        try {
+          return isSame(earlier, stored.xml() + (autostart ? AUTOSTART : ""));
+        } catch (LibvirtException _) {
+          // The caller asks the domain.
+          return false;
+        }
+      }
+    };
   }
 
   /// Gives everything that the snapshot saves a place in the definition. A disk that was

@@ -2,6 +2,7 @@
 package io.varve.vm.libvirt;
 
 import io.varve.engine.vm.FirmwareStore;
+import io.varve.engine.vm.VmException;
 import io.varve.engine.vm.VmState;
 import io.varve.ffi.libvirt.LibvirtConnection;
 import io.varve.ffi.libvirt.LibvirtDomain;
@@ -45,6 +46,18 @@ record Domain(String name, String uri, LibvirtConnection connection, LibvirtDoma
   /// Where a definition of this daemon keeps its UEFI variables and TPM state.
   List<FirmwareStore> firmware(Element definition) throws LibvirtException {
     return DefinedFiles.stores(definition, () -> StateFolders.of(uri, connection));
+  }
+
+  boolean hasRun() throws LibvirtException {
+    return calls.hasRun() || calls.hasManagedSave();
+  }
+
+  /// See [io.varve.engine.vm.StoredVm#isSavedToFile].
+  boolean isSavedToFile() throws LibvirtException, VmException {
+    return !calls.hasManagedSave()
+        && (calls.isStoppedBySave()
+            || (!calls.hasRun() && DomainLog.endsInSave(uri, name, calls.uuid())))
+        && !DomainLog.endsInRestore(uri, name);
   }
 
   /// See [io.varve.engine.vm.RunningVm#isPausedByServer].

@@ -2,13 +2,17 @@
 package io.varve.vm.libvirt;
 
 import io.varve.engine.vm.DiskReference;
+import io.varve.engine.vm.FirmwareStore;
 import io.varve.engine.vm.ManagedSave;
 import io.varve.engine.vm.ServedDisk;
 import io.varve.engine.vm.VmDescription;
 import io.varve.engine.vm.VmDisk;
+import io.varve.engine.vm.VmException;
 import io.varve.engine.vm.VmIdentity;
 import io.varve.engine.vm.VmState;
+import io.varve.engine.vm.VmSurvey;
 import io.varve.ffi.libvirt.LibvirtException;
+import io.varve.ffi.libvirt.LibvirtSnapshot;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -19,7 +23,38 @@ import java.util.Optional;
 /// Reads the disks of a domain from its live, stored and saved definitions.
 record DomainDevices(Domain domain) {
 
+  /// @param guest see [Domain#ofGuest]
+  private record Reading(VmDescription description, Definition guest) {}
+
   VmDescription describe() throws LibvirtException {
+    return read().description;
+  }
+
+  VmSurvey survey() throws LibvirtException {
+    Reading reading = read();
+    VmDescription description = reading.description;
+    boolean off = description.state() == VmState.OFF;
+    List<LibvirtSnapshot> snapshots = domain.calls().snapshots();
+    snapshots.forEach(LibvirtSnapshot::close);
+    boolean autostart = domain.calls().autostart();
+    try {
+      List<FirmwareStore> stores = domain.firmware(reading.guest.root());
+      return new VmSurvey(
+          description,
+          new VmSurvey.Firmware(stores, DefinedFiles.in(stores), !off || domain.hasRun()),
+          autostart,
+          !snapshots.isEmpty(),
+          off && domain.isSavedToFile(),
+          off && description.managedSave() == null
+              ? BootDefinition.matcher(domain, reading.guest, autostart)
+              : _ -> false);
+    } catch (LibvirtException | VmException _) {
+      // A listing does not need these parts. A caller that does asks again, and gets the failure.
+      return new VmSurvey(description, null, autostart, !snapshots.isEmpty(), true, _ -> false);
+    }
+  }
+
+  private Reading read() throws LibvirtException {
     VmState state = domain.state();
     Optional<Definition> stored = stored();
     Optional<Definition> saved =
@@ -30,21 +65,23 @@ record DomainDevices(Domain domain) {
     live.disks().forEach(disk -> chains.put(disk.device(), disk.chain()));
     Map<String, Integer> counted = new HashMap<>();
     chains.forEach((device, chain) -> counted.put(device, chain.size()));
-    return new VmDescription(
-        state,
-        new VmIdentity(domain.calls().uuid(), domain.name()),
-        stored.isPresent(),
-        saved.map(this::managedSave).orElse(null),
-        files(guest),
-        served(guest),
-        guest.nonFileDisks(),
-        references(stored, saved),
-        stored
-            .map(it -> new VmDescription.StoredDevices(served(it), it.nonFileDisks()))
-            .orElse(VmDescription.StoredDevices.NONE),
-        counted,
-        chains,
-        stored.map(HostNetworks::of).orElse(List.of()));
+    VmDescription description =
+        new VmDescription(
+            state,
+            new VmIdentity(domain.calls().uuid(), domain.name()),
+            stored.isPresent(),
+            saved.map(this::managedSave).orElse(null),
+            files(guest),
+            served(guest),
+            guest.nonFileDisks(),
+            references(stored, saved),
+            stored
+                .map(it -> new VmDescription.StoredDevices(served(it), it.nonFileDisks()))
+                .orElse(VmDescription.StoredDevices.NONE),
+            counted,
+            chains,
+            stored.map(HostNetworks::of).orElse(List.of()));
+    return new Reading(description, guest);
   }
 
   private Optional<Definition> stored() throws LibvirtException {

@@ -162,11 +162,6 @@ final class DomainStorage implements VmStorage {
     return SavedImage.header(definition, 0);
   }
 
-  @Override
-  public @Nullable Path refuseStartOn(String vm, List<Path> files) throws VmException {
-    return caller.answer(() -> new StartRecord(domain).write(vm, files)).orElse(null);
-  }
-
   private static String text(Element parent, String child) {
     return Xml.child(parent, child).map(Element::getTextContent).orElse("");
   }

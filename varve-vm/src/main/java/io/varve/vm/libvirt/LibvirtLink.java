@@ -14,6 +14,7 @@ import io.varve.engine.vm.VmNetwork;
 import io.varve.ffi.libvirt.LibvirtConnection;
 import io.varve.ffi.libvirt.LibvirtDomain;
 import io.varve.ffi.libvirt.LibvirtException;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
@@ -165,16 +166,20 @@ public final class LibvirtLink implements VmLink {
   }
 
   @Override
-  public Surroundings surroundings(String where, List<String> networks) throws VmException {
-    DomainAddress address = DomainAddress.parse(where);
-    return list(
-        where,
-        "networks",
-        connection -> {
-          try (LibvirtDomain domain = lookUp(connection, address)) {
-            return new StoredNetworks(connection).around(domain, networks);
-          }
-        });
+  public List<Network> networks(String where, List<String> names) throws VmException {
+    return list(where, "networks", connection -> new StoredNetworks(connection).read(names));
+  }
+
+  @Override
+  public Optional<Path> refuseStartOn(
+      String where, VmIdentity identity, String vm, List<Path> files) throws VmException {
+    String uri = DomainAddress.parse(where).uri();
+    if (!InstalledHook.exists(uri)) {
+      return Optional.empty();
+    }
+    StateFolders folders =
+        list(where, "directories", connection -> StateFolders.of(uri, connection));
+    return Optional.of(new StartRecord(uri, folders, identity).write(vm, files));
   }
 
   @Override

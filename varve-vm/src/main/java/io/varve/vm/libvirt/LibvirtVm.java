@@ -28,6 +28,7 @@ import io.varve.engine.vm.VmFile;
 import io.varve.engine.vm.VmIdentity;
 import io.varve.engine.vm.VmState;
 import io.varve.engine.vm.VmStorage;
+import io.varve.engine.vm.VmSurvey;
 import io.varve.ffi.libvirt.LibvirtDomain;
 import io.varve.ffi.libvirt.LibvirtException;
 import java.nio.file.Files;
@@ -86,6 +87,11 @@ final class LibvirtVm implements RunningVm {
   @Override
   public VmDescription describe() throws VmException {
     return answer(new DomainDevices(domain)::describe);
+  }
+
+  @Override
+  public VmSurvey survey() throws VmException {
+    return answer(new DomainDevices(domain)::survey);
   }
 
   @Override
@@ -414,13 +420,7 @@ final class LibvirtVm implements RunningVm {
 
     @Override
     public boolean isSavedToFile() throws VmException {
-      LibvirtDomain calls = domain.calls();
-      return answer(() ->
-          !calls.hasManagedSave()
-              && (calls.isStoppedBySave()
-                  || (!calls.hasRun()
-                      && DomainLog.endsInSave(daemon.uri(), domain.name(), calls.uuid())))
-              && !DomainLog.endsInRestore(daemon.uri(), domain.name()));
+      return answer(domain::isSavedToFile);
     }
 
     @Override
@@ -523,7 +523,7 @@ final class LibvirtVm implements RunningVm {
 
   @Override
   public boolean hasRun() throws VmException {
-    return answer(() -> domain.calls().hasRun() || domain.calls().hasManagedSave());
+    return answer(domain::hasRun);
   }
 
   @Override

@@ -2,24 +2,19 @@
 package io.varve.vm.libvirt;
 
 import io.varve.engine.vm.VmException;
-import io.varve.ffi.libvirt.LibvirtException;
+import io.varve.engine.vm.VmIdentity;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Arrays;
 import java.util.List;
-import java.util.Optional;
 
 /// The file from which the hook learns a VM's former images; see `docs/format/start-record.md`.
-record StartRecord(Domain domain) {
-  /// Returns its path; empty if the daemon has no hook. An unchanged record is not written.
-  Optional<Path> write(String vm, List<Path> files) throws VmException, LibvirtException {
-    if (!InstalledHook.exists(domain.uri())) {
-      return Optional.empty();
-    }
-    String uuid = domain.calls().uuid();
-    StateFolders folders = StateFolders.of(domain.uri(), domain.connection());
+record StartRecord(String uri, StateFolders folders, VmIdentity domain) {
+  /// Returns its path. An unchanged record is not written.
+  Path write(String vm, List<Path> files) throws VmException {
+    String uuid = domain.id();
     StringBuilder text =
         new StringBuilder("uuid %s\nname %s\nvm %s\n".formatted(uuid, domain.name(), vm));
     files.stream()
@@ -27,12 +22,12 @@ record StartRecord(Domain domain) {
         .filter(file -> !file.contains("\n"))
         .forEach(file -> text.append("file ").append(file).append('\n'));
     try {
-      Path record = folder(domain.uri(), folders).resolve(uuid);
+      Path record = folder(uri, folders).resolve(uuid);
       byte[] content = text.toString().getBytes(StandardCharsets.UTF_8);
       if (Files.notExists(record) || !Arrays.equals(Files.readAllBytes(record), content)) {
         StateFolders.install(content, record);
       }
-      return Optional.of(record);
+      return record;
     } catch (IOException e) {
       throw new VmException(
           "cannot write the start record of '%s': %s".formatted(domain.name(), e),

@@ -6,7 +6,6 @@ import io.varve.engine.vm.VmException;
 import io.varve.engine.vm.VmLink;
 import io.varve.engine.vm.VmLink.Network;
 import io.varve.ffi.libvirt.LibvirtConnection;
-import io.varve.ffi.libvirt.LibvirtDomain;
 import io.varve.ffi.libvirt.LibvirtException;
 import io.varve.ffi.libvirt.LibvirtNetworks;
 import java.util.ArrayList;
@@ -56,7 +55,7 @@ record StoredNetworks(LibvirtConnection connection) {
       portgroup/vlan/tag id nativeMode
       """;
 
-  VmLink.Surroundings around(LibvirtDomain domain, List<String> names) throws LibvirtException {
+  List<Network> read(List<String> names) throws LibvirtException {
     List<Network> networks = new ArrayList<>();
     for (String name : new TreeSet<>(names)) {
       connection
@@ -64,7 +63,7 @@ record StoredNetworks(LibvirtConnection connection) {
           .stored(name)
           .ifPresent(it -> networks.add(new Network(name, it.xml(), it.active(), it.autostart())));
     }
-    return new VmLink.Surroundings(domain.uuid(), domain.autostart(), networks);
+    return networks;
   }
 
   /// See [VmLink#restoreNetwork].

@@ -19,6 +19,7 @@ import io.varve.engine.view.Inspection.VmFault;
 import io.varve.engine.view.Inspection.VmFault.Kind;
 import io.varve.engine.vm.VmDescription;
 import io.varve.engine.vm.VmLink.StoragePool;
+import io.varve.engine.vm.VmSurvey;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -29,12 +30,15 @@ import java.util.Optional;
 /// Reports what other programs have done to a VM's disks.
 record DriftInspector(Context context, VmConnector connector, RegisteredVm vm) {
   /// At most one fault, because one intake covers all devices.
-  List<VmFault> inspect(VmDescription seen) throws IOException {
+  List<VmFault> inspect(VmSurvey observed) throws IOException {
+    VmDescription seen = observed.description();
     List<Drift> drifts = IntakeSurvey.drifts(context, vm, seen);
-    if (seen.defined() && !seen.disks().isEmpty()) {
+    if (seen.defined()
+        && !seen.disks().isEmpty()
+        && new StrandedFiles(context).mayExist(vm, observed)) {
       try (VmSession session = connector.hypervisor(vm)) {
         Optional<BusyException> stranded =
-            new StrandedFiles(context, session).find(vm, seen.disks());
+            new StrandedFiles(context).find(session, vm, seen.disks());
         if (stranded.isPresent()) {
           return fault(Kind.CHAIN_CHANGED, stranded.get().reason(), stranded.get().cure(), "");
         }

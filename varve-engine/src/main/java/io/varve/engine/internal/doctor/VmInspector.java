@@ -142,7 +142,7 @@ final class VmInspector {
     if (vm.hasDefinition() && storageChecked.add(hypervisorOf(vm))) {
       faults.addAll(new DriftInspector(context, connector, vm).storagePools());
     }
-    List<VmFault> drift = new DriftInspector(context, connector, vm).inspect(description);
+    List<VmFault> drift = new DriftInspector(context, connector, vm).inspect(seen.survey());
     if (faults.addAll(drift)) {
       return;
     }

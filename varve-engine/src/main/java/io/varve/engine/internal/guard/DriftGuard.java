@@ -32,7 +32,7 @@ public record DriftGuard(Context context, VmConnector connector) {
               .toList();
       if (machine.defined() && !files.isEmpty()) {
         try (VmSession session = connector.hypervisor(vm)) {
-          new StrandedFiles(context, session).requireNone(vm, files);
+          new StrandedFiles(context).requireNone(session, vm, files);
         }
       }
       for (Drift drift : vm.drifts(context).all(files, machine.state())) {

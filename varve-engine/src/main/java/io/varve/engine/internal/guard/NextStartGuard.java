@@ -18,6 +18,7 @@ import io.varve.engine.vm.StoredVm;
 import io.varve.engine.vm.VmException;
 import io.varve.engine.vm.VmGoneException;
 import io.varve.engine.vm.VmIdentity;
+import io.varve.engine.vm.VmSurvey;
 import io.varve.image.storage.ImageUse;
 import io.varve.image.words.ShellWord;
 import java.io.IOException;
@@ -49,6 +50,16 @@ public record NextStartGuard(Context context, VmConnector connector) {
         check(entry.name(), affected, unattended);
       }
     }
+  }
+
+  /// False if the host view shows that a VM is not [#isSavedToFile(String, List)].
+  public boolean mayBeSavedToFile(String vm) throws IOException {
+    return connector
+        .catalog()
+        .find(vm)
+        .flatMap(connector.view()::survey)
+        .map(VmSurvey::mayBeSavedToFile)
+        .orElse(true);
   }
 
   /// True if a registered VM was stopped by `virsh save`, and the hook would not follow one of

@@ -4,10 +4,9 @@ package io.varve.engine.internal.guard;
 import io.varve.engine.internal.drift.FormerFiles;
 import io.varve.engine.internal.machine.RegisteredVm;
 import io.varve.engine.internal.machine.VmConnector;
-import io.varve.engine.internal.machine.VmSession;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.vm.VmException;
-import io.varve.engine.vm.VmStorage;
+import io.varve.engine.vm.VmIdentity;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
@@ -31,12 +30,16 @@ public record StartRecords(Context context, VmConnector connector) {
       connector.catalog().paths().setStartRecord(name, null);
       return;
     }
-    try (VmSession session = connector.hypervisor(vm)) {
-      VmStorage storage = session.vm().storage();
+    try {
+      VmIdentity identity = connector.view().of(vm).description().identity();
       connector
           .catalog()
           .paths()
-          .setStartRecord(name, storage == null ? null : storage.refuseStartOn(name, files));
+          .setStartRecord(
+              name,
+              identity == null
+                  ? null
+                  : VmConnector.refuseStartOn(vm, identity, files).orElse(null));
     } catch (VmException e) {
       context.warn("libvirt could start VM '%s' on a former image".formatted(name), e);
     }

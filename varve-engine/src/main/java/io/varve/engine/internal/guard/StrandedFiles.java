@@ -16,6 +16,7 @@ import io.varve.engine.internal.tree.OwnFiles;
 import io.varve.engine.internal.tree.ResolvedDisk;
 import io.varve.engine.vm.VmDisk;
 import io.varve.engine.vm.VmStorage;
+import io.varve.engine.vm.VmSurvey;
 import io.varve.image.ExtentKind;
 import io.varve.image.GuestOffset;
 import io.varve.image.Layer;
@@ -29,6 +30,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Comparator;
+import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
@@ -38,7 +40,7 @@ import java.util.UUID;
 import java.util.concurrent.ConcurrentHashMap;
 
 /// Finds a file with a VM's newest writes that an older definition has cut off from the VM.
-public record StrandedFiles(Context context, VmSession session) {
+public record StrandedFiles(Context context) {
   private static final int PIECE = 1 << 20;
 
   /// The last foreign file that upkeep saw in place of a disk. It lapses with that active layer.
@@ -72,14 +74,16 @@ public record StrandedFiles(Context context, VmSession session) {
     context.write(tx -> ROWS.in(tx, disk.pool()).delete(disk.id()));
   }
 
-  public void requireNone(RegisteredVm vm, List<VmDisk> devices) throws IOException {
-    Optional<BusyException> refusal = find(vm, devices);
+  public void requireNone(VmSession session, RegisteredVm vm, List<VmDisk> devices)
+      throws IOException {
+    Optional<BusyException> refusal = find(session, vm, devices);
     if (refusal.isPresent()) {
       throw refusal.get();
     }
   }
 
-  public Optional<BusyException> find(RegisteredVm vm, List<VmDisk> devices) throws IOException {
+  public Optional<BusyException> find(VmSession session, RegisteredVm vm, List<VmDisk> devices)
+      throws IOException {
     VmStorage storage = session.vm().storage();
     if (storage == null || !vm.hasDefinition()) {
       return Optional.empty();
@@ -90,6 +94,24 @@ public record StrandedFiles(Context context, VmSession session) {
             .flatMap(record -> record.disks().stream())
             .flatMap(disk -> disk.overlays().reversed().stream())
             .toList();
+    for (Map.Entry<Path, VmDisk> each : candidates(vm, devices, recorded).entrySet()) {
+      if (!storage.filesOfOtherVms().containsKey(each.getKey())) {
+        return Optional.of(refusal(vm, each.getValue(), each.getKey()));
+      }
+    }
+    return Optional.empty();
+  }
+
+  /// False if [#find] would find nothing. It does not ask the hypervisor.
+  public boolean mayExist(RegisteredVm vm, VmSurvey seen) throws IOException {
+    return seen.mayHaveSnapshots()
+        || !candidates(vm, seen.description().disks(), List.of()).isEmpty();
+  }
+
+  /// @param recorded the overlays of the hypervisor's snapshots
+  private Map<Path, VmDisk> candidates(RegisteredVm vm, List<VmDisk> devices, List<Path> recorded)
+      throws IOException {
+    Map<Path, VmDisk> found = new LinkedHashMap<>();
     List<Drift> drifts = vm.drifts(context).ofFiles(devices);
     for (VmDisk device : devices) {
       Drift drift =
@@ -100,14 +122,10 @@ public record StrandedFiles(Context context, VmSession session) {
           && disk.poolDir().virtual()
           && device.writable()
           && (drift == null || drift.kind() != Drift.Kind.OVERLAY)) {
-        for (Path file : stranded(disk, device, recorded)) {
-          if (!storage.filesOfOtherVms().containsKey(file)) {
-            return Optional.of(refusal(vm, device, file));
-          }
-        }
+        stranded(disk, device, recorded).forEach(file -> found.putIfAbsent(file, device));
       }
     }
-    return Optional.empty();
+    return found;
   }
 
   private static BusyException refusal(RegisteredVm vm, VmDisk device, Path file) {

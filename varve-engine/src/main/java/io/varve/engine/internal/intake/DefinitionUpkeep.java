@@ -72,7 +72,7 @@ record DefinitionUpkeep(Context context, VmConnector connector, RegisteredVm vm)
   List<String> correct() throws IOException {
     try (VmSession session = connector.hypervisor(vm.name())) {
       VmDescription seen = session.vm().describe();
-      new StrandedFiles(context, session).requireNone(vm, seen.disks());
+      new StrandedFiles(context).requireNone(session, vm, seen.disks());
       List<Drift> outdated = outdated(seen);
       for (Drift drift : outdated) {
 

@@ -67,8 +67,8 @@ final class VmIntake implements Closeable {
 
   VmIntakes.Result run(Mode mode) throws IOException {
     IntakeSurvey survey = survey();
-    new StrandedFiles(context, session)
-        .requireNone(connector.catalog().require(session.name()), survey.vm.disks());
+    new StrandedFiles(context)
+        .requireNone(session, connector.catalog().require(session.name()), survey.vm.disks());
     if (survey.drifts.isEmpty()
         || (mode == Mode.AUTOMATIC
             && !(survey.isOnlyRecorded()

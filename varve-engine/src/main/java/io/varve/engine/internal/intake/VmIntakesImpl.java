@@ -110,7 +110,7 @@ public record VmIntakesImpl(
 
   @Override
   public List<String> correctDefinition(String vm) {
-    return Problems.guard(() -> {
+    return Problems.reading(() -> {
       RegisteredVm entry = connector.catalog().find(vm).orElse(null);
       VmDescription seen = entry == null ? null : observe(entry);
       if (entry == null || seen == null) {

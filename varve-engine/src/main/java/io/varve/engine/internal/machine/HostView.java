@@ -11,6 +11,7 @@ import io.varve.engine.vm.ServedDisk;
 import io.varve.engine.vm.VmDescription;
 import io.varve.engine.vm.VmDisk;
 import io.varve.engine.vm.VmException;
+import io.varve.engine.vm.VmSurvey;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -19,6 +20,7 @@ import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import org.jspecify.annotations.Nullable;
@@ -35,12 +37,16 @@ public final class HostView {
   /// @param disks the pool disks whose active layers it has as files, by device
   /// @param lacksSharedMemory it has a vhost-user disk that cannot work
   public record Observation(
-      VmDescription description,
+      VmSurvey survey,
       Map<VmDisk, ResolvedDisk> disks,
       String program,
       boolean lacksSharedMemory,
       int safeLayers,
-      int mostLayers) {}
+      int mostLayers) {
+    public VmDescription description() {
+      return survey.description();
+    }
+  }
 
   /// The entries of one VM. A change removes the slot, which also discards a read in progress.
   private static final class Slot {
@@ -70,7 +76,7 @@ public final class HostView {
     return slots().computeIfAbsent(vm.name(), _ -> new Slot());
   }
 
-  void invalidate(String vm) {
+  public void invalidate(String vm) {
     slots().remove(vm);
   }
 
@@ -97,12 +103,18 @@ public final class HostView {
         : null;
   }
 
+  /// The survey of a VM if it is [#cached].
+  public Optional<VmSurvey> survey(RegisteredVm vm) {
+    return Optional.ofNullable(cached(vm)).map(Observation::survey);
+  }
+
   /// Reads a VM now. Writes nothing.
   public Observation read(RegisteredVm vm) throws IOException {
     invalidate(vm.name());
     Slot slot = slot(vm);
     try (VmSession guest = connector.hypervisor(vm)) {
-      VmDescription description = guest.vm().describe();
+      VmSurvey survey = guest.vm().survey();
+      VmDescription description = survey.description();
       Map<VmDisk, ResolvedDisk> disks = new LinkedHashMap<>();
       boolean switching = false;
       for (VmDisk device : description.disks()) {
@@ -115,7 +127,7 @@ public final class HostView {
       }
       Observation observation =
           new Observation(
-              description,
+              survey,
               disks,
               guest.vm().program(),
               description.served().stream().anyMatch(ServedDisk::isVhost)
@@ -157,7 +169,7 @@ public final class HostView {
           Observation known = slot(vm).observation;
           Observation seen = known == null ? read(vm) : known;
           return seen.disks.values().stream().anyMatch(disk -> wanted.contains(disk.disk().id()))
-              || seen.description.served().stream().anyMatch(disk -> wanted.contains(disk.name()))
+              || seen.description().served().stream().anyMatch(disk -> wanted.contains(disk.name()))
               || !Collections.disjoint(wanted, named(vm));
         });
   }
@@ -215,7 +227,7 @@ public final class HostView {
   private List<DiskReference> references(RegisteredVm vm) throws IOException {
     Observation known = cached(vm);
     if (known != null) {
-      return known.description.references();
+      return known.description().references();
     }
     try (VmSession guest = connector.hypervisor(vm)) {
       return guest.vm().references();

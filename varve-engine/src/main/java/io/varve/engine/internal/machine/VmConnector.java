@@ -82,10 +82,18 @@ public final class VmConnector {
     return VmLinks.summarize(definition);
   }
 
-  /// See [VmLink#surroundings].
-  public static VmLink.Surroundings surroundings(String address, List<String> networks)
+  /// See [VmLink#networks].
+  public static List<VmLink.Network> networks(String address, List<String> names)
       throws VmException {
-    return VmLinks.of(address).surroundings(address.substring(address.indexOf(':') + 1), networks);
+    return VmLinks.of(address).networks(address.substring(address.indexOf(':') + 1), names);
+  }
+
+  /// See [VmLink#refuseStartOn].
+  public static Optional<Path> refuseStartOn(RegisteredVm vm, VmIdentity identity, List<Path> files)
+      throws VmException {
+    String address = vm.guestAddress();
+    return VmLinks.of(address)
+        .refuseStartOn(address.substring(address.indexOf(':') + 1), identity, vm.name(), files);
   }
 
   /// See [VmLink#restoreNetwork].

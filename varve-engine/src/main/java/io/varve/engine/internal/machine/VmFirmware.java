@@ -3,12 +3,14 @@ package io.varve.engine.internal.machine;
 
 import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
+import io.varve.engine.internal.pool.Problems;
 import io.varve.engine.vm.FirmwareStore;
 import io.varve.engine.vm.FirmwareStore.Kind;
 import io.varve.engine.vm.RunningVm;
 import io.varve.engine.vm.VariablesFile;
 import io.varve.engine.vm.VmFile;
 import io.varve.engine.vm.VmGoneException;
+import io.varve.engine.vm.VmSurvey;
 import io.varve.image.words.ShellWord;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -45,8 +47,26 @@ public record VmFirmware(
   }
 
   public static VmFirmware of(VmCatalog catalog, String vm, RunningVm guest) throws IOException {
-    List<FirmwareStore> stores = guest.firmware();
-    List<VmFile> files = guest.files();
+    return of(catalog, vm, guest.firmware(), guest.files(), guest::hasRun);
+  }
+
+  /// Like [#of(VmConnector, String)], from the host view if that has the VM.
+  public static VmFirmware observed(VmConnector connector, String vm) throws IOException {
+    VmCatalog catalog = connector.catalog();
+    VmSurvey.Firmware seen =
+        connector.view().survey(catalog.require(vm)).map(VmSurvey::firmware).orElse(null);
+    return seen == null
+        ? of(connector, vm)
+        : of(catalog, vm, seen.stores(), seen.files(), seen::hasRun);
+  }
+
+  private static VmFirmware of(
+      VmCatalog catalog,
+      String vm,
+      List<FirmwareStore> stores,
+      List<VmFile> files,
+      Problems.Body<Boolean> hasRun)
+      throws IOException {
     List<Missing> missing = unreadable(vm, files);
     for (FirmwareStore store : stores) {
       Kind kind = store.kind();
@@ -63,7 +83,7 @@ public record VmFirmware(
                 .filter(file -> kind.includes(file.name()))
                 .map(VmFile::file)
                 .findFirst();
-        if (seen.isPresent() || guest.hasRun()) {
+        if (seen.isPresent() || hasRun.run()) {
           missing.add(lost(vm, kind, path, seen.filter(_ -> !store.directory())));
         }
       }

@@ -39,6 +39,15 @@ public record DefinitionEdits(Context context, VmConnector connector, Snapshots 
         return false;
       }
       String saved = entry.hasDefinition() ? state.bootDefinition() : null;
+      if (saved != null
+          && state.record().vm().equals(vm)
+          && connector
+              .view()
+              .survey(entry)
+              .filter(seen -> seen.isUnedited().test(saved))
+              .isPresent()) {
+        return VmFirmware.observed(connector, vm).differsFrom(state.files());
+      }
       try (VmSession session = connector.hypervisor(entry)) {
         return (saved != null
                 && (!state.record().vm().equals(vm) || session.vm().isEditedSince(saved)))
@@ -66,7 +75,7 @@ public record DefinitionEdits(Context context, VmConnector connector, Snapshots 
         return Optional.empty();
       }
       try {
-        return VmFirmware.of(connector, vm).incomplete(snapshot.name(), state.files());
+        return VmFirmware.observed(connector, vm).incomplete(snapshot.name(), state.files());
       } catch (VmException e) {
         context.warn("the firmware state of VM '%s' was not checked".formatted(vm), e);
         return Optional.empty();

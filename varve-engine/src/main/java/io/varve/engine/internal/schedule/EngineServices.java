@@ -11,6 +11,7 @@ import io.varve.engine.internal.guard.NextStartGuard;
 import io.varve.engine.internal.lifecycle.PendingRemark;
 import io.varve.engine.internal.mirror.MirrorUpkeep;
 import io.varve.engine.internal.vm.VmGroupsImpl;
+import io.varve.engine.internal.vm.VmsImpl;
 import io.varve.engine.model.SnapshotKindChoice;
 import io.varve.engine.model.SnapshotView;
 import io.varve.engine.model.VmSnapshotOutcome;
@@ -24,7 +25,7 @@ public record EngineServices(
     Snapshots snapshots,
     Clones clones,
     Diffs diffs,
-    Vms vms,
+    VmsImpl vms,
     SnapshotLister snapshotLister,
     DiskSnapshotter diskSnapshotter,
     VmSnapshotter vmSnapshotter,

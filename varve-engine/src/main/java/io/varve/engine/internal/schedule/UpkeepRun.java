@@ -337,6 +337,7 @@ final class UpkeepRun {
           () -> {
             if (vm == null
                 || vm.status() != VmStatus.OFF
+                || !services.nextStart().mayBeSavedToFile(vm.name())
                 || !services.nextStart().isSavedToFile(vm.name(), unit.disks())) {
               others.add(unit);
             } else if (take.isDue(unit, Instant.ofEpochMilli(context.now()))) {

@@ -97,7 +97,7 @@ record DefinitionRepair(
     }
     if (!layers.isEmpty()) {
       try (VmSession session = connector.hypervisor(vm)) {
-        new StrandedFiles(context, session).requireNone(vm, seen.disks());
+        new StrandedFiles(context).requireNone(session, vm, seen.disks());
         session.vm().moved(layers);
         disks.recordedDisks(vm).forEach(disk -> StrandedFiles.forget(context, disk.disk()));
       }

@@ -27,6 +27,7 @@ import io.varve.engine.vm.VmIdentity;
 import io.varve.engine.vm.VmLink;
 import io.varve.engine.vm.VmNetwork;
 import io.varve.engine.vm.VmState;
+import io.varve.engine.vm.VmSurvey;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -94,6 +95,7 @@ public record HypervisorsImpl(Context context, VmConnector connector, VmDisks di
       VmState state = state(vm);
       if (state == VmState.OFF) {
         VmConnector.factory(connector.catalog().require(vm).guestAddress()).start();
+        connector.view().invalidate(vm);
       } else if (state != VmState.RUNNING) {
         throw new RefusedException(
             ProblemCode.VM_REFUSED,
@@ -145,12 +147,18 @@ public record HypervisorsImpl(Context context, VmConnector connector, VmDisks di
   public VmLink.Surroundings surroundings(String vm) {
     return Problems.guard(() -> {
       RegisteredVm entry = connector.catalog().require(vm);
-      return VmConnector.surroundings(
-          entry.guestAddress(),
-          connector.view().of(entry).description().networks().stream()
+      VmSurvey seen = connector.view().of(entry).survey();
+      VmIdentity identity = seen.description().identity();
+      if (identity == null) {
+        throw new VmException("VM '" + vm + "' has no stored settings", "");
+      }
+      List<String> networks =
+          seen.description().networks().stream()
               .filter(each -> each.kind() == VmNetwork.Kind.NETWORK)
               .map(VmNetwork::name)
-              .toList());
+              .toList();
+      return new VmLink.Surroundings(
+          identity.id(), seen.autostart(), VmConnector.networks(entry.guestAddress(), networks));
     });
   }
 
@@ -170,6 +178,7 @@ public record HypervisorsImpl(Context context, VmConnector connector, VmDisks di
       } else {
         factory.disableAutostart();
       }
+      connector.view().invalidate(vm);
       return true;
     });
   }

@@ -163,6 +163,12 @@ public record VmsImpl(
     });
   }
 
+  /// The VM's entry in [#list].
+  public VmView listed(String name) {
+    return Problems.reading(
+        () -> views.views(List.of(connector.catalog().requireListed(name))).getFirst());
+  }
+
   private VmView view(RegisteredVm entry) throws IOException {
     return views.view(entry);
   }
