@@ -65,6 +65,12 @@ full_guest() {
   "$@"
 }
 
+arm64() {
+  dev/install-test-tools --all
+  command -v mmdebstrap || apt-get install -y -q --no-install-recommends mmdebstrap
+  dev/test-arm64
+}
+
 # The image is built for each run, so that it has Debian's current packages.
 stock_host() {
   STOCK_HOST=$(mktemp -d)
@@ -92,6 +98,7 @@ entry full-guest-11 'the same with libvirt 11' full_guest dev/with-libvirt-backp
 entry full-guest-clones 'clones of the full guest with cloud-init and with virt-sysprep' full_guest dev/full-guest/clone-template
 entry full-guest-netplan 'clones of a full guest whose netplan file names its MAC address' full_guest dev/full-guest/clone-netplan
 entry package 'the guide, with the installed package under systemd' with_pages campaign tests 1 PackageIT
+entry arm64 'a snapshot and a merge with an arm64 Java under qemu-aarch64' arm64
 entry libraries 'a project outside the checkout that uses the libraries' dev/test-libraries
 
 entry image-parity "random and damaged images, compared with QEMU's tools" image_parity
