@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-import { existsSync } from "node:fs";
+import { existsSync, readFileSync } from "node:fs";
 import { resolve } from "node:path";
 import { pathToFileURL } from "node:url";
 import { expect, type Page } from "@playwright/test";
@@ -47,4 +47,49 @@ test("the manual can be searched without a server", async ({ context }) => {
   const page = await context.newPage();
   await page.goto(pathToFileURL(index).href);
   await search(page, "file:");
+});
+
+const PHRASES: [phrase: string, page: string][] = [
+  ["nightly backup", "index"],
+  ["undo upgrade", "index"],
+  ["rollback", "guide/snapshots"],
+  ["linked clone", "guide/clones"],
+  ["golden image", "guide/clones"],
+  ["backup all VMs", "guide/leave-disks"],
+  ["offsite backup", "guide/backups"],
+  ["USB drive", "guide/drives"],
+  ["retention policy", "guide/schedules"],
+  ["snapshot vs backup", "concepts"],
+  ["email", "guide/hooks"],
+  ["ransomware", "ransomware"],
+  ["immutable backup", "ransomware"],
+  ["restore a file", "guide/files"],
+  ["restore VM", "guide/restore"],
+  ["lost host", "guide/disaster-recovery"],
+  ["test restore", "guide/drill"],
+  ["disk full", "guide/space"],
+  ["high availability", "guide/cluster"],
+  ["uninstall", "guide/install"],
+];
+
+test("an administrator's phrase finds its page in the first three results", async ({ context }) => {
+  const page = await context.newPage();
+  await page.goto(pathToFileURL(index).href);
+  await page.getByRole("button", { name: "Toggle Searchbar" }).click();
+  for (const [phrase, expected] of PHRASES) {
+    await page.getByRole("searchbox").fill(phrase);
+    // mdBook searches when a key is released.
+    await page.getByRole("searchbox").press("End");
+    await expect(page.locator("#mdbook-searchresults-header")).toContainText(`'${phrase}'`);
+    const found = await page
+      .locator("#mdbook-searchresults a")
+      .evaluateAll((links) => links.map((link) => link.getAttribute("href")?.split("?")[0]));
+    expect.soft(found.slice(0, 3), phrase).toContain(`${expected}.html`);
+  }
+});
+
+test("the front page has the README's commands, which GuideIT runs", () => {
+  const commands = (file: string) => readFileSync(file, "utf8").match(/^(varve |\(umask ).*/gm);
+  expect(commands("../docs/README.md")).not.toBeNull();
+  expect(commands("../docs/README.md")).toEqual(commands("../README.md"));
 });
