@@ -25,10 +25,12 @@ final class Help {
   private static final List<String> EARLIER_SPELLINGS =
       List.of("varve copy", "varve disk send", "varve disk receive");
 
+  /// The examples of the top-level help are on its first screen.
+  private static final List<String> ROOT_SECTIONS = List.of(UsageMessageSpec.SECTION_KEY_SYNOPSIS_HEADING, UsageMessageSpec.SECTION_KEY_SYNOPSIS, UsageMessageSpec.SECTION_KEY_DESCRIPTION_HEADING, UsageMessageSpec.SECTION_KEY_DESCRIPTION, UsageMessageSpec.SECTION_KEY_FOOTER_HEADING, UsageMessageSpec.SECTION_KEY_FOOTER, UsageMessageSpec.SECTION_KEY_COMMAND_LIST, UsageMessageSpec.SECTION_KEY_OPTION_LIST_HEADING, UsageMessageSpec.SECTION_KEY_OPTION_LIST);
+
   private record Task(String heading, List<String> commands) {}
 
-  /// The sections of the top-level help. Any other command is listed last.
-  private static final List<Task> TASKS =
+  private static final List<Task> ROOT_TASKS =
       List.of(
           new Task("VMs", List.of("status", "vm", "console")),
           new Task(
@@ -38,7 +40,23 @@ final class Help {
           new Task("Servers", List.of("serve", "attach", "detach", "token", "cluster", "host")),
           new Task("Diagnosis", List.of("doctor", "check", "where", "io", "audit", "metrics")));
 
+  private static final List<Task> VM_TASKS =
+      List.of(
+          new Task("Everyday", List.of("list", "show", "snapshot", "revert", "clone", "delete")),
+          new Task("Backup and recovery", List.of("protect", "restore", "verify", "replicate", "define")),
+          new Task("Power", List.of("start", "stop", "resume")),
+          new Task("Disks", List.of("adopt", "release", "move", "flatten", "take-in", "serve")),
+          new Task("Registration", List.of("add", "rename", "remove")),
+          new Task("Cluster", List.of("migrate", "set")));
+
+  /// The sections of the long lists of commands. Any other command is listed last.
+  private static final Map<String, List<Task>> TASKS = Map.of("varve", ROOT_TASKS, "varve vm", VM_TASKS);
+
   private Help() {}
+
+  static boolean isListed(CommandSpec spec) {
+    return !spec.usageMessage().hidden() && !EARLIER_SPELLINGS.contains(spec.qualifiedName());
+  }
 
   /// Applies the layout to a command and its subcommands.
   static void layOut(CommandLine command) {
@@ -51,8 +69,10 @@ final class Help {
     sections.put(UsageMessageSpec.SECTION_KEY_PARAMETER_LIST, Help::parameters);
     sections.put(UsageMessageSpec.SECTION_KEY_COMMAND_LIST_HEADING, _ -> "");
     sections.put(UsageMessageSpec.SECTION_KEY_COMMAND_LIST, Help::commands);
-    if (command.getParent() != null) {
-      sections.put(UsageMessageSpec.SECTION_KEY_SYNOPSIS, Help::synopsis);
+    sections.put(UsageMessageSpec.SECTION_KEY_SYNOPSIS, Help::synopsis);
+    if (command.getParent() == null) {
+      usage.sectionKeys(ROOT_SECTIONS);
+    } else {
       sections.put(UsageMessageSpec.SECTION_KEY_OPTION_LIST_HEADING, _ -> "");
       sections.put(UsageMessageSpec.SECTION_KEY_OPTION_LIST, Help::ownOptions);
       List<String> keys = new ArrayList<>(command.getHelpSectionKeys());
@@ -131,12 +151,13 @@ final class Help {
 
   private static String commands(CommandLine.Help help) {
     Map<String, CommandLine> rest = distinct(help.commandSpec());
-    rest.values().removeIf(sub -> EARLIER_SPELLINGS.contains(sub.getCommandSpec().qualifiedName()));
-    if (help.commandSpec().parent() != null) {
+    rest.values().removeIf(sub -> !isListed(sub.getCommandSpec()));
+    List<Task> tasks = TASKS.get(help.commandSpec().qualifiedName());
+    if (tasks == null) {
       return section("Commands", rest.values());
     }
     StringBuilder text = new StringBuilder();
-    for (Task task : TASKS) {
+    for (Task task : tasks) {
       List<CommandLine> commands =
           task.commands().stream().map(rest::remove).filter(Objects::nonNull).toList();
       text.append(section(task.heading(), commands));
@@ -148,10 +169,8 @@ final class Help {
     StringBuilder text = new StringBuilder();
     for (CommandLine sub : commands) {
       CommandSpec spec = sub.getCommandSpec();
-      if (!spec.usageMessage().hidden()) {
-        String names = String.join(", ", spec.names());
-        text.append(entry(names, firstSentence(spec.usageMessage().description())));
-      }
+      String names = String.join(", ", spec.names());
+      text.append(entry(names, firstSentence(spec.usageMessage().description())));
     }
     return text.isEmpty() ? "" : "%n%s:%n".formatted(heading) + text;
   }
