@@ -19,7 +19,11 @@ public final class WholeTree {
     return CommandTree.whole(new Root(terminal)).getCommandSpec();
   }
 
-  public static String synopsis(CommandSpec spec) {
+  public static boolean isListed(CommandSpec spec) {
+ return Help.isListed(spec);
+ }
+
+ public static String synopsis(CommandSpec spec) {
     return Help.synopsis(spec);
   }
 

@@ -30,6 +30,7 @@ final class CommandPages {
                 "These pages have the text of `--help`. [Scripts](../../cli.md) describes exit"
                     + " codes and output.")
             .block(index(root))
+.block("Restricted ssh keys run [varve copy serve](copy.md).")
             .block("## Global options")
             .block(options(root)));
     for (CommandSpec command : subcommands(root)) {
@@ -37,6 +38,11 @@ final class CommandPages {
       describe(page, command);
       pages.put(command.name(), page);
     }
+    // The one unlisted spelling with a page, because ssh keys name it.
+    CommandSpec serve = root.subcommands().get("copy").getSubcommands().get("serve").getCommandSpec();
+    Markdown page = new Markdown(serve.qualifiedName());
+    describe(page, serve);
+    pages.put("copy", page);
     return pages;
   }
 
@@ -44,7 +50,7 @@ final class CommandPages {
     return spec.subcommands().values().stream()
         .map(CommandLine::getCommandSpec)
         .distinct()
-        .filter(each -> !each.usageMessage().hidden())
+        .filter(WholeTree::isListed)
         .sorted(Comparator.comparing(CommandSpec::name))
         .toList();
   }

@@ -25,6 +25,13 @@ class ReferenceTest {
   }
 
   @Test
+  void earlierSpellingsAreLeftOut() throws IOException {
+    assertThat(CommandPages.all().values().toString())
+        .contains("# varve copy serve")
+        .doesNotContainPattern("# varve (copy (?!serve)|disk send|disk receive)");
+  }
+
+  @Test
   void api() throws IOException, ReflectiveOperationException {
     assertFolder("reference/api", new ApiPages().all());
   }
