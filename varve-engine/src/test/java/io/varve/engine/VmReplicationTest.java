@@ -87,7 +87,7 @@ class VmReplicationTest {
       assertThat(results.warnings())
           .singleElement()
           .asString()
-          .contains("vdc", "is not replicated");
+          .contains("vdc", "is not sent");
       assertReplicasAreOnTheOnlyVmSnapshot();
       assertThat(there.read("b", 0)).isEqualTo(value);
     }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.cli.command;
 
+import io.varve.ops.CopyKind;
 import io.varve.api.copy.AcceptLoss;
 import io.varve.api.copy.AcceptedLoss;
 import io.varve.api.copy.CopyOperations;
@@ -157,7 +158,7 @@ final class CopyGroup {
         }
       }
       if (follow) {
-        lines.add("'varve upkeep' updates the replicas from now on");
+        lines.add("'varve upkeep' updates the %ss from now on".formatted(CopyKind.at(to).noun()));
       }
       session.answer(result, lines);
       VmText.warnings(session, result.warnings());
@@ -290,7 +291,7 @@ final class CopyGroup {
       Table table =
           new Table(
               Column.left("DISK"),
-              Column.left("REPLICA"),
+              Column.left("DESTINATION"),
               Column.left("LAST SENT"),
               Column.left("TAKEN"),
               Column.right("BEHIND"),
@@ -357,7 +358,7 @@ final class CopyGroup {
     void run(Session session) {
       ForgottenReplicas result = session.call(CopyOperations.FORGET, new ForgetReplicas(what, to));
       session.answer(
-          result, "%s: no longer replicated to %s; the replicas stay".formatted(what, result.to()));
+          result, "%s: no longer %s to %s; the %ss stay".formatted(what, CopyKind.at(to).participle(), result.to(), CopyKind.at(to).noun()));
     }
   }
 

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.cli.command;
 
+import io.varve.ops.CopyKind;
+import java.util.Objects;
 import io.varve.api.copy.CopyOperations;
 import io.varve.api.copy.ReplicaComparison;
 import io.varve.api.copy.ReplicaComparisons;
@@ -50,14 +52,15 @@ final class CopyVerify extends Action {
     List<String> lines = new ArrayList<>();
     for (ReplicaComparison each : result.comparisons()) {
       String subject = each.disk() + (each.snapshot() == null ? "" : "@" + each.snapshot());
-      if (each.problem() != null) {
+      String copy = CopyKind.at(Objects.toString(each.to(), "")).noun();
+if (each.problem() != null) {
         lines.add(
             "! %s: not compared%s: %s"
                 .formatted(subject, each.to() == null ? "" : " with " + each.to(), each.problem()));
       } else if (each.equal()) {
-        lines.add("%s: equal to its replica in %s".formatted(subject, each.to()));
+        lines.add("%s: equal to its %s in %s".formatted(subject, copy, each.to()));
       } else {
-        lines.add("! %s: differs from its replica in %s".formatted(subject, each.to()));
+        lines.add("! %s: differs from its %s in %s".formatted(subject, copy, each.to()));
       }
       if (each.cure() != null) {
         lines.add("  cure: " + each.cure());

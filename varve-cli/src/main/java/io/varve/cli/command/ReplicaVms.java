@@ -32,7 +32,7 @@ final class ReplicaVms extends Action {
         session.call(RestoreOperations.LIST_VMS, new ListRestorableVms(source));
     Table table =
         new Table(
-            Column.left("REPLICA"),
+            Column.left("SOURCE"),
             Column.right("DISKS"),
             Column.right("SNAPSHOTS"),
             Column.left("CURRENT"),
@@ -47,6 +47,6 @@ final class ReplicaVms extends Action {
           current.map(each -> "@" + each.name()).orElse("-"),
           current.map(each -> session.time(each.taken())).orElse("-"));
     }
-    session.answer(vms, table, "no VM has a replica there");
+    session.answer(vms, table, "no VM has a copy there");
   }
 }

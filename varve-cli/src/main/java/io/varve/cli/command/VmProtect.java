@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.cli.command;
 
+import io.varve.ops.CopyKind;
+import io.varve.api.protection.ProtectionPart;
 import io.varve.api.protection.GroupProtection;
 import io.varve.api.protection.HostProtection;
 import io.varve.api.protection.ListHostRules;
@@ -29,7 +31,7 @@ import picocli.CommandLine.Parameters;
 @Command(
     name = "protect",
     description = {
-      "Sets up snapshots, replication and boot tests of a VM.",
+      "Sets up snapshots, backups, replicas and boot tests.",
       "It checks everything and shows its plan. Then it moves the disks of a libvirt domain into a"
           + " pool, schedules snapshots and the pool's scrub (a checksum verification), enables the"
           + " timer that runs them ('varve upkeep'), and takes and sends the first snapshot. The VM"
@@ -204,7 +206,7 @@ final class VmProtect extends Action {
       description = "print each setting and its origin; with --all, the rule and its domains")
   boolean show;
 
-  @Option(names = "--off", description = "end the protection; snapshots and replicas stay")
+  @Option(names = "--off", description = "end the protection; snapshots, replicas and backups stay")
   boolean off;
 
   @Option(
@@ -446,7 +448,7 @@ final class VmProtect extends Action {
         .changes()
         .forEach(each -> lines.add("  %-9s  %s".formatted("change", PolicyText.change(each))));
     for (ProtectionStep step : report.steps()) {
-      String part = Enums.word(step.part()).replace('-', ' ');
+      String part = label(step);
       if (step.problem() == null) {
         lines.add("  %-9s  %s".formatted(part, step.text()));
       } else {
@@ -457,6 +459,13 @@ final class VmProtect extends Action {
       }
     }
     return lines;
+  }
+
+  /// The API has one part for all destinations. The text of such a step names its destination.
+  private static String label(ProtectionStep step) {
+    return step.part() == ProtectionPart.REPLICA && step.text().contains(CopyKind.REPOSITORY_PREFIX)
+        ? CopyKind.BACKUP.noun()
+        : Enums.word(step.part()).replace('-', ' ');
   }
 
   private static String outcome(ProtectionReport report, boolean ended) {

@@ -341,7 +341,7 @@ final class VmRestore extends Action {
     if (event instanceof RestoredVm vm) {
       announced = true;
       session.note(
-          "vm %s: reading from the replica after %s; copying its disks now"
+          "vm %s: reading from its source after %s; copying its disks now"
               .formatted(vm.name(), Elapsed.human(Elapsed.since(began))));
       VmText.changes(vm.changes()).forEach(session::note);
     }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.ops.copy;
 
+import io.varve.ops.CopyKind;
 import io.varve.api.Problem;
 import io.varve.engine.Copies;
 import io.varve.engine.ProblemCode;
@@ -246,7 +247,7 @@ public final class FollowedReplication {
                 each.to(),
                 note(
                     disk,
-                    "not sent to %s: its replication has changed since upkeep started"
+                    "not sent to %s: its destinations have changed since upkeep started"
                         .formatted(each.to())));
           } else if (claimed.computeIfAbsent(each.what(), _ -> claim(each, group.vm()))) {
             disks.add(disk);
@@ -306,7 +307,7 @@ public final class FollowedReplication {
         return false;
       }
       if (!own.claim(followed)) {
-        events.accept(to, note(followed.what(), "another host replicates it to " + to));
+        events.accept(to, note(followed.what(), "another host sends it to " + to));
         return false;
       }
       reportUncoveredDisks(followed, vm);
@@ -352,7 +353,7 @@ public final class FollowedReplication {
   private static String cure(Copies.Followed followed) {
     String what = ShellWord.of(followed.what());
     String to = ShellWord.of(followed.to());
-    String forget = "stop replicating it: varve replica forget %s %s".formatted(what, to);
+    String forget = "stop sending it: varve replica forget %s %s".formatted(what, to);
     return followed.pools().isEmpty()
         ? "If it no longer exists, " + forget
         : "If all of its disks may go there, run as an administrator: varve replica send %s %s --follow"
@@ -379,7 +380,7 @@ public final class FollowedReplication {
     return UpkeepEvent.failed(
             subject,
             FailureCause.of(Step.REPLICATION, code).at(to),
-            "not replicated to %s: %s".formatted(to, reason),
+            "not %s to %s: %s".formatted(CopyKind.at(to).participle(), to, reason),
             cure)
         .withPools(pools(subject));
   }

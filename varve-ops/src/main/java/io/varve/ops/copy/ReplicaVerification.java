@@ -72,7 +72,7 @@ final class ReplicaVerification {
               : known.stream().filter(copy -> copy.disk().equals(disk)).map(CopyView::to).toList();
       places.forEach(to -> byDestination.computeIfAbsent(to, _ -> new ArrayList<>()).add(disk));
       if (places.isEmpty()) {
-        failed(disk, null, null, "it has no replica", null);
+        failed(disk, null, null, "it has no replica or backup", null);
       }
     }
     for (Map.Entry<String, List<String>> each : byDestination.entrySet()) {
@@ -109,11 +109,11 @@ final class ReplicaVerification {
               disk.name(),
               to,
               null,
-              "the replica has none of its snapshots",
+              "the destination has none of its snapshots",
               replicasOf(disk, replicas).anyMatch(inventory::isCurrentUnreadable) ? repair : null);
         }
         if (pairs.stream().map(Pair::replica).distinct().anyMatch(inventory::isCurrentUnreadable)) {
-          failed(disk.name(), to, null, "the replica's current snapshot cannot be read", repair);
+          failed(disk.name(), to, null, "its current snapshot cannot be read there", repair);
         }
         if (request.all()) {
           pairs.stream()
@@ -121,7 +121,7 @@ final class ReplicaVerification {
               .distinct()
               .flatMap(replica -> replica.unreadable().stream())
               .forEach(name ->
-                  failed(disk.name(), to, name, "it cannot be read in the replica", repair));
+                  failed(disk.name(), to, name, "it cannot be read there", repair));
         }
         for (Pair pair : request.all() || pairs.isEmpty() ? pairs : List.of(pairs.getLast())) {
           compare(here, disk.name(), there, to, pair);

@@ -30,7 +30,7 @@ public final class TransferResults {
 
   /// For a replica that only another home updates, as after a pool has moved.
   public static String followedElsewhere(String disk, String to) {
-    return "another home replicates it to %s; to do that here, run: varve replica send %s %s --follow"
+    return "another home sends it to %s; to do that here, run: varve replica send %s %s --follow"
         .formatted(to, disk, ShellWord.of(to));
   }
 

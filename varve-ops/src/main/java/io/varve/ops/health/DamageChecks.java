@@ -321,7 +321,7 @@ record DamageChecks(OperationContext context, Inventory inventory, Findings foun
                 .operand("what", ScheduleSubject.disk(copy.disk()).argument())
                 .operand("to", copy.to())
                 .to(
-                    "To continue without the file, end this replication, and run 'varve status'"
+                    "To continue without the file, stop sending it there, and run 'varve status'"
                         + " again; what was sent stays"))
         .orElseGet(() -> FixCommand.removal(removal).discarding(data, purpose));
   }
@@ -393,11 +393,11 @@ record DamageChecks(OperationContext context, Inventory inventory, Findings foun
     FixCommand repair = FixCommand.of(ScrubOperations.SCRUB, "scrub").field("pool", pool);
     CopyView incoming = replicationTo(target);
     String source = incoming == null ? null : Addresses.pool(incoming.disk());
-    String origin = source == null ? "a replica" : "its source";
+    String origin = source == null ? "a replica or backup" : "its source";
     List<Fix> fixes =
         damage.modified()
             ? List.of(
-                accept.to("Keep the change, and replicate it"),
+                accept.to("Keep the change, and send it to the destinations"),
                 repair
                     .word(target)
                     .field("disk", disk)

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.ops.health;
 
+import io.varve.ops.CopyKind;
 import io.varve.api.Problem;
 import io.varve.api.backup.BackupOperations;
 import io.varve.api.backup.RepositoryLock;
@@ -144,7 +145,7 @@ record DestinationChecks(
           .add(
               FindingCode.REPLICATION_FAILED,
               disk,
-              "replication to %s failed: %s".formatted(copy.to(), problem),
+              "%s to %s failed: %s".formatted(CopyKind.at(copy.to()).process(), copy.to(), problem),
               send(copy).to(retry(copy)))
           .or(forget(copy))
           .from(cause(copy))
@@ -165,7 +166,7 @@ record DestinationChecks(
         .add(
             FindingCode.REPLICA_BEHIND,
             disk,
-            "the replica in %s %s".formatted(copy.to(), lack),
+            "the %s in %s %s".formatted(CopyKind.at(copy.to()).noun(), copy.to(), lack),
             send(copy).to("Update it"))
         .or(forget(copy))
         .from(cause(copy))
@@ -262,7 +263,7 @@ record DestinationChecks(
     return FixCommand.of(CopyOperations.FORGET, "replica forget")
         .operand("what", source(copy))
         .operand("to", copy.to())
-        .to("End this replication; what was sent stays");
+        .to("Stop %s there; what was sent stays".formatted(CopyKind.at(copy.to()).gerund()));
   }
 
   void repositories() {

@@ -61,7 +61,7 @@ record HistoryChecks(OperationContext context, Inventory inventory, Findings fou
             FixCommand.of(CopyOperations.ACCEPT_LOSS, "replica accept-loss")
                 .operand("to", source.to)
                 .to(
-                    "Repair its replication, or delete manual snapshots. Then list and acknowledge"
+                    "Repair its destinations, or delete manual snapshots. Then list and acknowledge"
                         + " the losses")));
   }
 

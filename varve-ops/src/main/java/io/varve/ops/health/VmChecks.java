@@ -504,7 +504,7 @@ final class VmChecks {
             .add(
                 FindingCode.DISK_UNCOVERED,
                 ScheduleSubject.vm(vm.name()),
-                "its snapshots and replicas lack the %s %s, which %s in no pool"
+                "its snapshots and their copies lack the %s %s, which %s in no pool"
                     .formatted(
                         one ? "disk" : "disks",
                         Findings.some(disks.stream().map(ExcludedDisk::label).toList()),

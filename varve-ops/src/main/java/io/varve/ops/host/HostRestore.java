@@ -9,6 +9,7 @@ import static io.varve.api.recovery.HostRestorePart.RULE;
 import static io.varve.api.recovery.HostRestorePart.SOURCE;
 import static io.varve.api.recovery.HostRestorePart.START;
 
+import io.varve.ops.CopyKind;
 import io.varve.api.ApiException;
 import io.varve.api.Problem;
 import io.varve.api.recovery.HostRestorePart;
@@ -143,7 +144,7 @@ public final class HostRestore {
             steps.add(
                 new HostRestoreStep(
                     PROTECTION,
-                    "replicate to " + to,
+                    CopyKind.at(to).verb() + " to " + to,
                     problem.code(),
                     problem.detail(),
                     problem.cure())));

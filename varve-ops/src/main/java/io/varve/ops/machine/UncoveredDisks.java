@@ -135,7 +135,7 @@ public final class UncoveredDisks {
   }
 
   public static String problem(String device) {
-    return "its replica lacks the disk " + device + ", which is in no pool";
+    return "its copies lack the disk " + device + ", which is in no pool";
   }
 
   /// @param command a `vm protect` of the VM, to which each fix adds its option

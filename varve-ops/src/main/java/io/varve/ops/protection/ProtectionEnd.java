@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.ops.protection;
 
+import io.varve.ops.CopyKind;
 import io.varve.api.copy.ForgetReplicas;
 import io.varve.api.protection.ProtectionPart;
 import io.varve.api.protection.ProtectionReport;
@@ -66,7 +67,7 @@ final class ProtectionEnd {
     // Before the schedule: without one, replication takes a snapshot at every upkeep.
     for (String to : current.to()) {
       plan.require(
-          ProtectionPart.REPLICA, "stop replicating to " + to, () -> forget(vm, to, context));
+          ProtectionPart.REPLICA, stopText(to), () -> forget(vm, to, context));
     }
     Schedule schedule = current.schedule();
     if (schedule != null) {
@@ -121,9 +122,13 @@ final class ProtectionEnd {
         });
   }
 
-  static String forget(String vm, String to, OperationContext context) {
+  static String stopText(String to) {
+return "stop %s to %s".formatted(CopyKind.at(to).gerund(), to);
+}
+
+static String forget(String vm, String to, OperationContext context) {
     CopyHandlers.forget(new ForgetReplicas(ProtectionRecords.subject(vm), to), context);
-    return "no longer replicated to %s; the replica stays".formatted(to);
+    return "no longer %s to %s; the %ss stay".formatted(CopyKind.at(to).participle(), to, CopyKind.at(to).noun());
   }
 
   private static void noteWhatRemains(ProtectionPlan plan, Varve varve, VmView vm) {
@@ -143,7 +148,7 @@ final class ProtectionEnd {
     for (Copies.Followed each : varve.copies().followed()) {
       if (!each.what().equals(ProtectionRecords.subject(vm.name()))
           && !Collections.disjoint(each.disks(), disks)) {
-        plan.notes.add("%s is still replicated to %s".formatted(each.what(), each.to()));
+        plan.notes.add("%s is still %s to %s".formatted(each.what(), CopyKind.at(each.to()).participle(), each.to()));
       }
     }
   }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.ops.protection;
 
+import io.varve.ops.CopyKind;
 import io.varve.api.ApiException;
 import io.varve.api.Problem;
 import io.varve.api.copy.FailedTransfer;
@@ -65,9 +66,8 @@ record ReplicaSteps(
       plan.attempt(
           ProtectionPart.REPLICA,
           (isAway(Destination.parse(to))
-                      ? "replicate to %s in every upkeep once it is back"
-                      : "replicate to %s now, and in every upkeep")
-                  .formatted(to)
+                      ? "%s to %s in every upkeep once it is back"
+                      : "%s to %s now, and in every upkeep").formatted(CopyKind.at(to).verb(), to)
               + away.of(to).map(limit -> "; it may be away for " + TimeSpan.text(limit)).orElse(""),
           () -> {
             try {
@@ -92,12 +92,12 @@ record ReplicaSteps(
       if (!wanted.contains(to)) {
         plan.attempt(
             ProtectionPart.REPLICA,
-            "stop replicating to " + to,
+            ProtectionEnd.stopText(to),
             () -> {
               // Of drives that take turns, only one can be updated now.
               if (sent.size() + (sent.isEmpty() ? 0 : absent.size()) < wanted.size()) {
                 throw ProtectionPlan.failure(
-                    "replication to " + to + " continues until the other replicas are complete",
+                    "%s to %s continues until the other destinations are up to date".formatted(CopyKind.at(to).process(), to),
                     "");
               }
               return ProtectionEnd.forget(plan.vm(), to, context);
@@ -109,7 +109,7 @@ record ReplicaSteps(
   /// Adds destinations, and leaves their first transfers to upkeep.
   void follow(List<String> requested) {
     for (String to : wanted(requested, List.of())) {
-      String text = "replicate to " + to;
+      String text = CopyKind.at(to).verb() + " to " + to;
       plan.attempt(
           ProtectionPart.REPLICA,
           text,

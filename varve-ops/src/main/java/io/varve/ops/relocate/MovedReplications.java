@@ -39,7 +39,7 @@ final class MovedReplications {
       for (String what : subjects(copies, moved.vm(), disks)) {
         copies.follow(what, source.to(), true);
         context.warn(
-            "%s has left %s, and is now replicated to %s by itself"
+            "%s has left %s, and is now sent to %s by itself"
                 .formatted(what, source.what(), source.to()));
       }
     }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.ops.repository;
 
+import io.varve.ops.CopyKind;
 import io.varve.api.Permission;
 import io.varve.backup.AutoPrune;
 import io.varve.backup.Backup;
@@ -26,7 +27,7 @@ import org.jspecify.annotations.Nullable;
 /// Opens the repositories of a request's home.
 public final class RepositoryAccess {
   /// Precedes the name of a repository where a pool could stand.
-  public static final String PREFIX = "repo::";
+  public static final String PREFIX = CopyKind.REPOSITORY_PREFIX;
 
   private RepositoryAccess() {}
 

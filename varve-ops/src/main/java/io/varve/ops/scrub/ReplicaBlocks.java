@@ -143,7 +143,7 @@ final class ReplicaBlocks implements RepairSource, AutoCloseable {
         }
       }
     } catch (IOException e) {
-      context.warn("the replica in %s cannot be read: %s".formatted(place, e.getMessage()));
+      context.warn("the copy in %s cannot be read: %s".formatted(place, e.getMessage()));
     } catch (VarveException e) {
       warn(place, e);
     }
@@ -153,7 +153,7 @@ final class ReplicaBlocks implements RepairSource, AutoCloseable {
     if (e instanceof CancelledException) {
       throw e;
     }
-    String text = "the replica in %s cannot be read: %s".formatted(place, e.getMessage());
+    String text = "the copy in %s cannot be read: %s".formatted(place, e.getMessage());
     if (warned.add(text)) {
       context.warn(text);
     }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.ops.sharing;
 
+import io.varve.ops.CopyKind;
 import io.varve.api.ApiException;
 import io.varve.api.Operation;
 import io.varve.api.Permission;
@@ -177,7 +178,7 @@ public final class ClusterSettings {
       Problem why = Problems.of(e);
       return Optional.of(
           Problem.of(
-              409, UNUSABLE, "cannot replicate to %s: %s".formatted(to, why.detail()), why.cure()));
+              409, UNUSABLE, "cannot %s to %s: %s".formatted(CopyKind.at(String.valueOf(to)).verb(), to, why.detail()), why.cure()));
     }
   }
 

@@ -162,7 +162,7 @@ class ClusterSettingsIT {
     assertThat(findings(2))
         .containsExactly(
             "host 'h3': hook 'flush' needs ./flush, which is missing or not executable",
-            "host 'h3': cannot replicate to repo::safe: this host has no repository 'safe'");
+            "host 'h3': cannot back up to repo::safe: this host has no repository 'safe'");
     assertThat(upkeep(3)).hasSize(2).allMatch(event -> event.startsWith("FAILED"));
     installProgram(3);
     addRepository(3);
@@ -248,7 +248,7 @@ class ClusterSettingsIT {
                 "guest", "7d", List.of("repo::safe"), null, null, null, List.of(), false));
 
     assertThat(bed.host(3).command(VmOperations.REMOVE, new VmRequest("guest")).suspended())
-        .containsExactly("the schedule", "replication to repo::safe");
+        .containsExactly("the schedule", "backups to repo::safe");
     ClusterBed.await("the record is deleted", () -> bed.record("guest").isEmpty());
     for (int host : List.of(2, 3)) {
       assertThat(eventsOfGuest(host)).singleElement().asString().contains("NOTE", "suspended");

@@ -24,7 +24,7 @@ import org.junit.jupiter.api.Test;
 @Tag("libvirt")
 class LeavingIT {
   private static final String[] PARTS = {
-    "the schedule", "replication to vault", "replication to repo::offsite", "the boot tests"
+    "the schedule", "replication to vault", "backups to repo::offsite", "the boot tests"
   };
 
   private static LibvirtDaemon daemon;

@@ -48,7 +48,7 @@ record CompletenessCheck(
     if (!lacking.isEmpty()) {
       throw new RefusedException(
           ProblemCode.DISK_NOT_FOUND,
-          "the replica of %s@%s lacks these disks: %s"
+          "the copy of %s@%s lacks these disks: %s"
               .formatted(spec.vm(), point.name(), String.join(", ", lacking)),
           (spec.replace() && !spec.trusted() && state.missingDisks().isEmpty()
                   ? "--trust-definition keeps those that are still on this host. "

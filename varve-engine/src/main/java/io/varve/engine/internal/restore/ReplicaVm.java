@@ -236,7 +236,7 @@ record ReplicaVm(UUID key, @Nullable UUID id, List<ReplicaDisk> disks, List<Repl
             .toList();
     return new NotFoundException(
         ProblemCode.VM_NOT_FOUND,
-        "%s has no replica of a VM '%s'".formatted(spec.source(), spec.vm()),
+        "%s has no copy of a VM '%s'".formatted(spec.source(), spec.vm()),
         names.isEmpty()
             ? "It has no replicas that this key may read. Check the pool and the key's --sender."
             : "Name one of: " + String.join(", ", names) + ".");

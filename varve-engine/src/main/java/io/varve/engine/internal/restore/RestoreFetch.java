@@ -85,7 +85,7 @@ final class RestoreFetch {
   static DamagedException refusal(String what, VarveException damage) {
     return new DamagedException(
         ProblemCode.CORRUPT_IMAGE,
-        "%s is damaged in the replica: %s".formatted(what, damage.reason()),
+        "%s is damaged in the source: %s".formatted(what, damage.reason()),
         "Repeat the command with --allow-damage to restore what is left. Or restore another"
             + " snapshot, after --abort if this restore has begun.",
         damage);

@@ -25,7 +25,7 @@ final class RestoreLosses {
   /// Records a snapshot or a file that is left out, and warns about it once.
   void lost(String item) {
     if (lost.add(item)) {
-      listener.warning(item + " is damaged in the replica, and is not restored");
+      listener.warning(item + " is damaged in the source, and is not restored");
     }
   }
 

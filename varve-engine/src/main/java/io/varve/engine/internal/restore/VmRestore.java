@@ -183,7 +183,7 @@ final class VmRestore implements OverlaySwitch.Host {
     if (machine == null && spec.mode() != Mode.DISKS_ONLY && target.definesDomain()) {
       throw new RefusedException(
           ProblemCode.VM_REFUSED,
-          "the replica of %s@%s has no libvirt definition".formatted(spec.vm(), point.name()),
+          "the copy of %s@%s has no libvirt definition".formatted(spec.vm(), point.name()),
           switch (spec.target()) {
             case EXISTING_DISKS ->
                 "Name an older snapshot, or define the domain first: varve vm define "

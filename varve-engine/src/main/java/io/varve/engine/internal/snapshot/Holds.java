@@ -72,7 +72,7 @@ public final class Holds {
             redact(context, hold),
             forget.isEmpty()
                 ? "Release it first: varve snapshot release " + snapshot
-                : "End the replication first (the replica stays): " + String.join("; ", forget));
+                : "Stop sending the disk first (what was sent stays): " + String.join("; ", forget));
       }
     }
   }

@@ -34,7 +34,7 @@ public record SourceGroup(
     List<String> leftOut = new ArrayList<>();
     for (ExcludedDisk each : vm.excluded().stream().filter(ExcludedDisk::writable).toList()) {
       leftOut.add(
-          "disk %s is not replicated with VM '%s': the VM's snapshots cannot include it"
+          "disk %s is not sent with VM '%s': the VM's snapshots cannot include it"
               .formatted(each.label(), vm.name()));
     }
     if (vm.problem() != null) {
@@ -49,7 +49,7 @@ public record SourceGroup(
       all.add(resolver.disk(DiskAddress.parseDisk(address)));
       if (!selected.contains(address)) {
         leftOut.add(
-            "disk %s of VM '%s' is not replicated: it was not selected (vm:%2$s selects all)"
+            "disk %s of VM '%s' is not sent: it was not selected (vm:%2$s selects all)"
                 .formatted(address, vm.name()));
       }
     }

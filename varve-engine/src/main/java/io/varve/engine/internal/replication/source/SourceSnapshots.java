@@ -241,7 +241,7 @@ public final class SourceSnapshots {
     return hasVmState(scheduled)
         ? List.of()
         : List.of(
-            ("the schedule takes snapshots of the disk only, so the replica lacks the current"
+            ("the schedule takes snapshots of the disk only, so the copy lacks the current"
                     + " definition of VM '%s'; schedule the VM instead")
                 .formatted(group.atomicVm()));
   }
@@ -284,7 +284,7 @@ public final class SourceSnapshots {
     Map<String, SnapshotView> current = new LinkedHashMap<>();
     branches.forEach((disk, branch) -> {
       if (branch.isEmpty()) {
-        warnings.add(disk + " has no snapshot and is not replicated");
+        warnings.add(disk + " has no snapshot and is not sent");
       } else {
         current.put(disk, branch.getLast());
       }
@@ -296,13 +296,13 @@ public final class SourceSnapshots {
     Map<String, SnapshotView> atomic = newestAtomic(branches);
     if (atomic.isEmpty()) {
       warnings.add(
-          "the disks of VM '%s' have no common snapshot, so their replicas are from different times"
+          "the disks of VM '%s' have no common snapshot, so their copies are from different times"
               .formatted(vm));
       return current;
     }
     if (!atomic.equals(current)) {
       warnings.add(
-          "snapshots of single disks after %s@%s are not replicated"
+          "snapshots of single disks after %s@%s are not sent"
               .formatted(vm, atomic.values().iterator().next().name()));
     }
     return atomic;
