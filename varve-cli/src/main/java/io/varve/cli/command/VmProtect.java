@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.cli.command;
 
+import java.util.HashMap;
+import java.util.Map;
 import io.varve.ops.CopyKind;
 import io.varve.api.protection.ProtectionPart;
 import io.varve.api.protection.GroupProtection;
@@ -214,6 +216,9 @@ final class VmProtect extends Action {
       description = "show the plan, and change nothing")
   boolean dryRun;
 
+  /// The printed steps of each VM's plan, which its result does not repeat.
+  private final Map<String, List<String>> announced = new HashMap<>();
+
   @Override
   void run(Session session) throws IOException {
     if (all != vm.isEmpty()) {
@@ -257,9 +262,8 @@ final class VmProtect extends Action {
     }
 
     if (!dryRun && !off && !session.json()) {
-      ProtectionReport plan = call(session, true);
-      session.also(steps(plan, false));
-      session.terminal().flush();
+ProtectionReport plan = call(session, true);
+announce(session, plan);
       if (asks(session) && !confirmed(session, List.of(plan))) {
         return;
       }
@@ -285,8 +289,7 @@ final class VmProtect extends Action {
     if (!dryRun && (off || !session.json())) {
       List<ProtectionReport> plans = callForGroup(session, list, true).vms();
       if (!off) {
-        plans.forEach(plan -> session.also(steps(plan, false)));
-        session.terminal().flush();
+        plans.forEach(plan -> announce(session, plan));
       }
       if (asks(session) && !confirmed(session, plans)) {
         return;
@@ -331,8 +334,18 @@ final class VmProtect extends Action {
             away));
   }
 
+  private void announce(Session session, ProtectionReport plan) {
+    List<String> lines = steps(plan, false);
+    if (!session.script()) {
+      announced.put(plan.vm(), lines.subList(1, lines.size()));
+    }
+    session.also(lines);
+    session.terminal().flush();
+  }
+
   private List<String> describe(ProtectionReport report, boolean ended) {
     List<String> lines = steps(report, ended);
+    lines.removeAll(announced.getOrDefault(report.vm(), List.of()));
     report.notes().forEach(note -> lines.add("  note: " + note));
     if (!report.authorizedKeys().isEmpty()) {
       lines.add(
