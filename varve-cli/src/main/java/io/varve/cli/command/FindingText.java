@@ -20,10 +20,7 @@ final class FindingText {
     lines.add(
         "%s %s%s: %s"
             .formatted(item.urgent() ? "!" : "note:", kind, item.subject(), item.message()));
-    List<String> vms =
-        item.affects().stream()
-            .flatMap(each -> ScheduleSubject.nameOf(ScheduleSubject.Kind.VM, each).stream())
-            .toList();
+    List<String> vms = vms(item);
     boolean ofVm = item.subjectKind() == SubjectKind.VM;
     if ((item.urgent() || ofVm) && vms.size() > (kind.isEmpty() ? 0 : 1)) {
       lines.add("  VMs: " + String.join(", ", vms));
@@ -31,6 +28,13 @@ final class FindingText {
     lines.add("  cure: " + Problems.cure(item.fix().description()));
     item.alternatives().forEach(fix -> lines.add("  or: " + Problems.cure(fix.description())));
     return lines;
+  }
+
+  /// The VMs that a finding affects.
+  static List<String> vms(AttentionItem item) {
+    return item.affects().stream()
+            .flatMap(each -> ScheduleSubject.nameOf(ScheduleSubject.Kind.VM, each).stream())
+            .toList();
   }
 
   /// The urgent findings, for a command whose exit code does not depend on them. Scripts get them

@@ -1,6 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.cli.command;
 
+import io.varve.engine.model.Count;
+import io.varve.cli.text.Words;
+import io.varve.api.system.AttentionItem;
+import io.varve.api.system.NewestReplica;
+import io.varve.ops.CopyKind;
 import io.varve.api.ApiException;
 import io.varve.api.backup.RepositoryLock;
 import io.varve.api.protection.Domain;
@@ -36,10 +41,11 @@ import picocli.CommandLine.Command;
     name = "status",
     description = {
       "Shows whether every VM is protected, and what needs fixing.",
-      "SNAPSHOT, REPLICA and BOOT TEST are the ages of the newest ones. A problem begins with '!'"
-          + " and makes the exit code 1: something that was set up is not happening, or data is"
+      "The first line is the verdict, and the problems follow, worst first. A problem begins with"
+          + " '!' and makes the exit code 1: something that was set up is not happening, or data is"
           + " damaged. A VM for which nothing was set up is listed, but does not count as a"
-          + " problem.",
+          + " problem. The table has the ages of the newest snapshot, backup or replica, and boot"
+          + " test.",
     },
     footerHeading = "%nExamples:%n",
     footer = {"  varve status", "  varve status --json"})
@@ -47,13 +53,51 @@ final class StatusAction extends Action {
   @Override
   void run(Session session) {
     Status status = session.call(ProtectionOperations.STATUS, new SystemRequest());
-    session.answer(status, vms(status), "no VMs yet: varve vm protect DOMAIN --keep 7d");
-    List<String> lines = new ArrayList<>();
-    if (!session.script() && !status.pools().isEmpty()) {
-      lines.add("");
-      lines.addAll(session.table(pools(session, status), ""));
-      lines.add("");
+    List<String> advised = notExcepted(session, unprotected(status));
+    List<String> head = new ArrayList<>(List.of(verdict(status, advised.size())));
+    List<String> notes = destinations(session, status);
+    status.attention().forEach(item -> (item.urgent() ? head : notes).addAll(FindingText.lines(item)));
+    notes.addAll(redundancy(status));
+    notes.addAll(coverage(status, advised));
+    session.exitWith(status.ok() ? ExitCode.OK : ExitCode.ERROR);
+    if (session.script()) {
+      session.answer(status, vms(status).forScripts());
+      if (!status.ok()) {
+        head.forEach(session::note);
+        notes.forEach(session::note);
+      }
+      return;
     }
+    session.answer(status, head);
+    paragraph(session, status.vms().isEmpty() ? List.of("no VMs yet: varve vm protect DOMAIN --keep 7d") : session.table(vms(status), ""));
+    if (!status.pools().isEmpty()) {
+      paragraph(session, session.table(pools(session, status), ""));
+    }
+    paragraph(session, notes);
+  }
+
+  private static void paragraph(Session session, List<String> lines) {
+    if (!lines.isEmpty()) {
+      session.also(List.of(""));
+      session.also(lines);
+    }
+  }
+
+  private static String verdict(Status status, int unprotected) {
+    if (!status.ok()) {
+      List<AttentionItem> problems = status.attention().stream().filter(AttentionItem::urgent).toList();
+      List<String> vms = problems.stream().flatMap(item -> FindingText.vms(item).stream()).distinct().toList();
+      return Count.of(problems.size(), "problem") + " found" + (vms.isEmpty() ? "" : ", affecting " + Words.names(vms));
+    }
+    long covered = status.vms().stream().filter(vm -> vm.protection().keep() != null).count();
+    return covered + unprotected == 0
+        ? "no problems found"
+        : "no problems found; %d of %s protected".formatted(covered, Count.of(covered + unprotected, "VM"));
+  }
+
+  /// The locks of repositories, the drives and the last drill.
+  private static List<String> destinations(Session session, Status status) {
+    List<String> lines = new ArrayList<>();
     for (RepositoryLock lock : status.repositories()) {
       Instant until = lock.lockedUntil();
       if (until != null && lock.problem() == null) {
@@ -80,36 +124,34 @@ final class StatusAction extends Action {
                   age(Duration.between(drill.time(), status.time()).toSeconds()),
                   VmRestoreDrill.verdict(drill)));
     }
-    status.attention().forEach(item -> lines.addAll(FindingText.lines(item)));
-    lines.addAll(redundancy(status));
-    List<String> unprotected =
-        Stream.concat(
-                status.vms().stream()
-                    .filter(vm -> vm.protection().keep() == null)
-                    .map(OverviewRow::name),
-                status.domains().stream().map(Domain::name))
-            .toList();
-    if (!unprotected.isEmpty()) {
-      lines.add("not protected: " + String.join(", ", unprotected));
-    }
-    List<String> advised = notExcepted(session, unprotected);
+    return lines;
+  }
+
+  /// @param advised the unprotected VMs and domains that no rule excepts
+  private static List<String> coverage(Status status, List<String> advised) {
+    List<String> lines = new ArrayList<>();
     if (!advised.isEmpty()) {
+      lines.add("not protected: " + String.join(", ", advised));
       lines.add(
           "  next: varve vm protect %s --keep 7d".formatted(ShellWord.of(advised.getFirst())));
       if (status.domains().stream().map(Domain::name).anyMatch(advised::contains)) {
         lines.add("  that moves a domain's disks into a pool, unless you add --leave-disks");
       }
     }
-    if (status.ok()) {
-      lines.add("no problems found");
-    } else {
-      session.exitWith(ExitCode.ERROR);
+    List<String> excepted = unprotected(status).stream().filter(name -> !advised.contains(name)).toList();
+    if (!excepted.isEmpty()) {
+      lines.add("excepted: " + String.join(", ", excepted));
     }
-    if (!session.script()) {
-      session.also(lines);
-    } else if (!status.ok()) {
-      lines.forEach(session::note);
-    }
+    return lines;
+  }
+
+  private static List<String> unprotected(Status status) {
+    return Stream.concat(
+                status.vms().stream()
+                    .filter(vm -> vm.protection().keep() == null)
+                    .map(OverviewRow::name),
+                status.domains().stream().map(Domain::name))
+            .toList();
   }
 
   /// Advice for the VMs whose copies would be lost with their disks.
@@ -170,7 +212,7 @@ final class StatusAction extends Action {
             Column.left("STATE"),
             Column.left("KEEPS"),
             Column.right("SNAPSHOT"),
-            Column.right("REPLICA"),
+            Column.right(copyHeading(status)),
             Column.right("BOOT TEST"));
     for (OverviewRow vm : status.vms()) {
       Verification test = vm.bootTest();
@@ -187,6 +229,14 @@ final class StatusAction extends Action {
                   : "failed");
     }
     return table.withColumn("HOST", status.vms().stream().map(OverviewRow::host).toList());
+  }
+
+  /// Names the kind of copy that the VMs have, unless they have both or none.
+  private static String copyHeading(Status status) {
+    List<CopyKind> kinds = status.vms().stream()
+        .flatMap(vm -> Stream.concat(vm.protection().to().stream(), Stream.ofNullable(vm.newestReplica()).map(NewestReplica::to)))
+        .map(CopyKind::at).distinct().toList();
+    return kinds.size() == 1 ? kinds.getFirst().name() : "COPY";
   }
 
   private static Table pools(Session session, Status status) {

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.ops.health;
 
+import io.varve.api.system.AttentionKind;
 import io.varve.api.system.AttentionItem;
 import io.varve.api.system.FindingCode;
 import io.varve.api.system.Fix;
@@ -100,8 +101,15 @@ public final class Findings {
     return distinct.values().stream()
         .sorted(
             Comparator.comparing((Finding each) -> !each.urgent)
-                .thenComparing(each -> each.code.kind()))
-        .toList();
+                .thenComparing(each -> rank(each.code))).toList();
+  }
+
+  /// A VM that has lost a part of itself is as urgent as damage, unlike other problems of VMs.
+  private static AttentionKind rank(FindingCode code) {
+    return switch (code) {
+      case DISK_DELETED, DOMAIN_MISSING, FIRMWARE_LOST -> AttentionKind.DAMAGE;
+      default -> code.kind();
+    };
   }
 
   /// One item for each cause, most urgent first.

@@ -358,6 +358,15 @@ class ChecksTest {
     assertThat(text(run().unfolded())).contains("LOCK_NOT_EXTENDED safe");
   }
 
+  @Test
+  void aDestroyedVmOutranksOneWhoseProtectionFails() {
+    Findings found = new Findings(inventory());
+    Fix fix = FixCommand.manual("Repair it.");
+    found.add(FindingCode.SNAPSHOT_OVERDUE, ScheduleSubject.vm("app"), "late", fix);
+    found.add(FindingCode.DISK_DELETED, SHOP, "lost", fix);
+    assertThat(text(found.items())).isEqualTo("DISK_DELETED shop, SNAPSHOT_OVERDUE app");
+  }
+
   private void sendToVault() {
     try (Copies.Connection vault = varve.copies().connect("vault", null)) {
       vault.send(DiskAddress.parse("p/a"), "a", "vault", true);
