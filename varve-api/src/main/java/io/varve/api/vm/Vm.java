@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.api.vm;
 
+import io.varve.api.system.Protection;
 import com.fasterxml.jackson.annotation.JsonInclude;
 import io.varve.api.Doc;
 import java.util.List;
@@ -28,17 +29,22 @@ public record Vm(
             "True if its disks stay in place, and its disks in pools are read-only mirrors;"
                 + " otherwise absent.")
         @JsonInclude(JsonInclude.Include.NON_NULL)
-        @Nullable Boolean mirrored) {
+        @Nullable Boolean mirrored,
+    @Doc("What upkeep does for it; present only in a list, and if it can be read.")
+        @JsonInclude(JsonInclude.Include.NON_NULL)
+        @Nullable Protection protection) {
 
   public Vm withStatus(VmStatus changed) {
     return new Vm(
-        name, address, changed, program, disks, snapshots, excluded, problem, cure, host, id,
-        mirrored);
+        name, address, changed, program, disks, snapshots, excluded, problem, cure, host, id, mirrored, protection);
   }
 
   public Vm withHost(@Nullable String other) {
     return new Vm(
-        name, address, status, program, disks, snapshots, excluded, problem, cure, other, id,
-        mirrored);
+        name, address, status, program, disks, snapshots, excluded, problem, cure, other, id, mirrored, protection);
+  }
+
+  public Vm withProtection(Protection known) {
+    return new Vm(name, address, status, program, disks, snapshots, excluded, problem, cure, host, id, mirrored, known);
   }
 }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.cli.command;
 
+import io.varve.api.system.Protection;
 import io.varve.api.vm.AddVm;
 import io.varve.api.vm.ListVms;
 import io.varve.api.vm.RemovedVm;
@@ -167,7 +168,8 @@ final class VmGroup {
       name = "list",
       aliases = "ls",
       description = {
-        "Lists the registered VMs and their status.",
+        "Lists the VMs with their status and protection.",
+        "PROTECTION has the retention and the destinations; 'varve status' checks that it works.",
         "SNAPSHOTS counts the snapshots that 'varve vm show' lists. The status 'saved' means that"
             + " the next start restores a libvirt managed save.",
       },
@@ -191,7 +193,7 @@ final class VmGroup {
                   Column.right("DISKS"),
                   Column.right("SNAPSHOTS"),
                   Column.left("PROGRAM"))
-              .spare("SNAPSHOTS", "PROGRAM");
+              .spare("PROGRAM", "SNAPSHOTS");
       for (Vm vm : list.vms()) {
         table.row(
             vm.name(),
@@ -201,6 +203,9 @@ final class VmGroup {
             vm.snapshots().size(),
             program(vm));
       }
+      if (!session.script()) {
+        table = table.withColumn("PROTECTION", list.vms().stream().map(ListAll::protection).toList());
+      }
       session.answer(
           list,
           table.withColumn("HOST", list.vms().stream().map(Vm::host).toList()),
@@ -208,6 +213,18 @@ final class VmGroup {
               ? "no VMs yet: varve vm protect DOMAIN --keep 7d, or for plain QEMU: varve vm add"
                   + " NAME --qmp SOCKET"
               : "nothing matches '" + name + "'");
+    }
+
+    private static String protection(Vm vm) {
+      Protection protection = vm.protection();
+      if (protection == null) {
+        return "unknown";
+      }
+      String to = protection.to().isEmpty() ? "" : " to " + String.join(", ", protection.to());
+      if (protection.keep() == null) {
+        return to.isEmpty() ? "none" : "only copies" + to;
+      }
+      return protection.keep() + (to.isEmpty() ? ", snapshots only" : to);
     }
 
     /// What is wrong comes first. Nothing tells what runs a VM of plain QEMU that is off.

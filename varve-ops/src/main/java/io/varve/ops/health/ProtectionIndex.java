@@ -1,6 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.ops.health;
 
+import io.varve.ops.recovery.VerificationHandlers;
+import io.varve.engine.view.VmSchedules;
+import io.varve.engine.model.Schedule;
+import io.varve.ops.OperationContext;
+import java.util.Optional;
 import io.varve.api.recovery.Verification;
 import io.varve.api.recovery.VerificationSchedule;
 import io.varve.api.system.Protection;
@@ -30,24 +35,39 @@ public final class ProtectionIndex {
   private final Map<String, List<CopyView>> replicas;
 
   public ProtectionIndex(Inventory inventory) {
-    Promises promises = inventory.promises();
-    for (ScheduleView view : promises.schedules()) {
-      rules.put(view.schedule().subject(), view.schedule().keep());
-      HistoryPolicy history = view.schedule().history();
-      if (view.schedule().subject().kind() == ScheduleSubject.Kind.VM) {
-        away.put(view.schedule().subject().name(), history.away().values());
+    this(inventory.promises().schedules().stream().map(ScheduleView::schedule).toList(),
+      inventory.replicas(), inventory.promises().bootSchedules(), inventory.promises().bootTests());
+  }
+
+  private ProtectionIndex(List<Schedule> schedules, Map<String, List<CopyView>> replicas, List<VerificationSchedule> bootSchedules, List<Verification> bootTests) {
+    for (Schedule schedule : schedules) {
+      rules.put(schedule.subject(), schedule.keep());
+      HistoryPolicy history = schedule.history();
+      if (schedule.subject().kind() == ScheduleSubject.Kind.VM) {
+        away.put(schedule.subject().name(), history.away().values());
       }
       if (history.destKeep() != null) {
-        destRules.put(
-            view.schedule().subject().name(),
-            Objects.toString(history.limit(), RepositoryTarget.KEEP_ALL));
+        destRules.put(schedule.subject().name(), Objects.toString(history.limit(), RepositoryTarget.KEEP_ALL));
       }
     }
-    for (VerificationSchedule test : promises.bootSchedules()) {
+    for (VerificationSchedule test : bootSchedules) {
       bootIntervals.putIfAbsent(test.vm(), test.every());
     }
-    bootTests = promises.bootTests().stream().collect(Collectors.groupingBy(Verification::vm));
-    replicas = inventory.replicas();
+    this.bootTests = bootTests.stream().collect(Collectors.groupingBy(Verification::vm));
+    this.replicas = replicas;
+  }
+
+  /// Reads only the settings, and asks no VM. Empty if that fails, which the checks report.
+  public static Optional<ProtectionIndex> ofSettings(OperationContext context) {
+    return new Gaps().attempt("schedules", null, () -> Optional.of(read(context)), Optional.empty());
+  }
+
+  private static ProtectionIndex read(OperationContext context) {
+    return new ProtectionIndex(
+        VmSchedules.of(context.varve()).stored(),
+        context.varve().copies().list((_, _) -> {}).stream().collect(Collectors.groupingBy(CopyView::disk)),
+        VerificationHandlers.schedules(context),
+        List.of());
   }
 
   /// @param vm null for a disk without a VM

@@ -1,6 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.ops.vm;
 
+import io.varve.ops.health.ProtectionIndex;
+import java.util.HashMap;
+import java.util.Map;
 import io.varve.api.snapshot.RequestedKind;
 import io.varve.api.vm.AddVm;
 import io.varve.api.vm.DefineVm;
@@ -114,7 +117,18 @@ public final class VmHandlers {
             .filter(vm -> request.status() == null || vm.status() == request.status())
             .toList();
     Page<Vm> page = Page.of(vms, request.limit(), request.offset());
-    return new VmList(page.items(), page.total());
+    return new VmList(withProtection(page.items(), context), page.total());
+  }
+
+  /// Uses the recorded disks, so that a VM that has lost a file still shows its protection.
+  private static List<Vm> withProtection(List<Vm> vms, OperationContext context) {
+    ProtectionIndex index = vms.isEmpty() ? null : ProtectionIndex.ofSettings(context).orElse(null);
+    if (index == null) {
+      return vms;
+    }
+    Map<String, List<String>> disks = new HashMap<>();
+    VmDirectory.of(context.varve()).list().forEach(vm -> disks.put(vm.name(), vm.disks()));
+    return vms.stream().map(vm -> vm.withProtection(index.of(vm.name(), disks.getOrDefault(vm.name(), List.of())))).toList();
   }
 
   private static Vm add(AddVm request, OperationContext context) {
