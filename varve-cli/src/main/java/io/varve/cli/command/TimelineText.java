@@ -15,7 +15,9 @@ import java.util.List;
 
 /// Prints the states of a VM in its pools and at its destinations.
 final class TimelineText {
-  private TimelineText() {}
+  static final VmTimeline NONE = new VmTimeline("", List.of(), List.of());
+
+private TimelineText() {}
 
   /// The exit code is 1 if a destination is missing from the list.
   static void answer(Session session, String vm) {
@@ -28,21 +30,25 @@ final class TimelineText {
     }
   }
 
-  /// Follows the rest of `vm show`, which need not wait for a destination.
-  static void append(Session session, String vm) {
+  /// Flushes the output first, because a destination may be slow.
+  static VmTimeline read(Session session, String vm) {
     session.terminal().flush();
-    VmTimeline timeline;
     try {
-      timeline = session.call(VmOperations.TIMELINE, new VmRequest(vm));
+      return session.call(VmOperations.TIMELINE, new VmRequest(vm));
     } catch (ApiException e) {
       // For example, an older server lacks the operation.
       session.note("replicas and backups are not listed: " + e.problem().detail());
-      return;
+      return NONE;
     }
-    if (timeline.states().stream().anyMatch(each -> !each.destinations().isEmpty())) {
-      session.also(session.table(table(session, timeline), "  "));
+  }
+
+  /// @param local what to call the VM's own pools
+  static String places(TimelineState state, String local) {
+    List<String> places = new ArrayList<>(state.destinations());
+    if (state.local()) {
+      places.addFirst(local);
     }
-    session.also(problems(timeline).stream().map(line -> "  " + line).toList());
+    return String.join(", ", places);
   }
 
   private static Table table(Session session, VmTimeline timeline) {
@@ -53,20 +59,16 @@ final class TimelineText {
             Column.left("STORED IN"),
             Column.left(""));
     for (TimelineState state : timeline.states()) {
-      List<String> places = new ArrayList<>(state.destinations());
-      if (state.local()) {
-        places.addFirst("the VM");
-      }
       table.row(
           "@" + state.selector(),
           session.time(state.taken()),
-          String.join(", ", places),
+          places(state, "the VM"),
           state.selector().equals(state.name()) ? "" : "was @" + state.name());
     }
     return table;
   }
 
-  private static List<String> problems(VmTimeline timeline) {
+  static List<String> problems(VmTimeline timeline) {
     List<String> lines = new ArrayList<>();
     for (TimelineSource source : timeline.destinations()) {
       if (source.problem() != null) {

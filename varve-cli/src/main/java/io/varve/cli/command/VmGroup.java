@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.cli.command;
 
+import io.varve.api.vm.VmTimeline;
 import io.varve.api.system.Protection;
 import io.varve.api.vm.AddVm;
 import io.varve.api.vm.ListVms;
@@ -244,8 +245,8 @@ final class VmGroup {
             + " tree that ends in \"you are here\"; STATE is their consistency. With -H, prints one"
             + " line per disk: device, disk, file.",
         "",
-        "For a VM with replicas or backups, it also lists the timeline: every recoverable snapshot,"
-            + " and where it is stored. 'varve vm revert' takes any of them.",
+        "For a VM with replicas or backups, STORED IN shows where each snapshot is. Those that only"
+ + " a destination has are listed above the tree.",
       },
       footerHeading = "%nExamples:%n",
       footer = {"  varve vm show shop", "  varve vm show shop --definition before-upgrade"})
@@ -284,14 +285,12 @@ final class VmGroup {
         session.answer(details, VmText.disks(details.vm()).forScripts());
         return;
       }
-      List<String> lines = new ArrayList<>(VmText.lines(details.vm()));
-      lines.addAll(VmText.snapshots(session, details));
-      lines.addAll(VmVerify.lines(session, details.verifications()));
-      lines.addAll(VmText.oldPaths(details.vm(), details.outdatedDevices()));
-      session.answer(details, lines);
-      if (timeline == null && !session.json()) {
-        TimelineText.append(session, name);
-      }
+      session.answer(details, VmText.lines(details.vm()));
+      VmTimeline states = timeline == null && !session.json() ? TimelineText.read(session, name) : TimelineText.NONE;
+      session.also(VmText.snapshots(session, details, states.states()));
+      session.also(TimelineText.problems(states).stream().map(line -> "  " + line).toList());
+      session.also(VmVerify.lines(session, details.verifications()));
+      session.also(VmText.oldPaths(details.vm(), details.outdatedDevices()));
     }
   }
 }

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.cli.command;
 
+import io.varve.api.vm.TimelineState;
+import java.util.TreeSet;
 import io.varve.api.pool.PoolKind;
 import io.varve.api.snapshot.KindOfSnapshot;
 import io.varve.api.snapshot.TakenSnapshot;
@@ -221,10 +223,11 @@ final class VmText {
     };
   }
 
-  /// The states that a VM can go back to, as a tree that ends in "you are here".
-  static List<String> snapshots(Session session, VmDetails details) {
+  /// The states that a VM can go back to: those that only its destinations have, and then its own
+  /// as a tree that ends in "you are here".
+  static List<String> snapshots(Session session, VmDetails details, List<TimelineState> timeline) {
     Vm vm = details.vm();
-    if (vm.snapshots().isEmpty()) {
+    if (vm.snapshots().isEmpty() && timeline.isEmpty()) {
       return List.of();
     }
     Table table =
@@ -234,16 +237,27 @@ final class VmText {
             Column.left("STATE"),
             Column.right("MEMORY"),
             Column.left("RESTORE WITH"));
-    // The revert to a compute snapshot itself restores the memory. An older server reports no kind.
-    List<String> resumable = details.externalStorage() ? List.of() : details.resumableSnapshots();
-    tree(vm, session.unicode())
-        .forEach(line ->
-            row(
-                session,
-                table,
-                line,
-                resumable.contains(line.node().name())
-                    && line.node().kind() != KindOfSnapshot.COMPUTE));
+    boolean mirrored = Boolean.TRUE.equals(vm.mirrored());
+    Map<String, String> ownPlaces = new HashMap<>();
+    List<String> places = new ArrayList<>();
+    for (TimelineState state : timeline) {
+      String stored = TimelineText.places(state, mirrored ? "the mirrors" : "the VM");
+      if (state.local()) {
+        ownPlaces.put(state.name(), stored);
+      } else {
+        table.row("@" + state.selector(), session.time(state.taken()),
+            state.selector().equals(state.name()) ? "-" : "was @" + state.name(), "-",
+            mirrored ? "vm restore --to-original" : "vm revert");
+        places.add(stored);
+      }
+    }
+    for (TreeLines.Line<VmSnapshot> line : tree(vm, session.unicode())) {
+      row(session, table, line, way(details, line.node()));
+      places.add(ownPlaces.getOrDefault(line.node().name(), ""));
+    }
+    if (timeline.stream().anyMatch(state -> !state.destinations().isEmpty())) {
+      table = table.withColumn("STORED IN", places).spare("MEMORY", "RESTORE WITH");
+    }
     List<String> lines = new ArrayList<>(session.table(table, "  "));
     lines.addAll(differences(vm, VmSnapshot::excludedDisks, "is not part of"));
     lines.addAll(differences(vm, VmSnapshot::detachedDisks, "is no longer attached, but part of"));
@@ -298,7 +312,7 @@ final class VmText {
   }
 
   private static void row(
-      Session session, Table table, TreeLines.Line<VmSnapshot> line, boolean resumable) {
+      Session session, Table table, TreeLines.Line<VmSnapshot> line, String way) {
     VmSnapshot state = line.node();
     if (state == HERE) {
       table.row(line.marks() + (session.unicode() ? "● " : "* ") + "you are here", "", "", "", "");
@@ -311,10 +325,15 @@ final class VmText {
             + (state.asked() == state.reached() ? "" : " (requested: " + what(state.asked()) + ")")
             + group(state),
         state.memoryBytes() == 0 ? "-" : session.size(state.memoryBytes()),
-        state.problem() != null ? "! " + state.problem() : way(resumable));
+        state.problem() != null ? "! " + state.problem() : way);
   }
 
-  private static String way(boolean resumable) {
+  private static String way(VmDetails details, VmSnapshot state) {
+    if (Boolean.TRUE.equals(details.vm().mirrored())) {
+      return "vm revert --to-original";
+    }
+    // The revert to a compute snapshot itself restores the memory. An older server reports no kind.
+    boolean resumable = !details.externalStorage() && details.resumableSnapshots().contains(state.name()) && state.kind() != KindOfSnapshot.COMPUTE;
     return resumable ? "vm revert, then vm resume or a boot" : "vm revert";
   }
 
@@ -326,7 +345,7 @@ final class VmText {
   }
 
   private static String group(VmSnapshot snapshot) {
-    return snapshot.group() == null ? "" : "; group " + String.join(",", snapshot.group());
+    return snapshot.group() == null ? "" : "; group " + String.join(",", new TreeSet<>(snapshot.group()));
   }
 
   /// Announces that a guest will be paused while this much memory is copied, if any is.
