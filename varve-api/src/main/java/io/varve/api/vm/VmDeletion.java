@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.api.vm;
 
+import com.fasterxml.jackson.annotation.JsonInclude;
 import com.fasterxml.jackson.annotation.JsonUnwrapped;
 import io.varve.api.Doc;
 import io.varve.api.disk.DeletionReport;
@@ -15,4 +16,6 @@ public record VmDeletion(
     @Doc("What was not deleted.") List<ExcludedDisk> excluded,
     @Doc("The command that deletes the libvirt definition, if that was kept.")
         @Nullable String undefineCommand,
-    @Doc("The parts of the VM's protection that have ended.") List<String> ended) {}
+    @Doc("The parts of the VM's protection that have ended.") List<String> ended,
+ @Doc("True if the VM's disks stay in place, and only their mirrors are affected; otherwise absent.")
+ @JsonInclude(JsonInclude.Include.NON_NULL) @Nullable Boolean mirrored) {}

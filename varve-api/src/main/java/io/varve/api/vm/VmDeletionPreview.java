@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.api.vm;
 
+import com.fasterxml.jackson.annotation.JsonInclude;
 import io.varve.api.Doc;
 import io.varve.api.disk.DiskDeletionPreview;
 import java.util.List;
@@ -14,4 +15,6 @@ public record VmDeletionPreview(
     @Doc("What would not be deleted.") List<ExcludedDisk> excluded,
     @Doc("Saved memory that would be deleted.") long memoryBytes,
     @Doc("True if a disk on virtual storage would get no grace period.") boolean withoutGrace,
-    @Doc("The parts of the VM's protection that would end.") List<String> ended) {}
+    @Doc("The parts of the VM's protection that would end.") List<String> ended,
+ @Doc("True if the VM's disks stay in place, and only their mirrors are affected; otherwise absent.")
+ @JsonInclude(JsonInclude.Include.NON_NULL) @Nullable Boolean mirrored) {}

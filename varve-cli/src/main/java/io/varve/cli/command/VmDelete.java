@@ -32,7 +32,7 @@ import picocli.CommandLine.Parameters;
           + " pools with all their snapshots and saved memory, and unregisters it. Its schedule,"
           + " replication and boot tests end. Replicas, backups, disks outside pools and fast"
           + " clones stay. To only unregister a VM, use 'varve vm remove'. A list such as app,db"
-          + " needs @NAME.",
+          + " needs @NAME. If the disks were left in place, only their mirrors are deleted.",
       "",
       "During a grace period (--grace, or the pool's setting), 'varve disk undelete' and 'varve"
           + " snapshot undelete' restore disks and snapshots. --undefine also deletes the libvirt"
@@ -47,6 +47,8 @@ import picocli.CommandLine.Parameters;
       "  varve vm delete shop --undefine --grace 7d",
     })
 final class VmDelete extends Action {
+private static final String DOMAIN_STAYS = "the domain and its disks stay";
+
   @Parameters(paramLabel = "VM[@NAME]")
   String what = "";
 
@@ -138,7 +140,10 @@ final class VmDelete extends Action {
     if (!preview.ended().isEmpty()) {
       lines.add("  would end: " + ended(preview.ended()));
     }
-    lines.addAll(VmText.excluded("would not be deleted", preview.excluded()));
+    if (preview.snapshot() == null && preview.mirrored() != null) {
+lines.add("  these are mirrors; " + DOMAIN_STAYS);
+}
+lines.addAll(VmText.excluded("would not be deleted", preview.excluded()));
     return lines;
   }
 
@@ -163,22 +168,21 @@ final class VmDelete extends Action {
               notes);
     }
     long snapshots = disks.stream().mapToLong(disk -> disk.preview().snapshots().size()).sum();
-    return "Deletes VM %s%s%s.%s%s%s"
-        .formatted(
+    boolean mirrored = preview.mirrored() != null;
+    String noun = mirrored ? "mirror" : "disk";
+    return "%s VM %s%s%s.%s%s%s".formatted(mirrored ? "Unregisters" : "Deletes",
             preview.vm(),
             disks.isEmpty()
                 ? ""
-                : " with %s (%s) and %s"
-                    .formatted(
-                        Count.of(disks.size(), "disk"),
+                : "%s %s (%s) and %s".formatted(mirrored ? ", and deletes" : " with", Count.of(disks.size(), noun),
                         disks.stream()
                             .map(DiskDeletionPreview::disk)
                             .collect(Collectors.joining(", ")),
                         Count.of(snapshots, "snapshot")),
-            undefine ? ", and its definition in libvirt" : "",
+            mirrored ? "; " + DOMAIN_STAYS : undefine ? ", and its definition in libvirt" : "",
             preview.ended().isEmpty() ? "" : " Ends " + ended(preview.ended()) + ".",
             preview.withoutGrace()
-                ? " This cannot be undone; --grace 24h keeps its disks for a day."
+                ? " This cannot be undone; --grace 24h keeps its %ss for a day.".formatted(noun)
                 : "",
             notes);
   }
@@ -186,7 +190,7 @@ final class VmDelete extends Action {
   private static List<String> lines(Session session, VmDeletion deletion) {
     List<String> lines = new ArrayList<>(DeletionText.lines(session, deletion.report()));
     if (deletion.snapshot() == null) {
-      lines.add("vm %s: deleted".formatted(deletion.vm()));
+      lines.add("vm %s: %s".formatted(deletion.vm(), deletion.mirrored() == null ? "deleted" : "mirrors deleted; " + DOMAIN_STAYS));
     }
     if (!deletion.ended().isEmpty()) {
       lines.add("  ended: " + ended(deletion.ended()));

@@ -44,7 +44,8 @@ import picocli.CommandLine.Parameters;
       "",
       "With --leave-disks, the disks and the definition stay as they are. Each snapshot reads the"
           + " disks, and stores their changes in mirrors in the pool. Such a VM can be cloned and"
-          + " restored, but not reverted. --all protects every domain without moving a disk, and"
+          + " restored; a revert needs --to-original."
++ " --all protects every domain without moving a disk, and"
           + " upkeep adds new ones. A VM inherits each setting that you do not give it.",
       "",
       "Repeat the command to change a setting, or to retry a step that failed. Settings that are"

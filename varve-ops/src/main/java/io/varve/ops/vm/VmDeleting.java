@@ -88,13 +88,13 @@ record VmDeleting(
             && EngineViews.of(context.varve()).poolsWithoutSpace().stream()
                 .filter(pool -> pools.contains(pool.name()) && pool.kind() == PoolKind.VIRTUAL)
                 .anyMatch(pool -> Objects.requireNonNullElse(grace, pool.undeleteFor()).isZero()),
-        protection(previews.keySet()));
+        protection(previews.keySet()), isMirrored() ? Boolean.TRUE : null);
   }
 
   VmDeletion run() {
     Vms vms = context.varve().vms();
     VmView before = VmHandlers.audited(vms.show(vm), context);
-    boolean mirrored = EngineViews.of(context.varve()).mirrors().settings(vm).isPresent();
+    boolean mirrored = isMirrored();
     List<String> ended =
         protection(VmResults.disksInPools(before).stream().map(DiskAddress::parse).toList());
     Map<DiskAddress, DeleteOutcome> outcomes =
@@ -124,8 +124,11 @@ record VmDeleting(
         stillDefined
             ? VmAddresses.virsh(
                 before.address(), "undefine --snapshots-metadata --managed-save --nvram")
-            : null,
-        ended);
+            : null, ended, mirrored ? Boolean.TRUE : null);
+  }
+
+  private boolean isMirrored() {
+    return EngineViews.of(context.varve()).mirrors().settings(vm).isPresent();
   }
 
   private List<String> protection(Collection<DiskAddress> disks) {
