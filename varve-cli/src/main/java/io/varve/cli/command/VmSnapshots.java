@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.cli.command;
 
+import java.time.format.DateTimeFormatter;
+import java.time.ZoneId;
 import io.varve.api.ApiException;
 import io.varve.api.Problem;
 import io.varve.api.pool.PoolKind;
@@ -82,13 +84,16 @@ final class VmSnapshots {
       },
       footerHeading = "%nExamples:%n",
       footer = {
-        "  varve vm snapshot shop@before-upgrade",
+        "  varve vm snapshot shop",
+"  varve vm snapshot shop@before-upgrade",
         "  varve vm snapshot shop@nightly --quiesce",
         "  varve vm snapshot shop@lunch --memory",
         "  varve vm snapshot app,db@release-7",
       })
   static final class Take extends Action {
-    @Parameters(index = "0", paramLabel = "VM[,VM...]@NAME")
+    private static final DateTimeFormatter DEFAULT_NAME = DateTimeFormatter.ofPattern("'manual-'yyyyMMdd-HHmmss");
+
+    @Parameters(index = "0", paramLabel = "VM[,VM...][@NAME]", description = "the default NAME is manual-DATE-TIME")
     String snapshot = "";
 
     @Parameters(index = "1", arity = "0..1", hidden = true)
@@ -122,6 +127,9 @@ final class VmSnapshots {
 
     @Override
     void run(Session session) {
+      if (name == null && !snapshot.contains("@")) {
+        name = DEFAULT_NAME.format(session.terminal().clock().instant().atZone(ZoneId.systemDefault()));
+      }
       Point given = Point.of(snapshot, name);
       VmListArgument list = VmListArgument.of(session, given.vm());
       if (list.isList()) {
