@@ -22,7 +22,8 @@ abstract class Action implements Callable<Integer> {
     CommandSpec own = Objects.requireNonNull(spec, "set by picocli");
     try (Session session = Session.of(own)) {
       try {
-        run(session);
+        DomainNames.replaceInArguments(session, own);
+run(session);
       } catch (VarveException | ApiException e) {
         throw OtherKind.named(session, own, e);
       }

@@ -94,7 +94,8 @@ final class CompletionTable {
       case "DISK", "POOL|DISK", "POOL|DISK|VM", "SOURCE", "CLONE" -> "disk";
       case "DISK@NAME", "SNAP" -> "snapshot";
       case "DISK[@SNAP]", "FROM", "TO" -> "state";
-      case "VM", "VM@NAME", "VM[@NAME]", "VM[@SNAP]" -> "vm";
+      case "VM", "VM@NAME", "VM[@NAME]" -> "vm";
+case "VM[,VM...]", "VM[,VM...]@NAME", "VM[,VM...][@NAME]", "VM[,VM...][@SNAP]" -> "vm";
       case "JOB" -> "job";
       case "FILE", "DIR", "SOCKET" -> "file";
       case "SHELL" -> "bash,zsh,fish";

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.cli.command;
 
+import io.varve.engine.Names;
 import io.varve.api.ApiException;
 import io.varve.api.disk.DiskOperations;
 import io.varve.api.disk.ShowChain;
@@ -51,20 +52,24 @@ final class OtherKind {
         spec.commandLine().getParseResult().matchedPositionals().stream()
             .flatMap(word -> word.stringValues().stream())
             .toList();
+    if (vm && !words.isEmpty() && Names.isValid(name(words.getFirst()))) {
+      String domain = name(words.getFirst());
+      String registered = DomainNames.lookUp(session, domain);
+      if (!registered.equals(domain)) {
+        return withCure(error, "the domain '%s' is registered as VM '%s'; use that name".formatted(domain, registered));
+      }
+    }
     String command = spec.qualifiedName().replaceFirst("^varve ", "");
     String other = words.isEmpty() ? null : command(vm, command, words.getFirst());
     if (other == null || !isThere(session, vm, name(words.getFirst()))) {
       return error;
     }
-    return new ApiException(
-        io.varve.api.Problem.of(
-            problem.status(),
-            problem.code(),
-            problem.detail(),
-            "'%s' is a %s: varve %s %s"
-                .formatted(
-                    name(words.getFirst()), vm ? "disk" : "VM", other, arguments(other, words))),
-        error);
+    return withCure(error, "'%s' is a %s: varve %s %s".formatted(name(words.getFirst()), vm ? "disk" : "VM", other, arguments(other, words)));
+  }
+
+  private static ApiException withCure(RuntimeException error, String cure) {
+    io.varve.api.Problem problem = Problems.of(error);
+    return new ApiException(io.varve.api.Problem.of(problem.status(), problem.code(), problem.detail(), cure), error);
   }
 
   /// `vm show` takes no snapshot.

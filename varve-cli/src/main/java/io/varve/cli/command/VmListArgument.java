@@ -17,7 +17,7 @@ record VmListArgument(List<String> vms) {
     return new VmListArgument(
         text.contains(",")
             ? session.call(VmGroupOperations.RESOLVE, new ResolveVmList(text, domains)).vms()
-            : List.of(text));
+            : List.of(DomainNames.vm(session, text)));
   }
 
   boolean isList() {

@@ -75,7 +75,7 @@ import picocli.CommandLine.Parameters;
     })
 final class VmProtect extends Action {
   @Parameters(
-      paramLabel = "VM",
+      paramLabel = "VM[,VM...]",
       arity = "0..1",
       description =
           "a registered VM, or a libvirt domain as NAME or URI#NAME; or a list, as app,db")

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.ops.vm;
 
+import io.varve.engine.RefusedException;
 import io.varve.api.ApiException;
 import io.varve.api.Permission;
 import io.varve.api.Problem;
@@ -42,7 +43,8 @@ public final class VmLists {
   static VmNames resolve(ResolveVmList request, OperationContext context) {
     String text = request.list();
     if (!text.contains(",")) {
-      return new VmNames(List.of(text));
+      boolean isVm = VmDirectory.of(context.varve()).find(text).isPresent();
+      return new VmNames(List.of(isVm ? text : registeredAs(text, context).orElse(text)));
     }
     Optional<String> registered = registeredAs(text, context);
     if (registered.isPresent() || isUnregistered(text, context)) {
@@ -61,14 +63,18 @@ public final class VmLists {
     return new VmNames(vms);
   }
 
-  /// The name in Varve, which has no comma, of the domain with this name.
+  /// The name in Varve of the domain with this name.
   private static Optional<String> registeredAs(String domain, OperationContext context) {
     VmDirectory directory = VmDirectory.of(context.varve());
-    return directory.list().stream()
+    List<String> vms = directory.list().stream()
         .map(VmDirectory.Listing::name)
         .filter(
             vm -> directory.guest(vm).filter(guest -> isAt(guest.address(), domain)).isPresent())
-        .findFirst();
+        .toList();
+    if (vms.size() > 1) {
+      throw new RefusedException(ProblemCode.CONFLICT, "several VMs have a domain '%s'".formatted(domain), "Name one of: " + String.join(", ", vms) + ".");
+    }
+    return vms.stream().findFirst();
   }
 
   private static boolean isUnregistered(String domain, OperationContext context) {
@@ -82,7 +88,7 @@ public final class VmLists {
   }
 
   private static boolean isAt(String address, String domain) {
-    return address.equals(VmAddresses.LIBVIRT + domain) || address.endsWith("#" + domain);
+    return address.equals(VmAddresses.LIBVIRT + domain) || (address.contains("://") && address.substring(address.indexOf('#') + 1).equals(domain));
   }
 
   /// Warns if the snapshots of one name were taken separately.

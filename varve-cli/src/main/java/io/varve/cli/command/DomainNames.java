@@ -1,0 +1,57 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.cli.command;
+
+import io.varve.api.ApiException;
+import io.varve.api.vm.ResolveVmList;
+import io.varve.api.vm.VmGroupOperations;
+import io.varve.engine.Names;
+import java.util.List;
+import java.util.Set;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import picocli.CommandLine.Model.ArgSpec;
+import picocli.CommandLine.Model.CommandSpec;
+
+/// Accepts a libvirt name that Varve could not keep, such as `Windows 11`, in place of its VM.
+///
+/// A name that is valid in Varve is never replaced, so that the former name of a renamed VM does
+/// not select it for a delete. [OtherKind] names the VM then.
+final class DomainNames {
+  /// The labels of the arguments that name one VM. [VmListArgument] handles lists.
+  private static final Set<String> LABELS = Set.of("VM", "VM@NAME", "VM@SNAP", "[POOL/]VM[@SNAP]", "SOURCE[@SNAP]");
+
+  private static final Pattern PLACE_VM_SNAPSHOT = Pattern.compile("(.*/|)([^/@]+)(@[^/]*|)");
+
+  private DomainNames() {}
+
+  static void replaceInArguments(Session session, CommandSpec command) {
+    for (ArgSpec argument : command.args()) {
+      if (LABELS.contains(argument.paramLabel()) && argument.getValue() instanceof String text) {
+        Matcher parts = PLACE_VM_SNAPSHOT.matcher(text);
+        if (parts.matches()) {
+          argument.setValue(parts.group(1) + vm(session, parts.group(2)) + parts.group(3));
+        }
+      }
+    }
+  }
+
+  static String vm(Session session, String name) {
+    return name.isEmpty() || name.contains("/") || Names.isValid(name) ? name : lookUp(session, name);
+  }
+
+  /// The VM of the domain with this name; the name itself if there is none.
+  ///
+  /// @throws ApiException if there are several
+  static String lookUp(Session session, String name) {
+    try {
+      List<String> vms = session.call(VmGroupOperations.RESOLVE, new ResolveVmList(name, true)).vms();
+      return vms.size() == 1 ? vms.getFirst() : name;
+    } catch (ApiException e) {
+      if (e.problem().code().equals("conflict")) {
+        throw e;
+      }
+      // An older server lacks the operation. The command itself reports any other cause.
+      return name;
+    }
+  }
+}
