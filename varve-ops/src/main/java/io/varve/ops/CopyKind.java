@@ -9,31 +9,41 @@ public enum CopyKind {
   /// Starts the name of a destination that is a repository.
   public static final String REPOSITORY_PREFIX = "repo::";
 
-private final String noun;
-private final String process;
-private final String verb;
-private final String gerund;
-private final String participle;
+  private final String noun;
+  private final String process;
+  private final String verb;
+  private final String gerund;
+  private final String participle;
 
   CopyKind(String noun, String process, String verb, String gerund, String participle) {
-this.noun = noun;
-this.process = process;
-this.verb = verb;
-this.gerund = gerund;
-this.participle = participle;
-}
+    this.noun = noun;
+    this.process = process;
+    this.verb = verb;
+    this.gerund = gerund;
+    this.participle = participle;
+  }
 
   public static CopyKind at(String destination) {
     return destination.startsWith(REPOSITORY_PREFIX) ? BACKUP : REPLICA;
   }
 
-public String noun() { return noun; }
+  public String noun() {
+    return noun;
+  }
 
-public String process() { return process; }
+  public String process() {
+    return process;
+  }
 
-public String verb() { return verb; }
+  public String verb() {
+    return verb;
+  }
 
-public String gerund() { return gerund; }
+  public String gerund() {
+    return gerund;
+  }
 
-public String participle() { return participle; }
+  public String participle() {
+    return participle;
+  }
 }

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.api.vm;
 
-import io.varve.api.system.Protection;
 import com.fasterxml.jackson.annotation.JsonInclude;
 import io.varve.api.Doc;
+import io.varve.api.system.Protection;
 import java.util.List;
 import java.util.UUID;
 import org.jspecify.annotations.Nullable;
@@ -36,15 +36,41 @@ public record Vm(
 
   public Vm withStatus(VmStatus changed) {
     return new Vm(
-        name, address, changed, program, disks, snapshots, excluded, problem, cure, host, id, mirrored, protection);
+        name,
+        address,
+        changed,
+        program,
+        disks,
+        snapshots,
+        excluded,
+        problem,
+        cure,
+        host,
+        id,
+        mirrored,
+        protection);
   }
 
   public Vm withHost(@Nullable String other) {
     return new Vm(
-        name, address, status, program, disks, snapshots, excluded, problem, cure, other, id, mirrored, protection);
+        name,
+        address,
+        status,
+        program,
+        disks,
+        snapshots,
+        excluded,
+        problem,
+        cure,
+        other,
+        id,
+        mirrored,
+        protection);
   }
 
   public Vm withProtection(Protection known) {
-    return new Vm(name, address, status, program, disks, snapshots, excluded, problem, cure, host, id, mirrored, known);
+    return new Vm(
+        name, address, status, program, disks, snapshots, excluded, problem, cure, host, id,
+        mirrored, known);
   }
 }

@@ -17,5 +17,8 @@ public record VmDeletion(
     @Doc("The command that deletes the libvirt definition, if that was kept.")
         @Nullable String undefineCommand,
     @Doc("The parts of the VM's protection that have ended.") List<String> ended,
- @Doc("True if the VM's disks stay in place, and only their mirrors are affected; otherwise absent.")
- @JsonInclude(JsonInclude.Include.NON_NULL) @Nullable Boolean mirrored) {}
+    @Doc(
+            "True if the VM's disks stay in place, and only their mirrors are affected; otherwise"
+                + " absent.")
+        @JsonInclude(JsonInclude.Include.NON_NULL)
+        @Nullable Boolean mirrored) {}

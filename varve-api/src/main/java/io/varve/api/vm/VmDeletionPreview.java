@@ -16,5 +16,8 @@ public record VmDeletionPreview(
     @Doc("Saved memory that would be deleted.") long memoryBytes,
     @Doc("True if a disk on virtual storage would get no grace period.") boolean withoutGrace,
     @Doc("The parts of the VM's protection that would end.") List<String> ended,
- @Doc("True if the VM's disks stay in place, and only their mirrors are affected; otherwise absent.")
- @JsonInclude(JsonInclude.Include.NON_NULL) @Nullable Boolean mirrored) {}
+    @Doc(
+            "True if the VM's disks stay in place, and only their mirrors are affected; otherwise"
+                + " absent.")
+        @JsonInclude(JsonInclude.Include.NON_NULL)
+        @Nullable Boolean mirrored) {}

@@ -23,7 +23,7 @@ abstract class Action implements Callable<Integer> {
     try (Session session = Session.of(own)) {
       try {
         DomainNames.replaceInArguments(session, own);
-run(session);
+        run(session);
       } catch (VarveException | ApiException e) {
         throw OtherKind.named(session, own, e);
       }

@@ -95,7 +95,7 @@ final class CompletionTable {
       case "DISK@NAME", "SNAP" -> "snapshot";
       case "DISK[@SNAP]", "FROM", "TO" -> "state";
       case "VM", "VM@NAME", "VM[@NAME]" -> "vm";
-case "VM[,VM...]", "VM[,VM...]@NAME", "VM[,VM...][@NAME]", "VM[,VM...][@SNAP]" -> "vm";
+      case "VM[,VM...]", "VM[,VM...]@NAME", "VM[,VM...][@NAME]", "VM[,VM...][@SNAP]" -> "vm";
       case "JOB" -> "job";
       case "FILE", "DIR", "SOCKET" -> "file";
       case "SHELL" -> "bash,zsh,fish";

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.cli.command;
 
-import io.varve.ops.CopyKind;
 import io.varve.api.copy.AcceptLoss;
 import io.varve.api.copy.AcceptedLoss;
 import io.varve.api.copy.CopyOperations;
@@ -20,6 +19,7 @@ import io.varve.cli.UsageException;
 import io.varve.cli.text.Table;
 import io.varve.cli.text.Table.Column;
 import io.varve.engine.replica.Replicas;
+import io.varve.ops.CopyKind;
 import io.varve.ops.Problems;
 import io.varve.ops.copy.TransferResults;
 import io.varve.ops.peer.Destination;
@@ -358,7 +358,9 @@ final class CopyGroup {
     void run(Session session) {
       ForgottenReplicas result = session.call(CopyOperations.FORGET, new ForgetReplicas(what, to));
       session.answer(
-          result, "%s: no longer %s to %s; the %ss stay".formatted(what, CopyKind.at(to).participle(), result.to(), CopyKind.at(to).noun()));
+          result,
+          "%s: no longer %s to %s; the %ss stay"
+              .formatted(what, CopyKind.at(to).participle(), result.to(), CopyKind.at(to).noun()));
     }
   }
 

@@ -1,15 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.cli.command;
 
-import io.varve.ops.CopyKind;
-import java.util.Objects;
 import io.varve.api.copy.CopyOperations;
 import io.varve.api.copy.ReplicaComparison;
 import io.varve.api.copy.ReplicaComparisons;
 import io.varve.api.copy.VerifyReplicas;
 import io.varve.cli.ExitCode;
+import io.varve.ops.CopyKind;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
@@ -53,7 +53,7 @@ final class CopyVerify extends Action {
     for (ReplicaComparison each : result.comparisons()) {
       String subject = each.disk() + (each.snapshot() == null ? "" : "@" + each.snapshot());
       String copy = CopyKind.at(Objects.toString(each.to(), "")).noun();
-if (each.problem() != null) {
+      if (each.problem() != null) {
         lines.add(
             "! %s: not compared%s: %s"
                 .formatted(subject, each.to() == null ? "" : " with " + each.to(), each.problem()));

@@ -18,7 +18,8 @@ import picocli.CommandLine.Model.CommandSpec;
 /// not select it for a delete. [OtherKind] names the VM then.
 final class DomainNames {
   /// The labels of the arguments that name one VM. [VmListArgument] handles lists.
-  private static final Set<String> LABELS = Set.of("VM", "VM@NAME", "VM@SNAP", "[POOL/]VM[@SNAP]", "SOURCE[@SNAP]");
+  private static final Set<String> LABELS =
+      Set.of("VM", "VM@NAME", "VM@SNAP", "[POOL/]VM[@SNAP]", "SOURCE[@SNAP]");
 
   private static final Pattern PLACE_VM_SNAPSHOT = Pattern.compile("(.*/|)([^/@]+)(@[^/]*|)");
 
@@ -36,7 +37,9 @@ final class DomainNames {
   }
 
   static String vm(Session session, String name) {
-    return name.isEmpty() || name.contains("/") || Names.isValid(name) ? name : lookUp(session, name);
+    return name.isEmpty() || name.contains("/") || Names.isValid(name)
+        ? name
+        : lookUp(session, name);
   }
 
   /// The VM of the domain with this name; the name itself if there is none.
@@ -44,7 +47,8 @@ final class DomainNames {
   /// @throws ApiException if there are several
   static String lookUp(Session session, String name) {
     try {
-      List<String> vms = session.call(VmGroupOperations.RESOLVE, new ResolveVmList(name, true)).vms();
+      List<String> vms =
+          session.call(VmGroupOperations.RESOLVE, new ResolveVmList(name, true)).vms();
       return vms.size() == 1 ? vms.getFirst() : name;
     } catch (ApiException e) {
       if (e.problem().code().equals("conflict")) {

@@ -33,8 +33,8 @@ final class FindingText {
   /// The VMs that a finding affects.
   static List<String> vms(AttentionItem item) {
     return item.affects().stream()
-            .flatMap(each -> ScheduleSubject.nameOf(ScheduleSubject.Kind.VM, each).stream())
-            .toList();
+        .flatMap(each -> ScheduleSubject.nameOf(ScheduleSubject.Kind.VM, each).stream())
+        .toList();
   }
 
   /// The urgent findings, for a command whose exit code does not depend on them. Scripts get them

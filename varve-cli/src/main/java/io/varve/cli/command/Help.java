@@ -26,7 +26,17 @@ final class Help {
       List.of("varve copy", "varve disk send", "varve disk receive");
 
   /// The examples of the top-level help are on its first screen.
-  private static final List<String> ROOT_SECTIONS = List.of(UsageMessageSpec.SECTION_KEY_SYNOPSIS_HEADING, UsageMessageSpec.SECTION_KEY_SYNOPSIS, UsageMessageSpec.SECTION_KEY_DESCRIPTION_HEADING, UsageMessageSpec.SECTION_KEY_DESCRIPTION, UsageMessageSpec.SECTION_KEY_FOOTER_HEADING, UsageMessageSpec.SECTION_KEY_FOOTER, UsageMessageSpec.SECTION_KEY_COMMAND_LIST, UsageMessageSpec.SECTION_KEY_OPTION_LIST_HEADING, UsageMessageSpec.SECTION_KEY_OPTION_LIST);
+  private static final List<String> ROOT_SECTIONS =
+      List.of(
+          UsageMessageSpec.SECTION_KEY_SYNOPSIS_HEADING,
+          UsageMessageSpec.SECTION_KEY_SYNOPSIS,
+          UsageMessageSpec.SECTION_KEY_DESCRIPTION_HEADING,
+          UsageMessageSpec.SECTION_KEY_DESCRIPTION,
+          UsageMessageSpec.SECTION_KEY_FOOTER_HEADING,
+          UsageMessageSpec.SECTION_KEY_FOOTER,
+          UsageMessageSpec.SECTION_KEY_COMMAND_LIST,
+          UsageMessageSpec.SECTION_KEY_OPTION_LIST_HEADING,
+          UsageMessageSpec.SECTION_KEY_OPTION_LIST);
 
   private record Task(String heading, List<String> commands) {}
 
@@ -43,14 +53,17 @@ final class Help {
   private static final List<Task> VM_TASKS =
       List.of(
           new Task("Everyday", List.of("list", "show", "snapshot", "revert", "clone", "delete")),
-          new Task("Backup and recovery", List.of("protect", "restore", "verify", "replicate", "define")),
+          new Task(
+              "Backup and recovery",
+              List.of("protect", "restore", "verify", "replicate", "define")),
           new Task("Power", List.of("start", "stop", "resume")),
           new Task("Disks", List.of("adopt", "release", "move", "flatten", "take-in", "serve")),
           new Task("Registration", List.of("add", "rename", "remove")),
           new Task("Cluster", List.of("migrate", "set")));
 
   /// The sections of the long lists of commands. Any other command is listed last.
-  private static final Map<String, List<Task>> TASKS = Map.of("varve", ROOT_TASKS, "varve vm", VM_TASKS);
+  private static final Map<String, List<Task>> TASKS =
+      Map.of("varve", ROOT_TASKS, "varve vm", VM_TASKS);
 
   private Help() {}
 

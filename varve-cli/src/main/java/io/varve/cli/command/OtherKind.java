@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.cli.command;
 
-import io.varve.engine.Names;
 import io.varve.api.ApiException;
 import io.varve.api.disk.DiskOperations;
 import io.varve.api.disk.ShowChain;
 import io.varve.api.vm.VmOperations;
 import io.varve.api.vm.VmRequest;
 import io.varve.engine.DiskAddress;
+import io.varve.engine.Names;
 import io.varve.engine.VarveException;
 import io.varve.image.words.ShellWord;
 import io.varve.ops.Problems;
@@ -56,7 +56,10 @@ final class OtherKind {
       String domain = name(words.getFirst());
       String registered = DomainNames.lookUp(session, domain);
       if (!registered.equals(domain)) {
-        return withCure(error, "the domain '%s' is registered as VM '%s'; use that name".formatted(domain, registered));
+        return withCure(
+            error,
+            "the domain '%s' is registered as VM '%s'; use that name"
+                .formatted(domain, registered));
       }
     }
     String command = spec.qualifiedName().replaceFirst("^varve ", "");
@@ -64,12 +67,16 @@ final class OtherKind {
     if (other == null || !isThere(session, vm, name(words.getFirst()))) {
       return error;
     }
-    return withCure(error, "'%s' is a %s: varve %s %s".formatted(name(words.getFirst()), vm ? "disk" : "VM", other, arguments(other, words)));
+    return withCure(
+        error,
+        "'%s' is a %s: varve %s %s"
+            .formatted(name(words.getFirst()), vm ? "disk" : "VM", other, arguments(other, words)));
   }
 
   private static ApiException withCure(RuntimeException error, String cure) {
     io.varve.api.Problem problem = Problems.of(error);
-    return new ApiException(io.varve.api.Problem.of(problem.status(), problem.code(), problem.detail(), cure), error);
+    return new ApiException(
+        io.varve.api.Problem.of(problem.status(), problem.code(), problem.detail(), cure), error);
   }
 
   /// `vm show` takes no snapshot.

@@ -17,6 +17,7 @@ import picocli.CommandLine.ScopeType;
     },
     footerHeading = "%nStart here:%n",
     footer = {
+      "  varve demo                                # a tour in a temporary directory",
       "  varve pool create main /srv/varve         # once: a directory for Varve",
       "  varve status                              # is every VM protected?",
       "  varve console                             # work in a browser",

@@ -184,7 +184,8 @@ final class ScrubAction extends Action {
         .forEach(cure -> lines.add("  cure: " + Problems.cure(cure)));
     if (!damage.stream().allMatch(DamagedFile::modified)) {
       lines.add(
-          "  cure: repair it from a replica or backup: varve scrub %s --repair --damaged".formatted(pool));
+          "  cure: repair it from a replica or backup: varve scrub %s --repair --damaged"
+              .formatted(pool));
       lines.add("        or keep the data as it is: varve scrub %s --accept".formatted(pool));
     }
   }

@@ -1,11 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.cli.command;
 
-import io.varve.engine.model.Count;
-import io.varve.cli.text.Words;
-import io.varve.api.system.AttentionItem;
-import io.varve.api.system.NewestReplica;
-import io.varve.ops.CopyKind;
 import io.varve.api.ApiException;
 import io.varve.api.backup.RepositoryLock;
 import io.varve.api.protection.Domain;
@@ -15,8 +10,10 @@ import io.varve.api.protection.ProtectionOperations;
 import io.varve.api.protection.Status;
 import io.varve.api.recovery.DrillSummary;
 import io.varve.api.recovery.Verification;
+import io.varve.api.system.AttentionItem;
 import io.varve.api.system.Drive;
 import io.varve.api.system.DriveState;
+import io.varve.api.system.NewestReplica;
 import io.varve.api.system.OverviewRow;
 import io.varve.api.system.PoolSummary;
 import io.varve.api.system.Redundancy;
@@ -24,7 +21,10 @@ import io.varve.api.system.SystemRequest;
 import io.varve.cli.ExitCode;
 import io.varve.cli.text.Table;
 import io.varve.cli.text.Table.Column;
+import io.varve.cli.text.Words;
+import io.varve.engine.model.Count;
 import io.varve.image.words.ShellWord;
+import io.varve.ops.CopyKind;
 import io.varve.ops.Enums;
 import java.time.Duration;
 import java.time.Instant;
@@ -56,7 +56,9 @@ final class StatusAction extends Action {
     List<String> advised = notExcepted(session, unprotected(status));
     List<String> head = new ArrayList<>(List.of(verdict(status, advised.size())));
     List<String> notes = destinations(session, status);
-    status.attention().forEach(item -> (item.urgent() ? head : notes).addAll(FindingText.lines(item)));
+    status
+        .attention()
+        .forEach(item -> (item.urgent() ? head : notes).addAll(FindingText.lines(item)));
     notes.addAll(redundancy(status));
     notes.addAll(coverage(status, advised));
     session.exitWith(status.ok() ? ExitCode.OK : ExitCode.ERROR);
@@ -68,8 +70,14 @@ final class StatusAction extends Action {
       }
       return;
     }
+    if (!status.ok()) {
+      head.add("");
+    }
     session.answer(status, head);
-    paragraph(session, status.vms().isEmpty() ? List.of("no VMs yet: varve vm protect DOMAIN --keep 7d") : session.table(vms(status), ""));
+    session.also(
+        status.vms().isEmpty()
+            ? List.of("no VMs yet: varve vm protect DOMAIN --keep 7d")
+            : session.table(vms(status), ""));
     if (!status.pools().isEmpty()) {
       paragraph(session, session.table(pools(session, status), ""));
     }
@@ -85,14 +93,19 @@ final class StatusAction extends Action {
 
   private static String verdict(Status status, int unprotected) {
     if (!status.ok()) {
-      List<AttentionItem> problems = status.attention().stream().filter(AttentionItem::urgent).toList();
-      List<String> vms = problems.stream().flatMap(item -> FindingText.vms(item).stream()).distinct().toList();
-      return Count.of(problems.size(), "problem") + " found" + (vms.isEmpty() ? "" : ", affecting " + Words.names(vms));
+      List<AttentionItem> problems =
+          status.attention().stream().filter(AttentionItem::urgent).toList();
+      List<String> vms =
+          problems.stream().flatMap(item -> FindingText.vms(item).stream()).distinct().toList();
+      return Count.of(problems.size(), "problem")
+          + " found"
+          + (vms.isEmpty() ? "" : ", affecting " + Words.names(vms));
     }
     long covered = status.vms().stream().filter(vm -> vm.protection().keep() != null).count();
     return covered + unprotected == 0
         ? "no problems found"
-        : "no problems found; %d of %s protected".formatted(covered, Count.of(covered + unprotected, "VM"));
+        : "no problems found; %d of %s protected"
+            .formatted(covered, Count.of(covered + unprotected, "VM"));
   }
 
   /// The locks of repositories, the drives and the last drill.
@@ -138,7 +151,8 @@ final class StatusAction extends Action {
         lines.add("  that moves a domain's disks into a pool, unless you add --leave-disks");
       }
     }
-    List<String> excepted = unprotected(status).stream().filter(name -> !advised.contains(name)).toList();
+    List<String> excepted =
+        unprotected(status).stream().filter(name -> !advised.contains(name)).toList();
     if (!excepted.isEmpty()) {
       lines.add("excepted: " + String.join(", ", excepted));
     }
@@ -147,11 +161,11 @@ final class StatusAction extends Action {
 
   private static List<String> unprotected(Status status) {
     return Stream.concat(
-                status.vms().stream()
-                    .filter(vm -> vm.protection().keep() == null)
-                    .map(OverviewRow::name),
-                status.domains().stream().map(Domain::name))
-            .toList();
+            status.vms().stream()
+                .filter(vm -> vm.protection().keep() == null)
+                .map(OverviewRow::name),
+            status.domains().stream().map(Domain::name))
+        .toList();
   }
 
   /// Advice for the VMs whose copies would be lost with their disks.
@@ -233,9 +247,15 @@ final class StatusAction extends Action {
 
   /// Names the kind of copy that the VMs have, unless they have both or none.
   private static String copyHeading(Status status) {
-    List<CopyKind> kinds = status.vms().stream()
-        .flatMap(vm -> Stream.concat(vm.protection().to().stream(), Stream.ofNullable(vm.newestReplica()).map(NewestReplica::to)))
-        .map(CopyKind::at).distinct().toList();
+    List<CopyKind> kinds =
+        status.vms().stream()
+            .flatMap(vm ->
+                Stream.concat(
+                    vm.protection().to().stream(),
+                    Stream.ofNullable(vm.newestReplica()).map(NewestReplica::to)))
+            .map(CopyKind::at)
+            .distinct()
+            .toList();
     return kinds.size() == 1 ? kinds.getFirst().name() : "COPY";
   }
 

@@ -17,7 +17,7 @@ import java.util.List;
 final class TimelineText {
   static final VmTimeline NONE = new VmTimeline("", List.of(), List.of());
 
-private TimelineText() {}
+  private TimelineText() {}
 
   /// The exit code is 1 if a destination is missing from the list.
   static void answer(Session session, String vm) {

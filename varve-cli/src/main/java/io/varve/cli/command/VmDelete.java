@@ -47,7 +47,7 @@ import picocli.CommandLine.Parameters;
       "  varve vm delete shop --undefine --grace 7d",
     })
 final class VmDelete extends Action {
-private static final String DOMAIN_STAYS = "the domain and its disks stay";
+  private static final String DOMAIN_STAYS = "the domain and its disks stay";
 
   @Parameters(paramLabel = "VM[@NAME]")
   String what = "";
@@ -141,9 +141,10 @@ private static final String DOMAIN_STAYS = "the domain and its disks stay";
       lines.add("  would end: " + ended(preview.ended()));
     }
     if (preview.snapshot() == null && preview.mirrored() != null) {
-lines.add("  these are mirrors; " + DOMAIN_STAYS);
-}
-lines.addAll(VmText.excluded("would not be deleted", preview.excluded()));
+      lines.addFirst(
+          "vm %s: only its mirrors would be deleted; %s".formatted(preview.vm(), DOMAIN_STAYS));
+    }
+    lines.addAll(VmText.excluded("would not be deleted", preview.excluded()));
     return lines;
   }
 
@@ -170,11 +171,16 @@ lines.addAll(VmText.excluded("would not be deleted", preview.excluded()));
     long snapshots = disks.stream().mapToLong(disk -> disk.preview().snapshots().size()).sum();
     boolean mirrored = preview.mirrored() != null;
     String noun = mirrored ? "mirror" : "disk";
-    return "%s VM %s%s%s.%s%s%s".formatted(mirrored ? "Unregisters" : "Deletes",
+    return "%s VM %s%s%s.%s%s%s"
+        .formatted(
+            mirrored ? "Unregisters" : "Deletes",
             preview.vm(),
             disks.isEmpty()
                 ? ""
-                : "%s %s (%s) and %s".formatted(mirrored ? ", and deletes" : " with", Count.of(disks.size(), noun),
+                : "%s %s (%s) and %s"
+                    .formatted(
+                        mirrored ? ", and deletes" : " with",
+                        Count.of(disks.size(), noun),
                         disks.stream()
                             .map(DiskDeletionPreview::disk)
                             .collect(Collectors.joining(", ")),
@@ -190,7 +196,11 @@ lines.addAll(VmText.excluded("would not be deleted", preview.excluded()));
   private static List<String> lines(Session session, VmDeletion deletion) {
     List<String> lines = new ArrayList<>(DeletionText.lines(session, deletion.report()));
     if (deletion.snapshot() == null) {
-      lines.add("vm %s: %s".formatted(deletion.vm(), deletion.mirrored() == null ? "deleted" : "mirrors deleted; " + DOMAIN_STAYS));
+      lines.add(
+          "vm %s: %s"
+              .formatted(
+                  deletion.vm(),
+                  deletion.mirrored() == null ? "deleted" : "mirrors deleted; " + DOMAIN_STAYS));
     }
     if (!deletion.ended().isEmpty()) {
       lines.add("  ended: " + ended(deletion.ended()));

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.cli.command;
 
-import io.varve.api.vm.VmTimeline;
 import io.varve.api.system.Protection;
 import io.varve.api.vm.AddVm;
 import io.varve.api.vm.ListVms;
@@ -14,6 +13,7 @@ import io.varve.api.vm.VmDetails;
 import io.varve.api.vm.VmList;
 import io.varve.api.vm.VmOperations;
 import io.varve.api.vm.VmRequest;
+import io.varve.api.vm.VmTimeline;
 import io.varve.cli.text.Table;
 import io.varve.cli.text.Table.Column;
 import io.varve.ops.Enums;
@@ -205,7 +205,8 @@ final class VmGroup {
             program(vm));
       }
       if (!session.script()) {
-        table = table.withColumn("PROTECTION", list.vms().stream().map(ListAll::protection).toList());
+        table =
+            table.withColumn("PROTECTION", list.vms().stream().map(ListAll::protection).toList());
       }
       session.answer(
           list,
@@ -246,7 +247,7 @@ final class VmGroup {
             + " line per disk: device, disk, file.",
         "",
         "For a VM with replicas or backups, STORED IN shows where each snapshot is. Those that only"
- + " a destination has are listed above the tree.",
+            + " a destination has are listed above the tree.",
       },
       footerHeading = "%nExamples:%n",
       footer = {"  varve vm show shop", "  varve vm show shop --definition before-upgrade"})
@@ -286,7 +287,10 @@ final class VmGroup {
         return;
       }
       session.answer(details, VmText.lines(details.vm()));
-      VmTimeline states = timeline == null && !session.json() ? TimelineText.read(session, name) : TimelineText.NONE;
+      VmTimeline states =
+          timeline == null && !session.json()
+              ? TimelineText.read(session, name)
+              : TimelineText.NONE;
       session.also(VmText.snapshots(session, details, states.states()));
       session.also(TimelineText.problems(states).stream().map(line -> "  " + line).toList());
       session.also(VmVerify.lines(session, details.verifications()));

@@ -1,10 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.cli.command;
 
-import java.util.HashMap;
-import java.util.Map;
-import io.varve.ops.CopyKind;
-import io.varve.api.protection.ProtectionPart;
 import io.varve.api.protection.GroupProtection;
 import io.varve.api.protection.HostProtection;
 import io.varve.api.protection.ListHostRules;
@@ -12,6 +8,7 @@ import io.varve.api.protection.ProtectHost;
 import io.varve.api.protection.ProtectVm;
 import io.varve.api.protection.ProtectVmGroup;
 import io.varve.api.protection.ProtectionOperations;
+import io.varve.api.protection.ProtectionPart;
 import io.varve.api.protection.ProtectionReport;
 import io.varve.api.protection.ProtectionStep;
 import io.varve.api.protection.ShowPolicy;
@@ -20,10 +17,13 @@ import io.varve.api.protection.UnprotectVm;
 import io.varve.cli.ExitCode;
 import io.varve.cli.Terminal;
 import io.varve.cli.UsageException;
+import io.varve.ops.CopyKind;
 import io.varve.ops.Enums;
 import java.io.IOException;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
@@ -45,7 +45,7 @@ import picocli.CommandLine.Parameters;
       "With --leave-disks, the disks and the definition stay as they are. Each snapshot reads the"
           + " disks, and stores their changes in mirrors in the pool. Such a VM can be cloned and"
           + " restored; a revert needs --to-original."
-+ " --all protects every domain without moving a disk, and"
+          + " --all protects every domain without moving a disk, and"
           + " upkeep adds new ones. A VM inherits each setting that you do not give it.",
       "",
       "Repeat the command to change a setting, or to retry a step that failed. Settings that are"
@@ -263,8 +263,8 @@ final class VmProtect extends Action {
     }
 
     if (!dryRun && !off && !session.json()) {
-ProtectionReport plan = call(session, true);
-announce(session, plan);
+      ProtectionReport plan = call(session, true);
+      announce(session, plan);
       if (asks(session) && !confirmed(session, List.of(plan))) {
         return;
       }

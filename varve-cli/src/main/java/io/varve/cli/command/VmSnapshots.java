@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.cli.command;
 
-import java.time.format.DateTimeFormatter;
-import java.time.ZoneId;
 import io.varve.api.ApiException;
 import io.varve.api.Problem;
 import io.varve.api.pool.PoolKind;
@@ -32,6 +30,8 @@ import io.varve.ops.Enums;
 import io.varve.ops.vm.VmAddresses;
 import java.io.IOException;
 import java.time.Duration;
+import java.time.ZoneId;
+import java.time.format.DateTimeFormatter;
 import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
 import java.util.List;
@@ -85,15 +85,19 @@ final class VmSnapshots {
       footerHeading = "%nExamples:%n",
       footer = {
         "  varve vm snapshot shop",
-"  varve vm snapshot shop@before-upgrade",
+        "  varve vm snapshot shop@before-upgrade",
         "  varve vm snapshot shop@nightly --quiesce",
         "  varve vm snapshot shop@lunch --memory",
         "  varve vm snapshot app,db@release-7",
       })
   static final class Take extends Action {
-    private static final DateTimeFormatter DEFAULT_NAME = DateTimeFormatter.ofPattern("'manual-'yyyyMMdd-HHmmss");
+    private static final DateTimeFormatter DEFAULT_NAME =
+        DateTimeFormatter.ofPattern("'manual-'yyyyMMdd-HHmmss");
 
-    @Parameters(index = "0", paramLabel = "VM[,VM...][@NAME]", description = "the default NAME is manual-DATE-TIME")
+    @Parameters(
+        index = "0",
+        paramLabel = "VM[,VM...][@NAME]",
+        description = "the default NAME is manual-DATE-TIME")
     String snapshot = "";
 
     @Parameters(index = "1", arity = "0..1", hidden = true)
@@ -128,7 +132,9 @@ final class VmSnapshots {
     @Override
     void run(Session session) {
       if (name == null && !snapshot.contains("@")) {
-        name = DEFAULT_NAME.format(session.terminal().clock().instant().atZone(ZoneId.systemDefault()));
+        name =
+            DEFAULT_NAME.format(
+                session.terminal().clock().instant().atZone(ZoneId.systemDefault()));
       }
       Point given = Point.of(snapshot, name);
       VmListArgument list = VmListArgument.of(session, given.vm());

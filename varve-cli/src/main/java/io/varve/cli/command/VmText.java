@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.cli.command;
 
-import io.varve.api.vm.TimelineState;
-import java.util.TreeSet;
 import io.varve.api.pool.PoolKind;
 import io.varve.api.snapshot.KindOfSnapshot;
 import io.varve.api.snapshot.TakenSnapshot;
@@ -10,6 +8,7 @@ import io.varve.api.vm.Consistency;
 import io.varve.api.vm.DefinitionChange;
 import io.varve.api.vm.ExcludedDisk;
 import io.varve.api.vm.TakenVmSnapshot;
+import io.varve.api.vm.TimelineState;
 import io.varve.api.vm.Vm;
 import io.varve.api.vm.VmDetails;
 import io.varve.api.vm.VmDisk;
@@ -31,6 +30,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.TreeSet;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
@@ -245,8 +245,11 @@ final class VmText {
       if (state.local()) {
         ownPlaces.put(state.name(), stored);
       } else {
-        table.row("@" + state.selector(), session.time(state.taken()),
-            state.selector().equals(state.name()) ? "-" : "was @" + state.name(), "-",
+        table.row(
+            "@" + state.selector(),
+            session.time(state.taken()),
+            state.selector().equals(state.name()) ? "-" : "was @" + state.name(),
+            "-",
             mirrored ? "vm restore --to-original" : "vm revert");
         places.add(stored);
       }
@@ -333,7 +336,10 @@ final class VmText {
       return "vm revert --to-original";
     }
     // The revert to a compute snapshot itself restores the memory. An older server reports no kind.
-    boolean resumable = !details.externalStorage() && details.resumableSnapshots().contains(state.name()) && state.kind() != KindOfSnapshot.COMPUTE;
+    boolean resumable =
+        !details.externalStorage()
+            && details.resumableSnapshots().contains(state.name())
+            && state.kind() != KindOfSnapshot.COMPUTE;
     return resumable ? "vm revert, then vm resume or a boot" : "vm revert";
   }
 
@@ -345,7 +351,9 @@ final class VmText {
   }
 
   private static String group(VmSnapshot snapshot) {
-    return snapshot.group() == null ? "" : "; group " + String.join(",", new TreeSet<>(snapshot.group()));
+    return snapshot.group() == null
+        ? ""
+        : "; group " + String.join(",", new TreeSet<>(snapshot.group()));
   }
 
   /// Announces that a guest will be paused while this much memory is copied, if any is.

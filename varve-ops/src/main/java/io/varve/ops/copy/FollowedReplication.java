@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.ops.copy;
 
-import io.varve.ops.CopyKind;
 import io.varve.api.Problem;
 import io.varve.engine.Copies;
 import io.varve.engine.ProblemCode;
@@ -25,6 +24,7 @@ import io.varve.engine.vm.VmRollbacks;
 import io.varve.image.words.ShellWord;
 import io.varve.ops.Addresses;
 import io.varve.ops.ByteSize;
+import io.varve.ops.CopyKind;
 import io.varve.ops.OperationContext;
 import io.varve.ops.machine.UncoveredDisks;
 import io.varve.ops.peer.Destination;

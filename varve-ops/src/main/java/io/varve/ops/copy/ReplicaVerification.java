@@ -120,8 +120,7 @@ final class ReplicaVerification {
               .map(Pair::replica)
               .distinct()
               .flatMap(replica -> replica.unreadable().stream())
-              .forEach(name ->
-                  failed(disk.name(), to, name, "it cannot be read there", repair));
+              .forEach(name -> failed(disk.name(), to, name, "it cannot be read there", repair));
         }
         for (Pair pair : request.all() || pairs.isEmpty() ? pairs : List.of(pairs.getLast())) {
           compare(here, disk.name(), there, to, pair);

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.ops.health;
 
-import io.varve.ops.CopyKind;
 import io.varve.api.Problem;
 import io.varve.api.backup.BackupOperations;
 import io.varve.api.backup.RepositoryLock;
@@ -21,6 +20,7 @@ import io.varve.engine.model.FailureCause.Step;
 import io.varve.engine.model.ScheduleSubject;
 import io.varve.engine.model.SnapshotView;
 import io.varve.engine.view.ReplicationLapse;
+import io.varve.ops.CopyKind;
 import io.varve.ops.OperationContext;
 import io.varve.ops.Problems;
 import io.varve.ops.copy.DestinationLosses;

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.ops.health;
 
-import io.varve.api.system.AttentionKind;
 import io.varve.api.system.AttentionItem;
+import io.varve.api.system.AttentionKind;
 import io.varve.api.system.FindingCode;
 import io.varve.api.system.Fix;
 import io.varve.api.system.SubjectKind;
@@ -101,7 +101,8 @@ public final class Findings {
     return distinct.values().stream()
         .sorted(
             Comparator.comparing((Finding each) -> !each.urgent)
-                .thenComparing(each -> rank(each.code))).toList();
+                .thenComparing(each -> rank(each.code)))
+        .toList();
   }
 
   /// A VM that has lost a part of itself is as urgent as damage, unlike other problems of VMs.

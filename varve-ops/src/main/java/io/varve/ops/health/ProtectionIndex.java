@@ -1,20 +1,19 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.ops.health;
 
-import io.varve.ops.recovery.VerificationHandlers;
-import io.varve.engine.view.VmSchedules;
-import io.varve.engine.model.Schedule;
-import io.varve.ops.OperationContext;
-import java.util.Optional;
 import io.varve.api.recovery.Verification;
 import io.varve.api.recovery.VerificationSchedule;
 import io.varve.api.system.Protection;
 import io.varve.engine.model.CopyView;
 import io.varve.engine.model.HistoryPolicy;
 import io.varve.engine.model.Keep;
+import io.varve.engine.model.Schedule;
 import io.varve.engine.model.ScheduleSubject;
 import io.varve.engine.model.ScheduleView;
+import io.varve.engine.view.VmSchedules;
 import io.varve.ops.Addresses;
+import io.varve.ops.OperationContext;
+import io.varve.ops.recovery.VerificationHandlers;
 import io.varve.ops.repository.RepositoryTarget;
 import java.util.Comparator;
 import java.util.HashMap;
@@ -35,11 +34,18 @@ public final class ProtectionIndex {
   private final Map<String, List<CopyView>> replicas;
 
   public ProtectionIndex(Inventory inventory) {
-    this(inventory.promises().schedules().stream().map(ScheduleView::schedule).toList(),
-      inventory.replicas(), inventory.promises().bootSchedules(), inventory.promises().bootTests());
+    this(
+        inventory.promises().schedules().stream().map(ScheduleView::schedule).toList(),
+        inventory.replicas(),
+        inventory.promises().bootSchedules(),
+        inventory.promises().bootTests());
   }
 
-  private ProtectionIndex(List<Schedule> schedules, Map<String, List<CopyView>> replicas, List<VerificationSchedule> bootSchedules, List<Verification> bootTests) {
+  private ProtectionIndex(
+      List<Schedule> schedules,
+      Map<String, List<CopyView>> replicas,
+      List<VerificationSchedule> bootSchedules,
+      List<Verification> bootTests) {
     for (Schedule schedule : schedules) {
       rules.put(schedule.subject(), schedule.keep());
       HistoryPolicy history = schedule.history();
@@ -47,7 +53,9 @@ public final class ProtectionIndex {
         away.put(schedule.subject().name(), history.away().values());
       }
       if (history.destKeep() != null) {
-        destRules.put(schedule.subject().name(), Objects.toString(history.limit(), RepositoryTarget.KEEP_ALL));
+        destRules.put(
+            schedule.subject().name(),
+            Objects.toString(history.limit(), RepositoryTarget.KEEP_ALL));
       }
     }
     for (VerificationSchedule test : bootSchedules) {
@@ -57,15 +65,12 @@ public final class ProtectionIndex {
     this.replicas = replicas;
   }
 
-  /// Reads only the settings, and asks no VM. Empty if that fails, which the checks report.
-  public static Optional<ProtectionIndex> ofSettings(OperationContext context) {
-    return new Gaps().attempt("schedules", null, () -> Optional.of(read(context)), Optional.empty());
-  }
-
-  private static ProtectionIndex read(OperationContext context) {
+  /// Reads only the settings, and asks no VM.
+  public static ProtectionIndex ofSettings(OperationContext context) {
     return new ProtectionIndex(
         VmSchedules.of(context.varve()).stored(),
-        context.varve().copies().list((_, _) -> {}).stream().collect(Collectors.groupingBy(CopyView::disk)),
+        context.varve().copies().list((_, _) -> {}).stream()
+            .collect(Collectors.groupingBy(CopyView::disk)),
         VerificationHandlers.schedules(context),
         List.of());
   }

@@ -9,7 +9,6 @@ import static io.varve.api.recovery.HostRestorePart.RULE;
 import static io.varve.api.recovery.HostRestorePart.SOURCE;
 import static io.varve.api.recovery.HostRestorePart.START;
 
-import io.varve.ops.CopyKind;
 import io.varve.api.ApiException;
 import io.varve.api.Problem;
 import io.varve.api.recovery.HostRestorePart;
@@ -28,6 +27,7 @@ import io.varve.engine.view.EngineViews;
 import io.varve.engine.view.Hypervisors;
 import io.varve.engine.view.VmDirectory;
 import io.varve.engine.vm.VmLink;
+import io.varve.ops.CopyKind;
 import io.varve.ops.OperationContext;
 import io.varve.ops.Problems;
 import io.varve.ops.hook.HookOutline;

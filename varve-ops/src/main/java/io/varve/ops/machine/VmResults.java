@@ -60,7 +60,8 @@ public final class VmResults {
         vm.cure(),
         null,
         id,
-        mirrored ? Boolean.TRUE : null, null);
+        mirrored ? Boolean.TRUE : null,
+        null);
   }
 
   /// With its host in the cluster.

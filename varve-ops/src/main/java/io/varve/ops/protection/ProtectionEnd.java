@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.ops.protection;
 
-import io.varve.ops.CopyKind;
 import io.varve.api.copy.ForgetReplicas;
 import io.varve.api.protection.ProtectionPart;
 import io.varve.api.protection.ProtectionReport;
@@ -19,6 +18,7 @@ import io.varve.engine.view.VmIntakes;
 import io.varve.engine.view.VmSchedules;
 import io.varve.engine.vm.VmRollbacks;
 import io.varve.ops.Addresses;
+import io.varve.ops.CopyKind;
 import io.varve.ops.OperationContext;
 import io.varve.ops.copy.CopyHandlers;
 import io.varve.ops.machine.VmResults;
@@ -66,8 +66,7 @@ final class ProtectionEnd {
     }
     // Before the schedule: without one, replication takes a snapshot at every upkeep.
     for (String to : current.to()) {
-      plan.require(
-          ProtectionPart.REPLICA, stopText(to), () -> forget(vm, to, context));
+      plan.require(ProtectionPart.REPLICA, stopText(to), () -> forget(vm, to, context));
     }
     Schedule schedule = current.schedule();
     if (schedule != null) {
@@ -123,12 +122,13 @@ final class ProtectionEnd {
   }
 
   static String stopText(String to) {
-return "stop %s to %s".formatted(CopyKind.at(to).gerund(), to);
-}
+    return "stop %s to %s".formatted(CopyKind.at(to).gerund(), to);
+  }
 
-static String forget(String vm, String to, OperationContext context) {
+  static String forget(String vm, String to, OperationContext context) {
     CopyHandlers.forget(new ForgetReplicas(ProtectionRecords.subject(vm), to), context);
-    return "no longer %s to %s; the %ss stay".formatted(CopyKind.at(to).participle(), to, CopyKind.at(to).noun());
+    return "no longer %s to %s; the %ss stay"
+        .formatted(CopyKind.at(to).participle(), to, CopyKind.at(to).noun());
   }
 
   private static void noteWhatRemains(ProtectionPlan plan, Varve varve, VmView vm) {
@@ -148,7 +148,9 @@ static String forget(String vm, String to, OperationContext context) {
     for (Copies.Followed each : varve.copies().followed()) {
       if (!each.what().equals(ProtectionRecords.subject(vm.name()))
           && !Collections.disjoint(each.disks(), disks)) {
-        plan.notes.add("%s is still %s to %s".formatted(each.what(), CopyKind.at(each.to()).participle(), each.to()));
+        plan.notes.add(
+            "%s is still %s to %s"
+                .formatted(each.what(), CopyKind.at(each.to()).participle(), each.to()));
       }
     }
   }

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.ops.protection;
 
-import io.varve.ops.CopyKind;
 import io.varve.api.ApiException;
 import io.varve.api.Problem;
 import io.varve.api.copy.FailedTransfer;
@@ -19,6 +18,7 @@ import io.varve.engine.model.AwayLimits;
 import io.varve.engine.model.TimeSpan;
 import io.varve.engine.view.EngineViews;
 import io.varve.ops.ByteSize;
+import io.varve.ops.CopyKind;
 import io.varve.ops.OperationContext;
 import io.varve.ops.Problems;
 import io.varve.ops.copy.Absences;
@@ -67,7 +67,8 @@ record ReplicaSteps(
           ProtectionPart.REPLICA,
           (isAway(Destination.parse(to))
                       ? "%s to %s in every upkeep once it is back"
-                      : "%s to %s now, and in every upkeep").formatted(CopyKind.at(to).verb(), to)
+                      : "%s to %s now, and in every upkeep")
+                  .formatted(CopyKind.at(to).verb(), to)
               + away.of(to).map(limit -> "; it may be away for " + TimeSpan.text(limit)).orElse(""),
           () -> {
             try {
@@ -97,7 +98,8 @@ record ReplicaSteps(
               // Of drives that take turns, only one can be updated now.
               if (sent.size() + (sent.isEmpty() ? 0 : absent.size()) < wanted.size()) {
                 throw ProtectionPlan.failure(
-                    "%s to %s continues until the other destinations are up to date".formatted(CopyKind.at(to).process(), to),
+                    "%s to %s continues until the other destinations are up to date"
+                        .formatted(CopyKind.at(to).process(), to),
                     "");
               }
               return ProtectionEnd.forget(plan.vm(), to, context);

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.ops.repository;
 
-import io.varve.ops.CopyKind;
 import io.varve.api.Permission;
 import io.varve.backup.AutoPrune;
 import io.varve.backup.Backup;
@@ -12,6 +11,7 @@ import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
 import io.varve.engine.replica.ReplicaReader;
 import io.varve.engine.replica.ReplicaState;
+import io.varve.ops.CopyKind;
 import io.varve.ops.OperationContext;
 import io.varve.ops.auth.Authorization;
 import java.io.IOException;

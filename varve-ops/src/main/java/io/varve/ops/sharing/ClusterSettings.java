@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.ops.sharing;
 
-import io.varve.ops.CopyKind;
 import io.varve.api.ApiException;
 import io.varve.api.Operation;
 import io.varve.api.Permission;
@@ -13,6 +12,7 @@ import io.varve.engine.CancelledException;
 import io.varve.engine.Copies;
 import io.varve.engine.VarveException;
 import io.varve.ops.Addresses;
+import io.varve.ops.CopyKind;
 import io.varve.ops.Handler;
 import io.varve.ops.OperationContext;
 import io.varve.ops.Problems;
@@ -178,7 +178,10 @@ public final class ClusterSettings {
       Problem why = Problems.of(e);
       return Optional.of(
           Problem.of(
-              409, UNUSABLE, "cannot %s to %s: %s".formatted(CopyKind.at(String.valueOf(to)).verb(), to, why.detail()), why.cure()));
+              409,
+              UNUSABLE,
+              "cannot %s to %s: %s".formatted(CopyKind.at(to).verb(), to, why.detail()),
+              why.cure()));
     }
   }
 

@@ -88,7 +88,8 @@ record VmDeleting(
             && EngineViews.of(context.varve()).poolsWithoutSpace().stream()
                 .filter(pool -> pools.contains(pool.name()) && pool.kind() == PoolKind.VIRTUAL)
                 .anyMatch(pool -> Objects.requireNonNullElse(grace, pool.undeleteFor()).isZero()),
-        protection(previews.keySet()), isMirrored() ? Boolean.TRUE : null);
+        protection(previews.keySet()),
+        isMirrored() ? Boolean.TRUE : null);
   }
 
   VmDeletion run() {
@@ -124,7 +125,9 @@ record VmDeleting(
         stillDefined
             ? VmAddresses.virsh(
                 before.address(), "undefine --snapshots-metadata --managed-save --nvram")
-            : null, ended, mirrored ? Boolean.TRUE : null);
+            : null,
+        ended,
+        mirrored ? Boolean.TRUE : null);
   }
 
   private boolean isMirrored() {

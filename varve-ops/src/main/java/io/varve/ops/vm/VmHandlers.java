@@ -1,9 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.ops.vm;
 
-import io.varve.ops.health.ProtectionIndex;
-import java.util.HashMap;
-import java.util.Map;
 import io.varve.api.snapshot.RequestedKind;
 import io.varve.api.vm.AddVm;
 import io.varve.api.vm.DefineVm;
@@ -46,6 +43,8 @@ import io.varve.ops.OperationContext;
 import io.varve.ops.Page;
 import io.varve.ops.failover.ClusterVms;
 import io.varve.ops.failover.VmMoves;
+import io.varve.ops.health.Gaps;
+import io.varve.ops.health.ProtectionIndex;
 import io.varve.ops.hook.HookCoverage;
 import io.varve.ops.machine.VmResults;
 import io.varve.ops.recovery.VerificationHandlers;
@@ -55,7 +54,9 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Collections;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
@@ -117,18 +118,21 @@ public final class VmHandlers {
             .filter(vm -> request.status() == null || vm.status() == request.status())
             .toList();
     Page<Vm> page = Page.of(vms, request.limit(), request.offset());
-    return new VmList(withProtection(page.items(), context), page.total());
+    // Unreadable settings must not hide the VMs. The checks report them.
+    return new VmList(
+        new Gaps()
+            .attempt("schedules", null, () -> withProtection(page.items(), context), page.items()),
+        page.total());
   }
 
   /// Uses the recorded disks, so that a VM that has lost a file still shows its protection.
   private static List<Vm> withProtection(List<Vm> vms, OperationContext context) {
-    ProtectionIndex index = vms.isEmpty() ? null : ProtectionIndex.ofSettings(context).orElse(null);
-    if (index == null) {
-      return vms;
-    }
+    ProtectionIndex index = ProtectionIndex.ofSettings(context);
     Map<String, List<String>> disks = new HashMap<>();
     VmDirectory.of(context.varve()).list().forEach(vm -> disks.put(vm.name(), vm.disks()));
-    return vms.stream().map(vm -> vm.withProtection(index.of(vm.name(), disks.getOrDefault(vm.name(), List.of())))).toList();
+    return vms.stream()
+        .map(vm -> vm.withProtection(index.of(vm.name(), disks.getOrDefault(vm.name(), List.of()))))
+        .toList();
   }
 
   private static Vm add(AddVm request, OperationContext context) {

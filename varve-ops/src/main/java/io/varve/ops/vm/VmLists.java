@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.ops.vm;
 
-import io.varve.engine.RefusedException;
 import io.varve.api.ApiException;
 import io.varve.api.Permission;
 import io.varve.api.Problem;
@@ -9,6 +8,7 @@ import io.varve.api.vm.ResolveVmList;
 import io.varve.api.vm.VmNames;
 import io.varve.engine.NotFoundException;
 import io.varve.engine.ProblemCode;
+import io.varve.engine.RefusedException;
 import io.varve.engine.view.EngineViews;
 import io.varve.engine.view.Hypervisors;
 import io.varve.engine.view.VmDirectory;
@@ -66,13 +66,17 @@ public final class VmLists {
   /// The name in Varve of the domain with this name.
   private static Optional<String> registeredAs(String domain, OperationContext context) {
     VmDirectory directory = VmDirectory.of(context.varve());
-    List<String> vms = directory.list().stream()
-        .map(VmDirectory.Listing::name)
-        .filter(
-            vm -> directory.guest(vm).filter(guest -> isAt(guest.address(), domain)).isPresent())
-        .toList();
+    List<String> vms =
+        directory.list().stream()
+            .map(VmDirectory.Listing::name)
+            .filter(vm ->
+                directory.guest(vm).filter(guest -> isAt(guest.address(), domain)).isPresent())
+            .toList();
     if (vms.size() > 1) {
-      throw new RefusedException(ProblemCode.CONFLICT, "several VMs have a domain '%s'".formatted(domain), "Name one of: " + String.join(", ", vms) + ".");
+      throw new RefusedException(
+          ProblemCode.CONFLICT,
+          "several VMs have a domain '%s'".formatted(domain),
+          "Name one of: " + String.join(", ", vms) + ".");
     }
     return vms.stream().findFirst();
   }
@@ -88,7 +92,8 @@ public final class VmLists {
   }
 
   private static boolean isAt(String address, String domain) {
-    return address.equals(VmAddresses.LIBVIRT + domain) || (address.contains("://") && address.substring(address.indexOf('#') + 1).equals(domain));
+    return address.equals(VmAddresses.LIBVIRT + domain)
+        || (address.contains("://") && address.substring(address.indexOf('#') + 1).equals(domain));
   }
 
   /// Warns if the snapshots of one name were taken separately.

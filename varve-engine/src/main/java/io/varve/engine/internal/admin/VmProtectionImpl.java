@@ -59,7 +59,9 @@ public final class VmProtectionImpl implements VmProtection {
     follows(vm, disks).forEach(follow -> destinations.add(follow.destination()));
     disks.forEach(disk -> replicas(disk).forEach(row -> destinations.add(row.destination())));
     for (String to : destinations) {
-      parts.add((to.startsWith("repo::") ? "backups to " : "replication to ") + (HiddenPools.hides(context, to) ? HiddenPools.PLACEHOLDER : to));
+      parts.add(
+          (to.startsWith("repo::") ? "backups to " : "replication to ")
+              + (HiddenPools.hides(context, to) ? HiddenPools.PLACEHOLDER : to));
     }
     if (!bootTests.subjectsOf(vm).isEmpty()) {
       parts.add("the boot tests");

@@ -72,7 +72,8 @@ public final class Holds {
             redact(context, hold),
             forget.isEmpty()
                 ? "Release it first: varve snapshot release " + snapshot
-                : "Stop sending the disk first (what was sent stays): " + String.join("; ", forget));
+                : "Stop sending the disk first (what was sent stays): "
+                    + String.join("; ", forget));
       }
     }
   }
