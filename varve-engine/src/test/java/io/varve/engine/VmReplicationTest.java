@@ -84,10 +84,7 @@ class VmReplicationTest {
       vm.write("vdb", 0, value, BLOCK);
       ReplicaLink.Results results = link.sendAll(what, Snapshotting.IF_CHANGED);
       assertThat(results.failed()).isEmpty();
-      assertThat(results.warnings())
-          .singleElement()
-          .asString()
-          .contains("vdc", "is not sent");
+      assertThat(results.warnings()).singleElement().asString().contains("vdc", "is not sent");
       assertReplicasAreOnTheOnlyVmSnapshot();
       assertThat(there.read("b", 0)).isEqualTo(value);
     }

@@ -188,14 +188,21 @@ class CommandTreeTest {
   void theJobsAreOnTheFirstScreen() {
     run("--help");
     assertThat(String.join("\n", out().lines().limit(23).toList()))
-        .contains("varve status", "vm revert", "vm clone", "vm protect --all", "snapshot files", "vm restore");
+        .contains(
+            "varve status",
+            "vm revert",
+            "vm clone",
+            "vm protect --all",
+            "snapshot files",
+            "vm restore");
   }
 
   @Test
   void everyVmCommandHasASection() {
     run("vm", "--help");
     assertThat(out())
-        .containsSubsequence("\nEveryday:\n  list", "\nBackup and recovery:\n  protect", "\nExamples:")
+        .containsSubsequence(
+            "\nEveryday:\n  list", "\nBackup and recovery:\n  protect", "\nExamples:")
         .doesNotContain("Other:", "Commands:");
   }
 

@@ -104,7 +104,8 @@ class VmTextTest {
             null,
             null,
             null,
-            null, null);
+            null,
+            null);
     assertThat(VmText.oldPaths(vm, List.of("vda")))
         .hasSize(2)
         .first()
@@ -136,7 +137,8 @@ class VmTextTest {
             null,
             null,
             null,
-            null, null);
+            null,
+            null);
     assertThat(VmText.tree(vm, false).stream().map(line -> line.marks() + line.node().name()))
         .containsExactly("one", "|- two", "|  `- three", "`- ");
   }
@@ -174,7 +176,8 @@ class VmTextTest {
             "Start it.",
             null,
             null,
-            null, null);
+            null,
+            null);
     assertThat(VmText.lines(vm))
         .containsExactly(
             "vm web: unreachable",

@@ -20,10 +20,10 @@ public final class WholeTree {
   }
 
   public static boolean isListed(CommandSpec spec) {
- return Help.isListed(spec);
- }
+    return Help.isListed(spec);
+  }
 
- public static String synopsis(CommandSpec spec) {
+  public static String synopsis(CommandSpec spec) {
     return Help.synopsis(spec);
   }
 

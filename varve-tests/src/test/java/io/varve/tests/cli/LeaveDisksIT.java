@@ -95,6 +95,37 @@ class LeaveDisksIT {
   }
 
   @Test
+  void aDomainIsFoundByItsNameAndToldThatItsDisksStay() throws IOException {
+    Cli varve = bed.host.cli;
+    String domain = "Windows 11";
+    bed.define("web");
+    bed.virsh("domrename web 'Windows 11'");
+    try {
+      varve.ok(
+          "vm", "protect", bed.address(domain), "--leave-disks", "--pool", "p", "--keep", "7d");
+      varve.ok("vm", "snapshot", domain + "@one");
+      varve.ok("vm", "protect", domain, "--to", "other");
+      varve.ok("vm", "snapshot", domain + "@two");
+      varve.ok("vm", "replicate", domain, "other");
+      varve.ok("vm", "delete", domain + "@one", "--yes");
+      varve.ok("vm", "restore", "other/" + domain + "@one", "--to-original", "--dry-run");
+      assertThat(varve.ok("vm", "delete", domain, "-n").out())
+          .startsWith("vm Windows-11: only its mirrors");
+      assertThat(varve.ok("vm", "show", domain).out())
+          .containsOnlyOnce("@two")
+          .containsPattern("@one .*vm restore --to-original +other")
+          .containsPattern("@two .*vm revert --to-original +the mirrors, other");
+      assertThat(varve.refused(2, "vm", "delete", domain).err())
+          .contains("deletes 2 mirrors", "the domain and its disks stay");
+    } finally {
+      bed.virsh("domrename 'Windows 11' web");
+    }
+    bed.ok("vm snapshot Windows-11@renamed");
+    assertThat(bed.fails("vm delete web --yes")).contains("registered as VM 'Windows-11'");
+    assertThat(bed.ok("vm delete Windows-11 --yes")).contains("the domain and its disks stay");
+  }
+
+  @Test
   void readsAStoppedVmOnlyAfterAChangeAndAdoptsItWithItsHistory() throws IOException {
     bed.define("web");
     bed.protect("web", "--to other --at 02:00");

@@ -84,7 +84,9 @@ class PolicyIT {
     assertThat(bed.ok(all + " --show"))
         .contains("covered web, with its own exclude vdb", "skipped db");
     bed.define(VirtInstall.BIOS, "tset-1", disk("tset-1", "vda"));
-    assertThat(bed.ok("status")).contains("excepted: ", "tset-1").doesNotContain("not protected", "next:");
+    assertThat(bed.ok("status"))
+        .contains("excepted: ", "tset-1")
+        .doesNotContain("not protected", "next:");
   }
 
   @Test

@@ -31,7 +31,7 @@ final class TypedStage implements AutoCloseable {
               + " .*(nas|vmhost):)|.*(\\.ova|--memory|@lunch|vm snapshot web@|"
               + " app,db|--to-original|--instant"
               + " --start|--undefine|--leave-disks|--cloud-init|--sysprep|protect"
- + " --all|DOMAIN)).*");
+              + " --all|DOMAIN)).*");
 
   /// They leave the stage as it was.
   private static final Pattern LOOKS =

@@ -166,6 +166,7 @@ class VmGroupIT {
 
     assertThat(snapshots("both")).hasSize(1);
     assertThat(snapshots("app")).isEmpty();
-    varve.ok("vm", "snapshot", "app,web@one", "--force");
+    varve.ok("vm", "snapshot", "web,app@one", "--force");
+    assertThat(varve.ok("vm", "show", "app").out()).contains("group app,web");
   }
 }

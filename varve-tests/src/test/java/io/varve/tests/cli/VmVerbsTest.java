@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.varve.tests.vm.TestVm;
 import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -50,6 +51,45 @@ class VmVerbsTest {
     assertThat(varve.refused(1, "snapshot", "create", "shop@one").err())
         .contains("'shop' is a VM: varve vm snapshot shop@one");
     assertThat(varve.refused(1, "vm", "show", "web").err()).doesNotContain("is a disk");
+    vm.end();
+  }
+
+  @Test
+  void aBackedUpVmIsDescribedOnceAndInItsOwnTerms() throws IOException {
+    Cli varve = new Cli(folder.resolve("home"));
+    varve.ok("pool", "create", "main", folder + "/main");
+    varve.ok("disk", "create", "shop", "1M");
+    Path password = Files.writeString(folder.resolve("password"), "secret");
+    varve.ok("repo", "add", "usb", folder + "/usb", "--password-file", password.toString());
+    TestVm vm = new TestVm("terms", Path.of(varve.ok("disk", "path", "shop").out().strip()));
+    varve.ok("vm", "add", "shop", vm.address());
+    assertThat(varve.ok("vm", "list").out()).contains("PROTECTION").endsWith("none\n");
+    assertThat(varve.ok("status").out()).startsWith("no problems found; 0 of ");
+
+    assertThat(varve.ok("vm", "protect", "shop", "--keep", "7d", "--to", "repo::usb").out())
+        .containsOnlyOnce("a snapshot every day")
+        .contains("back up to repo::usb", "vm shop: protected", "backup     repo::usb has @")
+        .doesNotContain("replica");
+
+    assertThat(varve.ok("vm", "list").out()).contains("7d to repo::usb");
+    assertThat(varve.ok("vm", "list", "-H").out().split("\t")).hasSize(6);
+    assertThat(varve.ok("status").out()).startsWith("no problems found; 1 of ").contains("BACKUP");
+    assertThat(varve.ok("vm", "show", "shop").out())
+        .containsOnlyOnce("@auto-")
+        .containsPattern("@auto-.*the VM, repo::usb");
+    assertThat(varve.ok("vm", "snapshot", "shop").out())
+        .containsPattern("^shop@manual-\\d{8}-\\d{6}: ");
+
+    Files.move(folder.resolve("usb"), folder.resolve("unplugged"));
+    varve.run("backup", "create", "vm:shop", "usb");
+    varve.run("upkeep");
+    assertThat(varve.run("status").out())
+        .startsWith("1 problem found, affecting shop\n! ")
+        .doesNotContain("replication");
+    Files.move(folder.resolve("unplugged"), folder.resolve("usb"));
+    assertThat(varve.ok("vm", "protect", "shop", "--off").out())
+        .contains("the backups stay")
+        .doesNotContain("replica");
     vm.end();
   }
 

@@ -30,7 +30,7 @@ final class CommandPages {
                 "These pages have the text of `--help`. [Scripts](../../cli.md) describes exit"
                     + " codes and output.")
             .block(index(root))
-.block("Restricted ssh keys run [varve copy serve](copy.md).")
+            .block("Restricted ssh keys run [varve copy serve](copy.md).")
             .block("## Global options")
             .block(options(root)));
     for (CommandSpec command : subcommands(root)) {
@@ -39,7 +39,8 @@ final class CommandPages {
       pages.put(command.name(), page);
     }
     // The one unlisted spelling with a page, because ssh keys name it.
-    CommandSpec serve = root.subcommands().get("copy").getSubcommands().get("serve").getCommandSpec();
+    CommandSpec serve =
+        root.subcommands().get("copy").getSubcommands().get("serve").getCommandSpec();
     Markdown page = new Markdown(serve.qualifiedName());
     describe(page, serve);
     pages.put("copy", page);
