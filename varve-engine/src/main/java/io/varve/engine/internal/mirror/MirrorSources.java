@@ -23,6 +23,7 @@ import io.varve.engine.vm.VmBackup;
 import io.varve.engine.vm.VmDescription;
 import io.varve.engine.vm.VmDisk;
 import io.varve.engine.vm.VmGoneException;
+import io.varve.engine.vm.VmState;
 import io.varve.image.words.ShellWord;
 import java.io.IOException;
 import java.util.ArrayList;
@@ -128,6 +129,14 @@ public record MirrorSources(Context context, VmConnector connector) {
 
   /// False if the VM's disks are as they were at the last pull, or if its domain is gone.
   public boolean needsPull(RegisteredVm vm) throws IOException {
+    // Only the images of a stopped VM can prove that they are unchanged.
+    if (connector
+        .view()
+        .survey(vm)
+        .filter(seen -> seen.description().state() != VmState.OFF)
+        .isPresent()) {
+      return true;
+    }
     Map<String, ResolvedDisk> mirrors = new VmMembership(context).mirrors(vm);
     try (VmSession session = connector.hypervisor(vm)) {
       String token = token(mirrors.values());
