@@ -252,8 +252,9 @@ final class VmProtect extends Action {
         PolicyText.rules(
             session, session.call(ProtectionOperations.LIST_RULES, new ListHostRules(libvirt)));
       } else {
+        String name = vm.contains("://") ? DomainNames.lookUp(session, vm) : vm;
         PolicyText.policy(
-            session, session.call(ProtectionOperations.SHOW_POLICY, new ShowPolicy(vm)));
+            session, session.call(ProtectionOperations.SHOW_POLICY, new ShowPolicy(name)));
       }
       return;
     }

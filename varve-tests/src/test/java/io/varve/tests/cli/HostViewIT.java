@@ -147,11 +147,14 @@ class HostViewIT {
       assertThat(lookups() - before).as(command).isEqualTo(3 + 1);
     }
 
+    assertThat(cli.ok("vm", "protect", daemon.uri() + "#two", "--show").out()).contains("24h");
+
     bed.virsh("desc stopped --config edited");
     now = now.plus(Duration.ofHours(1));
     cli.ok("upkeep");
-    assertThat(cli.ok("snapshot", "list", "vault/stopped", "-H")).hasLineCount(2);
-    assertThat(cli.ok("snapshot", "list", "vault/uefi", "-H")).hasLineCount(1);
+    // The list ends with a line for the current state.
+    assertThat(cli.ok("snapshot", "list", "vault/stopped", "-H").out()).hasLineCount(2 + 1);
+    assertThat(cli.ok("snapshot", "list", "vault/uefi", "-H").out()).hasLineCount(1 + 1);
   }
 
   private static long lookups() throws IOException {
