@@ -1,9 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
+
 import { Stack } from "@mantine/core";
 import { useQuery } from "@tanstack/react-query";
 import { command } from "../format/command";
 import { message } from "../format/message";
 import { CommandLine } from "../ui/CommandLine";
+import { Details } from "../ui/Details";
 import { Card, PageTitle, Tag } from "../ui/page";
 import { Loaded, Note } from "../ui/states";
 import { Members } from "./Members";
@@ -19,7 +21,9 @@ function NoCluster() {
           Hosts that share a CephFS can migrate VMs live, and take over the VMs of a failed host.
           Create the cluster here, then join two more hosts with the token that it prints.
         </div>
-        <CommandLine text={command("cluster create", "--address", "IP")} />
+        <Details label="The command that creates it">
+          <CommandLine text={command("cluster create", "--address", "IP")} />
+        </Details>
       </Stack>
     </Card>
   );

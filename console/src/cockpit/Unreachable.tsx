@@ -4,7 +4,7 @@ import { useInterval } from "@mantine/hooks";
 import { focusManager, useMutation } from "@tanstack/react-query";
 import { ApiError } from "../api/client";
 import { queryClient } from "../api/queries";
-import { CommandLine } from "../ui/CommandLine";
+import { EquivalentCommand } from "../ui/CommandLine";
 import { Card, PageTitle } from "../ui/page";
 import { useFlag } from "../ui/state";
 import { ErrorNote, Note } from "../ui/states";
@@ -36,7 +36,7 @@ export function StartServer() {
   return (
     <Stack mt="xs" maw={480}>
       <Checkbox label="Also start it at boot" {...atBootInput} />
-      <CommandLine text={words.join(" ")} />
+      <EquivalentCommand text={words.join(" ")} />
       {start.error && <ErrorNote error={start.error} />}
       {start.isSuccess && (
         <Note tone="warn" role="alert" title={`The service does not listen on ${SOCKET}`}>

@@ -23,7 +23,7 @@ import { timestamp } from "../format/units";
 import { useRoleBlock } from "../shell/session";
 import { SnapshotChoice, useSnapshotNames } from "../subject/SnapshotChoice";
 import { disksOf, type Subject } from "../subject/subject";
-import { CommandLine } from "../ui/CommandLine";
+import { EquivalentCommand } from "../ui/CommandLine";
 import { Bytes, Card, DataTable } from "../ui/page";
 import { useUrlState } from "../ui/state";
 import { Empty, Loaded, Note, Warnings } from "../ui/states";
@@ -248,7 +248,7 @@ export function FileBrowser({ title, disk, snapshot, children }: BrowserProps) {
         )}
       </Loaded>
       <div className="padded">
-        <CommandLine
+        <EquivalentCommand
           text={command(
             "snapshot files",
             `${diskOf(volume, disk)}@${snapshot}`,

@@ -2,7 +2,7 @@
 
 import { expect, test } from "vitest";
 import { command, option } from "./command";
-import { message, printable, problemText } from "./message";
+import { brief, message, printable } from "./message";
 import { interval, retention } from "./policy";
 import { relative, sentence, size } from "./units";
 
@@ -62,7 +62,14 @@ test("settings, places and layers are shown in words, except in a command", () =
   expect(message("It is in repo::usb. Run varve vm restore repo::usb/web")).toBe(
     "It is in repository usb. Run varve vm restore repo::usb/web",
   );
-  expect(problemText("/srv/main/layers/0a1b2c3d-11aa-4bcd.qcow2 is missing")).toBe(
+  expect(brief("/srv/main/layers/0a1b2c3d-11aa-4bcd.qcow2 is missing")).toBe(
     "The layer file 0a1b2c3d is missing",
   );
 });
+
+test.each([
+  ["End it: varve vm protect a --off. Then retry.", "End it: see Details. Then retry."],
+  ["Run 'varve doctor --fix' as root.", "Run the command under Details as root."],
+  ["/srv/varve is full; --keep sets a limit", "/srv/varve is full; “Retention” sets a limit"],
+  ["Run 'varve upkeep' for web--old.", "Run 'varve upkeep' for web--old."],
+])("a brief text has no options: %s", (text, expected) => expect(brief(text)).toBe(expected));

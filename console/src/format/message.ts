@@ -48,13 +48,38 @@ export function plainTerms(text: string, labels: Labels = () => undefined): stri
 export const LAYER_PATH =
   /(?:(?:its |the )?(?:layer|file) )?'?\/\S*\/layers\/([\da-f]{8})[\w-]*\.qcow2'?/;
 
-/** Like `message`, with local times and short names for layers. Not for a fix, which may need their paths. */
+/** Only the options whose field has another name. */
+const OPTION_LABELS: Record<string, string> = {
+  "dest-keep": "History at the destinations",
+  except: "VMs to leave out",
+  exclude: "Excluded disks",
+  keep: "Retention",
+  to: "Destination",
+};
+
+const OPTION = /(?<![\w-])--([a-z][a-z-]*)/g;
+
+/** A line of authorized_keys, a quoted command, or a command up to the end of its sentence. */
+const COMMAND =
+  /^.*command=".*$|'(?:varve|virsh|systemctl|qemu-img) [^']*'|(?<![\w/-])(?:varve|virsh|systemctl|qemu-img) .*?(?=[.,;] |\.?$)/gm;
+
+/** A text without paths of layers and without options of the command line. */
+export function brief(text: string): string {
+  return text
+    .replace(COMMAND, (line) =>
+      line.match(OPTION) || LAYER_PATH.test(line) ? "the command under Details" : line,
+    )
+    .replace(/: the command under/g, ": see")
+    .replace(OPTION, (_, name: string) => `“${OPTION_LABELS[name] ?? sentence(name)}”`)
+    .replace(new RegExp(LAYER_PATH, "gi"), "the layer file $1")
+    .replace(/^the (?=layer file |command under )/, "The ");
+}
+
+/** Like `message`, with local times. Not for a fix, whose command may contain a time. */
 export function problemText(text: string): string {
   return message(
-    text
-      .replace(new RegExp(LAYER_PATH, "g"), "the layer file $1")
-      .replace(/\d{4}-\d\d-\d\dT[\d:.]{8,18}Z/g, (time) =>
-        Number.isNaN(Date.parse(time)) ? time : timestamp(time),
-      ),
+    text.replace(/\d{4}-\d\d-\d\dT[\d:.]{8,18}Z/g, (time) =>
+      Number.isNaN(Date.parse(time)) ? time : timestamp(time),
+    ),
   );
 }

@@ -9,7 +9,7 @@ import { command } from "../format/command";
 import { count, size } from "../format/units";
 import { SnapshotChoice, useSnapshotNames } from "../subject/SnapshotChoice";
 import { isRunning, type Subject } from "../subject/subject";
-import { CommandLine } from "../ui/CommandLine";
+import { EquivalentCommand } from "../ui/CommandLine";
 import { Bytes, Card } from "../ui/page";
 import { useUrlState } from "../ui/state";
 import { ErrorNote, Loaded } from "../ui/states";
@@ -231,7 +231,7 @@ export function MapTab({ subject }: { subject: Subject }) {
                 </>
               )}
             </Loaded>
-            <CommandLine
+            <EquivalentCommand
               text={
                 changes.data
                   ? command("snapshot diff", `${disk}@${since}`, source)

@@ -7,8 +7,9 @@ import { diskUrl, vmUrl } from "../api/address";
 import type { Schemas } from "../api/client";
 import { repositoryUrl } from "../backup/repositoryDialogs";
 import { findingTitle, fixText } from "../format/finding";
-import { LAYER_PATH, printable, problemText } from "../format/message";
+import { problemText } from "../format/message";
 import { place, repositoryOf } from "../format/place";
+import { Brief, Details } from "../ui/Details";
 import { Card, Tag, type Tone } from "../ui/page";
 import { FixButton } from "./FixButton";
 
@@ -55,26 +56,23 @@ export function Attention({ items }: { items: Item[] }) {
                   {item.subjectKind === "job" ? "Background job" : place(item.subject)}
                 </Link>{" "}
                 <Tag tone={tone}>{findingTitle(item.code)}</Tag>
-                <div>{problemText(item.message)}</div>
+                <div>
+                  <Brief>{problemText(item.message)}</Brief>
+                </div>
                 {item.subjectKind === "vm" && vmsOf(item).length > 1 && (
                   <div className="small">VMs: {vmsOf(item).join(", ")}</div>
                 )}
-                <div className="muted small">{fixText(item.fix)}</div>
-                {LAYER_PATH.test(item.message) && (
-                  <details className="small">
-                    <summary>File names</summary>
-                    {printable(item.message)}
-                  </details>
-                )}
+                <div className="muted small">
+                  <Brief>{fixText(item.fix)}</Brief>
+                </div>
                 {item.alternatives.length > 0 && (
-                  <details className="small">
-                    <summary>Other fixes</summary>
+                  <Details label="Other fixes">
                     {item.alternatives.map((fix) => (
-                      <p key={fix.description}>
+                      <div key={fix.description}>
                         {fixText(fix)} <FixButton item={item} fix={fix} />
-                      </p>
+                      </div>
                     ))}
-                  </details>
+                  </Details>
                 )}
               </div>
               <FixButton item={item} fix={item.fix} fallback={reviewUrl(item)} />

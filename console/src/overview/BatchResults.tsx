@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
+
 import { Button } from "@mantine/core";
+import { Brief } from "../ui/Details";
 import { LongList } from "../ui/LongList";
 import { Card, Tag, type Tone } from "../ui/page";
 import { closeBatch, isPending, type Outcome, stopBatch, tally, useBatch } from "./batch";
@@ -52,7 +54,7 @@ export function BatchResults() {
               <span className="name">{name}</span> <Tag tone={TONES[state]}>{state}</Tag>
               {[...new Set(lines)].map((line) => (
                 <div key={line} className="muted small">
-                  {line}
+                  <Brief>{line}</Brief>
                 </div>
               ))}
             </div>

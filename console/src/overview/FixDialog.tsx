@@ -8,6 +8,7 @@ import { transport } from "../api/transport";
 import { fixText } from "../format/finding";
 import { message } from "../format/message";
 import { ActionDialog } from "../ui/ActionDialog";
+import { Brief } from "../ui/Details";
 import { Note } from "../ui/states";
 import type { Contract, fixRequest } from "./fixRequest";
 
@@ -56,7 +57,9 @@ export function FixDialog({ item, fix, request: { url, method, body } }: Props) 
       destructive={Boolean(fix.discards)}
       run={run}
     >
-      <div>{message(item.message)}</div>
+      <div>
+        <Brief>{message(item.message)}</Brief>
+      </div>
       <Note tone={fix.discards ? "warn" : "info"}>{fixText(fix)}</Note>
     </ActionDialog>
   );

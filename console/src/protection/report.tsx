@@ -4,6 +4,7 @@ import { Stack } from "@mantine/core";
 import type { Schemas } from "../api/client";
 import { message, plainTerms } from "../format/message";
 import { CommandLine } from "../ui/CommandLine";
+import { Brief, Details } from "../ui/Details";
 import type { Notice } from "../ui/notices";
 import { Note, Warnings } from "../ui/states";
 
@@ -20,27 +21,30 @@ const PARTS: Record<Schemas["ProtectionPart"], string> = {
   "boot-test": "Boot test",
 };
 
+const partName = (part: Schemas["ProtectionPart"], text: string) =>
+  part === "replica" && text.includes("repo::") ? "Backup" : PARTS[part];
+
 export function ProtectionPlan({ report }: { report: Report }) {
   const { steps, notes, authorizedKeys, retention, warnings = [] } = report;
   const deletes = retention.some(({ deleted }) => deleted !== 0);
   return (
     <Stack gap="xs">
+      {deletes && <Note tone="warn">This plan deletes history, which cannot be undone.</Note>}
+      <Warnings of={[...notes, ...warnings]} />
       <Note tone="info" title={steps.length > 0 ? "Plan" : "There is nothing to do"}>
         <ol className="steps">
           {steps.map(({ part, text }) => (
             <li key={`${part} ${text}`}>
-              {PARTS[part]}: {plainTerms(text)}
+              {partName(part, text)}: <Brief>{plainTerms(text)}</Brief>
             </li>
           ))}
         </ol>
       </Note>
-      {deletes && <Note tone="warn">This plan deletes history, which cannot be undone.</Note>}
-      <Warnings of={[...notes, ...warnings]} />
+
       {authorizedKeys.length > 0 && (
-        <>
-          <div>To restrict this host's keys, use these lines in authorized_keys there:</div>
+        <Details label="Lines for authorized_keys there, which restrict this host's keys">
           <CommandLine text={authorizedKeys.join("\n")} label="Copy the lines" />
-        </>
+        </Details>
       )}
     </Stack>
   );
@@ -49,8 +53,8 @@ export function ProtectionPlan({ report }: { report: Report }) {
 /** A report is a failure if one step has failed, although the request has succeeded. */
 export function protectionNotice(report: Report, success: string): Notice {
   const { vm, ok, steps, notes, warnings = [] } = report;
-  const failures = steps.flatMap(({ part, problem, cure }) =>
-    problem ? [`${PARTS[part]}: ${problem}. ${message(cure ?? "")}`] : [],
+  const failures = steps.flatMap(({ part, text, problem, cure }) =>
+    problem ? [`${partName(part, text)}: ${problem}. ${message(cure ?? "")}`] : [],
   );
   return {
     text: ok ? success : `The protection of ${vm} is incomplete.`,

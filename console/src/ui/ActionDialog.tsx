@@ -7,7 +7,7 @@ import { OperationRow } from "../activity/OperationRow";
 import { isActive, ownOperations } from "../api/operations";
 import { refresh } from "../api/queries";
 import type { Labels } from "../format/message";
-import { CommandLine } from "./CommandLine";
+import { EquivalentCommand } from "./CommandLine";
 import { closeDialog, Dialog, openDialogKey } from "./dialogs";
 import { type Notice, notify, notifyError } from "./notices";
 import type { Plan } from "./plan";
@@ -141,7 +141,7 @@ export function ActionDialog(props: Props) {
           <div className="action-fields">
             <Stack>
               {children}
-              <CommandLine text={command} />
+              <EquivalentCommand text={command} />
             </Stack>
           </div>
           {plan?.element && (

@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
+
 import { ActionIcon } from "@mantine/core";
 import { useClipboard } from "@mantine/hooks";
 import { IconCheck, IconCopy } from "@tabler/icons-react";
+import { Details } from "./Details";
 
 /** Text to copy: by default, the command that does the same as an action. */
 export function CommandLine({
@@ -26,5 +28,14 @@ export function CommandLine({
         {clipboard.copied ? <IconCheck size={16} /> : <IconCopy size={16} />}
       </ActionIcon>
     </div>
+  );
+}
+
+/** The command that does the same as a form or a view, hidden until the user opens it. */
+export function EquivalentCommand({ text }: { text: string }) {
+  return (
+    <Details label="Equivalent command">
+      <CommandLine text={text} />
+    </Details>
   );
 }

@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
+
 import { Button, CloseButton } from "@mantine/core";
 import { ApiError } from "../api/client";
 import { refresh } from "../api/queries";
 import { type Labels, message } from "../format/message";
+import { Brief } from "./Details";
 import type { Tone } from "./page";
 import { createStore } from "./store";
 
@@ -51,10 +53,10 @@ export function Notices() {
       {store.useValue().map(({ id, tone, text, warnings, undo }) => (
         <div key={id} className="card" data-tone={tone}>
           <div className="grow">
-            {text}
+            <Brief>{text}</Brief>
             {warnings?.map((warning) => (
               <div key={warning} className="muted small">
-                {warning}
+                <Brief>{warning}</Brief>
               </div>
             ))}
           </div>

@@ -1,9 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
+
 import { Button, Skeleton, Stack } from "@mantine/core";
 import { type UseQueryResult, useIsMutating } from "@tanstack/react-query";
 import { createContext, type ReactNode, use } from "react";
 import { ApiError } from "../api/client";
 import { type Labels, message } from "../format/message";
+import { Brief } from "./Details";
 import type { Tone } from "./page";
 
 /** The labels of the surrounding form, which messages use for the fields of its request. */
@@ -12,8 +14,14 @@ export const FormLabels = createContext<Labels | undefined>(undefined);
 export function Note(props: { tone?: Tone; title?: string; role?: "alert"; children?: ReactNode }) {
   return (
     <div className="note" data-tone={props.tone} role={props.role}>
-      {props.title && <strong>{props.title}</strong>}
-      <div>{props.children}</div>
+      {props.title && (
+        <strong>
+          <Brief>{props.title}</Brief>
+        </strong>
+      )}
+      <div>
+        <Brief>{props.children}</Brief>
+      </div>
     </div>
   );
 }
