@@ -74,7 +74,7 @@ test("does not take a VM for the one that had its name before", async ({ page })
 
   await page.goto(`${host.origin}/vms/shop/timeline`);
   await button(page, "Restore noon").click();
-  const replica = dialog(page).getByLabel("Replica", { exact: true });
+  const replica = dialog(page).getByLabel("VM", { exact: true });
   const { id } = await host.call("GET", "/vms/shop");
   await expect.soft(replica).toHaveValue(`repo::offsite/shop#${id}`);
   await plan(page, "shop-restored continues from noon");

@@ -20,3 +20,5 @@ export function diskUrl(address: string): string {
 export function vmUrl(name: string): string {
   return `/vms/${encodeURIComponent(name)}`;
 }
+
+export const poolsOf = (disks: string[]) => [...new Set(disks.map((disk) => diskPath(disk).pool))];

@@ -24,7 +24,17 @@ const TITLES: Partial<Record<Schemas["FindingCode"], string>> = {
   "upkeep-stopped": "Schedules are not running",
 };
 
-export const findingTitle = (code: Schemas["FindingCode"]) => TITLES[code] ?? sentence(code);
+/** For a finding about a repository. */
+const BACKUP_TITLES: typeof TITLES = {
+  "replica-behind": "Backup behind",
+  "replica-retention": "Backup retention",
+  "replication-failed": "Backup failed",
+};
+
+export function findingTitle({ code, subject, message }: Schemas["AttentionItem"]): string {
+  const isBackup = /repo::|\brepository /.test(`${subject} ${message}`);
+  return (isBackup && BACKUP_TITLES[code]) || (TITLES[code] ?? sentence(code));
+}
 
 /** What a fix does. It keeps its command only if the console cannot run it. */
 export function fixText({

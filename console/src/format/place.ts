@@ -7,3 +7,6 @@ export const repositoryOf = (to: string) => /^repo::(.+)/.exec(to)?.[1];
 export const place = (to: string) => to.replace(/^repo::/, "repository ");
 
 export const placeOption = (value: string) => ({ value, label: place(value) });
+
+/** What a destination stores. */
+export const copyNoun = (to: string) => (repositoryOf(to) ? "backup" : "replica");

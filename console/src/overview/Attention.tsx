@@ -55,7 +55,7 @@ export function Attention({ items }: { items: Item[] }) {
                 <Link className="name" href={subjectUrl(item)}>
                   {item.subjectKind === "job" ? "Background job" : place(item.subject)}
                 </Link>{" "}
-                <Tag tone={tone}>{findingTitle(item.code)}</Tag>
+                <Tag tone={tone}>{findingTitle(item)}</Tag>
                 <div>
                   <Brief>{problemText(item.message)}</Brief>
                 </div>

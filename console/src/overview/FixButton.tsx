@@ -8,6 +8,7 @@ import { result, type Schemas } from "../api/client";
 import { longApi } from "../api/operations";
 import { BackUpDialog } from "../backup/repositoryDialogs";
 import { command } from "../format/command";
+import { repositoryOf } from "../format/place";
 import { ScrubDialog } from "../protection/Checksums";
 import { ExamineDialog } from "../settings/poolDialogs";
 import { ReplicateDialog } from "../settings/ReplicateDialog";
@@ -72,7 +73,9 @@ export function FixButton(props: Props) {
       );
     case "sendDisks":
       return (
-        <ActionButton dialog={<ReplicateDialog what={what} to={to} />}>Replicate</ActionButton>
+        <ActionButton dialog={<ReplicateDialog what={what} to={to} />}>
+          {repositoryOf(to) ? "Back up" : "Replicate"}
+        </ActionButton>
       );
     case "createBackups":
       return (

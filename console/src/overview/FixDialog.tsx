@@ -7,6 +7,7 @@ import { STATIC } from "../api/queries";
 import { transport } from "../api/transport";
 import { fixText } from "../format/finding";
 import { message } from "../format/message";
+import { place } from "../format/place";
 import { ActionDialog } from "../ui/ActionDialog";
 import { Brief } from "../ui/Details";
 import { Note } from "../ui/states";
@@ -36,6 +37,7 @@ type Props = {
 
 /** Runs any fix, and reports whether the finding has gone. */
 export function FixDialog({ item, fix, request: { url, method, body } }: Props) {
+  const restores = fix.operationId === "restoreVm";
   async function run() {
     const { warnings = [] } = await result(
       outcome<{ warnings?: string[] }>(longFetch(url, method, body)),
@@ -51,8 +53,8 @@ export function FixDialog({ item, fix, request: { url, method, body } }: Props) 
   }
   return (
     <ActionDialog
-      title={`Fix ${item.subject}`}
-      submitLabel="Run"
+      title={`${restores ? "Restore" : "Fix"} ${place(item.subject)}`}
+      submitLabel={restores ? "Restore" : "Run"}
       command={fix.command ?? ""}
       destructive={Boolean(fix.discards)}
       run={run}

@@ -27,7 +27,7 @@ export function SubjectRow({ row, copies, trouble, selected, onSelect }: Props) 
   ) : (
     <Tag>{kind === "disk" ? "disk without VM" : "only in libvirt"}</Tag>
   );
-  const destinations = <Destinations disks={row.disks} copies={copies} />;
+  const destinations = <Destinations row={row} copies={copies} />;
   return (
     <Table.Tr data-mark={trouble ? "trouble" : unprotected ? "unprotected" : undefined}>
       <Table.Td pr={0}>

@@ -65,7 +65,7 @@ function trouble(row: Row, attention: Props["attention"]): string | undefined {
         ? row.kind === "vm" && (subject === row.name || affects.includes(`vm:${row.name}`))
         : row.disks.includes(subject)),
   );
-  return item ? findingTitle(item.code) : row.problem ? "Unavailable" : undefined;
+  return item ? findingTitle(item) : row.problem ? "Unavailable" : undefined;
 }
 
 export function SubjectTable({ rows, attention }: Props) {

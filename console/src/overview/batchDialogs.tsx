@@ -291,7 +291,7 @@ export function ProtectManyDialog({ rows }: Props) {
           <Checkbox
             label="Keep their disks where they are"
             name="leaveDisks"
-            description="They can then be cloned and restored, but not reverted. Otherwise their disks move into the pool."
+            description="The pool then stores a mirror of each. Otherwise their disks move into the pool."
             {...leaveDisksInput}
           />
         </>

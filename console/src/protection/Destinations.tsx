@@ -1,13 +1,27 @@
 // SPDX-License-Identifier: Apache-2.0
+
+import { poolsOf } from "../api/address";
 import type { Schemas } from "../api/client";
 import { place } from "../format/place";
+import type { Row } from "../overview/rows";
 import { Tag, Time } from "../ui/page";
 
-type Props = { disks: string[]; copies: Schemas["Replica"][] | undefined };
+type Props = { row: Row; copies: Schemas["Replica"][] | undefined };
 
-/** A line for each destination of some disks, with the state of the one that is furthest behind. */
-export function Destinations({ disks, copies }: Props) {
+/** A line for each destination of a VM or disk, with the state of the one that is furthest behind. */
+export function Destinations({ row, copies }: Props) {
+  const { disks } = row;
   const own = copies?.filter(({ disk }) => disks.includes(disk));
+  // Without a destination, only mirrors can be on other storage.
+  if (own?.length === 0 && row.redundancy?.otherStorage && row.newestSnapshot)
+    return (
+      <div className="grow">
+        mirror in {poolsOf(disks).join(", ")}{" "}
+        <span className="muted small">
+          <Time value={row.newestSnapshot.created} />
+        </span>
+      </div>
+    );
   if (!own?.length) return <span className="muted">{own ? "none" : "–"}</span>;
   return [...new Set(own.map(({ to }) => to))].map((to) => {
     const parts = own.filter((each) => each.to === to);

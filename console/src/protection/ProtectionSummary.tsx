@@ -25,7 +25,13 @@ function Part(props: { label: string; setting: string | null; children: ReactNod
 }
 
 /** The newest snapshot, replica and boot test of a VM, each with the setting that renews it. */
-export function ProtectionSummary({ row }: { row: Schemas["OverviewRow"] }) {
+export function ProtectionSummary({
+  row,
+  mirrored,
+}: {
+  row: Schemas["OverviewRow"];
+  mirrored: boolean;
+}) {
   const { protection, newestSnapshot, bootTest } = row;
   const copies = useQuery(copiesQuery).data?.copies;
   const beside = row.redundancy?.sameStorage ?? [];
@@ -44,10 +50,12 @@ export function ProtectionSummary({ row }: { row: Schemas["OverviewRow"] }) {
           setting={
             protection.to.length > 0
               ? `sent automatically to ${protection.to.map(place).join(", ")}${history}`
-              : null
+              : mirrored
+                ? "each snapshot updates its mirrors"
+                : null
           }
         >
-          <Destinations disks={row.disks} copies={copies} />
+          <Destinations row={row} copies={copies} />
         </Part>
         <Part
           label="Last boot test"
@@ -68,8 +76,10 @@ export function ProtectionSummary({ row }: { row: Schemas["OverviewRow"] }) {
       ) : (
         exposure(row) && (
           <Note tone="warn">
-            It has snapshots only, which would be lost with its disks. Add a destination on other
-            storage.
+            {mirrored
+              ? "Its mirrors are on the same file system as its disks, and would be lost with them."
+              : "It has snapshots only, which would be lost with its disks."}{" "}
+            Add a destination on other storage.
           </Note>
         )
       )}

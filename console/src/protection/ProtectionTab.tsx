@@ -91,13 +91,15 @@ function VmReplicas({ vm }: Props) {
     <ActionButton dialog={<ReplicateDialog what={what} disks={disks} />}>Replicate</ActionButton>
   );
   return (
-    <Card title="Replicas" actions={replicate}>
+    <Card title="Replicas and backups" actions={replicate}>
       {stored.error && <ErrorNote error={stored.error} />}
       <Loaded query={sent}>
         {(copies) =>
           copies.length + others.length === 0 ? (
-            <Empty title="No replica">
-              A snapshot is lost with its disk. Replicate it to other storage.
+            <Empty title={vm.mirrored ? "Its mirrors are its only copy" : "No replica or backup"}>
+              {vm.mirrored
+                ? "Add a destination to keep a second copy elsewhere."
+                : "A snapshot is lost with its disk. Copy it to other storage."}
             </Empty>
           ) : (
             <ul className="rows">

@@ -47,7 +47,7 @@ export function useReplicaChoice(preset: Preset) {
   // The first option is the default, and must not be another VM than the one that was asked for.
   const unmatched = preset.vm && !initial && replicas.length > 0;
   const [source, vmField] = useChoice({
-    label: "Replica",
+    label: "VM",
     name: "source",
     options: query.isLoading
       ? undefined
@@ -69,7 +69,7 @@ export function useReplicaChoice(preset: Preset) {
           loading={query.isFetching}
           onClick={() => (enabled ? query.refetch() : setConfirmed(location))}
         >
-          List its replicas
+          List its VMs
         </Button>
       )}
       {query.error && <ErrorNote error={query.error} />}

@@ -228,7 +228,7 @@ export function RestoreDialog({ state, ...preset }: Preset & { state?: Schemas["
       )}
       <Checkbox
         label="Trust its definition"
-        description="Keeps host paths and devices. Anyone who can write the replica then controls this host."
+        description="Keeps host paths and devices. Anyone who can write to the source then controls this host."
         name="trustDefinition"
         {...trustInput}
       />

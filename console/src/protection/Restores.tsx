@@ -53,7 +53,7 @@ function RestoreRow({
         <Tag tone={active ? "info" : "bad"}>{active ? "copying" : "interrupted"}</Tag>
         {live && !historyOnly && (
           <div className="muted small">
-            The guest depends on its replica until the copy is complete.
+            The guest depends on the source until the copy is complete.
           </div>
         )}
       </div>

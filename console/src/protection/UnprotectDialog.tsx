@@ -25,7 +25,7 @@ export function UnprotectDialog({ vm }: { vm: string }) {
       ready={plan.isSuccess}
       run={async () => protectionNotice(await unprotect(false), `Ended the protection of ${vm}.`)}
     >
-      <div>Its snapshots and replicas stay.</div>
+      <div>Its snapshots, replicas and backups stay.</div>
       <Loaded query={plan}>{(report) => <ProtectionPlan report={report} />}</Loaded>
     </ActionDialog>
   );

@@ -6,7 +6,7 @@ import { diskPath } from "../api/address";
 import { result } from "../api/client";
 import { longApi } from "../api/operations";
 import { command } from "../format/command";
-import { place, placeOption } from "../format/place";
+import { copyNoun, place, placeOption, repositoryOf } from "../format/place";
 import { count, size } from "../format/units";
 import { useDestinations } from "../protection/queries";
 import { ActionDialog } from "../ui/ActionDialog";
@@ -31,6 +31,7 @@ export function ReplicateDialog(props: { what?: string; to?: string; disks?: str
     },
     focus: true,
   });
+  const [verb, done] = repositoryOf(to) ? ["Back up", "Backed up"] : ["Replicate", "Replicated"];
   const [follow, followInput] = useFlag(!props.to);
   const [memory, memoryInput] = useFlag();
   const [takeOver, takeOverInput] = useFlag();
@@ -42,7 +43,7 @@ export function ReplicateDialog(props: { what?: string; to?: string; disks?: str
     );
     const sent = size(copies.reduce((sum, each) => sum + each.sentBytes, 0));
     return {
-      text: `Replicated ${copies.length} of ${count(copies.length + failed.length, "disk")} to ${place(to)}; sent ${sent}.`,
+      text: `${done} ${copies.length} of ${count(copies.length + failed.length, "disk")} to ${place(to)}; sent ${sent}.`,
       failed: failed.length > 0,
       warnings: [
         ...failed.map((each) => `${each.disk}: ${each.reason}. ${each.cure}`),
@@ -53,8 +54,8 @@ export function ReplicateDialog(props: { what?: string; to?: string; disks?: str
   }
   return (
     <ActionDialog
-      title={props.what ? `Replicate ${nameOf(props.what)}` : "Replicate"}
-      submitLabel="Replicate"
+      title={props.what ? `${verb} ${nameOf(props.what)}` : verb}
+      submitLabel={verb}
       command={command(
         isVm ? "vm replicate" : "replica send",
         isVm ? nameOf(what) : what || "WHAT",
@@ -68,7 +69,11 @@ export function ReplicateDialog(props: { what?: string; to?: string; disks?: str
     >
       {!props.what && <SubjectChoice value={what} onChange={setWhat} />}
       {toField}
-      <Checkbox label="Update the replica on every upkeep" name="follow" {...followInput} />
+      <Checkbox
+        label={`Update the ${copyNoun(to)} on every upkeep`}
+        name="follow"
+        {...followInput}
+      />
       {isVm && <Checkbox label="Include saved memory" name="memory" {...memoryInput} />}
       <Checkbox
         label="Take over"

@@ -8,7 +8,7 @@ import { api, result, type Schemas } from "../api/client";
 import { longApi } from "../api/operations";
 import { command } from "../format/command";
 import { message } from "../format/message";
-import { place } from "../format/place";
+import { copyNoun, place, repositoryOf } from "../format/place";
 import { count } from "../format/units";
 import { copiesQuery } from "../protection/queries";
 import { ActionButton } from "../ui/ActionButton";
@@ -24,22 +24,24 @@ import { nameOf } from "./SubjectChoice";
 /** The replication of a disk or a VM to one destination. */
 type Target = { what: string; to: string };
 
+const sending = (to: string) => (repositoryOf(to) ? "backing up" : "replicating");
+
 function StopDialog({ what, to }: Target) {
   async function run() {
     const { warnings } = await result(api.DELETE("/copies", { params: { query: { what, to } } }));
-    return { text: `Stopped replicating ${nameOf(what)} to ${place(to)}.`, warnings };
+    return { text: `Stopped ${sending(to)} ${nameOf(what)} to ${place(to)}.`, warnings };
   }
   return (
     <ActionDialog
-      title={`Stop replicating ${nameOf(what)}`}
+      title={`Stop ${sending(to)} ${nameOf(what)}`}
       submitLabel="Stop"
       destructive
       command={command("replica forget", what, to)}
       run={run}
     >
       <Note tone="warn">
-        The replica in {place(to)} stays, and is no longer updated. The last snapshot that was sent
-        is no longer held for it.
+        The {copyNoun(to)} in {place(to)} stays, and is no longer updated. The last snapshot that
+        was sent is no longer held for it.
       </Note>
     </ActionDialog>
   );
@@ -54,13 +56,13 @@ async function compare({ what, to }: Target) {
   const differences = comparisons
     .filter((each) => !each.equal)
     .flatMap((each) => [
-      each.problem ?? `${each.disk}@${each.snapshot} differs from its replica.`,
+      each.problem ?? `${each.disk}@${each.snapshot} differs from its ${copyNoun(to)}.`,
       ...(each.cure ? [each.cure] : []),
     ]);
   return {
     text: ok
-      ? `The replica in ${place(to)} equals ${nameOf(what)}@${comparisons[0]?.snapshot}.`
-      : `The replica in ${place(to)} could not be confirmed.`,
+      ? `The ${copyNoun(to)} in ${place(to)} equals ${nameOf(what)}@${comparisons[0]?.snapshot}.`
+      : `The ${copyNoun(to)} in ${place(to)} could not be confirmed.`,
     failed: !ok,
     warnings: [...differences, ...warnings],
   };
@@ -128,10 +130,10 @@ export function ReplicationRow({ what, to, copies, disks, children }: RowProps) 
       </div>
       {children}
       <ActionButton dialog={<ReplicateDialog what={what} to={to} />}>Update</ActionButton>
-      <ActionMenu label={`More actions for the replica of ${name} in ${place(to)}`}>
+      <ActionMenu label={`More actions for the ${copyNoun(to)} of ${name} in ${place(to)}`}>
         <ActionItem onClick={() => perform(() => compare({ what, to }))}>Compare</ActionItem>
         <ActionItem destructive dialog={<StopDialog what={what} to={to} />}>
-          Stop replicating
+          {`Stop ${sending(to)}`}
         </ActionItem>
       </ActionMenu>
     </li>
@@ -144,7 +146,7 @@ export function Replication() {
     <>
       <Warnings of={query.data?.unreadablePools.map((each) => `${each.pool}: ${each.reason}`)} />
       <Card
-        title="Replicas"
+        title="Replicas and backups"
         actions={
           <ActionButton variant="filled" dialog={<ReplicateDialog />}>
             Replicate
@@ -159,7 +161,7 @@ export function Replication() {
               </Empty>
             ) : (
               <LongList
-                noun="replicas"
+                noun="copies"
                 rows={problemsFirst(copies).map((each) => [
                   `${each.disk} ${place(each.to)}`,
                   <ReplicationRow

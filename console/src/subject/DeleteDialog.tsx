@@ -174,6 +174,7 @@ export function DeleteVmDialog({ vm }: { vm: Schemas["Vm"] }) {
   const [grace, graceField] = useGrace(disksOf(vm)[0] ?? "", true);
   const [undefine, undefineInput] = useFlag();
   const path = { vm: vm.name };
+  const what = vm.mirrored ? `the mirrors of ${vm.name}` : vm.name;
   const query = useQuery({
     queryKey: ["delete-vm-preview", vm.name],
     gcTime: 0,
@@ -188,13 +189,13 @@ export function DeleteVmDialog({ vm }: { vm: Schemas["Vm"] }) {
     );
     if (done.failure)
       return {
-        text: `Deleted only a part of ${vm.name}.`,
+        text: `Deleted only a part of ${what}.`,
         failed: true,
         warnings: [done.failure.detail],
       };
     navigate("/");
     return {
-      text: `Deleted ${vm.name}. ${outcome(done.deletions, done.freedBytes + (query.data?.memoryBytes ?? 0))}`,
+      text: `Deleted ${what}. ${outcome(done.deletions, done.freedBytes + (query.data?.memoryBytes ?? 0))}`,
       warnings: [
         ...(done.undefineCommand ? [`To delete its definition too: ${done.undefineCommand}`] : []),
         ...heldWarning(done.heldBytes),
@@ -205,7 +206,7 @@ export function DeleteVmDialog({ vm }: { vm: Schemas["Vm"] }) {
 
   return (
     <ActionDialog
-      title={`Delete ${vm.name} with its disks and snapshots`}
+      title={`Delete ${what} with ${vm.mirrored ? "their" : "its disks and"} snapshots`}
       submitLabel="Delete"
       destructive
       command={command("vm delete", vm.name, option("--grace", grace), undefine && "--undefine")}
@@ -215,8 +216,9 @@ export function DeleteVmDialog({ vm }: { vm: Schemas["Vm"] }) {
       <Loaded query={query}>
         {({ previews, memoryBytes, excluded, ended }) => (
           <>
+            {vm.mirrored && <Note tone="info">The VM and its own disks are not changed.</Note>}
             <Note tone="bad">
-              Deletes {previews.map(({ disk }) => disk).join(", ")}. Replicas stay
+              Deletes {previews.map(({ disk }) => disk).join(", ")}. Replicas and backups stay
               {excluded.map(({ source }) => `, and so does ${source}`)}.
               {ended.length > 0 && ` Ends ${ended.join(", ")}.`}
             </Note>

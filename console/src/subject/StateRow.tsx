@@ -48,7 +48,7 @@ export function StateRow(props: Props) {
       <div className="grow">
         <Group gap={6}>
           <span className="name">{state.name}</span>
-          {state.local && <Tag tone="good">on the VM</Tag>}
+          {state.local && <Tag tone="good">{vm.mirrored ? "in its mirrors" : "on the VM"}</Tag>}
           {state.destinations.map((to) => (
             <Tag key={to}>{place(to)}</Tag>
           ))}
@@ -76,7 +76,7 @@ export function StateRow(props: Props) {
           aria-label={`Restore ${state.name}`}
           blocked={
             !location &&
-            "No replica or backup has it. To get a second VM, clone it under Snapshots."
+            "No destination has it. Use Revert, or clone it under Snapshots to get a second VM."
           }
           dialog={<RestoreDialog location={location} vm={vm.name} id={vm.id} state={state} />}
         >

@@ -91,7 +91,7 @@ export function VmActions({ vm, disk, protection }: Props) {
         )}
         {disk && (
           <ActionItem dialog={<MoveDialog subject={{ disk, vm }} />}>
-            Move to another pool
+            {vm.mirrored ? "Move its mirrors" : "Move to another pool"}
           </ActionItem>
         )}
         {disk && !vm.mirrored && (
@@ -103,20 +103,17 @@ export function VmActions({ vm, disk, protection }: Props) {
             End protection
           </ActionItem>
         )}
-        <ActionItem
-          destructive
-          needs="admin"
-          blocked={Boolean(vm.mirrored) && "It keeps its own disks already."}
-          dialog={<ReleaseVmDialog vm={name} />}
-        >
-          Release from Varve
-        </ActionItem>
+        {!vm.mirrored && (
+          <ActionItem destructive needs="admin" dialog={<ReleaseVmDialog vm={name} />}>
+            Release from Varve
+          </ActionItem>
+        )}
         <ActionItem
           destructive
           blocked={running && !vm.mirrored && "Stop it first."}
           dialog={<DeleteVmDialog vm={vm} />}
         >
-          Delete VM
+          {vm.mirrored ? "Delete its mirrors" : "Delete VM"}
         </ActionItem>
       </ActionMenu>
     </>

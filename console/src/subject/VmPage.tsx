@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import { useQuery } from "@tanstack/react-query";
+import { poolsOf } from "../api/address";
 import { vmQuery } from "../api/queries";
 import { repeats } from "../format/finding";
 import { problemText } from "../format/message";
@@ -46,7 +47,7 @@ export function VmPage({ name, tab }: { name: string; tab: string | undefined })
               ? "without libvirt"
               : `libvirt domain ${vm.address.replace(/^libvirt:([^#]*#)?/, "")}`,
             vm.program,
-            count(recorded.length, vm.mirrored ? "mirrored disk" : "disk"),
+            count(recorded.length, "disk") + (vm.mirrored ? " left in place" : ""),
           ]
             .filter(Boolean)
             .join(" · ")
@@ -59,7 +60,10 @@ export function VmPage({ name, tab }: { name: string; tab: string | undefined })
             dialog={
               <ReplaceDialog
                 vm={name}
-                destinations={status.data?.row?.protection.to ?? []}
+                destinations={[
+                  ...(vm.mirrored ? poolsOf(recorded) : []),
+                  ...(status.data?.row?.protection.to ?? []),
+                ]}
                 mirrored={Boolean(vm.mirrored)}
               />
             }
@@ -86,7 +90,7 @@ export function VmPage({ name, tab }: { name: string; tab: string | undefined })
               {({ row, attention }) => (
                 <>
                   {attention.length > 0 && <Attention items={attention} />}
-                  {row && <ProtectionSummary row={row} />}
+                  {row && <ProtectionSummary row={row} mirrored={Boolean(vm.mirrored)} />}
                 </>
               )}
             </Loaded>
@@ -94,7 +98,13 @@ export function VmPage({ name, tab }: { name: string; tab: string | undefined })
               <SubjectTabs subject={{ disk, vm }} tab={tab} />
             ) : recorded.length > 0 ? (
               <Card>
-                <Empty title="This VM cannot open its disks">
+                <Empty
+                  title={
+                    vm.mirrored
+                      ? "The mirrors of this VM cannot be read"
+                      : "This VM cannot open its disks"
+                  }
+                >
                   <p>A replica or backup can replace them, also with an older state.</p>
                   <ActionButton
                     needs="admin"
@@ -113,7 +123,7 @@ export function VmPage({ name, tab }: { name: string; tab: string | undefined })
             ) : (
               <Card>
                 <Empty title="This VM has no disk in a pool">
-                  Protect it, and its disks move into a pool.
+                  Protect it, to mirror its disks or to move them into a pool.
                 </Empty>
               </Card>
             )}
