@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { expect, type Page } from "@playwright/test";
 import { findings } from "./findings";
 import { Host } from "./host";
-import { button, dialog, notices, plan, submit, test } from "./site";
+import { button, choose, dialog, notices, plan, submit, test } from "./site";
 
 test.describe.configure({ mode: "serial" });
 
@@ -151,6 +151,42 @@ test("sets and tests a hook for each event of the API", async ({ page }) => {
     await expect.poll(() => readFileSync(marker).length).toBe(index + 1);
   }
   await expect(notices(page)).toContainText("The hook note succeeded");
+});
+
+test("snapshots, protects, reverts and clones a group", async ({ page }) => {
+  for (const name of ["app", "db"])
+    await host.site.varve("vm", "adopt", await host.libvirt.define(name), "--pool", "main");
+  await page.goto(host.origin);
+  for (const name of ["app", "db"])
+    await row(page, name)
+      .filter({ hasText: `main/${name}` })
+      .getByRole("checkbox")
+      .check();
+  await choose(page, "Take a group snapshot", "Group");
+  await page.getByRole("textbox", { name: "Name" }).fill("release");
+  await submit(page);
+  await choose(page, "Protect as a group", "Group");
+  await dialog(page).getByLabel("Retention").fill("3d");
+  await plan(page, "3 daily");
+  await submit(page);
+
+  await page.goto(`${host.origin}/vms/app?select=release`);
+  await choose(page, "Revert the group", "Group of app, db");
+  await plan(page, "Reverts main/db.");
+  await submit(page);
+  const snapshots = async () => (await host.call("GET", "/vms/db")).snapshots;
+  expect(await snapshots()).toContainEqual(
+    expect.objectContaining({ name: "release", current: true }),
+  );
+  await choose(page, "Clone the group", "Group of app, db");
+  await submit(page);
+  await expect(row(page, "test-db")).toBeVisible();
+
+  await page.goto(`${host.origin}/vms/app?select=release`);
+  await choose(page, "Delete from the group", "Group of app, db");
+  await plan(page, "frees");
+  await submit(page);
+  expect(await snapshots()).not.toContainEqual(expect.objectContaining({ name: "release" }));
 });
 
 test("a VM that has lost its disk comes first, and offers its states", async ({ page }) => {

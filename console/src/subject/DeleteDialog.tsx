@@ -20,7 +20,7 @@ const VM_DISKS = "/vms/{vm}/disks";
 const DAY_SECONDS = 86_400;
 
 /** The grace period of a delete, and the field that chooses it. Undo is on by default. */
-function useGrace(disk: string, possible: boolean) {
+export function useGrace(disk: string, possible: boolean) {
   const pool = usePool({ disk });
   const [undoable, input] = useFlag(true);
   if (!possible || pool?.kind === "external") {

@@ -12,6 +12,7 @@ import { CloneDialog } from "../subject/CloneDialog";
 import { DefinitionDialog } from "../subject/DefinitionDialog";
 import { DeleteSnapshotsDialog } from "../subject/DeleteDialog";
 import { DeletePreview, previewQuery } from "../subject/DeletePreview";
+import { GroupMenu } from "../subject/groupDialogs";
 import { DescribeDialog, HoldDialog, ReleaseDialog, RenameDialog } from "../subject/labelDialogs";
 import { OriginalRevertDialog } from "../subject/OriginalRevertDialog";
 import { RevertDialog } from "../subject/RevertDialog";
@@ -93,6 +94,7 @@ function SnapshotActions({
       >
         Clone
       </ActionButton>
+      {whole?.group && <GroupMenu vms={whole.group} snapshot={name} disk={subject.disk} />}
       <ActionButton
         blocked={storageOnly}
         dialog={

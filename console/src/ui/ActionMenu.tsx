@@ -9,7 +9,12 @@ import { openDialog } from "./dialogs";
 const FocusButton = createContext(() => {});
 
 /** Rare and dangerous actions. `label` names the menu for screen readers. */
-export function ActionMenu(props: { label: string; size?: "xs" | "sm"; children: ReactNode }) {
+export function ActionMenu(props: {
+  label: string;
+  text?: string;
+  size?: "xs" | "sm";
+  children: ReactNode;
+}) {
   const button = useRef<HTMLButtonElement>(null);
   return (
     <Menu
@@ -27,7 +32,7 @@ export function ActionMenu(props: { label: string; size?: "xs" | "sm"; children:
           aria-label={props.label}
           rightSection={<IconChevronDown size={14} />}
         >
-          More
+          {props.text ?? "More"}
         </Button>
       </Menu.Target>
       <Menu.Dropdown>
