@@ -6,6 +6,8 @@ import { result } from "../api/client";
 import { longApi } from "../api/operations";
 import { message } from "../format/message";
 import { size, timestamp } from "../format/units";
+import { DrillDialog } from "../host/drill";
+import { RestoreHostDialog } from "../host/RestoreHostDialog";
 import { repositoriesQuery } from "../protection/queries";
 import { useRoleBlock } from "../shell/session";
 import { ActionButton } from "../ui/ActionButton";
@@ -57,6 +59,9 @@ function RepositoryRow({ repository }: { repository: Repository }) {
         Check
       </ActionButton>
       <ActionMenu label={`More actions for ${name}`}>
+        <ActionItem needs="admin" dialog={<DrillDialog source={`repo::${name}`} />}>
+          Run a drill
+        </ActionItem>
         <ActionItem needs="admin" dialog={<RepositoryDialog known={repository} />}>
           Change
         </ActionItem>
@@ -90,7 +95,8 @@ function Repositories({ selected }: { selected: string | undefined }) {
           {(repositories) =>
             repositories.length === 0 ? (
               <Empty title="No repositories">
-                Add an S3 bucket or a directory, to write backups to it or to restore from it.
+                Add an S3 bucket or a directory, to write backups to it or to restore from it. The{" "}
+                <Link href="/">overview</Link> shows the nightly backups of this host.
               </Empty>
             ) : (
               <ul className="rows">
@@ -111,7 +117,15 @@ export function BackupsPage({ repository }: { repository: string | undefined }) 
   const blocked = useRoleBlock("admin");
   return (
     <>
-      <PageTitle title="Backups" detail="Encrypted copies of VMs, which restic can also restore." />
+      <PageTitle title="Backups" detail="Encrypted copies of VMs, which restic can also restore.">
+        <ActionButton
+          size="sm"
+          needs="admin"
+          dialog={<RestoreHostDialog source={repository && `repo::${repository}`} />}
+        >
+          Restore a host
+        </ActionButton>
+      </PageTitle>
       {blocked ? (
         <Card>
           <Empty title="Repositories are hidden">{blocked}</Empty>

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+
 import { Checkbox, NativeSelect, Textarea, TextInput } from "@mantine/core";
 import { useState } from "react";
 import { api, result, type Schemas } from "../api/client";
@@ -9,6 +10,7 @@ import { SubjectChoice } from "../settings/SubjectChoice";
 import { ActionDialog } from "../ui/ActionDialog";
 import { useFlag, useText } from "../ui/state";
 import { Note } from "../ui/states";
+import { AUTO_PRUNE, shownLocation, useCredentials, usePassword } from "./secrets";
 
 export type Repository = Schemas["BackupRepository"];
 
@@ -18,10 +20,8 @@ export const repositoryUrl = (name: string) => `/backups/${encodeURIComponent(na
 export function RepositoryDialog({ known }: { known?: Repository }) {
   const [name, nameInput] = useText(known?.name);
   const [location, locationInput] = useText(known?.location);
-  const [password, passwordInput] = useText();
-  const [repeated, repeatedInput] = useText();
-  const [keyId, keyIdInput] = useText();
-  const [secret, secretInput] = useText();
+  const [password, passwordFields, confirmed] = usePassword();
+  const [credentials, credentialFields] = useCredentials(!known);
   const [region, regionInput] = useText();
   const [certificates, setCertificates] = useState("");
   const [lock, lockInput] = useText();
@@ -34,13 +34,10 @@ export function RepositoryDialog({ known }: { known?: Repository }) {
   const autoPrune = prunes === Boolean(known?.autoPrune) ? undefined : prunes;
   const needsPassword = !known || recreate || autoPrune === true;
   const isBucket = location.startsWith("s3:");
-  const hasKey = keyId !== "" || secret !== "";
   const locks = isBucket && !/^(none|0|)$/.test(lock);
   const bucket = isBucket
     ? {
-        credentials: hasKey
-          ? `AWS_ACCESS_KEY_ID=${keyId}\nAWS_SECRET_ACCESS_KEY=${secret}`
-          : undefined,
+        credentials,
         region: region || undefined,
         addressing: addressing || undefined,
         certificates: certificates.trim() || undefined,
@@ -71,7 +68,6 @@ export function RepositoryDialog({ known }: { known?: Repository }) {
     };
   }
   const hint = (initial: string) => (known ? "unchanged" : initial);
-  const secretField = { type: "password", autoComplete: "new-password", required: !known };
   return (
     <ActionDialog
       title={known ? `Change the repository ${name}` : "Add a repository"}
@@ -79,8 +75,7 @@ export function RepositoryDialog({ known }: { known?: Repository }) {
       command={command(
         "repo add",
         name || "NAME",
-        // A location with a user name is refused, and may contain a secret.
-        location && !/\/\/[^/]*@/.test(location) ? location : "LOCATION",
+        shownLocation(location),
         needsPassword && ["--password-file", "FILE"],
         recreate && "--recreate",
         autoPrune !== undefined && (autoPrune ? "--auto-prune" : "--no-auto-prune"),
@@ -92,7 +87,7 @@ export function RepositoryDialog({ known }: { known?: Repository }) {
         option("--as-of", bucket.asOf),
         option("--rate", rate),
       )}
-      ready={(!needsPassword || password === repeated) && (accepted || !locks)}
+      ready={(!needsPassword || confirmed) && (accepted || !locks)}
       run={run}
     >
       {!known && (
@@ -115,41 +110,11 @@ export function RepositoryDialog({ known }: { known?: Repository }) {
           {...recreateInput}
         />
       )}
-      <Checkbox
-        label="Prune automatically"
-        description="Upkeep frees the space of deleted backups. This needs restic on the server, and stores the secret that opens the repository there."
-        name="autoPrune"
-        {...prunesInput}
-      />
-      {needsPassword && (
-        <>
-          <TextInput
-            label="Password"
-            description="Nobody can restore a backup without it."
-            name="password"
-            {...secretField}
-            required
-            {...passwordInput}
-          />
-          <TextInput
-            label="Repeat the password"
-            error={repeated !== "" && repeated !== password && "The passwords differ."}
-            {...secretField}
-            required
-            {...repeatedInput}
-          />
-        </>
-      )}
+      <Checkbox {...AUTO_PRUNE} {...prunesInput} />
+      {needsPassword && passwordFields}
       {isBucket && (
         <>
-          <TextInput
-            label="Access key ID"
-            name="credentials"
-            placeholder={hint("")}
-            required={!known}
-            {...keyIdInput}
-          />
-          <TextInput label="Secret key" placeholder={hint("")} {...secretField} {...secretInput} />
+          {credentialFields}
           <TextInput
             label="Region"
             name="region"

@@ -3,7 +3,7 @@ import { printable } from "./message";
 
 type Word = string | false | null | undefined;
 
-function quote(word: string): string {
+export function quote(word: string): string {
   if (printable(word) !== word) return `$'${printable(word.replace(/['\\]/g, "\\$&"))}'`;
   return /^[\w@%+=:,./-]+$/.test(word) ? word : `'${word.replaceAll("'", `'\\''`)}'`;
 }

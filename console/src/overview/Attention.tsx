@@ -12,6 +12,7 @@ import { place, repositoryOf } from "../format/place";
 import { Brief, Details } from "../ui/Details";
 import { Card, Tag, type Tone } from "../ui/page";
 import { FixButton } from "./FixButton";
+import { worstFirst } from "./verdict";
 
 type Item = Schemas["AttentionItem"];
 
@@ -47,38 +48,40 @@ export function Attention({ items }: { items: Item[] }) {
   return (
     <Card title="Needs attention" actions={toggle}>
       <ul className="rows">
-        {items.slice(0, all ? undefined : FIRST).map((item) => {
-          const tone: Tone = item.urgent ? "bad" : "warn";
-          return (
-            <li key={`${item.kind} ${item.subject} ${item.message}`}>
-              <div className="grow">
-                <Link className="name" href={subjectUrl(item)}>
-                  {item.subjectKind === "job" ? "Background job" : place(item.subject)}
-                </Link>{" "}
-                <Tag tone={tone}>{findingTitle(item)}</Tag>
-                <div>
-                  <Brief>{problemText(item.message)}</Brief>
+        {worstFirst(items)
+          .slice(0, all ? undefined : FIRST)
+          .map((item) => {
+            const tone: Tone = item.urgent ? "bad" : "warn";
+            return (
+              <li key={`${item.kind} ${item.subject} ${item.message}`}>
+                <div className="grow">
+                  <Link className="name" href={subjectUrl(item)}>
+                    {item.subjectKind === "job" ? "Background job" : place(item.subject)}
+                  </Link>{" "}
+                  <Tag tone={tone}>{findingTitle(item)}</Tag>
+                  <div>
+                    <Brief>{problemText(item.message)}</Brief>
+                  </div>
+                  {item.subjectKind === "vm" && vmsOf(item).length > 1 && (
+                    <div className="small">VMs: {vmsOf(item).join(", ")}</div>
+                  )}
+                  <div className="muted small">
+                    <Brief>{fixText(item.fix)}</Brief>
+                  </div>
+                  {item.alternatives.length > 0 && (
+                    <Details label="Other fixes">
+                      {item.alternatives.map((fix) => (
+                        <div key={fix.description}>
+                          {fixText(fix)} <FixButton item={item} fix={fix} />
+                        </div>
+                      ))}
+                    </Details>
+                  )}
                 </div>
-                {item.subjectKind === "vm" && vmsOf(item).length > 1 && (
-                  <div className="small">VMs: {vmsOf(item).join(", ")}</div>
-                )}
-                <div className="muted small">
-                  <Brief>{fixText(item.fix)}</Brief>
-                </div>
-                {item.alternatives.length > 0 && (
-                  <Details label="Other fixes">
-                    {item.alternatives.map((fix) => (
-                      <div key={fix.description}>
-                        {fixText(fix)} <FixButton item={item} fix={fix} />
-                      </div>
-                    ))}
-                  </Details>
-                )}
-              </div>
-              <FixButton item={item} fix={item.fix} fallback={reviewUrl(item)} />
-            </li>
-          );
-        })}
+                <FixButton item={item} fix={item.fix} fallback={reviewUrl(item)} />
+              </li>
+            );
+          })}
       </ul>
     </Card>
   );

@@ -1,50 +1,64 @@
 // SPDX-License-Identifier: Apache-2.0
-
-import { IconCheck } from "@tabler/icons-react";
+import type { ReactNode } from "react";
+import { BackUpHostDialog } from "../host/BackUpHostDialog";
+import { RestoreHostDialog } from "../host/RestoreHostDialog";
 import { ProtectDialog } from "../protection/ProtectDialog";
 import { CreatePoolDialog } from "../settings/poolDialogs";
 import { ActionButton } from "../ui/ActionButton";
-import { Card, Tag } from "../ui/page";
+import { Card } from "../ui/page";
 
-export function FirstSteps({ hasPool }: { hasPool: boolean }) {
-  const blocked = !hasPool && "Create a pool first.";
+function Job(props: { title: string; text: string; children: ReactNode }) {
+  return (
+    <li>
+      <div className="grow">
+        <div className="name">{props.title}</div>
+        <div className="muted">{props.text}</div>
+      </div>
+      {props.children}
+    </li>
+  );
+}
+
+export function FirstSteps({ hasPool, inCluster }: { hasPool: boolean; inCluster: boolean }) {
   return (
     <Card title="Get started">
-      <ol className="rows">
-        <li>
-          <Tag tone="good">{hasPool ? <IconCheck size={14} aria-label="Done" /> : 1}</Tag>
-          <div className="grow">
-            <div className="name">Create a pool</div>
-            <div className="muted">
-              A pool is a directory in which Varve keeps disks and their snapshots.
-            </div>
-          </div>
-          <ActionButton
-            needs="admin"
-            variant={hasPool ? "default" : "filled"}
-            dialog={<CreatePoolDialog />}
+      <ul className="rows">
+        {!inCluster && (
+          <Job
+            title="Back up all VMs every night"
+            text="The VMs keep running, and their disks stay where they are."
           >
-            Create pool
-          </ActionButton>
-        </li>
-        <li>
-          <Tag tone="good">2</Tag>
-          <div className="grow">
-            <div className="name">Protect a VM</div>
-            <div className="muted">
-              A libvirt VM moves in while it runs, and gets snapshots, a replica and boot tests.
-            </div>
-          </div>
+            <ActionButton needs="admin" size="sm" variant="filled" dialog={<BackUpHostDialog />}>
+              Back up this host
+            </ActionButton>
+          </Job>
+        )}
+        <Job
+          title="Snapshot, revert and clone one VM"
+          text="Its disks move into a pool, a directory that Varve manages, while it runs."
+        >
+          {!hasPool && (
+            <ActionButton needs="admin" dialog={<CreatePoolDialog />}>
+              Create pool
+            </ActionButton>
+          )}
           <ActionButton
             needs="admin"
-            blocked={blocked}
-            variant={hasPool ? "filled" : "default"}
+            blocked={!hasPool && "Create a pool first."}
             dialog={<ProtectDialog />}
           >
             Protect a VM
           </ActionButton>
-        </li>
-      </ol>
+        </Job>
+        <Job
+          title="Replace a lost host"
+          text="Its VMs come back from their backups, with their networks and schedules."
+        >
+          <ActionButton needs="admin" dialog={<RestoreHostDialog />}>
+            Restore a host
+          </ActionButton>
+        </Job>
+      </ul>
     </Card>
   );
 }

@@ -3,30 +3,34 @@
 import { Menu } from "@mantine/core";
 import { IconPlus } from "@tabler/icons-react";
 import { useQuery } from "@tanstack/react-query";
-import { api, listWithWarnings } from "../api/client";
 import { overviewQuery } from "../api/queries";
+import { clusterQuery } from "../cluster/queries";
 import { repeats } from "../format/finding";
 import { message } from "../format/message";
 import { count } from "../format/units";
+import { BackUpHostDialog } from "../host/BackUpHostDialog";
+import { RuleCard } from "../host/RuleCard";
+import { values } from "../host/rule";
 import { ProtectDialog } from "../protection/ProtectDialog";
-import { ProtectHostDialog } from "../protection/ProtectHostDialog";
 import { Replicas, useLocalReplicas } from "../protection/Replicas";
 import { RestoreDialog } from "../protection/RestoreDialog";
 import { AdoptVmDialog } from "../relocate/relocateDialogs";
 import { useRoleBlock } from "../shell/session";
 import { ActionButton } from "../ui/ActionButton";
 import { ActionItem, ActionMenu } from "../ui/ActionMenu";
-import { PageTitle, Tag } from "../ui/page";
+import { Card, PageTitle } from "../ui/page";
 import { Loaded, Note, Warnings } from "../ui/states";
 import { Attention } from "./Attention";
 import { BatchResults } from "./BatchResults";
 import { DeletedDisks } from "./DeletedDisks";
-import { Drives, isAway } from "./Drives";
+import { DriveRows, isAway } from "./Drives";
 import { FirstSteps } from "./FirstSteps";
+import { useHostState } from "./hostState";
 import { PoolCard } from "./PoolCard";
-import { domainRows, isUnprotected, type Row } from "./rows";
+import type { Row } from "./rows";
 import { SubjectTable } from "./SubjectTable";
 import { AddVmDialog, AdoptDiskDialog, CreateDiskDialog } from "./setupDialogs";
+import { VerdictBanner } from "./VerdictBanner";
 
 function summary(rows: Row[]): string {
   const vms = rows.filter(({ kind }) => kind !== "disk");
@@ -35,22 +39,34 @@ function summary(rows: Row[]): string {
   return [
     count(vms.length, "VM"),
 
-    vms.length > 0 &&
-      `${vms.filter((row) => row.newestReplica).length} with a complete replica or backup`,
+    rows.some((row) => row.excepted) &&
+      `${rows.filter((row) => row.excepted).length} left out of the backups`,
     disks > 0 && `${count(disks, "disk")} without a VM`,
   ]
     .filter(Boolean)
     .join(" · ");
 }
 
-function Actions({ hasPool, hasRows }: { hasPool: boolean; hasRows: boolean }) {
+function Actions({
+  hasPool,
+  hasRows,
+  offersRule,
+}: {
+  hasPool: boolean;
+  hasRows: boolean;
+  offersRule: boolean;
+}) {
   const blocked = !hasPool && "Create a pool first.";
   return (
     <>
+      {hasRows && offersRule && (
+        <ActionButton size="sm" variant="filled" needs="admin" dialog={<BackUpHostDialog />}>
+          Back up this host
+        </ActionButton>
+      )}
       {hasRows && (
         <ActionButton
           size="sm"
-          variant="filled"
           needs="admin"
           leftSection={<IconPlus size={16} />}
           dialog={<ProtectDialog />}
@@ -59,9 +75,6 @@ function Actions({ hasPool, hasRows }: { hasPool: boolean; hasRows: boolean }) {
         </ActionButton>
       )}
       <ActionMenu size="sm" label="More ways to add a VM or disk">
-        <ActionItem needs="admin" blocked={blocked} dialog={<ProtectHostDialog />}>
-          Protect all VMs
-        </ActionItem>
         <ActionItem needs="admin" blocked={blocked} dialog={<AdoptVmDialog />}>
           Adopt a VM without protection
         </ActionItem>
@@ -90,41 +103,50 @@ export function OverviewPage() {
   const replicas = useLocalReplicas();
   const all = query.data?.rows ?? [];
   const isAdmin = !useRoleBlock("admin");
-  const domains = useQuery({
-    queryKey: ["unregistered"],
-    enabled: isAdmin,
-    queryFn: () => listWithWarnings(api.GET("/domains")),
-  });
-  const rows = [
-    ...all.filter(
-      (row) => row.kind === "vm" || !(replicas.loading || replicas.disks.has(row.name)),
-    ),
-    ...domainRows(domains.data?.items ?? []),
-  ];
+  const { domains, rules, verdicts, complete, ...state } = useHostState(query.data);
+  const rows = state.rows.filter(
+    (row) => row.kind !== "disk" || !(replicas.loading || replicas.disks.has(row.name)),
+  );
+  const vmDisks = new Set(all.flatMap((row) => (row.kind === "vm" ? row.disks : [])));
+  const hasReplicas = [...replicas.disks].some((disk) => !vmDisks.has(disk));
   const host = query.data?.host;
-  const unprotected = rows.filter((row) => row.kind !== "disk" && isUnprotected(row)).length;
+  const inCluster = Boolean(useQuery({ ...clusterQuery, refetchInterval: false }).data?.id);
+  const isEmpty = all.length === 0 && !rules.data?.length;
+  const otherDrives = (query.data?.drives ?? []).filter(
+    ({ destination }) => !rules.data?.some((rule) => values(rule, "to").includes(destination)),
+  );
   return (
     <>
       <PageTitle
         title="Overview"
-        tags={
-          <>
-            {host && <span className="name">Host {host}</span>}
-            {unprotected > 0 && <Tag tone="warn">{count(unprotected, "VM")} not protected</Tag>}
-          </>
-        }
-        detail={rows.length > 0 && !replicas.loading && !domains.isLoading && summary(rows)}
+        tags={host && <span className="name">Host {host}</span>}
+        detail={rows.length > 0 && !replicas.loading && complete && summary(rows)}
       >
-        {query.data && <Actions hasPool={query.data.pools.length > 0} hasRows={all.length > 0} />}
+        {query.data && (
+          <Actions
+            hasPool={query.data.pools.length > 0}
+            hasRows={!isEmpty}
+            offersRule={rules.data?.length === 0 && !inCluster}
+          />
+        )}
       </PageTitle>
       <Loaded query={query}>
         {(overview) => (
           <>
+            <VerdictBanner verdicts={verdicts} />
             <Warnings
               of={overview.warnings?.filter((each) => !repeats(each, overview.attention))}
             />
-            {all.length === 0 && <FirstSteps hasPool={overview.pools.length > 0} />}
+            {isEmpty && <FirstSteps inCluster={inCluster} hasPool={overview.pools.length > 0} />}
             {overview.attention.length > 0 && <Attention items={overview.attention} />}
+            {rules.error && !query.error && (
+              <Note tone="warn" title="The backup rule cannot be read">
+                {message(rules.error.message)}
+              </Note>
+            )}
+            {rules.data?.map((rule) => (
+              <RuleCard key={rule.libvirt} rule={rule} overview={overview} />
+            ))}
             <BatchResults />
             <Warnings
               of={domains.data?.warnings.filter((each) => !overview.warnings?.includes(each))}
@@ -140,7 +162,13 @@ export function OverviewPage() {
                 Only administrators see the libvirt domains that are not registered with Varve.
               </div>
             )}
-            {overview.drives.length > 0 && <Drives drives={overview.drives} />}
+            {otherDrives.length > 0 && (
+              <Card title="Backup drives">
+                <ul className="rows">
+                  <DriveRows drives={otherDrives} />
+                </ul>
+              </Card>
+            )}
             {overview.pools.length > 0 && (
               <div className="cards">
                 {overview.pools
@@ -150,7 +178,7 @@ export function OverviewPage() {
                   ))}
               </div>
             )}
-            {(replicas.disks.size > 0 || replicas.vms.error) && <Replicas />}
+            {(hasReplicas || replicas.vms.error) && <Replicas />}
             <DeletedDisks />
           </>
         )}

@@ -53,6 +53,7 @@ export function SubjectRow({ row, copies, trouble, selected, onSelect }: Props) 
         ) : (
           unprotected && <Tag tone="warn">not protected</Tag>
         )}
+        {row.excepted && <Tag>left out</Tag>}
         {!trouble && exposure(row) && <Tag tone="warn">{exposure(row)}</Tag>}
         {kind === "vm" && <div className="muted small wide-only">{row.disks.join(", ")}</div>}
         <div className="narrow-only">

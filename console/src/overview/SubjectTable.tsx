@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import { isLost, trouble } from "./verdict";
 import "./overview.css";
 import { Checkbox, Pagination, Table, UnstyledButton } from "@mantine/core";
 import { IconArrowDown, IconArrowUp } from "@tabler/icons-react";
 import { useQuery } from "@tanstack/react-query";
 import { useState } from "react";
 import type { Schemas } from "../api/client";
-import { findingTitle } from "../format/finding";
 import { copiesQuery } from "../protection/queries";
 import { matches, SearchField } from "../ui/LongList";
 import { Card, DataTable } from "../ui/page";
@@ -57,17 +57,6 @@ function compare(a: string | number, b: string | number): number {
 
 type Props = { rows: Row[]; attention: Schemas["AttentionItem"][] };
 
-function trouble(row: Row, attention: Props["attention"]): string | undefined {
-  const item = attention.find(
-    ({ urgent, subjectKind, subject, affects }) =>
-      urgent &&
-      (subjectKind === "vm"
-        ? row.kind === "vm" && (subject === row.name || affects.includes(`vm:${row.name}`))
-        : row.disks.includes(subject)),
-  );
-  return item ? findingTitle(item) : row.problem ? "Unavailable" : undefined;
-}
-
 export function SubjectTable({ rows, attention }: Props) {
   const copies = useQuery(copiesQuery).data?.copies;
   const [selection, setSelection] = useState<ReadonlySet<string>>(new Set());
@@ -84,7 +73,13 @@ export function SubjectTable({ rows, attention }: Props) {
   const column = COLUMNS.find((each) => each.id === sort.replace("-", ""));
   const onlyUnprotected = params.has("unprotected");
   const rank = (row: Row) =>
-    trouble(row, attention) ? 0 : isUnprotected(row) ? 1 : row.kind === "vm" ? 2 : 3;
+    [
+      isLost(row, attention),
+      trouble(row, attention),
+      isUnprotected(row),
+      row.kind === "vm",
+      true,
+    ].findIndex(Boolean);
   const found = rows
     .filter((row) => !onlyUnprotected || isUnprotected(row))
     .filter((row) =>

@@ -1,9 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
+
 import type { Schemas } from "../api/client";
+import { domainName, type Rule } from "../host/rule";
 
 /** A VM, a disk without a VM, or a libvirt domain that Varve has no record of. */
 export type Row = Omit<Schemas["OverviewRow"], "kind"> & {
   kind: Schemas["SubjectKind"] | "domain";
+  /** The rule for all VMs leaves it out on purpose. */
+  excepted?: boolean;
 };
 
 export const rowKey = ({ kind, name }: Row) => `${kind} ${name}`;
@@ -11,12 +15,14 @@ export const rowKey = ({ kind, name }: Row) => `${kind} ${name}`;
 /** Without the URI of a domain's libvirt. */
 export const rowName = ({ name }: Row) => name.replace(/^[\w+]+:\/\/[^#]*#/, "");
 
-export const isUnprotected = ({ kind, protection }: Row) =>
+const hasNoPolicy = ({ kind, protection }: Row) =>
   kind !== "disk" && !protection.keep && protection.to.length === 0;
+
+export const isUnprotected = (row: Row) => hasNoPolicy(row) && !row.excepted;
 
 /** Why a VM with a schedule or a destination would be lost with its disks, if it would. */
 export function exposure(row: Row) {
-  if (!row.redundancy || row.redundancy.otherStorage || isUnprotected(row)) return undefined;
+  if (!row.redundancy || row.redundancy.otherStorage || hasNoPolicy(row)) return undefined;
   return row.redundancy.sameStorage.length > 0 ? "copies on the same drive" : "snapshots only";
 }
 
@@ -41,4 +47,13 @@ export function domainRows(domains: Schemas["Domain"][]): Row[] {
       }),
     )
     .filter((row) => !rowName(row).startsWith("varve-verify-"));
+}
+
+export function withExceptions(rows: Row[], rules: Pick<Rule, "libvirt" | "excepted">[]): Row[] {
+  const keys = new Set(
+    rules.flatMap((rule) =>
+      rule.excepted.flatMap((name) => [`vm ${name}`, `domain ${domainName(rule, name)}`]),
+    ),
+  );
+  return rows.map((row) => ({ ...row, excepted: hasNoPolicy(row) && keys.has(rowKey(row)) }));
 }

@@ -1,4 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
+
+import { LastDrill } from "../host/drill";
+import { RestoreHostDialog } from "../host/RestoreHostDialog";
+import { ActionButton } from "../ui/ActionButton";
 import { PageTitle } from "../ui/page";
 import { BootTests } from "./BootTests";
 import { Checksums } from "./Checksums";
@@ -11,8 +15,13 @@ export function ProtectionPage() {
       <PageTitle
         title="Protection"
         detail="Restore a lost VM, and check that snapshots boot and are intact."
-      />
+      >
+        <ActionButton size="sm" needs="admin" dialog={<RestoreHostDialog />}>
+          Restore a host
+        </ActionButton>
+      </PageTitle>
       <Restores />
+      <LastDrill />
       <Replicas />
       <BootTests />
       <Checksums />

@@ -12,7 +12,7 @@ import { BootTestTag } from "./BootTests";
 import { Destinations } from "./Destinations";
 import { copiesQuery } from "./queries";
 
-function Part(props: { label: string; setting: string | null; children: ReactNode }) {
+export function Part(props: { label: string; setting: string | null; children: ReactNode }) {
   return (
     <div>
       <dt className="muted small">{props.label}</dt>

@@ -14,7 +14,7 @@ import { Empty, ErrorNote, Loaded } from "../ui/states";
 import { BootTests } from "./BootTests";
 import { PolicyDialog } from "./policy";
 import { copiesQuery, isRemote, restorableQuery } from "./queries";
-import { ReplicaButtons, ReplicaRow } from "./Replicas";
+import { isMirrorOf, ReplicaButtons, ReplicaRow } from "./Replicas";
 import { RestoreDialog } from "./RestoreDialog";
 
 type Props = { vm: Schemas["Vm"] };
@@ -96,10 +96,8 @@ function VmReplicas({ vm }: Props) {
       <Loaded query={sent}>
         {(copies) =>
           copies.length + others.length === 0 ? (
-            <Empty title={vm.mirrored ? "Its mirrors are its only copy" : "No replica or backup"}>
-              {vm.mirrored
-                ? "Add a destination to keep a second copy elsewhere."
-                : "A snapshot is lost with its disk. Copy it to other storage."}
+            <Empty title="No replica or backup">
+              A snapshot is lost with its pool. Copy it to other storage.
             </Empty>
           ) : (
             <ul className="rows">
@@ -115,7 +113,7 @@ function VmReplicas({ vm }: Props) {
                 </ReplicationRow>
               ))}
               {others.map((each) => (
-                <ReplicaRow key={each.source} replica={each} />
+                <ReplicaRow key={each.source} replica={each} mirror={isMirrorOf([vm], each)} />
               ))}
             </ul>
           )

@@ -5,7 +5,9 @@ import { Fragment } from "react";
 import { Link } from "wouter";
 import { diskPath, diskUrl } from "../api/address";
 import type { Schemas } from "../api/client";
+import { vmsQuery } from "../api/queries";
 import { count } from "../format/units";
+import { disksOf } from "../subject/subject";
 import { ActionButton } from "../ui/ActionButton";
 import { type ListRow, LongList } from "../ui/LongList";
 import { Card, Tag, Time } from "../ui/page";
@@ -63,13 +65,20 @@ export function ReplicaButtons({ replica }: Props) {
   );
 }
 
-export function ReplicaRow({ replica }: Props) {
+/** Mirrors can be restored like a replica, so the server lists them as one. */
+export const isMirrorOf = (vms: Schemas["Vm"][], replica: Props["replica"]) =>
+  vms.some((vm) => vm.mirrored && disksOf(vm).some((disk) => addresses(replica).includes(disk)));
+
+export function ReplicaRow({ replica, mirror }: Props & { mirror: boolean }) {
   const { vm, location, snapshots } = replica;
   const newest = snapshots.at(-1);
   return (
     <li>
       <div className="grow">
-        <span className="name">{vm}</span> <Tag tone="info">replica in {location}</Tag>
+        <span className="name">{vm}</span>{" "}
+        <Tag tone="info">
+          {mirror ? "mirror" : "replica"} in {location}
+        </Tag>
         <div className="muted small">
           {count(snapshots.length, "VM snapshot")}
           {newest && (
@@ -92,13 +101,18 @@ export function ReplicaRow({ replica }: Props) {
 
 export function Replicas() {
   const { vms, single } = useLocalReplicas();
+  const registered = useQuery({ ...vmsQuery, refetchInterval: false }).data ?? [];
+  const hasMirrors = registered.some((vm) => vm.mirrored);
   const restore = (
     <ActionButton needs="admin" dialog={<RestoreDialog />}>
       Restore a VM
     </ActionButton>
   );
   return (
-    <Card title="Replicas on this host" actions={restore}>
+    <Card
+      title={`${hasMirrors ? "Mirrors and replicas" : "Replicas"} on this host`}
+      actions={restore}
+    >
       <Loaded query={vms}>
         {(replicas) =>
           replicas.length + single.length === 0 ? (
@@ -107,10 +121,17 @@ export function Replicas() {
             </Empty>
           ) : (
             <LongList
-              noun="replicas"
+              noun="copies"
               rows={[
                 ...replicas.map(
-                  (each): ListRow => [each.source, <ReplicaRow key={each.source} replica={each} />],
+                  (each): ListRow => [
+                    each.source,
+                    <ReplicaRow
+                      key={each.source}
+                      replica={each}
+                      mirror={isMirrorOf(registered, each)}
+                    />,
+                  ],
                 ),
                 ...single.map(
                   ({ copy, address }): ListRow => [

@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
+
 import { Checkbox, Group, TextInput } from "@mantine/core";
 import { useQuery } from "@tanstack/react-query";
 import { useState } from "react";
 import { api, result, type Schemas } from "../api/client";
 import { STATIC, vmsQuery } from "../api/queries";
+import { SYSTEM_LIBVIRT } from "../host/rule";
 import { type Option, useChoice } from "../ui/choice";
 import { useText } from "../ui/state";
-
-const SYSTEM_LIBVIRT = "qemu:///system";
 
 export const INTERVALS: Option[] = [
   { value: "1d", label: "Every day" },

@@ -9,7 +9,7 @@ import { command } from "../format/command";
 import { ActionDialog } from "../ui/ActionDialog";
 import { Facts } from "../ui/page";
 import { usePlan } from "../ui/plan";
-import { ErrorNote, Loaded, Note, Warnings } from "../ui/states";
+import { Loaded, Warnings } from "../ui/states";
 import { ProtectionPlan, protectionNotice } from "./report";
 
 type Setting = Schemas["PolicySetting"];
@@ -22,7 +22,7 @@ const ORIGINS: Record<Schemas["SettingOrigin"], string> = {
 
 const value = ({ values }: Setting) => values.join(", ") || "none";
 
-export const unsetOptions = (names: string[]) => names.flatMap((name) => ["--unset", name]);
+const unsetOptions = (names: string[]) => names.flatMap((name) => ["--unset", name]);
 
 /** The chosen settings, and their field. */
 function useUnset(label: string, settings: Setting[]) {
@@ -91,47 +91,4 @@ export function PolicyDialog({ vm }: { vm: string }) {
       {unsetField}
     </ActionDialog>
   );
-}
-
-export const unmatched = (patterns: string[]) =>
-  patterns.map((pattern) => `The pattern ${pattern} matches no VM.`);
-
-/** The settings to remove from the stored rule of a connection, and that rule with their field. */
-export function useStoredRule(libvirt: string) {
-  const rules = useQuery({
-    queryKey: ["host-rules"],
-    ...STATIC,
-    gcTime: 0,
-    queryFn: () => result(api.GET("/host-protection")),
-  });
-  const rule = rules.data?.find((each) => each.libvirt === libvirt);
-  const settings = (rule?.settings ?? []).filter(({ values }) => values.length > 0);
-  const [unset, unsetField] = useUnset(
-    "Remove these settings from the rule",
-    settings.filter(({ setting }) => setting !== "keep"),
-  );
-  const lists: [string, string[] | undefined][] = [
-    ["covers", rule?.covered.map(({ vm }) => vm)],
-    ["has yet to cover", rule?.pending],
-    ["skips", rule?.skipped],
-    ["leaves out", rule?.excepted],
-  ];
-  const view = rules.error ? (
-    <ErrorNote error={rules.error} />
-  ) : (
-    rule && (
-      <>
-        <Note tone="info" title="The stored rule">
-          <div>{settings.map((each) => `${each.setting} ${value(each)}`).join("; ")}</div>
-          {lists.map(
-            ([verb, names = []]) =>
-              names.length > 0 && <div key={verb}>{`It ${verb} ${names.join(", ")}.`}</div>,
-          )}
-        </Note>
-        <Warnings of={[...unmatched(rule.unmatched), ...(rule.problem ? [rule.problem] : [])]} />
-        {unsetField}
-      </>
-    )
-  );
-  return [unset, view] as const;
 }

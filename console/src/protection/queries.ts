@@ -58,10 +58,15 @@ export const repositoriesQuery = queryOptions({
   queryFn: () => result(api.GET("/repositories")),
 });
 
-/** Like `useDestinations`, with the writable repositories. Only for administrators. */
-export function useProtectionDestinations(exceptPools: string[]): string[] | undefined {
+/** Like `useDestinations`, with the repositories. Only for administrators. */
+export function useProtectionDestinations(
+  exceptPools: string[],
+  withReadOnly = false,
+): string[] | undefined {
   const places = useDestinations(exceptPools);
-  const repositories = (useQuery(repositoriesQuery).data ?? []).filter(({ asOf }) => !asOf);
+  const repositories = (useQuery(repositoriesQuery).data ?? []).filter(
+    ({ asOf }) => withReadOnly || !asOf,
+  );
   return places && [...new Set([...places, ...repositories.map(({ name }) => `repo::${name}`)])];
 }
 
@@ -73,3 +78,11 @@ export const backupsQuery = (repository: string) =>
     queryFn: () =>
       result(api.GET("/repositories/{repository}/backups", { params: { path: { repository } } })),
   });
+
+export const rulesQuery = queryOptions({
+  queryKey: ["host-rules"],
+  // The server asks libvirt about each domain.
+  refetchInterval: 120_000,
+  staleTime: 240_000,
+  queryFn: () => result(api.GET("/host-protection")),
+});

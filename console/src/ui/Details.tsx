@@ -12,7 +12,7 @@ export function Details({ label, children }: { label: string; children: ReactNod
       }}
     >
       <summary>{label}</summary>
-      <div>{children}</div>
+      <div className="details-body">{children}</div>
     </details>
   );
 }

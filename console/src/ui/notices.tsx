@@ -4,7 +4,7 @@ import { Button, CloseButton } from "@mantine/core";
 import { ApiError } from "../api/client";
 import { refresh } from "../api/queries";
 import { type Labels, message } from "../format/message";
-import { Brief } from "./Details";
+import { Brief, Details } from "./Details";
 import type { Tone } from "./page";
 import { createStore } from "./store";
 
@@ -21,6 +21,7 @@ type Shown = Notice & { id: number; tone: Tone };
 
 const VISIBLE_MILLIS = 6000;
 const MOST = 3;
+const MOST_WARNINGS = 4;
 const store = createStore<Shown[]>([]);
 let lastId = 0;
 
@@ -47,18 +48,26 @@ export function perform(action: () => Promise<Notice>): Promise<void> {
   return action().then(notify, notifyError).then(refresh);
 }
 
+const lines = (warnings: string[]) =>
+  warnings.map((warning) => (
+    <div key={warning} className="muted small">
+      <Brief>{warning}</Brief>
+    </div>
+  ));
+
 export function Notices() {
   return (
     <div className="notices" role="status" aria-label="Notifications">
-      {store.useValue().map(({ id, tone, text, warnings, undo }) => (
+      {store.useValue().map(({ id, tone, text, warnings = [], undo }) => (
         <div key={id} className="card" data-tone={tone}>
           <div className="grow">
             <Brief>{text}</Brief>
-            {warnings?.map((warning) => (
-              <div key={warning} className="muted small">
-                <Brief>{warning}</Brief>
-              </div>
-            ))}
+            {lines(warnings.slice(0, MOST_WARNINGS))}
+            {warnings.length > MOST_WARNINGS && (
+              <Details label={`${warnings.length - MOST_WARNINGS} more`}>
+                {lines(warnings.slice(MOST_WARNINGS))}
+              </Details>
+            )}
           </div>
           {undo && (
             <Button

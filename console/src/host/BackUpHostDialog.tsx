@@ -1,0 +1,223 @@
+// SPDX-License-Identifier: Apache-2.0
+import { Checkbox, Group, Stack, TextInput } from "@mantine/core";
+import { useQuery } from "@tanstack/react-query";
+import { useState } from "react";
+import { api, result } from "../api/client";
+import { longApi } from "../api/operations";
+import { queryClient } from "../api/queries";
+import { place } from "../format/place";
+import { retention } from "../format/policy";
+import { count } from "../format/units";
+import { INTERVALS, usePattern } from "../protection/choices";
+import { AWAY, BITMAPS, PLAIN_MIRROR, QUIESCE, words } from "../protection/settings";
+import { ActionDialog } from "../ui/ActionDialog";
+import { useChoice } from "../ui/choice";
+import { Details } from "../ui/Details";
+import { Dialog } from "../ui/dialogs";
+import { notify } from "../ui/notices";
+import { usePlan } from "../ui/plan";
+import { useFlag, useText } from "../ui/state";
+import { Loaded, Note } from "../ui/states";
+import { useAlerts } from "./alerts";
+import { RulePlan, ruleNotice } from "./report";
+import { ruleCommand, ruleRequest, type Settings, SYSTEM_LIBVIRT, settingsOf } from "./rule";
+import { type Setup, setupQuery } from "./setup";
+import { useStorage } from "./storage";
+
+const TITLE = "Back up this host";
+const RETENTIONS = ["7d", "7d,4w", "7d,4w,12m"].map((value) => ({
+  value,
+  label: retention(value),
+}));
+
+/** The settings that most hosts leave alone, and their fields. */
+function useRareSettings(stored: Settings, keep: string, added: Pick<Settings, "to" | "away">) {
+  const [except, exceptInput] = useText(stored.except.join(" "));
+  const [checked, setChecked] = useState<string[]>();
+  const kept = stored.to.filter((each) => checked?.includes(each) ?? true);
+  const to = [...new Set([...kept, ...added.to])];
+  const followsKeep = stored.to.length === 0 || stored.destKeep === stored.keep;
+  const [destKeep, destKeepInput] = useText(followsKeep ? keep : stored.destKeep);
+  const [away, awayInput] = useText([...stored.away, ...added.away].join(" "));
+  const [testBoot, testBootField] = useChoice({
+    label: "Boot test",
+    name: "testBoot",
+    initial: stored.testBoot,
+    options: [{ value: "", label: "Never" }, ...INTERVALS],
+  });
+  const [pattern, patternField] = usePattern(stored.pattern);
+  const [quiesce, quiesceInput] = useFlag(stored.quiesce);
+  const [bitmaps, bitmapsInput] = useFlag(stored.bitmaps);
+  const [plainMirror, plainMirrorInput] = useFlag(stored.plainMirror);
+  const fields = (
+    <>
+      <TextInput
+        label="VMs to leave out"
+        name="except"
+        placeholder="None; or names and patterns, such as build test-*"
+        {...exceptInput}
+      />
+      {stored.to.length > 0 && (
+        <Checkbox.Group label="Destinations" value={kept} onChange={setChecked}>
+          <Group mt={6}>
+            {stored.to.map((each) => (
+              <Checkbox key={each} name="to" value={each} label={place(each)} />
+            ))}
+          </Group>
+        </Checkbox.Group>
+      )}
+      {to.length > 0 && (
+        <>
+          <TextInput
+            label="History at the destinations"
+            name="destKeep"
+            description="Such as 30d,12m, or all."
+            placeholder="Each has its own retention"
+            {...destKeepInput}
+          />
+          <TextInput {...AWAY} {...awayInput} />
+        </>
+      )}
+      {testBootField}
+      {testBoot && patternField}
+      <Checkbox {...QUIESCE} {...quiesceInput} />
+      <Checkbox {...BITMAPS} {...bitmapsInput} />
+      <Checkbox {...PLAIN_MIRROR} {...plainMirrorInput} />
+    </>
+  );
+  const settings = {
+    // A stored pattern may contain a space.
+    except: except === stored.except.join(" ") ? stored.except : words(except),
+    to,
+    destKeep,
+    away: words(away),
+    testBoot,
+    pattern: testBoot && pattern,
+    quiesce,
+    bitmaps,
+    plainMirror,
+  };
+  return [settings, fields] as const;
+}
+
+function inWords({ pool, to, except, at, keep }: Settings): string {
+  const vms = except.length > 0 ? `all VMs except ${except.join(", ")}` : "all VMs";
+  return `Back up ${vms} to ${[`pool ${pool}`, ...to.map(place)].join(", then ")}${at && `, at ${at}`}. Keep ${retention(keep)}.`;
+}
+
+function Form({ setup, connection }: { setup: Setup; connection: string }) {
+  const [libvirt, libvirtInput] = useText(connection);
+  const rule = setup.rules.find((each) => each.libvirt === libvirt);
+  const stored = settingsOf(rule);
+  const storage = useStorage(setup, stored);
+  const [keep, keepField] = useChoice({
+    label: "Backups to keep",
+    name: "keep",
+    initial: stored.keep || "7d,4w",
+    options: RETENTIONS,
+    other: {
+      label: "Another retention",
+      description: "14d,6m keeps 14 daily and 6 monthly backups.",
+    },
+  });
+  const isHourly = /\d(h|min)\b/.test(keep);
+  const [at, atInput] = useText(rule ? stored.at : "02:00");
+  const alerts = useAlerts(setup.hooks);
+  const [rare, rareFields] = useRareSettings(stored, keep, storage);
+  const wanted = { pool: storage.pool, keep, at: isHourly ? "" : at, ...rare };
+  const body = ruleRequest(libvirt, stored, wanted);
+  const steps = [...storage.steps, ...alerts.steps];
+  const commands = [...steps.map(({ command }) => command), ruleCommand(body)];
+
+  /** The server can plan only with the pools and repositories that exist. */
+  async function dryRun() {
+    const exists = (name: string) => !storage.missing.includes(name);
+    const pool = exists(wanted.pool) ? wanted.pool : stored.pool;
+    if (!pool) return null;
+    const request = ruleRequest(libvirt, stored, { ...wanted, pool, to: wanted.to.filter(exists) });
+    return result(api.POST("/host-protection", { body: { ...request, dryRun: true } }));
+  }
+  const plan = usePlan(commands, dryRun, (report) => (
+    <Stack gap="xs">
+      <Note tone="info" title="Plan">
+        <ol className="steps">
+          {steps.map(({ text }) => (
+            <li key={text}>{text}</li>
+          ))}
+          <li>{inWords(wanted)}</li>
+          {!rule && <li>Take the first backup now, which reads all disks.</li>}
+        </ol>
+      </Note>
+      {report && (
+        <RulePlan
+          report={report}
+          summary={`Protects ${count(report.vms.filter(({ ok }) => ok).length, "VM")} now, and new VMs automatically`}
+        />
+      )}
+    </Stack>
+  ));
+
+  async function run() {
+    try {
+      for (const step of steps) {
+        const { warnings } = await step.run();
+        if (warnings?.length) notify({ text: "The backups need attention.", warnings });
+      }
+      const report = await result(longApi.POST("/host-protection", { body }));
+      return {
+        ...ruleNotice(
+          report,
+          `The rule is saved. It covers ${count(report.vms.length, "VM")}, and new ones automatically.`,
+          "The rule is saved, but has failed for some VMs.",
+        ),
+        page: "/",
+      };
+    } catch (error) {
+      // The next attempt must use what this one has created.
+      await queryClient.refetchQueries({ queryKey: setupQuery.queryKey });
+      throw error;
+    }
+  }
+
+  return (
+    <ActionDialog
+      title={TITLE}
+      submitLabel={rule ? "Save" : "Start the backups"}
+      command={commands.join("\n")}
+      ready={storage.ready}
+      plan={plan}
+      run={run}
+    >
+      <div>Covers all present and future VMs. They keep running, and no disk is moved.</div>
+      {storage.fields}
+      <div className="pair">
+        <TextInput
+          label="Start at (host's time)"
+          name="at"
+          placeholder="00:00"
+          disabled={isHourly}
+          {...atInput}
+        />
+        {keepField}
+      </div>
+      {alerts.field}
+      <Details label="More settings">
+        {rareFields}
+        {storage.moreFields}
+        {alerts.moreField}
+        <TextInput label="libvirt connection" name="libvirt" required {...libvirtInput} />
+      </Details>
+    </ActionDialog>
+  );
+}
+
+/** Creates or changes the rule for all VMs, with the storage and the alerts that it needs. */
+export function BackUpHostDialog({ libvirt = SYSTEM_LIBVIRT }: { libvirt?: string }) {
+  const setup = useQuery(setupQuery);
+  if (setup.data) return <Form setup={setup.data} connection={libvirt} />;
+  return (
+    <Dialog title={TITLE}>
+      <Loaded query={setup}>{() => null}</Loaded>
+    </Dialog>
+  );
+}

@@ -1,0 +1,158 @@
+// SPDX-License-Identifier: Apache-2.0
+import { Checkbox, Stack } from "@mantine/core";
+import { api, result, type Schemas } from "../api/client";
+import { longApi } from "../api/operations";
+import { command } from "../format/command";
+import { plainTerms } from "../format/message";
+import { place } from "../format/place";
+import { count, sentence, timestamp } from "../format/units";
+import { useNetworkMapping } from "../protection/choices";
+import { OriginalImages, restoreRemarks } from "../protection/RestoreDialog";
+import { ActionDialog } from "../ui/ActionDialog";
+import { CommandLine } from "../ui/CommandLine";
+import { Brief, Details } from "../ui/Details";
+import { Tag } from "../ui/page";
+import { usePlan } from "../ui/plan";
+import { useFlag } from "../ui/state";
+import { Note, Warnings } from "../ui/states";
+import { type Preset, useHostSource } from "./source";
+
+type Report = Schemas["RestoredHost"];
+type Step = Schemas["HostRestoreStep"];
+
+const failures = (steps: Step[]) =>
+  steps.flatMap(({ problem, cure }) => (problem ? `${problem}. ${cure ?? ""}` : []));
+
+function remarks({ steps, vms, withheld, skipped, hooks, warnings = [] }: Report): string[] {
+  return [
+    ...failures(steps),
+    ...vms.flatMap((vm) => failures(vm.steps).map((text) => `VM ${vm.name}: ${text}`)),
+    ...withheld.map(
+      (to) => `Nothing is sent to ${place(to)} until you repeat this with “The old host is gone”.`,
+    ),
+    ...(hooks.length > 0 ? ["Alerts and other hooks are not restored. Set them again."] : []),
+    ...vms.flatMap(({ name, restored }) =>
+      (restored ? restoreRemarks(restored) : []).map((text) => `VM ${name}: ${text}`),
+    ),
+    ...skipped.map((each) => `Skips ${each}`),
+    ...warnings,
+  ];
+}
+
+const vmsIn = ({ vms }: Report, state: Schemas["HostRestoreState"]) =>
+  count(vms.filter((vm) => vm.state === state).length, "VM");
+
+const stepLines = (steps: Step[]) =>
+  steps
+    .filter(({ problem }) => !problem)
+    .map(({ part, text }) => (
+      <div key={`${part} ${text}`} className="small">
+        {sentence(part)}: <Brief>{plainTerms(text)}</Brief>
+      </div>
+    ));
+
+function showPlan(report: Report) {
+  return (
+    <Stack gap="xs">
+      <Note tone="info" title={`Restores ${vmsIn(report, "planned")}`}>
+        {stepLines(report.steps)}
+      </Note>
+      <Warnings of={remarks(report)} />
+      {report.vms.map(({ name, state, restored, steps }) => (
+        <div key={name}>
+          <span className="name">{name}</span>{" "}
+          <Tag tone={state === "failed" ? "bad" : undefined}>
+            {restored ? `as of ${timestamp(restored.taken)}` : state}
+          </Tag>
+          {stepLines(steps)}
+          <OriginalImages images={restored?.images ?? []} />
+        </div>
+      ))}
+      {report.hooks.length > 0 && (
+        <Details label="The old hooks">
+          <CommandLine text={report.hooks.join("\n")} />
+        </Details>
+      )}
+    </Stack>
+  );
+}
+
+export function RestoreHostDialog(preset: Preset) {
+  const source = useHostSource(preset, "restore");
+  const [toOriginal, originalInput] = useFlag(true);
+  const [start, startInput] = useFlag(true);
+  const [takeOver, takeOverInput] = useFlag();
+  const [trustDefinition, trustInput] = useFlag();
+  const [allowDamage, damageInput] = useFlag();
+  const [network, networkOptions, networkField] = useNetworkMapping(true);
+  const body = {
+    ...source.body,
+    toOriginal,
+    start,
+    takeOver,
+    trustDefinition,
+    allowDamage,
+    network,
+  };
+  const restore = (dryRun: boolean) =>
+    result((dryRun ? api : longApi).POST("/host-restores", { body: { ...body, dryRun } }));
+  const plan = usePlan(body, () => restore(true), showPlan);
+  async function run() {
+    const report = await restore(false);
+    return {
+      text: `Restored ${vmsIn(report, "restored")}.${report.ok ? "" : " Some steps have failed; repeat the restore to do what is left."}`,
+      failed: !report.ok,
+      warnings: remarks(report),
+      page: "/",
+    };
+  }
+  return (
+    <ActionDialog
+      title="Restore a host"
+      submitLabel="Restore"
+      command={command(
+        "vm restore",
+        source.options,
+        toOriginal && "--to-original",
+        start && "--start",
+        takeOver && "--take-over",
+        trustDefinition && "--trust-definition",
+        allowDamage && "--allow-damage",
+        networkOptions,
+      )}
+      ready={source.ready}
+      plan={plan}
+      run={run}
+    >
+      <div>
+        Restores the VMs that this host lacks. <strong>Keep the old host off</strong>: they have the
+        same MAC addresses.
+      </div>
+      {source.fields}
+      <Checkbox
+        label="Write disks to their original paths"
+        description="For disks that were left in place. Otherwise the VMs run from the pool."
+        name="toOriginal"
+        {...originalInput}
+      />
+      <Checkbox label="Start the VMs that were running" name="start" {...startInput} />
+      <Checkbox
+        label="The old host is gone"
+        description="This host continues its backups, and deletes those that expire."
+        name="takeOver"
+        {...takeOverInput}
+      />
+      <Checkbox
+        label="Trust the definitions"
+        description="Keeps host paths and devices. Anyone who can write to the source then controls this host."
+        name="trustDefinition"
+        {...trustInput}
+      />
+      <Details label="More settings">
+        {source.moreFields}
+        {networkField}
+        <Checkbox label="Replace damaged blocks with zeros" name="allowDamage" {...damageInput} />
+      </Details>
+    </ActionDialog>
+  );
+}
