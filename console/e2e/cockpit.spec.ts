@@ -239,20 +239,17 @@ test("shows progress, also after a reload, and cancels", async () => {
 });
 
 test("saves and removes the rule for all VMs", async () => {
-  async function openRule() {
-    await button(varve, /^More ways/).click();
-    await varve.getByRole("menuitem", { name: "Protect all VMs" }).click();
-    await dialog.getByLabel("libvirt connection").fill(libvirt.uri);
-  }
   await open("/");
-  await openRule();
-  await dialog.getByLabel("Pool", { exact: true }).selectOption("main");
-  await dialog.getByLabel("Retention").fill("3d");
-  await dialog.getByRole("checkbox", { name: "backup" }).check();
+  await button(varve, "Back up this host").click();
+  await dialog.getByLabel("Back up to", { exact: true }).selectOption("backup");
+  await dialog.getByText("More settings").click();
+  await dialog.getByLabel("libvirt connection").fill(libvirt.uri);
+  await expect(dialog.getByLabel("Pool for the mirrors")).toHaveValue("main");
   await dialog.getByLabel("History at the destinations").fill("30d");
-  await dialog.getByLabel("Read only the changes").selectOption("Yes");
+  await dialog.getByLabel("Read only the changes").check();
   await showPlan("Protects 1 VM now");
-  await expect(plan()).toContainText(/keeps 30 daily.*with a bitmap/i);
+  await expect(plan()).toContainText(/keeps 30 daily/i);
+  await expect(plan()).toContainText(/with a bitmap/i);
   await expectAccessible();
   await submit();
   expect(await site.varve("schedule", "list")).toContain("VM mail");
@@ -265,8 +262,8 @@ test("saves and removes the rule for all VMs", async () => {
   await button(dialog, "Cancel").click();
 
   await open("/");
-  await openRule();
-  await button(dialog, "Remove the rule…").click();
+  await button(varve, "More actions for the backups").click();
+  await varve.getByRole("menuitem", { name: "Stop the backups" }).click();
   await showPlan("Protection ends for mail.");
   await submit();
   expect(await site.varve("schedule", "list")).not.toContain("VM mail");
@@ -279,6 +276,16 @@ test("restores a VM from its replica", async () => {
   await showPlan("web-restored continues from");
   await submit();
   await expect(title()).toHaveText("web-restored");
+});
+
+test("shows a lost VM in Cockpit's menu before the page is opened", async () => {
+  await libvirt.virsh("undefine", "web");
+  await page.goto(new URL("/users", cockpit.url).href);
+  const entry = page.getByRole("listitem").filter({ hasText: "VM backups (Varve)" });
+  await entry.locator("[id$='-error']").hover();
+  await expect(page.getByRole("tooltip")).toHaveText("1 VM is damaged or missing: web");
+  await entry.getByRole("link").click();
+  await expect(link("Settings")).toHaveAttribute("href", "/varve#/settings");
 });
 
 test("notices a killed server, and the end of administrative access", async () => {

@@ -13,6 +13,7 @@ import { cockpit, type Failure } from "./cockpit";
 
 const UNIT = "varve-serve.service";
 const RETRY_MILLIS = 1000;
+const HIDDEN_RETRY_MILLIS = 30_000;
 
 const retry = () => queryClient.refetchQueries({ queryKey: ["session"] }, { cancelRefetch: false });
 
@@ -53,6 +54,8 @@ export function StartServer() {
 /** Replaces the console until a request reaches the server. */
 export function Unreachable({ denied }: { denied: boolean }) {
   useInterval(() => focusManager.isFocused() && retry(), RETRY_MILLIS, { autoInvoke: true });
+  // The badge in the menu must appear without a visit to this page.
+  useInterval(retry, HIDDEN_RETRY_MILLIS, { autoInvoke: true });
   return (
     <main className="unreachable">
       <Card>

@@ -20,7 +20,12 @@ export type Cockpit = {
   channel(options: object): Channel;
   spawn(words: string[], options: object): Promise<string>;
   user(): Promise<{ name: string }>;
-  transport: { host: string; csrf_token: string; uri(suffix: string): string };
+  transport: {
+    host: string;
+    csrf_token: string;
+    uri(suffix: string): string;
+    control(command: "notify", options: object): void;
+  };
   hidden: boolean;
   addEventListener(type: "visibilitychange", listener: () => void): void;
 };

@@ -30,7 +30,13 @@ function navigate(to: string, options?: { replace?: boolean }) {
   dispatchEvent(new Event(NAVIGATED));
 }
 
-const shellPath = (frameElement?.ownerDocument ?? document).location.pathname;
+/** Not read from the shell, which may show another page while it preloads this one. */
+function shellPath(host = "localhost"): string {
+  const root = location.pathname.replace(/\/cockpit(\+[^/]*)?\/[@$].*/, (_, app = "") =>
+    app.startsWith("+=") ? `/${app.slice(1)}` : "",
+  );
+  return `${root}${host === "localhost" ? "" : `/@${host}`}/varve`;
+}
 
 /**
  * Cockpit's address bar mirrors only the fragment of a page, so that holds both path and query.
@@ -40,7 +46,7 @@ export const routing: RouterOptions = cockpit
   ? {
       hook: () => [useFragment().path, navigate],
       searchHook: () => useFragment().search,
-      hrefs: (href) => `${shellPath}#${href}`,
+      hrefs: (href) => `${shellPath(cockpit?.transport.host)}#${href}`,
     }
   : {};
 

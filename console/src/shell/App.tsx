@@ -7,6 +7,8 @@ import { sessionQuery } from "../api/queries";
 import { BackupsPage } from "../backup/BackupsPage";
 import { ClusterPage } from "../cluster/ClusterPage";
 import { bridgeProblem } from "../cockpit/bridge";
+import { cockpit } from "../cockpit/cockpit";
+import { MenuBadge } from "../cockpit/MenuBadge";
 import { Unreachable } from "../cockpit/Unreachable";
 import { OverviewPage } from "../overview/OverviewPage";
 import { ProtectionPage } from "../protection/ProtectionPage";
@@ -67,6 +69,7 @@ export function App() {
       </Switch>
       <Dialogs />
       <Notices />
+      {cockpit && <MenuBadge />}
     </Layout>
   );
 }

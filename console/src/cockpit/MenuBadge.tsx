@@ -1,0 +1,26 @@
+// SPDX-License-Identifier: Apache-2.0
+import { useQuery } from "@tanstack/react-query";
+import { useEffect } from "react";
+import { overviewQuery } from "../api/queries";
+import { useHostState } from "../overview/hostState";
+import { cockpit } from "./cockpit";
+
+const POLLING = { refetchInterval: 300_000, refetchIntervalInBackground: true };
+const TYPES = { bad: "error", warn: "warning", good: undefined };
+
+function setPageStatus(status: { type: string; title: string } | null) {
+  cockpit?.transport.control("notify", { page_status: status });
+}
+
+/** Shows the verdict beside the entry in Cockpit's menu, also while another page is open. */
+export function MenuBadge() {
+  const overview = useQuery({ ...overviewQuery(true), ...POLLING });
+  const [worst] = useHostState(overview.data, POLLING).verdicts;
+  const type = overview.error ? "warning" : worst && TYPES[worst.tone];
+  const title = overview.error ? "The state of the backups is unknown" : worst?.text;
+  useEffect(() => {
+    setPageStatus(type && title ? { type, title } : null);
+    return () => setPageStatus(null);
+  }, [type, title]);
+  return null;
+}
