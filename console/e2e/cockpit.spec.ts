@@ -256,6 +256,7 @@ test("saves and removes the rule for all VMs", async () => {
 
   await open("/vms/mail");
   await button(varve, "Protect").click();
+  await dialog.getByText("More settings").click();
   await dialog.getByLabel("Read only the changes").selectOption("No");
   await showPlan("leave in place");
   await expect(plan()).not.toContainText("a bitmap");

@@ -204,6 +204,7 @@ test("a VM that has lost its disk comes first, and offers its states", async ({ 
 test("restores only the disks of a state", async ({ page }) => {
   await page.goto(`${host.origin}/vms/web/timeline`);
   await button(page, "Restore later").click();
+  await page.getByText("More settings").click();
   await page.getByLabel("Only the disks").check();
   await plan(page, "web-restored continues from later");
   await submit(page);

@@ -171,6 +171,8 @@ test("an edit adds a removable drive, which may be away", async ({ page }) => {
   await expect(card(page)).toContainText("repository usb away");
   await expect(region(page, "Verdict")).toContainText("No problems");
   await expectPresentable(page);
+  await page.getByRole("link", { name: "Backups", exact: true }).click();
+  await expect(page.getByText("The drive of usb is away")).toBeVisible();
 });
 
 test("a new host gets all VMs back from the second drive", async ({ page, site: next }) => {

@@ -193,6 +193,7 @@ test("tests and restores a replica, and starts, stops and deletes the new VM", a
   await expect(page.getByLabel("libvirt", { exact: true })).toHaveValue(libvirt.uri);
   await expect(page.getByLabel("New name")).toHaveValue("web-restored");
   await page.getByLabel("Snapshot", { exact: true }).selectOption({ index: 1 });
+  await page.getByText("More settings").click();
   await page.getByLabel("Other networks").fill("office=lab");
   await plan(page, "no interface on a network or bridge 'office'");
   await page.getByLabel("Other networks").clear();

@@ -4,10 +4,12 @@ import { useQuery } from "@tanstack/react-query";
 import { Link } from "wouter";
 import { result } from "../api/client";
 import { longApi } from "../api/operations";
+import { overviewQuery } from "../api/queries";
 import { message } from "../format/message";
 import { size, timestamp } from "../format/units";
 import { DrillDialog } from "../host/drill";
 import { RestoreHostDialog } from "../host/RestoreHostDialog";
+import { isAway } from "../overview/Drives";
 import { repositoriesQuery } from "../protection/queries";
 import { useRoleBlock } from "../shell/session";
 import { ActionButton } from "../ui/ActionButton";
@@ -83,6 +85,11 @@ function RepositoryRow({ repository }: { repository: Repository }) {
 function Repositories({ selected }: { selected: string | undefined }) {
   const query = useQuery(repositoriesQuery);
   const name = selected ?? query.data?.[0]?.name;
+  const drives = useQuery({ ...overviewQuery(true), refetchInterval: false }).data?.drives ?? [];
+  const away = isAway(
+    `repo::${name}`,
+    drives.filter(({ path }) => path),
+  );
   const add = (
     <ActionButton needs="admin" variant="filled" dialog={<RepositoryDialog />}>
       Add repository
@@ -108,7 +115,15 @@ function Repositories({ selected }: { selected: string | undefined }) {
           }
         </Loaded>
       </Card>
-      {name && <BackupList key={name} repository={name} />}
+      {away ? (
+        <Card>
+          <Empty title={`The drive of ${name} is away`}>
+            Mount it and reload this page to see its backups.
+          </Empty>
+        </Card>
+      ) : (
+        name && <BackupList key={name} repository={name} />
+      )}
     </>
   );
 }

@@ -19,6 +19,7 @@ import { REPLACE_EFFECT, restoreRemarks, showPlan } from "../protection/RestoreD
 import { usePoolChoice } from "../settings/PoolChoice";
 import { ActionDialog } from "../ui/ActionDialog";
 import { useChoice } from "../ui/choice";
+import { Details } from "../ui/Details";
 import { usePlan } from "../ui/plan";
 import { useFlag, useText } from "../ui/state";
 import { Note } from "../ui/states";
@@ -112,22 +113,24 @@ export function RestoreBackupDialog({ repository, backup }: Props) {
           {poolField}
         </>
       )}
-      {excludeField}
-      {networkField}
-      <Checkbox label="Restore only the disks" name="disksOnly" {...disksOnlyInput} />
-      {!disksOnly && (
-        <>
-          {!replace && libvirtField}
-          <Checkbox label="Start it at once, and copy while it runs" name="live" {...liveInput} />
-          <Checkbox
-            label="Trust its definition"
-            description="Keeps host paths and devices. Anyone who can write a backup then controls this host."
-            name="trustDefinition"
-            {...trustInput}
-          />
-        </>
-      )}
-      <Checkbox label="Replace damaged blocks with zeros" name="allowDamage" {...damageInput} />
+      <Details label="More settings">
+        {excludeField}
+        {networkField}
+        <Checkbox label="Restore only the disks" name="disksOnly" {...disksOnlyInput} />
+        {!disksOnly && (
+          <>
+            {!replace && libvirtField}
+            <Checkbox label="Start it at once, and copy while it runs" name="live" {...liveInput} />
+            <Checkbox
+              label="Trust its definition"
+              description="Keeps host paths and devices. Anyone who can write a backup then controls this host."
+              name="trustDefinition"
+              {...trustInput}
+            />
+          </>
+        )}
+        <Checkbox label="Replace damaged blocks with zeros" name="allowDamage" {...damageInput} />
+      </Details>
     </ActionDialog>
   );
 }

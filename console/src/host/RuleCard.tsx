@@ -88,7 +88,8 @@ export function RuleCard({ rule, overview }: { rule: Rule; overview: Schemas["Ov
     ...domainRows(rule.pending.map((name) => ({ name: domainName(rule, name) }))),
   ];
   const results = rows.map((row) => resultOf(row, overview.attention));
-  const schedules = useQuery(schedulesQuery).data?.schedules.filter(isCovered) ?? [];
+  const stored = useQuery(schedulesQuery).data;
+  const schedules = stored?.schedules.filter(isCovered) ?? [];
   const last = [
     ...schedules.flatMap((each) => each.last ?? []),
     ...rows.flatMap((row) => row.newestSnapshot?.created ?? []),
@@ -141,8 +142,10 @@ export function RuleCard({ rule, overview }: { rule: Rule; overview: Schemas["Ov
             .filter(Boolean)
             .join(" ")}
         >
-          {next &&
-            (Date.parse(next) > Date.parse(overview.time) ? <Time value={next} /> : "due now")}
+          {!stored
+            ? "–"
+            : next &&
+              (Date.parse(next) > Date.parse(overview.time) ? <Time value={next} /> : "due now")}
         </Part>
         <Part
           label="Stored in"

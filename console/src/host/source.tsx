@@ -142,7 +142,7 @@ export function useHostSource(preset: Preset, purpose: "restore" | "drill") {
     fields: (
       <>
         {sourceField}
-        {chosen === DRIVE.value && driveFields}
+        {(chosen === DRIVE.value || chosen === drive) && driveFields}
         {pool
           ? poolField
           : source && known && <NewPool name={source === "main" ? "drill" : "main"} />}

@@ -22,6 +22,8 @@ export const isUnprotected = (row: Row) => hasNoPolicy(row) && !row.excepted;
 
 /** Why a VM with a schedule or a destination would be lost with its disks, if it would. */
 export function exposure(row: Row) {
+  // The destinations of an unreadable pool are unknown.
+  if (row.problem) return undefined;
   if (!row.redundancy || row.redundancy.otherStorage || hasNoPolicy(row)) return undefined;
   return row.redundancy.sameStorage.length > 0 ? "copies on the same drive" : "snapshots only";
 }

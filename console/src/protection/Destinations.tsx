@@ -22,7 +22,7 @@ export function Destinations({ row, copies }: Props) {
         </span>
       </div>
     );
-  if (!own?.length) return <span className="muted">{own ? "none" : "–"}</span>;
+  if (!own?.length) return <span className="muted">{own && !row.problem ? "none" : "–"}</span>;
   return [...new Set(own.map(({ to }) => to))].map((to) => {
     const parts = own.filter((each) => each.to === to);
     const behind = Math.max(...parts.map((each) => each.behind));

@@ -14,6 +14,7 @@ import { RetentionTimeline } from "../settings/RetentionTimeline";
 import { disksOf } from "../subject/subject";
 import { ActionDialog } from "../ui/ActionDialog";
 import { useChoice } from "../ui/choice";
+import { Details } from "../ui/Details";
 import { usePlan } from "../ui/plan";
 import { useFlag, useText } from "../ui/state";
 import { Note } from "../ui/states";
@@ -51,7 +52,8 @@ export function ProtectDialog({ vm, current }: Props) {
   const pools = vm ? disksOf(vm).map((disk) => diskPath(disk).pool) : [];
   const adopts = pools.length === 0;
   const [keep, keepInput] = useText(current?.keep ?? "7d");
-  const schedules = useQuery(schedulesQuery).data?.schedules ?? [];
+  const stored = useQuery(schedulesQuery);
+  const schedules = stored.data?.schedules ?? [];
   const inherited = vm ? inheritedSchedules(schedules, vm.name, disksOf(vm)) : [];
   const schedule = schedules.find(({ kind, name }) => kind === "vm" && name === vm?.name);
   const oldAt = schedule?.at ?? "";
@@ -150,7 +152,7 @@ export function ProtectDialog({ vm, current }: Props) {
         negatable("bitmaps", body.bitmaps),
         body.plainMirror && "--plain-mirror",
       )}
-      ready={body.vm !== ""}
+      ready={body.vm !== "" && !(vm && stored.isPending)}
       plan={plan}
       run={run}
     >
@@ -160,19 +162,21 @@ export function ProtectDialog({ vm, current }: Props) {
           snapshot every {interval(each.every)} and keeps {retention(each.keep)}.
         </Note>
       ))}
-      {!vm && domainField}
-      {adopts && poolField}
+      {adopts && (
+        <div className="pair">
+          {!vm && domainField}
+          {poolField}
+        </div>
+      )}
       {adopts && (
         <Checkbox
           label="Keep its disks where they are"
           name="leaveDisks"
-          description="Each snapshot reads the disks and stores their changes in the pool. The VM can be cloned and restored, but not reverted."
+          description="Each snapshot reads the disks and stores their changes in the pool. A revert needs the VM to be off."
           {...leaveDisksInput}
         />
       )}
-      {leaveDisks && <Checkbox {...BITMAPS} {...bitmapsInput} />}
-      {vm?.mirrored && changedBitmapsField}
-      {mirrored && <Checkbox {...PLAIN_MIRROR} {...plainMirrorInput} />}
+
       <div className="pair">
         <TextInput
           label="Retention"
@@ -195,12 +199,16 @@ export function ProtectDialog({ vm, current }: Props) {
           {...destKeepInput}
         />
       )}
-      {to.length > 0 && <TextInput {...AWAY} {...awayInput} />}
-      <Checkbox {...QUIESCE} {...quiesceInput} />
-      {!mirrored && takeInField}
       {testBootField}
       {tests && patternField}
-      {(adopts || mirrored || tests) && excludeField}
+      <Details label="More settings">
+        {to.length > 0 && <TextInput {...AWAY} {...awayInput} />}
+        <Checkbox {...QUIESCE} {...quiesceInput} />
+        {leaveDisks && <Checkbox {...BITMAPS} {...bitmapsInput} />}
+        {vm?.mirrored && changedBitmapsField}
+        {mirrored ? <Checkbox {...PLAIN_MIRROR} {...plainMirrorInput} /> : takeInField}
+        {(adopts || mirrored || tests) && excludeField}
+      </Details>
     </ActionDialog>
   );
 }

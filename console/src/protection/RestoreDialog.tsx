@@ -12,6 +12,7 @@ import { count, size, timestamp } from "../format/units";
 import { usePoolChoice } from "../settings/PoolChoice";
 import { ActionDialog } from "../ui/ActionDialog";
 import { useChoice } from "../ui/choice";
+import { Details } from "../ui/Details";
 import { usePlan } from "../ui/plan";
 import { useFlag, useText } from "../ui/state";
 import { ErrorNote, Note, Warnings } from "../ui/states";
@@ -199,40 +200,42 @@ export function RestoreDialog({ state, ...preset }: Preset & { state?: Schemas["
         />
       )}
       {!replace && (
-        <>
+        <div className="pair">
           {copy && <TextInput label="New name" name="as" placeholder="its own" {...nameInput} />}
           {poolField}
-          {!disksOnly && libvirtField}
-          {copy && (
+        </div>
+      )}
+      {!toOriginal && (
+        <Checkbox label="Start it at once, and copy while it runs" name="live" {...liveInput} />
+      )}
+      <Details label="More settings">
+        {!replace && !disksOnly && libvirtField}
+        {excludeField}
+        {networkField}
+        {copy && (
+          <>
             <Checkbox
               label="Only the disks"
               description="Defines no VM."
               name="disksOnly"
               {...disksOnlyInput}
             />
-          )}
-        </>
-      )}
-      {excludeField}
-      {networkField}
-      {!toOriginal && (
-        <Checkbox label="Start it at once, and copy while it runs" name="live" {...liveInput} />
-      )}
-      {copy && (
+            <Checkbox
+              label="Fail back"
+              description="Updates the disks that the VM had here, and keeps their state as a snapshot."
+              name="failback"
+              {...failbackInput}
+            />
+          </>
+        )}
         <Checkbox
-          label="Fail back"
-          description="Updates the disks that the VM had here, and keeps their state as a snapshot."
-          name="failback"
-          {...failbackInput}
+          label="Trust its definition"
+          description="Keeps host paths and devices. Anyone who can write to the source then controls this host."
+          name="trustDefinition"
+          {...trustInput}
         />
-      )}
-      <Checkbox
-        label="Trust its definition"
-        description="Keeps host paths and devices. Anyone who can write to the source then controls this host."
-        name="trustDefinition"
-        {...trustInput}
-      />
-      <Checkbox label="Replace damaged blocks with zeros" name="allowDamage" {...damageInput} />
+        <Checkbox label="Replace damaged blocks with zeros" name="allowDamage" {...damageInput} />
+      </Details>
     </ActionDialog>
   );
 }

@@ -26,7 +26,7 @@ import { type Node, origin } from "./NodeRow";
 
 type Snapshot = Node & { name: string };
 
-function Summary({ nodes }: { nodes: Node[] }) {
+function Summary({ nodes, mirrored }: { nodes: Node[]; mirrored: boolean }) {
   const here = nodes.find((node) => node.youAreHere);
   const own = nodes.filter((node) => node.disk === here?.disk);
   return (
@@ -36,7 +36,10 @@ function Summary({ nodes }: { nodes: Node[] }) {
           rows={[
             ["Disk size", <Bytes key="size" value={here?.account?.virtualBytes} />],
             ["Data on the disk", <Bytes key="read" value={here?.account?.referencedBytes} />],
-            ["In no snapshot yet", <Bytes key="active" value={here?.space.dataBytes} />],
+            [
+              "In no snapshot yet",
+              !mirrored && <Bytes key="active" value={here?.space.dataBytes} />,
+            ],
             [
               "Space used, with snapshots",
               <Bytes
@@ -194,7 +197,7 @@ export function SelectionPanel({ subject, nodes, selected, authors, onClear }: P
     enabled: parts.length > 0 && held.length === 0,
   });
   const [first] = selected;
-  if (!first) return <Summary nodes={nodes} />;
+  if (!first) return <Summary mirrored={Boolean(subject.vm?.mirrored)} nodes={nodes} />;
   const single = selected.length === 1;
   const blocked =
     held.length > 0 &&
