@@ -27,6 +27,12 @@ final class RequestRunner {
 
   private static final long BATCH_BYTES = 1 << 20;
 
+  /// Copying this much from the page cache takes longer than waking a thread. While more requests
+  /// are waiting, a second thread therefore takes some of these reads.
+  private static final int LARGE_READ = 128 << 10;
+
+  private static final int MAX_HANDED_OVER = 5;
+
   private static final long RETRY_NANOS = Duration.ofSeconds(1).toNanos();
   private static final long[] NOT_LOGGED = {};
 
@@ -144,7 +150,11 @@ final class RequestRunner {
     switch (request) {
       case BlockRequest.Read read -> {
         pending.dataLength = read.length();
-        io.read(device, read.offset(), read.targets(), pending);
+        if (read.length() >= LARGE_READ && io.inFlight() < MAX_HANDED_OVER && ring.hasAvailable()) {
+          io.readOnSecondThread(device, read.offset(), read.targets(), pending);
+        } else {
+          io.read(device, read.offset(), read.targets(), pending);
+        }
       }
       case BlockRequest.Write write when !writeThrough ->
           io.write(device, write.offset(), write.sources(), pending);

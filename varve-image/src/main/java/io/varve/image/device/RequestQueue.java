@@ -57,6 +57,7 @@ public final class RequestQueue implements AutoCloseable {
   private record Finished(Completion completion, @Nullable Exception failure) {}
 
   private final IoWorkers workers = new IoWorkers(MAX_WORKERS);
+  private final IoWorkers copier = new IoWorkers(1);
   private final Queue<Finished> finished = new ConcurrentLinkedQueue<>();
   private final AtomicInteger inFlight = new AtomicInteger();
   private final Queue<RingRead> started = new ConcurrentLinkedQueue<>();
@@ -90,6 +91,25 @@ public final class RequestQueue implements AutoCloseable {
       inFlight.incrementAndGet();
       started.add(new RingRead(async, rest, blocking, completion));
     }
+  }
+
+  /// Like [#read], but a second thread copies cached data, while the caller serves other requests.
+  public void readOnSecondThread(
+      BlockIo device, long offset, ByteBuffer[] targets, Completion completion) {
+    inFlight.incrementAndGet();
+    copier.execute(() -> {
+      Exception failure =
+          failureOf(() -> {
+            if (readInline(device, offset, targets)) {
+              finish(completion, null);
+            } else {
+              onWorker(() -> device.read(offset, targets), completion);
+            }
+          });
+      if (failure != null) {
+        finish(completion, failure);
+      }
+    });
   }
 
   /// Starts a [BlockIo#write].

@@ -139,6 +139,24 @@ class RequestQueueTest {
     failures.clear();
   }
 
+  @ParameterizedTest
+  @CsvSource({"false, 0", "true, 1"})
+  void theSecondThreadCopiesCachedDataAndNeverWaits(boolean direct, int workers)
+      throws IOException {
+    try (Chain chain = disks.open(direct)) {
+      chain.write(GuestOffset.of(0), filled(CLUSTER, 7));
+      Counted device = new Counted(chain);
+      ByteBuffer read = filled(CLUSTER, -1);
+
+      queue.readOnSecondThread(device, 0, new ByteBuffer[] {read.duplicate()}, this::done);
+      queue.drain();
+
+      assertThat(completed).isOne();
+      assertThat(bytes(read)).containsOnly(7);
+      assertThat(device.blocking).hasValue(workers);
+    }
+  }
+
   @Test
   void cachedReadsAreServedInline() throws IOException {
     try (Chain chain = disks.open(false)) {
