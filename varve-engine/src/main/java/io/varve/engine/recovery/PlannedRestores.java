@@ -11,10 +11,13 @@ import java.util.UUID;
 /// What the earlier steps of a dry run would have added to the host, so that the preview of the
 /// next VM can allow for it. All VMs have one source and one pool. Not thread-safe.
 public final class PlannedRestores {
+  private static final long MARGIN_BYTES = 256L << 20;
+
   private final Set<String> networks = new HashSet<>();
   private final Set<UUID> origins = new HashSet<>();
   private final Map<String, Set<UUID>> relatives = new HashMap<>();
   private long bytes;
+  private long usableBytes;
 
   public void addNetwork(String name) {
     networks.add(name);
@@ -37,6 +40,16 @@ public final class PlannedRestores {
   /// shares none in any case, or continues an unfinished restore.
   public Set<UUID> relatives(String vm) {
     return relatives.getOrDefault(vm, Set.of());
+  }
+
+  public void setUsableBytes(long usable) {
+    usableBytes = usable;
+  }
+
+  /// True if the pool also has space for what [#bytes] omits: indexes, VM states, side branches and
+  /// the writes of started guests.
+  public boolean fitsWithMargin() {
+    return bytes + bytes / 4 + MARGIN_BYTES <= usableBytes;
   }
 
   public boolean hasSnapshot(UUID origin) {

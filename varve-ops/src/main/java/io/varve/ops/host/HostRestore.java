@@ -267,6 +267,9 @@ public final class HostRestore {
       // The restore reports the problem if it remains.
       return Optional.empty();
     }
+    if (!planned.fitsWithMargin()) {
+      return Optional.empty();
+    }
     keys.addAll(planned.relatives(entry.name()));
     // Of two VMs with one UUID, the second must find the first.
     Optional.ofNullable(entry.vm().settings()).map(HostSettings::domain).ifPresent(keys::add);

@@ -399,6 +399,21 @@ class LostHostIT {
     }
   }
 
+  /// The data of all three fits, but not with their indexes and VM states.
+  @Test
+  @Order(3)
+  void aNearlyFullPoolGetsOneVmAfterAnother() throws IOException {
+    connect("repo::dir");
+    ok(varve, "pool forget new --yes");
+    try (ScratchFileSystem small = ScratchFileSystem.tmpfs(pool.getParent(), 28 << 20)) {
+      ok(varve, "pool create new " + small.root().resolve("pool"));
+
+      varve.run(restoreAll("repo::dir", "--except app? --yes").split(" "));
+
+      assertContents(List.of("db", "files"));
+    }
+  }
+
   /// It is last, because it writes to the sources.
   @Test
   @Order(4)

@@ -97,6 +97,7 @@ final class SpaceCheck {
                   ? " Or choose another --pool, or leave out a disk with --exclude."
                   : ""));
     }
+    planned.setUsableBytes(space.usable());
     planned.addSnapshots(
         transfers.stream().map(each -> each.snapshot.origin()).toList(), (long) own);
   }
