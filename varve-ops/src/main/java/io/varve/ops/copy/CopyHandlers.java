@@ -21,6 +21,7 @@ import io.varve.engine.Varve;
 import io.varve.engine.VarveException;
 import io.varve.engine.model.CopyOutcome;
 import io.varve.engine.model.ScheduleSubject;
+import io.varve.engine.replica.Replicas;
 import io.varve.engine.view.OwnJobs;
 import io.varve.engine.view.VmDirectory;
 import io.varve.ops.Addresses;
@@ -124,7 +125,9 @@ public final class CopyHandlers {
     // If all disks have failed for the same reason, the request has.
     if (results.sent().isEmpty()
         && failures.stream().map(VarveException::reason).distinct().count() == 1) {
-      if (request.follow()) {
+      if (request.follow()
+          && !Replicas.of(varve)
+              .isFollowed(new Copies.Followed(request.what(), to.toString(), List.of()))) {
         context.warn(
             "automatic replication was not set up; repeat the request when it can succeed");
       }
