@@ -11,25 +11,35 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
 import java.util.UUID;
+import java.util.function.Function;
 
 /// Decides which backups of one source a rule deletes.
 ///
 /// @param detached the ids of disks that have left the VM. The last backup of each stays
 public record BackupExpiry(Keep keep, Set<UUID> detached, ZoneId zone) {
-  /// The newest backup never expires.
+  private static long generation(Backup backup) {
+    return backup.manifest().disks().stream().mapToLong(Manifest.Disk::generation).max().orElse(0);
+  }
+
+  /// The newest backup never expires. The last one before a restore stays as long as the rule
+  /// reaches back to it: nobody has checked the restored VM whose backup would displace it.
   ///
   /// @param history oldest first
   public List<Backup> expired(List<Backup> history, Instant now) {
     Map<Backup, Instant> dates = new HashMap<>();
     history.forEach(each -> dates.put(each, each.date(history)));
+    Function<Backup, Instant> date = each -> Objects.requireNonNull(dates.get(each));
     List<Backup> expired =
         new ArrayList<>(
-            keep.past(
-                history.reversed(),
-                each -> each.manifest().scheduled(),
-                each -> Objects.requireNonNull(dates.get(each)),
-                now,
-                zone));
+            keep.past(history.reversed(), each -> each.manifest().scheduled(), date, now, zone));
+    for (int i = 1; i < history.size(); i++) {
+      Backup former = history.get(i - 1);
+      if (generation(former) < generation(history.get(i))
+          && !keep.past(history.reversed(), each -> !each.equals(former), date, now, zone)
+              .contains(former)) {
+        expired.remove(former);
+      }
+    }
     expired.removeIf(each -> each.equals(history.getLast()));
     for (UUID disk : detached) {
       history.reversed().stream()

@@ -56,6 +56,10 @@ import org.jspecify.annotations.Nullable;
 
 /// Checks a request to protect a VM, and plans its steps. It changes nothing.
 final class ProtectionPlanner {
+  static final String NO_TIMER =
+      "no systemd timer serves this Varve home directory: run 'varve upkeep' every 15 minutes"
+          + " from cron";
+
   static final String NONE_DUE = "none is due";
 
   private static final String SCRUB_INTERVAL = "30d";
@@ -444,9 +448,7 @@ final class ProtectionPlanner {
   static void timer(ProtectionPlan plan, OperationContext context) throws IOException {
     SystemdUnit timer = SystemdUnit.UPKEEP_TIMER;
     if (!timer.existsFor(context.home())) {
-      plan.notes.add(
-          "no systemd timer serves this Varve home directory: run 'varve upkeep' every 15 minutes"
-              + " from cron");
+      plan.notes.add(NO_TIMER);
       return;
     }
     plan.attempt(

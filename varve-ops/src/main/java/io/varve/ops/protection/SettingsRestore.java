@@ -235,8 +235,10 @@ public final class SettingsRestore {
       ScheduleHandlers.set(
           new SetSchedule(ProtectionRecords.subject(vm), null, every, null, null, null), context);
     }
-    requireOk(
-        PolicyChange.protect(change.toBuilder().testBoot(null).pattern(null).build(), context));
+    ProtectionReport report =
+        PolicyChange.protect(change.toBuilder().testBoot(null).pattern(null).build(), context);
+    requireOk(report);
+    report.notes().stream().filter(ProtectionPlanner.NO_TIMER::equals).forEach(context::warn);
     joinGroup(vm, old.group());
     return describe(resolver.stored(vm));
   }

@@ -27,6 +27,8 @@ import io.varve.api.recovery.HostRestoreVm;
 import io.varve.api.recovery.RestoreHost;
 import io.varve.api.recovery.RestoreOperations;
 import io.varve.api.recovery.RestoredHost;
+import io.varve.api.schedule.RunUpkeep;
+import io.varve.api.schedule.ScheduleOperations;
 import io.varve.engine.model.DiskSpec;
 import io.varve.engine.model.PoolSpec;
 import io.varve.engine.recovery.Drill;
@@ -35,7 +37,9 @@ import io.varve.engine.recovery.Verifications;
 import io.varve.ops.auth.Caller;
 import io.varve.ops.json.ApiJson;
 import io.varve.testkit.MemoryFolder;
+import io.varve.testkit.Restic;
 import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
@@ -156,6 +160,47 @@ final class HostRestoreTest {
         .extracting(StoredBackup::snapshot)
         .containsAll(kept);
     assertThat(setting("web", ProtectionSetting.DEST_KEEP)).containsExactly("all");
+  }
+
+  @Test
+  void theBackupOfARestoredVmDoesNotDisplaceTheOneThatItCameFrom() throws IOException {
+    try (DriveBed bed = new DriveBed(Files.createDirectory(root.resolve("lost")))) {
+      Path drive = bed.mountPoint.resolve("usb");
+      bed.add("repo::usb", drive, false);
+      Guest.create(bed.host, "main", "web", "web", List.of("web"));
+      bed.protect(ProtectVm.of("web").keep("2d").to(List.of("repo::usb")));
+      String original = backups(bed.host).getFirst();
+      bed.pass(Duration.ofMinutes(5));
+      Host next = bed.newHost("kvm2");
+      DriveBed.call(
+          next,
+          BackupOperations.ADD_REPOSITORY,
+          Map.of("repository", "usb", "location", drive.toString(), "password", Restic.PASSWORD));
+
+      RestoredHost result =
+          next.call(
+              RestoreOperations.RESTORE_HOST,
+              RestoreHost.of("repo::usb", "main")
+                  .libvirt(next.libvirt.uri())
+                  .takeOver(true)
+                  .build());
+
+      assertThat(next.warnings).anyMatch(each -> each.contains("timer"));
+      assertThat(backups(next)).hasSize(2).contains(original);
+      Guest web = Guest.restored(next, "main", result.vms().getFirst().restored());
+      for (int day = 1; day <= 2; day++) {
+        web.write("vda", 1, day);
+        bed.pass(Duration.ofDays(1));
+        next.call(ScheduleOperations.UPKEEP, new RunUpkeep(null, false));
+      }
+      assertThat(backups(next)).hasSize(2).doesNotContain(original);
+    }
+  }
+
+  private static List<String> backups(Host host) {
+    return host.call(BackupOperations.LIST, new ListBackups("usb", null, null)).backups().stream()
+        .map(StoredBackup::snapshot)
+        .toList();
   }
 
   @Test
