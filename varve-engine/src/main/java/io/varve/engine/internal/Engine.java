@@ -203,6 +203,7 @@ public final class Engine
             clones,
             diffs,
             vms,
+            vms::listed,
             snapshotsImpl::listComplete,
             atOwner::takeDisk,
             atOwner::takeVm,

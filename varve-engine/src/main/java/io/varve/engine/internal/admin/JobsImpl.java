@@ -91,7 +91,7 @@ public final class JobsImpl implements Jobs, OwnJobs {
 
   @Override
   public List<JobView> list(@Nullable String pool, boolean ended) {
-    return Problems.guard(() -> {
+    return Problems.reading(() -> {
       UUID only = pool == null ? null : resolver.pool(pool).row().id();
       List<JobView> views = new ArrayList<>();
       for (JobRow row : context.read(tx -> tx.jobs())) {

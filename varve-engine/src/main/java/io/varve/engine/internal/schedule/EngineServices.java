@@ -11,21 +11,25 @@ import io.varve.engine.internal.guard.NextStartGuard;
 import io.varve.engine.internal.lifecycle.PendingRemark;
 import io.varve.engine.internal.mirror.MirrorUpkeep;
 import io.varve.engine.internal.vm.VmGroupsImpl;
-import io.varve.engine.internal.vm.VmsImpl;
 import io.varve.engine.model.SnapshotKindChoice;
 import io.varve.engine.model.SnapshotView;
 import io.varve.engine.model.VmSnapshotOutcome;
 import io.varve.engine.model.VmSnapshotSpec;
+import io.varve.engine.model.VmView;
 import java.util.List;
 import java.util.Set;
+import java.util.function.Function;
 
 /// The services that schedules and replication are built on.
+///
+/// @param listedVm the entry of one VM in [Vms#list], which uses the host view
 public record EngineServices(
     Disks disks,
     Snapshots snapshots,
     Clones clones,
     Diffs diffs,
-    VmsImpl vms,
+    Vms vms,
+    Function<String, VmView> listedVm,
     SnapshotLister snapshotLister,
     DiskSnapshotter diskSnapshotter,
     VmSnapshotter vmSnapshotter,

@@ -142,6 +142,7 @@ class OffloadTest {
             null,
             null,
             null,
+            null,
             null);
     UpkeepReporter events =
         new UpkeepReporter(

@@ -311,7 +311,7 @@ public final class SourceSnapshots {
   /// The newest snapshot of the VM that is on all of these branches; empty if there is none.
   private Map<String, SnapshotView> newestAtomic(Map<String, List<SnapshotView>> branches) {
     Set<String> atomic =
-        services.vms().listed(Objects.requireNonNull(group.atomicVm())).snapshots().stream()
+        services.listedVm().apply(Objects.requireNonNull(group.atomicVm())).snapshots().stream()
             .filter(view -> view.asked() != null)
             .filter(view -> view.excluded().stream().noneMatch(branches::containsKey))
             .map(VmSnapshotView::name)
