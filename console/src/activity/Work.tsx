@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 import { Progress } from "@mantine/core";
 import { type ReactNode, useEffect, useRef, useState } from "react";
-import { size } from "../format/units";
+import { pace, size } from "../format/units";
 import { Tag, type Tone } from "../ui/page";
 
 /** Bytes per second between the last two changes of `done`. */
@@ -39,7 +39,7 @@ export function Work({ title, state, tone, done, total, notes, children }: Props
           <Progress my={6} aria-label={`Progress of ${title}`} value={(100 * done) / total} />
         ) : null}
         <div className="muted small">
-          {[amount, state === "running" && rate && `${size(rate)}/s`, ...notes]
+          {[amount, state === "running" && rate && pace(rate, (total ?? 0) - done), ...notes]
             .filter(Boolean)
             .join(" · ")}
         </div>

@@ -4,7 +4,7 @@ import { expect, test } from "vitest";
 import { command, option } from "./command";
 import { brief, message, printable } from "./message";
 import { interval, retention } from "./policy";
-import { relative, sentence, size } from "./units";
+import { pace, relative, sentence, size } from "./units";
 
 test("sizes have three significant digits", () => {
   const shown = [0, 1023, 1024, 1536, 10_485_760, 1_073_741_000].map(size);
@@ -16,6 +16,11 @@ test("sizes have three significant digits", () => {
     "10 MiB",
     "1 GiB",
   ]);
+});
+
+test("a rate comes with the time left, if the total is known", () => {
+  expect(pace(1024, 300 * 1024)).toBe("1\u00a0KiB/s, about 5 min left");
+  expect(pace(1024, -5)).toBe("1\u00a0KiB/s");
 });
 
 test("times are relative in both directions", () => {

@@ -31,6 +31,12 @@ export function span(millis: number): string {
   return count(Math.floor(minutes / (24 * 60)), "day");
 }
 
+/** A rate in bytes per second, with the time that the remaining bytes will take. */
+export function pace(rate: number, remaining: number): string {
+  const left = remaining > 0 ? `, about ${span(1000 * Math.ceil(remaining / rate))} left` : "";
+  return `${size(rate)}/s${left}`;
+}
+
 export function relative(time: string, now: number): string {
   const age = now - Date.parse(time);
   if (age < -45_000) return `in ${span(-age)}`;
