@@ -21,6 +21,7 @@ import io.varve.ops.metrics.MetricsCollector;
 import io.varve.ops.pool.PoolHandlers;
 import io.varve.ops.protection.HostRuleRun;
 import io.varve.ops.protection.ProtectionHandlers;
+import io.varve.ops.protection.VmListing;
 import io.varve.ops.recovery.RestoreHandlers;
 import io.varve.ops.recovery.VerificationHandlers;
 import io.varve.ops.relocate.RelocateHandlers;
@@ -64,6 +65,7 @@ enum Feature {
   void register(Handlers handlers) {
     switch (this) {
       case VM -> {
+        VmListing.register(handlers);
         VmHandlers.register(handlers);
         GroupHandlers.register(handlers);
       }

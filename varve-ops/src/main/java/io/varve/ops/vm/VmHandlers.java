@@ -5,7 +5,6 @@ import io.varve.api.snapshot.RequestedKind;
 import io.varve.api.vm.AddVm;
 import io.varve.api.vm.DefineVm;
 import io.varve.api.vm.DefinedVm;
-import io.varve.api.vm.ListVms;
 import io.varve.api.vm.RemovedVm;
 import io.varve.api.vm.RenameVm;
 import io.varve.api.vm.RevertVm;
@@ -16,7 +15,6 @@ import io.varve.api.vm.TakenVmSnapshot;
 import io.varve.api.vm.Vm;
 import io.varve.api.vm.VmDefinition;
 import io.varve.api.vm.VmDetails;
-import io.varve.api.vm.VmList;
 import io.varve.api.vm.VmOperations;
 import io.varve.api.vm.VmRequest;
 import io.varve.api.vm.VmRevertEffect;
@@ -38,13 +36,9 @@ import io.varve.ops.BitmapWarnings;
 import io.varve.ops.Enums;
 import io.varve.ops.Fields;
 import io.varve.ops.Handlers;
-import io.varve.ops.NameFilter;
 import io.varve.ops.OperationContext;
-import io.varve.ops.Page;
 import io.varve.ops.failover.ClusterVms;
 import io.varve.ops.failover.VmMoves;
-import io.varve.ops.health.Gaps;
-import io.varve.ops.health.ProtectionIndex;
 import io.varve.ops.hook.HookCoverage;
 import io.varve.ops.machine.VmResults;
 import io.varve.ops.recovery.VerificationHandlers;
@@ -54,9 +48,7 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Collections;
-import java.util.HashMap;
 import java.util.List;
-import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
@@ -68,7 +60,6 @@ public final class VmHandlers {
   private VmHandlers() {}
 
   public static void register(Handlers handlers) {
-    handlers.add(VmOperations.LIST, VmHandlers::list);
     handlers.add(VmOperations.ADD, VmHandlers::add);
     handlers.add(VmOperations.SHOW, VmHandlers::show);
     handlers.add(
@@ -106,33 +97,6 @@ public final class VmHandlers {
   static VmView audited(VmView vm, OperationContext context) {
     VmResults.pools(vm).forEach(context::concerns);
     return vm;
-  }
-
-  private static VmList list(ListVms request, OperationContext context) {
-    NameFilter filter = new NameFilter(request.match());
-    OwnerHosts owners = OwnerHosts.of(context);
-    List<Vm> vms =
-        context.varve().vms().list().stream()
-            .map(vm -> VmResults.of(vm, context.varve(), owners))
-            .filter(vm -> filter.matches(vm.name()))
-            .filter(vm -> request.status() == null || vm.status() == request.status())
-            .toList();
-    Page<Vm> page = Page.of(vms, request.limit(), request.offset());
-    // Unreadable settings must not hide the VMs. The checks report them.
-    return new VmList(
-        new Gaps()
-            .attempt("schedules", null, () -> withProtection(page.items(), context), page.items()),
-        page.total());
-  }
-
-  /// Uses the recorded disks, so that a VM that has lost a file still shows its protection.
-  private static List<Vm> withProtection(List<Vm> vms, OperationContext context) {
-    ProtectionIndex index = ProtectionIndex.ofSettings(context);
-    Map<String, List<String>> disks = new HashMap<>();
-    VmDirectory.of(context.varve()).list().forEach(vm -> disks.put(vm.name(), vm.disks()));
-    return vms.stream()
-        .map(vm -> vm.withProtection(index.of(vm.name(), disks.getOrDefault(vm.name(), List.of()))))
-        .toList();
   }
 
   private static Vm add(AddVm request, OperationContext context) {
