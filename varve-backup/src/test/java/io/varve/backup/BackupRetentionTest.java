@@ -312,6 +312,7 @@ class BackupRetentionTest {
     backUp("one");
     backUp("two");
     deleteFiles("data");
+    now = now.plus(LossDetector.LISTING_INTERVAL);
     assertThat(restorable(backUp("two"))).containsExactly("two");
     assertThat(losses()).hasSize(2);
     assertThat(check()).isNotEmpty();
