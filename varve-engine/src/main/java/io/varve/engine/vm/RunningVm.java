@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.vm;
 
+import io.varve.engine.vm.VmDescription.Survey;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -33,8 +34,8 @@ public interface RunningVm extends DiskWriter, GuestControl {
   }
 
   /// Like [#describe], with what else the checks need.
-  default VmSurvey survey() throws VmException {
-    return new VmSurvey(describe(), null, autostart() != null, true, true, _ -> false);
+  default Survey survey() throws VmException {
+    return new Survey(describe(), null, autostart() != null, true, true, _ -> false);
   }
 
   /// Its remaining disks. Every disk that has a medium is in exactly one of [#disks()], [#served()]

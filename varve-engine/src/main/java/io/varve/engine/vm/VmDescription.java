@@ -4,6 +4,7 @@ package io.varve.engine.vm;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /// What a hypervisor reports about a VM at one time. The components are the results of the methods
@@ -66,5 +67,25 @@ public record VmDescription(
 
   public List<Path> chain(VmDisk disk) {
     return chains.getOrDefault(disk.device(), List.of());
+  }
+
+  /// All that the checks and an idle upkeep need of a VM, from one reading of each definition. They
+  /// ask the hypervisor again only where this leaves a doubt.
+  ///
+  /// @param firmware null if the driver has not read it
+  /// @param mayHaveSnapshots false if the hypervisor has no snapshots of its own
+  /// @param mayBeSavedToFile false unless [StoredVm#isSavedToFile]
+  /// @param isUnedited true for an earlier boot definition if [RunningVm#isEditedSince] is known to
+  ///   be false
+  public record Survey(
+      VmDescription description,
+      @Nullable Firmware firmware,
+      boolean autostart,
+      boolean mayHaveSnapshots,
+      boolean mayBeSavedToFile,
+      Predicate<String> isUnedited) {
+
+    /// The results of [RunningVm#firmware], [RunningVm#files] and [RunningVm#hasRun].
+    public record Firmware(List<FirmwareStore> stores, List<VmFile> files, boolean hasRun) {}
   }
 }

@@ -6,11 +6,11 @@ import io.varve.engine.vm.FirmwareStore;
 import io.varve.engine.vm.ManagedSave;
 import io.varve.engine.vm.ServedDisk;
 import io.varve.engine.vm.VmDescription;
+import io.varve.engine.vm.VmDescription.Survey;
 import io.varve.engine.vm.VmDisk;
 import io.varve.engine.vm.VmException;
 import io.varve.engine.vm.VmIdentity;
 import io.varve.engine.vm.VmState;
-import io.varve.engine.vm.VmSurvey;
 import io.varve.ffi.libvirt.LibvirtException;
 import io.varve.ffi.libvirt.LibvirtSnapshot;
 import java.nio.file.Path;
@@ -30,7 +30,7 @@ record DomainDevices(Domain domain) {
     return read().description;
   }
 
-  VmSurvey survey() throws LibvirtException {
+  Survey survey() throws LibvirtException {
     Reading reading = read();
     VmDescription description = reading.description;
     boolean off = description.state() == VmState.OFF;
@@ -39,9 +39,9 @@ record DomainDevices(Domain domain) {
     boolean autostart = domain.calls().autostart();
     try {
       List<FirmwareStore> stores = domain.firmware(reading.guest.root());
-      return new VmSurvey(
+      return new Survey(
           description,
-          new VmSurvey.Firmware(stores, DefinedFiles.in(stores), !off || domain.hasRun()),
+          new Survey.Firmware(stores, DefinedFiles.in(stores), !off || domain.hasRun()),
           autostart,
           !snapshots.isEmpty(),
           off && domain.isSavedToFile(),
@@ -50,7 +50,7 @@ record DomainDevices(Domain domain) {
               : _ -> false);
     } catch (LibvirtException | VmException _) {
       // A listing does not need these parts. A caller that does asks again, and gets the failure.
-      return new VmSurvey(description, null, autostart, !snapshots.isEmpty(), true, _ -> false);
+      return new Survey(description, null, autostart, !snapshots.isEmpty(), true, _ -> false);
     }
   }
 

@@ -22,13 +22,13 @@ import io.varve.engine.vm.SwitchOutcome;
 import io.varve.engine.vm.VmBackup;
 import io.varve.engine.vm.VmCopy;
 import io.varve.engine.vm.VmDescription;
+import io.varve.engine.vm.VmDescription.Survey;
 import io.varve.engine.vm.VmDisk;
 import io.varve.engine.vm.VmException;
 import io.varve.engine.vm.VmFile;
 import io.varve.engine.vm.VmIdentity;
 import io.varve.engine.vm.VmState;
 import io.varve.engine.vm.VmStorage;
-import io.varve.engine.vm.VmSurvey;
 import io.varve.ffi.libvirt.LibvirtDomain;
 import io.varve.ffi.libvirt.LibvirtException;
 import java.nio.file.Files;
@@ -90,7 +90,7 @@ final class LibvirtVm implements RunningVm {
   }
 
   @Override
-  public VmSurvey survey() throws VmException {
+  public Survey survey() throws VmException {
     return answer(new DomainDevices(domain)::survey);
   }
 

@@ -18,8 +18,8 @@ import io.varve.engine.internal.tree.OwnFiles;
 import io.varve.engine.view.Inspection.VmFault;
 import io.varve.engine.view.Inspection.VmFault.Kind;
 import io.varve.engine.vm.VmDescription;
+import io.varve.engine.vm.VmDescription.Survey;
 import io.varve.engine.vm.VmLink.StoragePool;
-import io.varve.engine.vm.VmSurvey;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -30,7 +30,7 @@ import java.util.Optional;
 /// Reports what other programs have done to a VM's disks.
 record DriftInspector(Context context, VmConnector connector, RegisteredVm vm) {
   /// At most one fault, because one intake covers all devices.
-  List<VmFault> inspect(VmSurvey observed) throws IOException {
+  List<VmFault> inspect(Survey observed) throws IOException {
     VmDescription seen = observed.description();
     List<Drift> drifts = IntakeSurvey.drifts(context, vm, seen);
     if (seen.defined()

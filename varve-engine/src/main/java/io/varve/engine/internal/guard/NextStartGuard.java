@@ -15,10 +15,10 @@ import io.varve.engine.internal.tree.ResolvedDisk;
 import io.varve.engine.vm.DiskReference;
 import io.varve.engine.vm.RunningVm;
 import io.varve.engine.vm.StoredVm;
+import io.varve.engine.vm.VmDescription.Survey;
 import io.varve.engine.vm.VmException;
 import io.varve.engine.vm.VmGoneException;
 import io.varve.engine.vm.VmIdentity;
-import io.varve.engine.vm.VmSurvey;
 import io.varve.image.storage.ImageUse;
 import io.varve.image.words.ShellWord;
 import java.io.IOException;
@@ -58,7 +58,7 @@ public record NextStartGuard(Context context, VmConnector connector) {
         .catalog()
         .find(vm)
         .flatMap(connector.view()::survey)
-        .map(VmSurvey::mayBeSavedToFile)
+        .map(Survey::mayBeSavedToFile)
         .orElse(true);
   }
 

@@ -14,9 +14,9 @@ import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.row.RowType;
 import io.varve.engine.internal.tree.OwnFiles;
 import io.varve.engine.internal.tree.ResolvedDisk;
+import io.varve.engine.vm.VmDescription.Survey;
 import io.varve.engine.vm.VmDisk;
 import io.varve.engine.vm.VmStorage;
-import io.varve.engine.vm.VmSurvey;
 import io.varve.image.ExtentKind;
 import io.varve.image.GuestOffset;
 import io.varve.image.Layer;
@@ -103,7 +103,7 @@ public record StrandedFiles(Context context) {
   }
 
   /// False if [#find] would find nothing. It does not ask the hypervisor.
-  public boolean mayExist(RegisteredVm vm, VmSurvey seen) throws IOException {
+  public boolean mayExist(RegisteredVm vm, Survey seen) throws IOException {
     return seen.mayHaveSnapshots()
         || !candidates(vm, seen.description().disks(), List.of()).isEmpty();
   }

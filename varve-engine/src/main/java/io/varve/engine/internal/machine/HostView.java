@@ -9,9 +9,9 @@ import io.varve.engine.internal.tree.ResolvedDisk;
 import io.varve.engine.vm.DiskReference;
 import io.varve.engine.vm.ServedDisk;
 import io.varve.engine.vm.VmDescription;
+import io.varve.engine.vm.VmDescription.Survey;
 import io.varve.engine.vm.VmDisk;
 import io.varve.engine.vm.VmException;
-import io.varve.engine.vm.VmSurvey;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -37,7 +37,7 @@ public final class HostView {
   /// @param disks the pool disks whose active layers it has as files, by device
   /// @param lacksSharedMemory it has a vhost-user disk that cannot work
   public record Observation(
-      VmSurvey survey,
+      Survey survey,
       Map<VmDisk, ResolvedDisk> disks,
       String program,
       boolean lacksSharedMemory,
@@ -104,7 +104,7 @@ public final class HostView {
   }
 
   /// The survey of a VM if it is [#cached].
-  public Optional<VmSurvey> survey(RegisteredVm vm) {
+  public Optional<Survey> survey(RegisteredVm vm) {
     return Optional.ofNullable(cached(vm)).map(Observation::survey);
   }
 
@@ -113,7 +113,7 @@ public final class HostView {
     invalidate(vm.name());
     Slot slot = slot(vm);
     try (VmSession guest = connector.hypervisor(vm)) {
-      VmSurvey survey = guest.vm().survey();
+      Survey survey = guest.vm().survey();
       VmDescription description = survey.description();
       Map<VmDisk, ResolvedDisk> disks = new LinkedHashMap<>();
       boolean switching = false;

@@ -8,9 +8,9 @@ import io.varve.engine.vm.FirmwareStore;
 import io.varve.engine.vm.FirmwareStore.Kind;
 import io.varve.engine.vm.RunningVm;
 import io.varve.engine.vm.VariablesFile;
+import io.varve.engine.vm.VmDescription.Survey;
 import io.varve.engine.vm.VmFile;
 import io.varve.engine.vm.VmGoneException;
-import io.varve.engine.vm.VmSurvey;
 import io.varve.image.words.ShellWord;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -53,8 +53,8 @@ public record VmFirmware(
   /// Like [#of(VmConnector, String)], from the host view if that has the VM.
   public static VmFirmware observed(VmConnector connector, String vm) throws IOException {
     VmCatalog catalog = connector.catalog();
-    VmSurvey.Firmware seen =
-        connector.view().survey(catalog.require(vm)).map(VmSurvey::firmware).orElse(null);
+    Survey.Firmware seen =
+        connector.view().survey(catalog.require(vm)).map(Survey::firmware).orElse(null);
     return seen == null
         ? of(connector, vm)
         : of(catalog, vm, seen.stores(), seen.files(), seen::hasRun);

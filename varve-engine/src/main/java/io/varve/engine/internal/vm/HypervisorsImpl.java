@@ -19,6 +19,7 @@ import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.pool.Problems;
 import io.varve.engine.internal.pool.Waits;
 import io.varve.engine.view.Hypervisors;
+import io.varve.engine.vm.VmDescription.Survey;
 import io.varve.engine.vm.VmDisk;
 import io.varve.engine.vm.VmException;
 import io.varve.engine.vm.VmFactory;
@@ -27,7 +28,6 @@ import io.varve.engine.vm.VmIdentity;
 import io.varve.engine.vm.VmLink;
 import io.varve.engine.vm.VmNetwork;
 import io.varve.engine.vm.VmState;
-import io.varve.engine.vm.VmSurvey;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -147,7 +147,7 @@ public record HypervisorsImpl(Context context, VmConnector connector, VmDisks di
   public VmLink.Surroundings surroundings(String vm) {
     return Problems.guard(() -> {
       RegisteredVm entry = connector.catalog().require(vm);
-      VmSurvey seen = connector.view().of(entry).survey();
+      Survey seen = connector.view().of(entry).survey();
       VmIdentity identity = seen.description().identity();
       if (identity == null) {
         throw new VmException("VM '" + vm + "' has no stored settings", "");
