@@ -36,11 +36,13 @@ public final class VmListing {
             .filter(vm -> request.status() == null || vm.status() == request.status())
             .toList();
     Page<Vm> page = Page.of(vms, request.limit(), request.offset());
-    // Unreadable settings must not hide the VMs. The checks report them.
-    return new VmList(
-        new Gaps()
-            .attempt("schedules", null, () -> withProtection(page.items(), context), page.items()),
-        page.total());
+    // Unreadable settings must not hide the VMs.
+    Gaps gaps = new Gaps();
+    List<Vm> listed =
+        gaps.attempt("schedules", null, () -> withProtection(page.items(), context), page.items());
+    gaps.all()
+        .forEach(gap -> context.warn("the protection of the VMs is unknown: " + gap.reason()));
+    return new VmList(listed, page.total());
   }
 
   /// Uses the recorded disks, so that a VM that has lost a file still shows its protection.
