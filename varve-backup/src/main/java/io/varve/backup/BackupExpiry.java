@@ -21,8 +21,9 @@ public record BackupExpiry(Keep keep, Set<UUID> detached, ZoneId zone) {
     return backup.manifest().disks().stream().mapToLong(Manifest.Disk::generation).max().orElse(0);
   }
 
-  /// The newest backup never expires. The last one before a restore stays as long as the rule
-  /// reaches back to it: nobody has checked the restored VM whose backup would displace it.
+  /// The newest backup never expires. The last scheduled one and the last other one before a
+  /// restore stay until they are older than the retention, because nobody has checked the restored
+  /// VM whose backups would displace them.
   ///
   /// @param history oldest first
   public List<Backup> expired(List<Backup> history, Instant now) {
@@ -32,12 +33,17 @@ public record BackupExpiry(Keep keep, Set<UUID> detached, ZoneId zone) {
     List<Backup> expired =
         new ArrayList<>(
             keep.past(history.reversed(), each -> each.manifest().scheduled(), date, now, zone));
+    Map<Boolean, Backup> lastOfKind = new HashMap<>();
     for (int i = 1; i < history.size(); i++) {
-      Backup former = history.get(i - 1);
-      if (generation(former) < generation(history.get(i))
-          && !keep.past(history.reversed(), each -> !each.equals(former), date, now, zone)
-              .contains(former)) {
-        expired.remove(former);
+      Backup previous = history.get(i - 1);
+      lastOfKind.put(previous.manifest().scheduled(), previous);
+      if (generation(previous) < generation(history.get(i))) {
+        for (Backup last : lastOfKind.values()) {
+          if (!keep.past(history.reversed(), each -> !each.equals(last), date, now, zone)
+              .contains(last)) {
+            expired.remove(last);
+          }
+        }
       }
     }
     expired.removeIf(each -> each.equals(history.getLast()));

@@ -57,7 +57,7 @@ public final class Key {
     this.bytes = bytes;
   }
 
-  /// Looking a cipher up costs as much as decrypting a chunk.
+  /// Each thread reuses its ciphers, because looking one up is slow.
   @SuppressWarnings("InsecureCryptoUsage") // ECB is used for a single block.
   private static ThreadLocal<Cipher> cipher(String name) {
     return ThreadLocal.withInitial(() -> {

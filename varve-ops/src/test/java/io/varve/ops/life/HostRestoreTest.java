@@ -167,9 +167,16 @@ final class HostRestoreTest {
     try (DriveBed bed = new DriveBed(Files.createDirectory(root.resolve("lost")))) {
       Path drive = bed.mountPoint.resolve("usb");
       bed.add("repo::usb", drive, false);
-      Guest.create(bed.host, "main", "web", "web", List.of("web"));
+      Guest lost = Guest.create(bed.host, "main", "web", "web", List.of("web"));
       bed.protect(ProtectVm.of("web").keep("2d").to(List.of("repo::usb")));
-      String original = backups(bed.host).getFirst();
+      // The restore selects the scheduled backup, although a manual one follows it.
+      Instant before =
+          bed.host.varve.vms().show("web").snapshots().getLast().created().plusSeconds(60);
+      bed.pass(Duration.ofMinutes(5));
+      lost.write("vda", 1, 9);
+      DriveBed.call(
+          bed.host, BackupOperations.CREATE, Map.of("repository", "usb", "what", "vm:web"));
+      List<String> originals = backups(bed.host);
       bed.pass(Duration.ofMinutes(5));
       Host next = bed.newHost("kvm2");
       DriveBed.call(
@@ -182,18 +189,19 @@ final class HostRestoreTest {
               RestoreOperations.RESTORE_HOST,
               RestoreHost.of("repo::usb", "main")
                   .libvirt(next.libvirt.uri())
+                  .before(before)
                   .takeOver(true)
                   .build());
 
       assertThat(next.warnings).anyMatch(each -> each.contains("timer"));
-      assertThat(backups(next)).hasSize(2).contains(original);
+      assertThat(backups(next)).hasSize(3).containsAll(originals);
       Guest web = Guest.restored(next, "main", result.vms().getFirst().restored());
       for (int day = 1; day <= 2; day++) {
         web.write("vda", 1, day);
         bed.pass(Duration.ofDays(1));
         next.call(ScheduleOperations.UPKEEP, new RunUpkeep(null, false));
       }
-      assertThat(backups(next)).hasSize(2).doesNotContain(original);
+      assertThat(backups(next)).hasSize(2).doesNotContainAnyElementsOf(originals);
     }
   }
 
