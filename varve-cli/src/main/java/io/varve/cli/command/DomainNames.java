@@ -23,6 +23,11 @@ final class DomainNames {
 
   private static final Pattern PLACE_VM_SNAPSHOT = Pattern.compile("(.*/|)([^/@]+)(@[^/]*|)");
 
+  /// The labels of the arguments that name a pool, a disk or a VM.
+  private static final Set<String> SUBJECT_LABELS = Set.of("SOURCE", "POOL|DISK|VM");
+
+  private static final Pattern SUBJECT = Pattern.compile("(?:vm:)?([^/:@]+)(@[^/:]*|)");
+
   private DomainNames() {}
 
   static void replaceInArguments(Session session, CommandSpec command) {
@@ -32,8 +37,24 @@ final class DomainNames {
         if (parts.matches()) {
           argument.setValue(parts.group(1) + vm(session, parts.group(2)) + parts.group(3));
         }
+      } else if (SUBJECT_LABELS.contains(argument.paramLabel())) {
+        if (argument.getValue() instanceof String text) {
+          argument.setValue(subject(session, text));
+        } else if (argument.getValue() instanceof List<?> texts) {
+          argument.setValue(texts.stream().map(each -> subject(session, each.toString())).toList());
+        }
       }
     }
+  }
+
+  /// Adds `vm:` to a replaced name, because a disk usually has the name of its VM.
+  private static String subject(Session session, String text) {
+    Matcher parts = SUBJECT.matcher(text);
+    if (!parts.matches()) {
+      return text;
+    }
+    String vm = vm(session, parts.group(1));
+    return vm.equals(parts.group(1)) ? text : "vm:" + vm + parts.group(2);
   }
 
   static String vm(Session session, String name) {

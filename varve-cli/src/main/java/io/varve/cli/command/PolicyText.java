@@ -3,6 +3,7 @@ package io.varve.cli.command;
 
 import io.varve.api.protection.HostRule;
 import io.varve.api.protection.PolicySetting;
+import io.varve.api.protection.ProtectionReport;
 import io.varve.api.protection.ProtectionSetting;
 import io.varve.api.protection.SettingChange;
 import io.varve.api.protection.SettingOrigin;
@@ -13,12 +14,42 @@ import io.varve.cli.text.Table.Column;
 import io.varve.image.words.ShellWord;
 import io.varve.ops.Enums;
 import java.util.ArrayList;
+import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.stream.Collectors;
 
 /// Formats the policies of VMs and the rules for all domains.
 final class PolicyText {
   private PolicyText() {}
+
+  /// Each note once, with its VMs unless all have it.
+  static List<String> notes(List<ProtectionReport> reports) {
+    Map<String, List<String>> vmsByNote = new LinkedHashMap<>();
+    for (ProtectionReport report : reports) {
+      for (String note : report.notes()) {
+        vmsByNote.computeIfAbsent(note, _ -> new ArrayList<>()).add(report.vm());
+      }
+    }
+    List<String> lines = new ArrayList<>();
+    vmsByNote.forEach((note, vms) ->
+        lines.add(
+            "note: " + (vms.size() == reports.size() ? "" : String.join(", ", vms) + ": ") + note));
+    return lines;
+  }
+
+  static List<String> authorizedKeys(List<ProtectionReport> reports) {
+    List<String> lines = new ArrayList<>();
+    reports.stream()
+        .flatMap(report -> report.authorizedKeys().stream())
+        .distinct()
+        .forEach(line -> lines.add("  " + line));
+    if (!lines.isEmpty()) {
+      lines.addFirst(
+          "to restrict the ssh keys, use these lines in the destination's ~/.ssh/authorized_keys:");
+    }
+    return lines;
+  }
 
   static void policy(Session session, VmPolicy policy) {
     Table table = new Table(Column.left("SETTING"), Column.left("VALUE"), Column.left("FROM"));

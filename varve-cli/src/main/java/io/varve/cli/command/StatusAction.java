@@ -74,10 +74,11 @@ final class StatusAction extends Action {
       head.add("");
     }
     session.answer(status, head);
-    session.also(
-        status.vms().isEmpty()
-            ? List.of("no VMs yet: varve vm protect DOMAIN --keep 7d")
-            : session.table(vms(status), ""));
+    if (!status.vms().isEmpty()) {
+      session.also(session.table(vms(status), ""));
+    } else if (status.domains().isEmpty()) {
+      session.also(List.of("no VMs yet: varve vm protect DOMAIN --keep 7d"));
+    }
     if (!status.pools().isEmpty()) {
       paragraph(session, session.table(pools(session, status), ""));
     }
@@ -213,8 +214,8 @@ final class StatusAction extends Action {
           rest.removeAll(List.of(name, rule.libvirt() + "#" + name));
         }
       }
-    } catch (ApiException _) {
-      // The status must be printed even if a rule cannot be read.
+    } catch (ApiException e) {
+      session.note("warning: the rule's exceptions are unknown: " + e.problem().detail());
     }
     return rest;
   }

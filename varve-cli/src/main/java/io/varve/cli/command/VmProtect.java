@@ -22,8 +22,10 @@ import io.varve.ops.Enums;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
@@ -349,11 +351,7 @@ final class VmProtect extends Action {
     List<String> lines = steps(report, ended);
     lines.removeAll(announced.getOrDefault(report.vm(), List.of()));
     report.notes().forEach(note -> lines.add("  note: " + note));
-    if (!report.authorizedKeys().isEmpty()) {
-      lines.add(
-          "to restrict the ssh keys, use these lines in the destination's ~/.ssh/authorized_keys:");
-      report.authorizedKeys().forEach(line -> lines.add("  " + line));
-    }
+    lines.addAll(PolicyText.authorizedKeys(List.of(report)));
     return lines;
   }
 
@@ -408,9 +406,22 @@ final class VmProtect extends Action {
     if (asks(session) && !confirmed(session, callForAll(session, true).vms())) {
       return;
     }
+    // The first backups may take hours, so each VM is printed when it is done.
+    Set<ProtectionReport> printed = new HashSet<>();
+    session.onEvent(event -> {
+      if (event instanceof ProtectionReport report && !session.json()) {
+        printed.add(report);
+        session.answer(report, steps(report, false));
+        session.terminal().flush();
+      }
+    });
     HostProtection host = callForAll(session, dryRun);
     List<String> lines = new ArrayList<>();
-    host.vms().forEach(each -> lines.addAll(describe(each, false)));
+    host.vms().stream()
+        .filter(each -> !printed.contains(each))
+        .forEach(each -> lines.addAll(steps(each, false)));
+    lines.addAll(PolicyText.notes(host.vms()));
+    lines.addAll(PolicyText.authorizedKeys(host.vms()));
     host.ended().forEach(each -> lines.addAll(describe(each, true)));
     host.skipped().forEach(each -> lines.add("skipped " + each));
     host.unmatched().forEach(each -> lines.add(PolicyText.unmatched(each)));

@@ -93,6 +93,8 @@ final class VmRestoreAll {
     session.onEvent(event -> {
       if (event instanceof HostRestoreVm vm && vm.state() != HostRestoreState.PRESENT) {
         session.note("vm %s: %s".formatted(vm.name(), Enums.word(vm.state())));
+      } else if (event instanceof HostRestoreStep step) {
+        session.note(step.text());
       }
     });
     RestoredHost result = session.call(RestoreOperations.RESTORE_HOST, request);
@@ -172,7 +174,7 @@ final class VmRestoreAll {
         .filter(step -> step.part() == part)
         .map(step -> step.problem() == null ? step.text() : "failed")
         .findFirst()
-        .orElse("-");
+        .orElse(vm.state() == HostRestoreState.PRESENT ? "unchanged" : "-");
   }
 
   private static List<String> describe(String prefix, HostRestoreStep step) {

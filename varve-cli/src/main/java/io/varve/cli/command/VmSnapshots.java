@@ -470,7 +470,7 @@ final class VmSnapshots {
           + (keepAs == null ? lost : "");
     }
 
-    private static List<String> lines(Session session, RevertedVm reverted, String snapshot) {
+    private List<String> lines(Session session, RevertedVm reverted, String snapshot) {
       Vm vm = reverted.vm();
       List<String> lines = new ArrayList<>();
       lines.add(
@@ -493,6 +493,9 @@ final class VmSnapshots {
       reverted
           .activeFiles()
           .forEach((disk, file) -> lines.addAll(NewFile.lines(disk, PoolKind.VIRTUAL, file)));
+      if (vm.snapshots().stream().anyMatch(each -> each.name().equals(keepAs))) {
+        lines.add("  the previous state is kept as @" + keepAs);
+      }
       lines.addAll(RevertText.recoverable(session, reverted.recoverable()));
       if (reverted.resumable()) {
         lines.add(resumeHint(reverted, snapshot));

@@ -335,6 +335,10 @@ public final class HostRestore {
             new HostRestoreStep(
                 DISKS, "without " + device + ", which was excluded", null, null, null));
       }
+      if (restored != null && old.isInPlace() && !entry.request().toOriginal()) {
+        String text = "its disks go into pool %s, not to their original paths";
+        own.add(new HostRestoreStep(DISKS, text.formatted(request.pool()), null, null, null));
+      }
       attempt(own, AUTOSTART, "set its autostart", () -> autostart(entry, old));
       if (request.start() && old.running()) {
         attempt(own, START, "start it", () -> start(entry));
@@ -408,6 +412,10 @@ public final class HostRestore {
                   null,
                   null));
     } else if (old != null) {
+      if (!request.dryRun()) {
+        context.event(
+            new HostRestoreStep(PROTECTION, "protecting VM " + entry.name(), null, null, null));
+      }
       attempt(
           result.steps(),
           PROTECTION,

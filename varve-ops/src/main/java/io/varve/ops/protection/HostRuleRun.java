@@ -207,10 +207,12 @@ public final class HostRuleRun {
       Map<String, String> domains = domains();
       unmatched = unmatched(domains);
       for (Map.Entry<String, String> each : domains.entrySet()) {
-        Mirrors.Domain domain = domain(each.getKey(), each.getValue()).orElse(null);
         if (matches(rule.except(), each.getValue())) {
           excepted.add(HostRules.name(each.getValue()));
-        } else if (domain != null) {
+          continue;
+        }
+        Mirrors.Domain domain = domain(each.getKey(), each.getValue()).orElse(null);
+        if (domain != null) {
           PolicyResolver.Resolved now = resolver.of(domain, rule);
           String reason = reasonToSkip(domain, now);
           if (reason != null) {
@@ -218,7 +220,7 @@ public final class HostRuleRun {
           } else if (now.records().isUnprotected()) {
             pending.add(domain.name());
           } else {
-            policies.add(new PolicyResolver(context).describe(now));
+            policies.add(resolver.describe(now));
           }
         }
       }
@@ -330,6 +332,7 @@ public final class HostRuleRun {
       // Upkeep queues its pulls, so that they delay no other VM.
       boolean pulls = now.records().mirrors() != null;
       covered.add(change.run(inUpkeep && (now.records().isUnprotected() || pulls)));
+      context.event(covered.getLast());
     }
   }
 

@@ -107,6 +107,10 @@ class LeaveDisksIT {
       varve.ok("vm", "protect", domain, "--to", "other");
       varve.ok("vm", "snapshot", domain + "@two");
       varve.ok("vm", "replicate", domain, "other");
+      varve.ok("replica", "send", domain, "other", "--no-snapshot");
+      varve.ok("schedule", "set", "vm:" + domain, "--keep", "9d");
+      assertThat(varve.ok("vm", "protect", domain, "--show", "-H").out()).contains("keep\t9d");
+      assertThat(varve.ok("snapshot", "find", domain).out()).contains("two");
       varve.ok("vm", "delete", domain + "@one", "--yes");
       varve.ok("vm", "restore", "other/" + domain + "@one", "--to-original", "--dry-run");
       assertThat(varve.ok("vm", "delete", domain, "-n").out())
