@@ -8,6 +8,7 @@ import { STATIC } from "../api/queries";
 import { message } from "../format/message";
 import { operationName } from "../format/operation";
 import { timestamp } from "../format/units";
+import { Brief } from "../ui/Details";
 import { SearchField } from "../ui/LongList";
 import { Card, DataTable, Tag, type Tone } from "../ui/page";
 import { useUrlState } from "../ui/state";
@@ -156,7 +157,9 @@ export function AuditLog() {
                       {timestamp(record.time)}, {record.actor}
                     </div>
                     {record.problem && (
-                      <div className="muted small grow">{message(record.problem.detail)}</div>
+                      <div className="muted small grow">
+                        <Brief>{message(record.problem.detail)}</Brief>
+                      </div>
                     )}
                   </Table.Td>
                   <Table.Td className="wide-only">

@@ -2,7 +2,6 @@
 
 import { api, result } from "../api/client";
 import { longApi } from "../api/operations";
-import { command } from "../format/command";
 import { sentence } from "../format/units";
 import { ActionButton } from "../ui/ActionButton";
 import { perform } from "../ui/notices";
@@ -24,10 +23,7 @@ async function control(job: string, action: Action) {
 
 export function JobButton({ job, action }: { job: string; action: Action }) {
   return (
-    <ActionButton
-      command={command(`job ${action}`, job.slice(0, 8))}
-      onClick={() => perform(() => control(job, action))}
-    >
+    <ActionButton onClick={() => perform(() => control(job, action))}>
       {sentence(action)}
     </ActionButton>
   );

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 import { api, result, type Schemas } from "../api/client";
-import { command } from "../format/command";
 import { ActionButton } from "../ui/ActionButton";
 import { perform } from "../ui/notices";
 import { Card, Tag } from "../ui/page";
@@ -24,11 +23,7 @@ function HostAction({ member: { name, alive, maintenance } }: { member: Member }
     );
   }
   return maintenance ? (
-    <ActionButton
-      needs="admin"
-      command={command("host maintenance", name, "--end")}
-      onClick={() => perform(() => endMaintenance(name))}
-    >
+    <ActionButton needs="admin" onClick={() => perform(() => endMaintenance(name))}>
       End maintenance
     </ActionButton>
   ) : (

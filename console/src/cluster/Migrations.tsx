@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 import { useQuery } from "@tanstack/react-query";
 import { api, result, type Schemas } from "../api/client";
-import { command } from "../format/command";
 import { ActionButton } from "../ui/ActionButton";
 import { perform } from "../ui/notices";
 import { Card, Tag } from "../ui/page";
@@ -10,7 +9,6 @@ import { migrationsQuery } from "./queries";
 
 /** A guest that has arrived can only be finished. */
 function EndButton({ vm, arrived }: { vm: string; arrived: boolean }) {
-  const step = arrived ? "finish" : "abort";
   async function end() {
     const request = { params: { path: { vm } }, body: {} };
     const { warnings } = arrived
@@ -18,11 +16,7 @@ function EndButton({ vm, arrived }: { vm: string; arrived: boolean }) {
       : await result(api.POST("/vms/{vm}/migration/abort", request));
     return { text: `${arrived ? "Finished" : "Aborted"} the migration of ${vm}.`, warnings };
   }
-  return (
-    <ActionButton command={command("vm migrate", vm, `--${step}`)} onClick={() => perform(end)}>
-      {arrived ? "Finish" : "Abort"}
-    </ActionButton>
-  );
+  return <ActionButton onClick={() => perform(end)}>{arrived ? "Finish" : "Abort"}</ActionButton>;
 }
 
 function MigrationRow({ migration }: { migration: Schemas["VmMigration"] }) {

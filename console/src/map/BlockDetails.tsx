@@ -1,9 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
+
 import { useDebouncedValue } from "@mantine/hooks";
 import { keepPreviousData, useQuery } from "@tanstack/react-query";
 import { diskPath } from "../api/address";
 import { api, result } from "../api/client";
 import { count, hex, size } from "../format/units";
+import { Details } from "../ui/Details";
 import { Card, Tag } from "../ui/page";
 import { Empty, Loaded } from "../ui/states";
 
@@ -51,8 +53,9 @@ export function BlockDetails(props: Props) {
                       {size(extent.length)} at guest offset <code>{hex(extent.start)}</code>
                     </div>
                     {extent.hostOffset !== null && (
-                      <div className="muted small" title={extent.file ?? undefined}>
+                      <div className="muted small">
                         host offset <code>{hex(extent.hostOffset)}</code>
+                        {extent.file && <Details label="File">{extent.file}</Details>}
                       </div>
                     )}
                   </div>

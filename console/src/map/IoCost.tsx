@@ -3,7 +3,6 @@ import { Table } from "@mantine/core";
 import { useMutation } from "@tanstack/react-query";
 import { diskPath } from "../api/address";
 import { api, result, type Schemas } from "../api/client";
-import { command } from "../format/command";
 import { size } from "../format/units";
 import { ActionButton } from "../ui/ActionButton";
 import { Card, DataTable, Meter } from "../ui/page";
@@ -69,11 +68,7 @@ export function IoCost({ disk }: { disk: string }) {
       ),
   });
   const measure = (
-    <ActionButton
-      command={command("io", disk, "--probe")}
-      loading={probe.isPending}
-      onClick={() => probe.mutate()}
-    >
+    <ActionButton loading={probe.isPending} onClick={() => probe.mutate()}>
       Measure
     </ActionButton>
   );

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 import { useQuery } from "@tanstack/react-query";
 import { api, resultWith } from "../api/client";
-import { command } from "../format/command";
 import { count } from "../format/units";
 import { undeleteDisk } from "../subject/undo";
 import { ActionButton } from "../ui/ActionButton";
@@ -31,12 +30,7 @@ export function DeletedDisks() {
                     <Time value={until} />.
                   </div>
                 </div>
-                <ActionButton
-                  command={command("disk undelete", disk)}
-                  onClick={() => perform(() => undeleteDisk(disk))}
-                >
-                  Undo
-                </ActionButton>
+                <ActionButton onClick={() => perform(() => undeleteDisk(disk))}>Undo</ActionButton>
               </li>
             ))}
           </ul>

@@ -7,7 +7,6 @@ import { JobButton } from "../activity/JobButton";
 import { result, type Schemas } from "../api/client";
 import { longApi } from "../api/operations";
 import { BackUpDialog } from "../backup/repositoryDialogs";
-import { command } from "../format/command";
 import { repositoryOf } from "../format/place";
 import { ScrubDialog } from "../protection/Checksums";
 import { ExamineDialog } from "../settings/poolDialogs";
@@ -85,19 +84,12 @@ export function FixButton(props: Props) {
       );
     case "keepUp":
       return (
-        <ActionButton needs="admin" command={command("upkeep")} onClick={() => perform(runUpkeep)}>
+        <ActionButton needs="admin" onClick={() => perform(runUpkeep)}>
           Run upkeep
         </ActionButton>
       );
     case "runJobs":
-      return (
-        <ActionButton
-          command={command("job run", "--pool", pool)}
-          onClick={() => perform(() => runJobs(pool))}
-        >
-          Run jobs
-        </ActionButton>
-      );
+      return <ActionButton onClick={() => perform(() => runJobs(pool))}>Run jobs</ActionButton>;
     case "runJob":
       return <JobButton job={job} action="run" />;
     case "resumeJob":

@@ -2,11 +2,11 @@
 
 import { useQuery } from "@tanstack/react-query";
 import { api, result, type Schemas } from "../api/client";
-import { command } from "../format/command";
 import { message } from "../format/message";
 import { place } from "../format/place";
 import { interval } from "../format/policy";
 import { ActionButton } from "../ui/ActionButton";
+import { Brief } from "../ui/Details";
 import { type ListRow, LongList, problemsFirst } from "../ui/LongList";
 import { perform } from "../ui/notices";
 import { Card, Tag, Time } from "../ui/page";
@@ -38,11 +38,7 @@ function ScheduleRow({ schedule }: { schedule: Schemas["VerificationSchedule"] }
         <span className="name">{place(subject)}</span> <Tag>every {interval(every)}</Tag>
         {problem && <Note tone="bad">{message(problem)}</Note>}
       </div>
-      <ActionButton
-        needs="admin"
-        command={command("vm verify", subject, "--every", "never")}
-        onClick={() => perform(stop)}
-      >
+      <ActionButton needs="admin" onClick={() => perform(stop)}>
         End schedule
       </ActionButton>
     </li>
@@ -91,7 +87,7 @@ export function BootTests({ vm }: { vm?: string }) {
                         </span>{" "}
                         <BootTestTag passed={test.passed} />
                         <div className="muted small">
-                          <Time value={test.time} /> · {message(test.detail)}
+                          <Time value={test.time} /> · <Brief>{message(test.detail)}</Brief>
                         </div>
                       </div>
                     </li>,

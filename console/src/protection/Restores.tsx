@@ -57,12 +57,7 @@ function RestoreRow({
           </div>
         )}
       </div>
-      <ActionButton
-        needs="admin"
-        blocked={blocked}
-        command={command("vm restore", "--resume", name)}
-        onClick={() => perform(() => resume(name))}
-      >
+      <ActionButton needs="admin" blocked={blocked} onClick={() => perform(() => resume(name))}>
         Resume
       </ActionButton>
       <ActionButton

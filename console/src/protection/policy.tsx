@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+
 import { Checkbox, Stack } from "@mantine/core";
 import { useQuery } from "@tanstack/react-query";
 import { useState } from "react";
@@ -6,6 +7,7 @@ import { api, result, type Schemas } from "../api/client";
 import { longApi } from "../api/operations";
 import { STATIC } from "../api/queries";
 import { command } from "../format/command";
+import { place } from "../format/place";
 import { ActionDialog } from "../ui/ActionDialog";
 import { Facts } from "../ui/page";
 import { usePlan } from "../ui/plan";
@@ -20,7 +22,23 @@ const ORIGINS: Record<Schemas["SettingOrigin"], string> = {
   default: "default",
 };
 
-const value = ({ values }: Setting) => values.join(", ") || "none";
+const LABELS: Record<Setting["setting"], string> = {
+  disks: "Disks",
+  keep: "Retention",
+  at: "Time of daily snapshots",
+  quiesce: "Freeze the file systems",
+  to: "Destinations",
+  "dest-keep": "History at the destinations",
+  away: "Destinations may be away for",
+  "test-boot": "Boot test",
+  pattern: "Pattern of the boot test",
+  exclude: "Excluded disks",
+  "take-in": "Take in other tools' snapshots",
+  bitmaps: "Read only the changes",
+  "plain-mirror": "Accept unencrypted mirrors",
+};
+
+const value = ({ values }: Setting) => values.map(place).join(", ") || "none";
 
 const unsetOptions = (names: string[]) => names.flatMap((name) => ["--unset", name]);
 
@@ -32,7 +50,7 @@ function useUnset(label: string, settings: Setting[]) {
     <Checkbox.Group label={label} value={names} onChange={setChecked}>
       <Stack gap={6} mt={6}>
         {settings.map(({ setting }) => (
-          <Checkbox key={setting} name="unset" value={setting} label={setting} />
+          <Checkbox key={setting} name="unset" value={setting} label={LABELS[setting]} />
         ))}
       </Stack>
     </Checkbox.Group>
@@ -80,7 +98,7 @@ export function PolicyDialog({ vm }: { vm: string }) {
           <>
             <Facts
               rows={settings.map((each) => [
-                each.setting,
+                LABELS[each.setting],
                 `${value(each)} (${ORIGINS[each.origin]})`,
               ])}
             />

@@ -143,11 +143,7 @@ function HookRow({ hook }: { hook: Schemas["Hook"] }) {
           For {hook.match ?? "everything"} · time-out {span(hook.timeoutSeconds * 1000)}
         </div>
       </div>
-      <ActionButton
-        needs="admin"
-        command={command("hook test", name)}
-        onClick={() => perform(test)}
-      >
+      <ActionButton needs="admin" onClick={() => perform(test)}>
         Test
       </ActionButton>
       <ActionButton needs="admin" dialog={<HookDialog hook={hook} />}>

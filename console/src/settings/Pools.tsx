@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+
 import { useQuery } from "@tanstack/react-query";
 import { api, result, type Schemas } from "../api/client";
 import { poolsQuery } from "../api/queries";
@@ -6,6 +7,7 @@ import { message } from "../format/message";
 import { count, sentence, size, span } from "../format/units";
 import { forbidden } from "../subject/subject";
 import { ActionButton } from "../ui/ActionButton";
+import { Brief } from "../ui/Details";
 import { Card, Tag } from "../ui/page";
 import { Empty, Loaded } from "../ui/states";
 import { CreatePoolDialog, ExamineDialog, PoolSettingsDialog, ReleaseDialog } from "./poolDialogs";
@@ -41,7 +43,7 @@ function PoolRow({ pool }: { pool: Schemas["Pool"] }) {
           <code>{pool.path}</code>
         </div>
         <div className="muted small">
-          {pool.problem ? message(pool.problem) : facts.filter(Boolean).join(" · ")}
+          <Brief>{pool.problem ? message(pool.problem) : facts.filter(Boolean).join(" · ")}</Brief>
         </div>
         {Object.entries(pool.verbs).map(([operation, capability]) => {
           // A pool has one kind of snapshot, so the lack of compute snapshots is no limitation.
@@ -49,7 +51,7 @@ function PoolRow({ pool }: { pool: Schemas["Pool"] }) {
           return (
             reason && (
               <div key={operation} className="muted small">
-                <b>No {sentence(operation).toLowerCase()}s.</b> {message(reason)}
+                <b>No {sentence(operation).toLowerCase()}s.</b> <Brief>{message(reason)}</Brief>
               </div>
             )
           );

@@ -85,7 +85,7 @@ export function ScheduleRow({ schedule }: { schedule: Schemas["ScheduleStatus"] 
 export function Schedules() {
   const actions = (
     <>
-      <ActionButton needs="admin" command={command("upkeep")} onClick={() => perform(runUpkeep)}>
+      <ActionButton needs="admin" onClick={() => perform(runUpkeep)}>
         Run upkeep now
       </ActionButton>
       <ActionButton variant="filled" dialog={<ScheduleDialog />}>

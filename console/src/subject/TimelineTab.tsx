@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+
 import { NativeSelect, Stack } from "@mantine/core";
 import { useQuery } from "@tanstack/react-query";
 import { diskPath } from "../api/address";
@@ -11,6 +12,7 @@ import { place } from "../format/place";
 import { DAY, HOUR } from "../format/policy";
 import { count, span, timestamp } from "../format/units";
 import { vmStatusQuery } from "../protection/queries";
+import { Brief, Details } from "../ui/Details";
 import { LongList } from "../ui/LongList";
 import { Card } from "../ui/page";
 import { useUrlState } from "../ui/state";
@@ -121,8 +123,10 @@ export function TimelineTab({ vm, disk }: Props) {
             ({ to, problem, cure }) =>
               problem && (
                 <Note key={to} tone="warn" title={`The states in ${place(to)} are not listed`}>
-                  <div>{message(problem)}</div>
-                  {cure}
+                  <div>
+                    <Brief>{message(problem)}</Brief>
+                  </div>
+                  {cure && <Details label="What to do">{cure}</Details>}
                 </Note>
               ),
           )}

@@ -4,7 +4,6 @@ import { IconPlayerPlay, IconPower, IconShield } from "@tabler/icons-react";
 import { result, type Schemas } from "../api/client";
 import { longApi } from "../api/operations";
 import { MigrateDialog } from "../cluster/MigrateDialog";
-import { command } from "../format/command";
 import { ProtectDialog } from "../protection/ProtectDialog";
 import { UnprotectDialog } from "../protection/UnprotectDialog";
 import { MoveDialog, ReleaseVmDialog } from "../relocate/relocateDialogs";
@@ -43,7 +42,6 @@ function PowerButton({ vm }: { vm: Vm }) {
       size="sm"
       blocked={blocked}
       leftSection={<IconPlayerPlay size={16} />}
-      command={command("vm start", vm.name)}
       onClick={() => perform(() => start(vm.name))}
     >
       Start

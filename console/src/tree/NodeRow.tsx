@@ -5,11 +5,10 @@ import type { ReactNode } from "react";
 import { Link } from "wouter";
 import { diskUrl } from "../api/address";
 import type { Schemas } from "../api/client";
-import { command } from "../format/command";
 import { span, timestamp } from "../format/units";
 import { type Subject, vmSnapshot } from "../subject/subject";
 import { ConsistencyTag } from "../subject/tags";
-import { address, type Part, undeleteSnapshots } from "../subject/undo";
+import { type Part, undeleteSnapshots } from "../subject/undo";
 import { ActionButton } from "../ui/ActionButton";
 import { perform } from "../ui/notices";
 import { Bytes, Tag, Time } from "../ui/page";
@@ -156,9 +155,6 @@ export function NodeRow(props: Props) {
           <ActionButton
             size="compact-xs"
             aria-label={`Undo the delete of ${node.recoverable?.name}`}
-            command={recoverable
-              .map((part) => command("snapshot undelete", address(part)))
-              .join("; ")}
             onClick={() => perform(() => undeleteSnapshots(recoverable))}
           >
             Undo

@@ -14,27 +14,15 @@ export type Action = {
   onClick?: () => void;
 };
 
-type Props = ButtonProps &
-  Action & {
-    /** Shown as a tooltip for an action that has no dialog. */
-    command?: string;
-    "aria-label"?: string;
-  };
+type Props = ButtonProps & Action & { "aria-label"?: string };
 
 /** A button that stays focusable while it is disabled, and then gives the reason. */
-export function ActionButton({
-  needs = "operator",
-  blocked,
-  command,
-  dialog,
-  onClick,
-  ...button
-}: Props) {
+export function ActionButton({ needs = "operator", blocked, dialog, onClick, ...button }: Props) {
   const reason = useRoleBlock(needs) ?? (blocked || undefined);
   const id = useId();
   return (
     <>
-      <Tooltip label={reason ?? <code>{command}</code>} disabled={!reason && !command}>
+      <Tooltip label={reason} disabled={!reason}>
         <Button
           variant="default"
           size="xs"
