@@ -69,7 +69,8 @@ export function ReplicaButtons({ replica }: Props) {
 export const isMirrorOf = (vms: Schemas["Vm"][], replica: Props["replica"]) =>
   vms.some((vm) => vm.mirrored && disksOf(vm).some((disk) => addresses(replica).includes(disk)));
 
-export function ReplicaRow({ replica, mirror }: Props & { mirror: boolean }) {
+/** `mirror` is undefined until the VMs are known. */
+export function ReplicaRow({ replica, mirror }: Props & { mirror: boolean | undefined }) {
   const { vm, location, snapshots } = replica;
   const newest = snapshots.at(-1);
   return (
@@ -77,7 +78,7 @@ export function ReplicaRow({ replica, mirror }: Props & { mirror: boolean }) {
       <div className="grow">
         <span className="name">{vm}</span>{" "}
         <Tag tone="info">
-          {mirror ? "mirror" : "replica"} in {location}
+          {mirror === undefined ? "copy" : mirror ? "mirror" : "replica"} in {location}
         </Tag>
         <div className="muted small">
           {count(snapshots.length, "VM snapshot")}
@@ -101,8 +102,8 @@ export function ReplicaRow({ replica, mirror }: Props & { mirror: boolean }) {
 
 export function Replicas() {
   const { vms, single } = useLocalReplicas();
-  const registered = useQuery({ ...vmsQuery, refetchInterval: false }).data ?? [];
-  const hasMirrors = registered.some((vm) => vm.mirrored);
+  const registered = useQuery({ ...vmsQuery, refetchInterval: false }).data;
+  const mayHaveMirrors = registered?.some((vm) => vm.mirrored) ?? true;
   const restore = (
     <ActionButton needs="admin" dialog={<RestoreDialog />}>
       Restore a VM
@@ -110,7 +111,7 @@ export function Replicas() {
   );
   return (
     <Card
-      title={`${hasMirrors ? "Mirrors and replicas" : "Replicas"} on this host`}
+      title={`${mayHaveMirrors ? "Mirrors and replicas" : "Replicas"} on this host`}
       actions={restore}
     >
       <Loaded query={vms}>
@@ -129,7 +130,7 @@ export function Replicas() {
                     <ReplicaRow
                       key={each.source}
                       replica={each}
-                      mirror={isMirrorOf(registered, each)}
+                      mirror={registered && isMirrorOf(registered, each)}
                     />,
                   ],
                 ),

@@ -157,7 +157,7 @@ export function Replication() {
           {({ copies }) =>
             copies.length === 0 ? (
               <Empty title="Nothing is replicated">
-                A snapshot is lost with its disk. Replicate it to other storage.
+                A snapshot is lost with its pool. Replicate it to other storage.
               </Empty>
             ) : (
               <LongList

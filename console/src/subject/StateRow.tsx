@@ -2,7 +2,7 @@
 import { Group } from "@mantine/core";
 import { useQuery } from "@tanstack/react-query";
 import { useLocation } from "wouter";
-import { diskUrl, vmUrl } from "../api/address";
+import { diskPath, diskUrl, vmUrl } from "../api/address";
 import type { Schemas } from "../api/client";
 import { repositoryUrl } from "../backup/repositoryDialogs";
 import { place, repositoryOf } from "../format/place";
@@ -42,7 +42,7 @@ export function StateRow(props: Props) {
     each.id && vm.id ? each.id === vm.id : each.vm === vm.name,
   );
   const files = filesUrl(props, replicas);
-  const [location] = state.destinations;
+  const location = state.destinations[0] ?? (vm.mirrored ? diskPath(disk).pool : undefined);
   return (
     <li>
       <div className="grow">

@@ -113,10 +113,12 @@ function TakeDialog({ subject }: { subject: Subject }) {
           <Checkbox
             label="Save the memory too"
             description={
-              stopped ??
-              (needsMemory
-                ? "libvirt needs it for a compute snapshot. The guest pauses while it is saved."
-                : "A revert can then resume the guest from it.")
+              vm.mirrored
+                ? "Not possible for a VM whose disks are left in place."
+                : (stopped ??
+                  (needsMemory
+                    ? "libvirt needs it for a compute snapshot. The guest pauses while it is saved."
+                    : "A revert can then resume the guest from it."))
             }
             disabled={Boolean(stopped || subject.vm?.mirrored) || quiesce}
             name="memory"

@@ -55,7 +55,10 @@ function Picture({ timeline, ...subject }: Props & { timeline: Schemas["VmTimeli
   const [longest] = missed.toSorted((a, b) => b.to - b.from - (a.to - a.from));
   const selected = states.find(({ selector }) => selector === params.get("state"));
   const lanes = [
-    { label: "on the VM", states: states.filter(({ local }) => local) },
+    {
+      label: subject.vm.mirrored ? "in its mirrors" : "on the VM",
+      states: states.filter(({ local }) => local),
+    },
     ...timeline.destinations
       .filter(({ problem }) => !problem)
       .map(({ to }) => ({

@@ -84,7 +84,10 @@ export function ProtectGroupDialog({ vms }: Group) {
       plan={plan}
       run={run}
     >
-      <div>The scheduled snapshots become atomic across {vms.join(", ")}.</div>
+      <div>
+        The scheduled snapshots become atomic across {vms.join(", ")}. Their disks must be in pools,
+        not left in place.
+      </div>
       <TextInput
         label="Retention"
         name="keep"

@@ -38,6 +38,7 @@ type Props = {
 };
 
 function Heading({ node, subject, onSelect }: Props) {
+  if (node.youAreHere && subject.vm?.mirrored) return <span className="name">Mirror</span>;
   if (node.youAreHere) {
     return (
       <>
@@ -98,7 +99,8 @@ export function origin(node: Node, author: string | undefined): string | undefin
   return node.automatic ? "for a clone" : author && `by ${author}`;
 }
 
-function detail({ node, author }: Props): string {
+function detail({ node, subject, author }: Props): string {
+  if (node.youAreHere && subject.vm?.mirrored) return "Gets the VM's changes at the next snapshot";
   if (node.recoverable)
     return `Can be recovered for ${span(Date.parse(node.recoverable.until) - Date.now())}`;
   if (node.role === "active")
