@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 import { useQuery } from "@tanstack/react-query";
-import { diskPath } from "../api/address";
+import { diskPath, poolsOf } from "../api/address";
 import type { Schemas } from "../api/client";
 import { schedulesQuery } from "../api/queries";
 import { ReplicateDialog } from "../settings/ReplicateDialog";
@@ -65,6 +65,9 @@ function VmReplicas({ vm }: Props) {
     ...copiesQuery,
     select: ({ copies }) => copies.filter(({ disk }) => disks.includes(disk)),
   });
+  const isUnreadable = useQuery(copiesQuery).data?.unreadablePools.some(({ pool }) =>
+    poolsOf(disks).includes(pool),
+  );
   const stored = useQuery(restorableQuery());
   const replicas = (stored.data ?? []).filter((each) =>
     each.id && vm.id ? each.id === vm.id : each.vm === vm.name,
@@ -96,9 +99,13 @@ function VmReplicas({ vm }: Props) {
       <Loaded query={sent}>
         {(copies) =>
           copies.length + others.length === 0 ? (
-            <Empty title="No replica or backup">
-              A snapshot is lost with its pool. Copy it to other storage.
-            </Empty>
+            isUnreadable ? (
+              <Empty title="Unknown while its pool is unavailable" />
+            ) : (
+              <Empty title="No replica or backup">
+                A snapshot is lost with its pool. Copy it to other storage.
+              </Empty>
+            )
           ) : (
             <ul className="rows">
               {destinations.map((to) => (

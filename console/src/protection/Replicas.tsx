@@ -117,8 +117,8 @@ export function Replicas() {
       <Loaded query={vms}>
         {(replicas) =>
           replicas.length + single.length === 0 ? (
-            <Empty title="No pool here has a replica">
-              A VM can also be restored from a replica on another host.
+            <Empty title="No available pool has a mirror or replica">
+              A VM can also be restored from a backup, or from a replica on another host.
             </Empty>
           ) : (
             <LongList

@@ -60,8 +60,9 @@ export function ScheduleRow({ schedule }: { schedule: Schemas["ScheduleStatus"] 
         <div className="muted small">
           {keep === "none"
             ? "Takes no snapshots"
-            : `Every ${interval(every)}${at ? ` at ${at}` : ""}, keeps ${retention(keep)}`}{" "}
-          · {count(schedule.snapshots, "snapshot")} on {count(schedule.disks, "disk")}
+            : `Every ${interval(every)}${at ? ` at ${at}` : ""}, keeps ${retention(keep)}`}
+          {(schedule.disks > 0 || !problem) &&
+            ` · ${count(schedule.snapshots, "snapshot")} on ${count(schedule.disks, "disk")}`}
           {next && (
             <>
               {" "}
