@@ -18,8 +18,9 @@ function NoCluster() {
     <Card title="This host is in no cluster">
       <Stack className="padded">
         <div>
-          Hosts that share a CephFS can migrate VMs live, and take over the VMs of a failed host.
-          Create the cluster here, then join two more hosts with the token that it prints.
+          Hosts that share an NFS server or a CephFS can migrate VMs live, and take over the VMs of
+          a failed host. Create the cluster here, then join two more hosts with the token that it
+          prints.
         </div>
         <Details label="The command that creates it">
           <CommandLine text={command("cluster create", "--address", "IP")} />

@@ -163,7 +163,8 @@ function HookList() {
       {(hooks) =>
         hooks.length === 0 ? (
           <Empty title="No hooks">
-            Without a hook, nobody is notified when a schedule, a replica or a scrub fails.
+            Without a hook, nobody is notified when a schedule, a backup, a replica or a scrub
+            fails.
           </Empty>
         ) : (
           <ul className="rows">
