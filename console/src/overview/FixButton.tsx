@@ -33,7 +33,8 @@ type Props = { item: Schemas["AttentionItem"]; fix: Schemas["Fix"]; fallback?: s
 
 /** For a fix without a dialog of its own. */
 function GeneralButton({ item, fix, fallback }: Props) {
-  const { data } = useQuery({ ...contractQuery, enabled: Boolean(fix.operationId) });
+  const { data, isLoading } = useQuery({ ...contractQuery, enabled: Boolean(fix.operationId) });
+  if (isLoading && fix.operationId) return null;
   const request = data && fixRequest(data, fix);
   if (request) {
     return (
