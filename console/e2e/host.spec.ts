@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
-import { readFileSync, rmSync, writeFileSync } from "node:fs";
+import { readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { hostname } from "node:os";
 import { join } from "node:path";
 import { expect, type Page } from "@playwright/test";
 import { findings } from "./findings";
 import { Host } from "./host";
-import { button, choose, dialog, notices, plan, submit, test } from "./site";
+import { button, choose, dialog, notices, plan, settled, submit, test } from "./site";
 
 test.describe.configure({ mode: "serial" });
 
@@ -210,4 +210,45 @@ test("restores only the disks of a state", async ({ page }) => {
   await submit(page);
   expect(await host.site.varve("disk", "list")).toContain("web-restored");
   expect(await host.site.varve("vm", "list")).not.toContain("web-restored");
+});
+
+test("pages fit a VM with disks in place, also while its drives are absent", async ({ page }) => {
+  const folder = await host.libvirt.directory("second");
+  await host.call("POST", "/pools", { name: "second", folder });
+  const vm = await host.libvirt.define("wiki");
+  await host.call("POST", "/protections", { vm, pool: "second", keep: "7d", leaveDisks: true });
+  async function textOf(path: string) {
+    await page.goto(host.origin + path);
+    await settled(page);
+    return page.getByRole("main").innerText();
+  }
+
+  expect(await textOf("/vms/wiki")).not.toContain("Changes since");
+  expect(await textOf("/vms/wiki/timeline")).not.toContain("on the VM");
+  await button(page, /^Restore auto-/).click();
+  await page.getByLabel("Write to its original images").check();
+  await plan(page, "images/wiki.qcow2");
+  await page.goto(`${host.origin}/vms/wiki/map`);
+  await expect(page.getByText("host offset").first()).not.toHaveAttribute("title");
+
+  // Only the list of VMs tells a mirror from a replica.
+  await page.route("**/api/v1/vms", () => {});
+  await page.goto(`${host.origin}/protection`);
+  await expect(page.getByRole("main")).toContainText("wiki copy in second");
+  await page.unrouteAll();
+
+  const usb = join(host.site.folder, "usb");
+  await host.call("PUT", "/repositories/usb", { location: usb, password: "correct-horse-battery" });
+  await host.call("POST", "/protections", { vm: "wiki", to: ["repo::usb"] });
+  await page.goto(`${host.origin}/vms/wiki/protection`);
+  await button(page, "Policy").click();
+  await expect(dialog(page)).toContainText(/Destinations\s*repository usb/);
+  renameSync(usb, `${usb}-away`);
+  expect(await textOf("/vms/wiki/timeline")).not.toMatch(/\s--[a-z]/);
+
+  renameSync(folder, `${folder}-away`);
+  expect(await textOf("/settings/pools")).not.toMatch(/\s--[a-z]/);
+  expect(await textOf("/vms/wiki/protection")).not.toMatch(/No replica or backup|0 snapshots/);
+  await page.goto(`${host.origin}/protection`);
+  await expect(page.getByRole("main")).toContainText("Pool 'second' is not there");
 });
