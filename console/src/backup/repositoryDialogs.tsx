@@ -16,8 +16,14 @@ export type Repository = Schemas["BackupRepository"];
 
 export const repositoryUrl = (name: string) => `/backups/${encodeURIComponent(name)}`;
 
+type RepositoryProps = {
+  known?: Repository;
+  /** For a restore, where an empty location is a mistake. */
+  mustExist?: boolean;
+};
+
 /** Adds a repository, or changes the settings of `known`. An empty field keeps its setting. */
-export function RepositoryDialog({ known }: { known?: Repository }) {
+export function RepositoryDialog({ known, mustExist }: RepositoryProps) {
   const [name, nameInput] = useText(known?.name);
   const [location, locationInput] = useText(known?.location);
   const [password, passwordFields, confirmed] = usePassword();
@@ -59,6 +65,14 @@ export function RepositoryDialog({ known }: { known?: Repository }) {
         },
       }),
     );
+    if (created && mustExist) {
+      await result(
+        api.DELETE("/repositories/{repository}", { params: { path: { repository: name } } }),
+      );
+      throw new Error(
+        `There are no backups in ${location}. Check the location, and that its drive is mounted. This attempt has left an empty repository there.`,
+      );
+    }
     const needed = isBucket ? "the location, the access key and the password" : "the password";
     const advice = created ? [`Keep ${needed} away from this host, for a restore.`] : [];
     return {
@@ -95,7 +109,7 @@ export function RepositoryDialog({ known }: { known?: Repository }) {
           <TextInput label="Name" name="repository" required data-autofocus {...nameInput} />
           <TextInput
             label="Location"
-            description="s3:https://HOST/BUCKET, or a directory on the server. Varve creates a repository there, or uses the existing one."
+            description={`s3:https://HOST/BUCKET, or a directory on the server.${mustExist ? "" : " Varve creates a repository there, or uses the existing one."}`}
             name="location"
             required
             {...locationInput}

@@ -52,8 +52,17 @@ const stepLines = (steps: Step[]) =>
     ));
 
 function showPlan(report: Report) {
+  const overwritten = report.vms
+    .filter(({ restored }) => restored?.images?.some(({ action }) => action === "overwrite"))
+    .map(({ name }) => name);
   return (
     <Stack gap="xs">
+      {overwritten.length > 0 && (
+        <Note tone="bad" title={`Overwrites the existing disks of ${overwritten.join(", ")}`}>
+          Their current contents are saved in a snapshot first. To skip a VM, use “VMs to leave
+          out”.
+        </Note>
+      )}
       <Note tone="info" title={`Restores ${vmsIn(report, "planned")}`}>
         {stepLines(report.steps)}
       </Note>
@@ -125,8 +134,8 @@ export function RestoreHostDialog(preset: Preset) {
       run={run}
     >
       <div>
-        Restores the VMs that this host lacks. <strong>Keep the old host off</strong>: they have the
-        same MAC addresses.
+        Restores the VMs that Varve does not manage here yet. <strong>Keep the old host off</strong>
+        : they have the same MAC addresses.
       </div>
       {source.fields}
       <Checkbox

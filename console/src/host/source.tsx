@@ -1,12 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 import { Button, Group, TextInput } from "@mantine/core";
 import { type UseMutationResult, useMutation } from "@tanstack/react-query";
+import { useState } from "react";
 import { api, result } from "../api/client";
 import { longApi } from "../api/operations";
 import { refresh } from "../api/queries";
 import { RepositoryDialog } from "../backup/repositoryDialogs";
 import { option } from "../format/command";
-import { placeOption } from "../format/place";
+import { placeOption, repositoryOf } from "../format/place";
 import { count } from "../format/units";
 import { useProtectionDestinations } from "../protection/queries";
 import { words } from "../protection/settings";
@@ -48,9 +49,10 @@ function PoolDirectory<T>({ action, mutation, ...field }: DirectoryProps<T>) {
   );
 }
 
-function NewPool({ name }: { name: string }) {
+function NewPool({ name, onCreate }: { name: string; onCreate: () => void }) {
   const create = useMutation({
     mutationFn: (folder: string) => result(api.POST("/pools", { body: { name, folder } })),
+    onMutate: onCreate,
     onSuccess: refresh,
   });
   return (
@@ -85,7 +87,7 @@ function useDrive() {
       ) : (
         <div className="spread">
           <span className="muted">An encrypted drive or a bucket needs its password.</span>
-          <ActionButton needs="admin" dialog={<RepositoryDialog />}>
+          <ActionButton needs="admin" dialog={<RepositoryDialog mustExist />}>
             Add a repository
           </ActionButton>
         </div>
@@ -100,10 +102,12 @@ function useDrive() {
 export function useHostSource(preset: Preset, purpose: "restore" | "drill") {
   const known = useProtectionDestinations([], true);
   const [drive, driveFields] = useDrive();
+  // A new pool joins the list of sources, and must not become the default.
+  const [pinned, pin] = useState<string>();
   const [chosen, sourceField] = useChoice({
     label: "Restore from",
     name: "source",
-    initial: drive ?? preset.source,
+    initial: drive ?? preset.source ?? pinned ?? known?.find(repositoryOf),
     options: known && [...known.map(placeOption), DRIVE],
     other: { label: "A backup host", description: "USER@HOST:POOL, through ssh." },
     focus: true,
@@ -145,7 +149,10 @@ export function useHostSource(preset: Preset, purpose: "restore" | "drill") {
         {(chosen === DRIVE.value || chosen === drive) && driveFields}
         {pool
           ? poolField
-          : source && known && <NewPool name={source === "main" ? "drill" : "main"} />}
+          : source &&
+            known && (
+              <NewPool name={source === "main" ? "drill" : "main"} onCreate={() => pin(source)} />
+            )}
       </>
     ),
     moreFields: (
