@@ -161,6 +161,24 @@ test("an edit adds a removable drive, which may be away", async ({ page }) => {
     await page.getByLabel(label).fill("correct-horse-battery");
   await plan(page, "except scr* to pool backup, then repository usb, at 03:00");
   await expectPresentable(page);
+
+  // The mock reports a deletion that the server can plan only once the repository exists.
+  await page.route("**/api/v1/host-protection", async (route) => {
+    if (!route.request().postDataJSON()?.dryRun || !route.request().postDataJSON().destKeep)
+      return route.fallback();
+    const web = {
+      vm: "web",
+      ok: true,
+      steps: [],
+      notes: [],
+      authorizedKeys: [],
+      retention: [{ deleted: 2 }],
+    };
+    await route.fulfill({ json: { vms: [web], ended: [], skipped: [], unmatched: [] } });
+  });
+  await button(page, "Save").click();
+  await expect(dialog(page).getByRole("alert")).toContainText("The rule is not saved yet");
+  await plan(page, "This deletes history of web");
   await submit(page);
   await expect(card(page)).toContainText("repository usb up to date");
   qemuIo("web", "write -P 8 64k 4k");
@@ -197,4 +215,39 @@ test("a new host gets all VMs back from the second drive", async ({ page, site: 
   expect(await libvirt.virsh("domblklist", "web")).toContain(image("web"));
   qemuIo("web", "read -P 8 64k 4k");
   await expectPresentable(page);
+});
+
+test("a new home restores from a repository, and warns of existing disks", async ({
+  page,
+  site: next,
+}) => {
+  await libvirt.virsh("undefine", "mail");
+  rmSync(image("mail"));
+  qemuIo("web", "write -P 9 64k 4k");
+  await page.goto(await next.start("console", "--home", next.home));
+  await button(page, "Restore a host").click();
+  await button(page, "Add a repository").click();
+  await dialog(page).getByLabel("Name").fill("usb");
+  await page.getByLabel("Location").fill(join(next.folder, "mistyped"));
+  for (const label of [/^Password/, /^Repeat/])
+    await page.getByLabel(label).fill("correct-horse-battery");
+  await button(page, "Add").click();
+  await expect(dialog(page).getByRole("alert")).toContainText("There are no backups in");
+  await page.getByLabel("Location").fill(join(site.folder, "usb-away"));
+  await submit(page);
+
+  await page.getByRole("link", { name: "Overview", exact: true }).click();
+  await button(region(page, "Get started"), "Restore a host").click();
+  await page.getByLabel("New pool").fill(await libvirt.directory("restored"));
+  await button(page, "Create the pool").click();
+  await expect(page.getByLabel("Pool", { exact: true })).toHaveValue("main");
+  await expect(page.getByLabel("Restore from")).toHaveValue("repo::usb");
+  await page.getByLabel("Trust the definitions").check();
+  await page.getByText("More settings").click();
+  await page.getByLabel("libvirt connection").fill(libvirt.uri);
+  await plan(page, "Overwrites the existing disks of web");
+  await submit(page);
+  await expect(notices(page)).toContainText("Restored 2 VMs.");
+  expect(await libvirt.virsh("domblklist", "mail")).toContain(image("mail"));
+  qemuIo("web", "read -P 8 64k 4k");
 });

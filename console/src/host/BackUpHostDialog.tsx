@@ -19,8 +19,15 @@ import { usePlan } from "../ui/plan";
 import { useFlag, useText } from "../ui/state";
 import { Loaded, Note } from "../ui/states";
 import { useAlerts } from "./alerts";
-import { RulePlan, ruleNotice } from "./report";
-import { ruleCommand, ruleRequest, type Settings, SYSTEM_LIBVIRT, settingsOf } from "./rule";
+import { RulePlan, ruleNotice, thinnedVms } from "./report";
+import {
+  inWords,
+  ruleCommand,
+  ruleRequest,
+  type Settings,
+  SYSTEM_LIBVIRT,
+  settingsOf,
+} from "./rule";
 import { type Setup, setupQuery } from "./setup";
 import { useStorage } from "./storage";
 
@@ -92,17 +99,13 @@ function useRareSettings(stored: Settings, keep: string, added: Pick<Settings, "
     destKeep,
     away: words(away),
     testBoot,
-    pattern: testBoot && pattern,
+    // The field trims its text, and a prompt may end with a space.
+    pattern: testBoot && (pattern === stored.pattern.trim() ? stored.pattern : pattern),
     quiesce,
     bitmaps,
     plainMirror,
   };
   return [settings, fields] as const;
-}
-
-function inWords({ pool, to, except, at, keep }: Settings): string {
-  const vms = except.length > 0 ? `all VMs except ${except.join(", ")}` : "all VMs";
-  return `Back up ${vms} to ${[`pool ${pool}`, ...to.map(place)].join(", then ")}${at && `, at ${at}`}. Keep ${retention(keep)}.`;
 }
 
 function Form({ setup, connection }: { setup: Setup; connection: string }) {
@@ -137,7 +140,7 @@ function Form({ setup, connection }: { setup: Setup; connection: string }) {
     const request = ruleRequest(libvirt, stored, { ...wanted, pool, to: wanted.to.filter(exists) });
     return result(api.POST("/host-protection", { body: { ...request, dryRun: true } }));
   }
-  const plan = usePlan(commands, dryRun, (report) => (
+  const plan = usePlan([commands, storage.missing], dryRun, (report) => (
     <Stack gap="xs">
       <Note tone="info" title="Plan">
         <ol className="steps">
@@ -148,6 +151,12 @@ function Form({ setup, connection }: { setup: Setup; connection: string }) {
           {!rule && <li>Take the first backup now, which reads all disks.</li>}
         </ol>
       </Note>
+      {rule && rule.covered.length > 0 && wanted.pool !== stored.pool && (
+        <Note tone="warn">
+          Only new VMs use pool {wanted.pool}. Existing mirrors stay where they are, so keep their
+          drive.
+        </Note>
+      )}
       {report && (
         <RulePlan
           report={report}
@@ -157,12 +166,23 @@ function Form({ setup, connection }: { setup: Setup; connection: string }) {
     </Stack>
   ));
 
+  /** The plan could not include the new storage, nor the retention that comes with it. */
+  async function refuseUnplannedDeletion() {
+    const report = await result(api.POST("/host-protection", { body: { ...body, dryRun: true } }));
+    const thinned = thinnedVms(report);
+    if (thinned)
+      throw new Error(
+        `The rule is not saved yet, because it deletes history of ${thinned}. Show the plan again, or change the retention.`,
+      );
+  }
+
   async function run() {
     try {
       for (const step of steps) {
         const { warnings } = await step.run();
         if (warnings?.length) notify({ text: "The backups need attention.", warnings });
       }
+      if (storage.missing.length > 0) await refuseUnplannedDeletion();
       const report = await result(longApi.POST("/host-protection", { body }));
       return {
         ...ruleNotice(

@@ -6,15 +6,14 @@ import { Link } from "wouter";
 import { vmUrl } from "../api/address";
 import type { Schemas } from "../api/client";
 import { schedulesQuery } from "../api/queries";
-import { findingTitle } from "../format/finding";
 import { place } from "../format/place";
 import { interval, retention } from "../format/policy";
 import { count } from "../format/units";
 import { isPending, useBatch } from "../overview/batch";
 import { DriveRows, isAway } from "../overview/Drives";
-import { domainRows, exposure, type Row, rowKey, rowName } from "../overview/rows";
-import { trouble } from "../overview/verdict";
+import { domainRows, rowKey, rowName } from "../overview/rows";
 import { Part } from "../protection/ProtectionSummary";
+import { repositoriesQuery } from "../protection/queries";
 import { ActionButton } from "../ui/ActionButton";
 import { ActionItem, ActionMenu } from "../ui/ActionMenu";
 import { Details } from "../ui/Details";
@@ -23,25 +22,12 @@ import { Warnings } from "../ui/states";
 import { BackUpHostDialog } from "./BackUpHostDialog";
 import { DrillDialog } from "./drill";
 import { RestoreHostDialog } from "./RestoreHostDialog";
+import { poolsInUse, type Result, resultOf } from "./result";
 import { domainName, type Rule, SYSTEM_LIBVIRT, settingsOf } from "./rule";
 import { RemoveRuleDialog, RunRuleDialog } from "./ruleDialogs";
 
-type Result = { row: Row; tone: Tone; text: string };
-
 const FIRST = 8;
 const ORDER: Tone[] = ["bad", "warn", "good"];
-
-function resultOf(row: Row, attention: Schemas["AttentionItem"][]): Result {
-  // A finding about a pool or a drive hides those of the VMs that depend on it.
-  const cause = attention.find(
-    ({ urgent, affects }) => urgent && affects.includes(`vm:${row.name}`),
-  );
-  const problem = trouble(row, attention) ?? (cause && findingTitle(cause));
-  if (problem) return { row, tone: "bad", text: problem };
-  const unsent = row.protection.to.length > 0 && row.newestReplica?.behind !== 0;
-  const gap = row.newestSnapshot ? (exposure(row) ?? (unsent && "not sent yet")) : "no backup yet";
-  return { row, tone: gap ? "warn" : "good", text: gap || "backed up" };
-}
 
 function Results({ results }: { results: Result[] }) {
   const [all, setAll] = useState(false);
@@ -87,7 +73,8 @@ export function RuleCard({ rule, overview }: { rule: Rule; overview: Schemas["Ov
     ...overview.rows.filter(isCovered),
     ...domainRows(rule.pending.map((name) => ({ name: domainName(rule, name) }))),
   ];
-  const results = rows.map((row) => resultOf(row, overview.attention));
+  const repositories = useQuery(repositoriesQuery).data ?? [];
+  const results = rows.map((row) => resultOf(row, to, overview, repositories));
   const stored = useQuery(schedulesQuery).data;
   const schedules = stored?.schedules.filter(isCovered) ?? [];
   const last = [
@@ -100,7 +87,12 @@ export function RuleCard({ rule, overview }: { rule: Rule; overview: Schemas["Ov
   const every = schedules.find((each) => each.keep === keep)?.every;
   const busy = useBatch()?.outcomes.some(isPending) && "Wait until the previous run has finished.";
   const others = [...excepted.map((name) => `${name}: left out`), ...skipped];
-  const preset = { source: to.find((each) => !isAway(each, overview.drives)) ?? pool, libvirt };
+  const pools = poolsInUse(rows, pool);
+  const preset = {
+    source:
+      to.find((each) => !isAway(each, overview.drives)) ?? (pools.includes(pool) ? pool : pools[0]),
+    libvirt,
+  };
   const actions = (
     <>
       <ActionButton
@@ -151,7 +143,7 @@ export function RuleCard({ rule, overview }: { rule: Rule; overview: Schemas["Ov
           label="Stored in"
           setting={`keeps ${retention(keep)}${destKeep && destKeep !== keep ? `; destinations keep ${retention(destKeep)}` : ""}`}
         >
-          {[`pool ${pool}`, ...to.map(place)].join(", ")}
+          {[...pools.map((each) => `pool ${each}`), ...to.map(place)].join(", ")}
         </Part>
         {libvirt !== SYSTEM_LIBVIRT && (
           <Part label="libvirt" setting="">

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import type { Schemas } from "../api/client";
 import { quote } from "../format/command";
 
 /** The failure hook that the dialog for the host's backups maintains. */
@@ -16,6 +17,18 @@ export function alertTarget(recipient: string, server: string): { url?: string; 
     command: `${mail} | curl -sS --crlf -T - --url ${quote(server)} --mail-from ${to} --mail-rcpt ${to}`,
   };
 }
+
+/** A new recipient changes neither the pattern nor the time-out of the stored hook. */
+export const alertRequest = (
+  recipient: string,
+  server: string,
+  stored: Pick<Schemas["Hook"], "match" | "timeoutSeconds"> | undefined,
+) => ({
+  on: "failure" as const,
+  match: stored?.match ?? undefined,
+  timeout: stored && `${stored.timeoutSeconds}s`,
+  ...alertTarget(recipient, server),
+});
 
 /** The inverse of `alertTarget`. The recipient is empty for any other command. */
 export function alertFields(hook: Target | undefined) {

@@ -3,7 +3,7 @@ import { TextInput } from "@mantine/core";
 import { api, result, type Schemas } from "../api/client";
 import { command, option } from "../format/command";
 import { useText } from "../ui/state";
-import { ALERT_HOOK, alertFields, alertTarget } from "./alertHook";
+import { ALERT_HOOK, alertFields, alertRequest } from "./alertHook";
 import type { Step } from "./setup";
 
 const params = { path: { name: ALERT_HOOK } };
@@ -14,19 +14,21 @@ const REMOVAL: Step = {
   run: () => result(api.DELETE("/hooks/{name}", { params })),
 };
 
-function hookStep(recipient: string, server: string): Step {
-  const target = alertTarget(recipient, server);
+function hookStep(recipient: string, server: string, hook: Schemas["Hook"] | undefined): Step {
+  const body = alertRequest(recipient, server, hook);
   return {
-    text: `Report failures to ${recipient}${target.url ? "" : ` through ${server}`}, and send a test now.`,
+    text: `Report failures${body.match ? ` of ${body.match}` : ""} to ${recipient}${body.url ? "" : ` through ${server}`}, and send a test now.${hook ? ` This replaces the hook ${ALERT_HOOK}.` : ""}`,
     command: command(
       "hook set",
       ALERT_HOOK,
       ["--on", "failure"],
-      option("--url", target.url),
-      option("--command", target.command),
+      option("--match", body.match),
+      option("--timeout", body.timeout),
+      option("--url", body.url),
+      option("--command", body.command),
     ),
     async run() {
-      await result(api.PUT("/hooks/{name}", { params, body: { on: "failure", ...target } }));
+      await result(api.PUT("/hooks/{name}", { params, body }));
       // A broken mail server is no reason to go without backups.
       return result(api.POST("/hooks/{name}/test", { params })).catch((error: Error) => ({
         warnings: [`The test alert was not delivered: ${error.message}`],
@@ -37,12 +39,13 @@ function hookStep(recipient: string, server: string): Step {
 
 /** Whom to tell of a failure. */
 export function useAlerts(hooks: Schemas["Hook"][]) {
-  const stored = alertFields(hooks.find(({ name }) => name === ALERT_HOOK));
+  const hook = hooks.find(({ name }) => name === ALERT_HOOK);
+  const stored = alertFields(hook);
   const [recipient, recipientInput] = useText(stored.recipient);
   const [server, serverInput] = useText(stored.server);
   const changed = recipient !== stored.recipient || (recipient !== "" && server !== stored.server);
   return {
-    steps: changed ? [recipient ? hookStep(recipient, server) : REMOVAL] : [],
+    steps: changed ? [recipient ? hookStep(recipient, server, hook) : REMOVAL] : [],
     field: (
       <TextInput
         label="Report failures to"

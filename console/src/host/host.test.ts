@@ -1,7 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 import { expect, test } from "vitest";
-import { alertFields, alertTarget, LOCAL_MAIL } from "./alertHook";
-import { ruleCommand, ruleRequest, SYSTEM_LIBVIRT, settingsOf } from "./rule";
+import type { Schemas } from "../api/client";
+import type { Row } from "../overview/rows";
+import { alertFields, alertRequest, alertTarget, LOCAL_MAIL } from "./alertHook";
+import { poolsInUse, resultOf } from "./result";
+import { inWords, ruleCommand, ruleRequest, SYSTEM_LIBVIRT, settingsOf } from "./rule";
 
 const stored = {
   ...settingsOf(undefined),
@@ -29,4 +32,42 @@ test("the recipient is read back from a hook, unless its command was edited", ()
     });
   const { command } = alertTarget("ops@example.org", LOCAL_MAIL);
   expect(alertFields({ command: `${command} --netrc` }).recipient).toBe("");
+});
+
+test("a new recipient keeps the hook's pattern and time-out", () => {
+  const request = alertRequest("ops@example.org", LOCAL_MAIL, {
+    match: "web",
+    timeoutSeconds: 300,
+  });
+  expect(request).toMatchObject({ match: "web", timeout: "300s" });
+});
+
+test("the plan states the retention at the destinations", () => {
+  expect(inWords(stored)).toContain("Keep 7 daily. Destinations keep 30 daily.");
+  expect(inWords({ ...stored, to: [] })).not.toContain("Destinations");
+});
+
+test.each([
+  ["repo::bucket", "repo::bucket", "backed up"],
+  ["repo::usb", "repo::usb", "backed up"],
+  ["repo::nas", "repo::nas", "repository nas is missing"],
+  ["archive", "repo::nas", "backed up, but not to repository nas"],
+])("a VM that is sent to %s under a rule for %s: %s", (own, destination, text) => {
+  const row = {
+    newestSnapshot: {},
+    newestReplica: { behind: 0 },
+    protection: { to: [own] },
+  } as Row;
+  const drives = [{ destination: "repo::usb", state: "away" } as Schemas["Drive"]];
+  const repositories = [
+    { name: "bucket", location: "s3:https://example.org/vms", freeBytes: null },
+    { name: "usb", location: "/mnt/usb", freeBytes: null },
+    { name: "nas", location: "/mnt/nas", freeBytes: null },
+  ];
+  expect(resultOf(row, [destination], { attention: [], drives }, repositories).text).toBe(text);
+});
+
+test("a rule's new pool is not shown as the place of existing mirrors", () => {
+  expect(poolsInUse([{ disks: ["old/db"] }, { disks: ["old/web"] }], "new")).toEqual(["old"]);
+  expect(poolsInUse([{ disks: [] }], "new")).toEqual(["new"]);
 });

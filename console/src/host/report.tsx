@@ -9,6 +9,10 @@ type Report = Schemas["HostProtection"];
 
 const names = (reports: Report["vms"]) => reports.map(({ vm }) => vm).join(", ");
 
+/** The names of the VMs that lose history, or an empty string. */
+export const thinnedVms = ({ vms }: Report) =>
+  names(vms.filter(({ retention }) => retention.some(({ deleted }) => deleted !== 0)));
+
 const failures = ({ vms, ended }: Report) =>
   [...vms, ...ended].flatMap((each) =>
     each.ok
@@ -32,7 +36,7 @@ function remarks(report: Report): string[] {
 
 export function RulePlan({ report, summary }: { report: Report; summary: string }) {
   const { vms, ended, skipped } = report;
-  const thinned = vms.filter(({ retention }) => retention.some(({ deleted }) => deleted !== 0));
+  const thinned = thinnedVms(report);
   return (
     <Stack gap="xs">
       <Note tone="info" title={summary}>
@@ -41,8 +45,8 @@ export function RulePlan({ report, summary }: { report: Report; summary: string 
           <div key={each}>Skips {each}</div>
         ))}
       </Note>
-      {thinned.length > 0 && (
-        <Note tone="warn">This deletes history of {names(thinned)}, which cannot be undone.</Note>
+      {thinned && (
+        <Note tone="warn">This deletes history of {thinned}, which cannot be undone.</Note>
       )}
       <Warnings of={remarks(report)} />
       <div>

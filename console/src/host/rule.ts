@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 import type { Schemas } from "../api/client";
 import { command, option } from "../format/command";
+import { place } from "../format/place";
+import { retention } from "../format/policy";
 
 export type Rule = Schemas["HostRule"];
 
@@ -36,6 +38,12 @@ export function settingsOf(rule: Rule | undefined) {
 
 export type Settings = ReturnType<typeof settingsOf>;
 export type RuleRequest = Partial<Settings> & { unset: string[]; libvirt?: string };
+
+export function inWords({ pool, to, except, at, keep, destKeep }: Settings): string {
+  const vms = except.length > 0 ? `all VMs except ${except.join(", ")}` : "all VMs";
+  const there = to.length > 0 && destKeep ? ` Destinations keep ${retention(destKeep)}.` : "";
+  return `Back up ${vms} to ${[`pool ${pool}`, ...to.map(place)].join(", then ")}${at && `, at ${at}`}. Keep ${retention(keep)}.${there}`;
+}
 
 const optionName = (field: string) => field.replace(/[A-Z]/g, (c) => `-${c.toLowerCase()}`);
 

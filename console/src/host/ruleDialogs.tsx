@@ -136,6 +136,12 @@ export function RunRuleDialog({ rule, rows, drives }: RunProps) {
         {rows.some((row) => connected(row).length === 0) &&
           ` The extra snapshots expire after ${EXPIRY_DAYS} days.`}
       </div>
+      {rows.some((row) => connected(row).length > 0) && (
+        <Note tone="warn">
+          This can delete an earlier extra backup, such as one of the same day. To keep a state,
+          take a snapshot of the VM.
+        </Note>
+      )}
       {values(rule, "to")
         .filter((to) => isAway(to, drives))
         .map((to) => (

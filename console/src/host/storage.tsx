@@ -205,7 +205,7 @@ export function useStorage(setup: Setup, stored: Settings) {
     to: target.name && target.name !== mirrors.name ? [target.name] : [],
     away: removable ? [`${target.name}=${AWAY_DAYS}d`] : [],
     /** The pools and repositories that exist only after the steps. */
-    missing: created.map(({ name }) => name),
+    missing: created.map(({ name }) => name).filter((name) => !known.includes(name)),
     steps: created.flatMap(({ step }) => step ?? []),
     ready: !encrypted || repository.confirmed,
     fields: (
