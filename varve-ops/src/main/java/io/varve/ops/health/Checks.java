@@ -79,6 +79,7 @@ public final class Checks {
             new Check("repositories", destinations::repositoryRecords),
             new Check("replicas", destinations::replicas),
             new Check("repositories", destinations::repositories),
+            new Check("repositories", destinations::absentRepositories),
             new Check("replicas", destinations::losses),
             new Check("replicas", histories::thinned),
             new Check("replicas", histories::retention),

@@ -24,6 +24,7 @@ import io.varve.ops.CopyKind;
 import io.varve.ops.OperationContext;
 import io.varve.ops.Problems;
 import io.varve.ops.copy.DestinationLosses;
+import io.varve.ops.copy.LocalDrive;
 import io.varve.ops.peer.Destination;
 import io.varve.ops.repository.RepositoryAccess;
 import io.varve.ops.repository.RepositoryLocks;
@@ -66,6 +67,31 @@ record DestinationChecks(
             .covering((on, cause) -> on == null && cause.problem().equals(problem.code()));
       }
     }
+  }
+
+  /// A directory that has gone since it was last used, so that no failure is recorded yet.
+  void absentRepositories() {
+    Map<String, List<CopyView>> byDestination =
+        inventory.promises().replicas().stream()
+            .filter(
+                copy -> isBackup(copy) && copy.following() && !context.caller().isLimitedToPools())
+            .collect(Collectors.groupingBy(CopyView::to, LinkedHashMap::new, Collectors.toList()));
+    byDestination.forEach((to, copies) -> {
+      if (copies.stream()
+              .noneMatch(copy -> copy.problem() != null || inventory.absences().isWaiting(copy))
+          && failures.stream().noneMatch(each -> each.failure().cause().target().equals(to))) {
+        LocalDrive.absent(context, Destination.parse(to))
+            .ifPresent(drive ->
+                found
+                    .add(
+                        FindingCode.DESTINATION_AWAY,
+                        SubjectKind.DESTINATION,
+                        to,
+                        drive.describe(),
+                        FixCommand.manual("Connect and mount its drive." + drive.adviceToAdd()))
+                    .affecting(sourcesOf(drive.place().pool())));
+      }
+    });
   }
 
   void replicas() {

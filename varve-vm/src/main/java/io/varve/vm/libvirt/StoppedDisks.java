@@ -164,7 +164,8 @@ final class StoppedDisks implements VmBackup.Reading {
   private static VmException unreadable(String device, String why, @Nullable Exception cause) {
     return new VmException(
         "disk %s cannot be opened while its VM is off: %s".formatted(device, why),
-        "Start the VM, so that QEMU opens it; virsh start --paused is enough.",
+        "Start the VM, so that QEMU opens it; virsh start --paused is enough. If that fails, see:"
+            + " varve status",
         cause);
   }
 

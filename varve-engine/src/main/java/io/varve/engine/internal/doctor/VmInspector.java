@@ -38,8 +38,10 @@ import io.varve.engine.vm.VmGoneException;
 import io.varve.engine.vm.VmNetwork;
 import io.varve.engine.vm.VmState;
 import java.io.IOException;
+import java.io.InputStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.Arrays;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.LinkedHashSet;
@@ -201,9 +203,10 @@ final class VmInspector {
     Map<String, ResolvedDisk> mirrors = new VmMembership(context).mirrors(vm);
     for (VmDisk device : description.disks()) {
       ResolvedDisk mirror = mirrors.get(device.device());
+      boolean missing = Files.notExists(device.file());
       if (mirror != null
           && device.writable()
-          && Files.notExists(device.file())
+          && (missing || lacksHeader(device.file(), description))
           && RestoreRow.problem(context, mirror.disk()) == null) {
         LayerRow active = Layers.active(context, mirror.disk());
         String snapshot =
@@ -216,11 +219,28 @@ final class VmInspector {
         add(
             vm,
             Kind.IMAGE_LOST,
-            "the image of %s is missing: %s".formatted(device.device(), device.file()),
-            "If its storage is not mounted, mount it.",
+            "the image of %s %s: %s"
+                .formatted(
+                    device.device(), missing ? "is missing" : "has no qcow2 header", device.file()),
+            missing
+                ? "If its storage is not mounted, mount it."
+                : "If it has another format, correct its driver's type with virsh edit.",
             snapshot);
         return;
       }
+    }
+  }
+
+  /// False also for a file that only QEMU may read.
+  private static boolean lacksHeader(Path file, VmDescription description) throws IOException {
+    if (description.references().stream()
+            .noneMatch(each -> each.disk().file().equals(file) && each.format().equals("qcow2"))
+        || !Files.isRegularFile(file)
+        || !Files.isReadable(file)) {
+      return false;
+    }
+    try (InputStream in = Files.newInputStream(file)) {
+      return !Arrays.equals(in.readNBytes(4), new byte[] {'Q', 'F', 'I', (byte) 0xfb});
     }
   }
 
