@@ -17,6 +17,7 @@ import io.varve.api.protection.UnprotectVm;
 import io.varve.cli.ExitCode;
 import io.varve.cli.Terminal;
 import io.varve.cli.UsageException;
+import io.varve.cli.text.ClosedOutputException;
 import io.varve.ops.CopyKind;
 import io.varve.ops.Enums;
 import java.io.IOException;
@@ -410,9 +411,13 @@ final class VmProtect extends Action {
     Set<ProtectionReport> printed = new HashSet<>();
     session.onEvent(event -> {
       if (event instanceof ProtectionReport report && !session.json()) {
-        printed.add(report);
-        session.answer(report, steps(report, false));
-        session.terminal().flush();
+        try {
+          session.answer(report, steps(report, false));
+          session.terminal().flush();
+          printed.add(report);
+        } catch (ClosedOutputException _) {
+          // The other VMs are still protected. Printing the rest afterwards reports the error.
+        }
       }
     });
     HostProtection host = callForAll(session, dryRun);
