@@ -9,7 +9,7 @@ const INVISIBLE = /[\p{Cc}\p{Zl}\p{Zp}\p{Bidi_Control}]/gu;
 
 /** A command up to the end of its sentence, or else a request field, an option or a repository. */
 const TERM =
-  /\b(?:varve|virsh|systemctl|qemu-img) .*?(?=[.,;] |$)|`(\w+)`|(?<![\w-])--([a-z][a-z-]*)|(?:repository )?repo::(?!NAME)/gm;
+  /\b(?:varve|virsh|systemctl|iptables|qemu-img) .*?(?=[.,;] |$)|`(\w+)`|(?<![\w-])--([a-z][a-z-]*)|(?:repository )?repo::(?!NAME)/gm;
 
 /** An option in parentheses, which only tells how to type what the sentence has described. */
 const ASIDE = / \(--[a-z][^)]*\)/g;
@@ -61,7 +61,7 @@ const OPTION = /(?<![\w-])--([a-z][a-z-]*)/g;
 
 /** A line of authorized_keys, a quoted command, or a command up to the end of its sentence. */
 const COMMAND =
-  /^.*command=".*$|'(?:varve|virsh|systemctl|qemu-img) [^']*'|(?<![\w/-])(?:varve|virsh|systemctl|qemu-img) .*?(?=[.,;] |\.?$)/gm;
+  /^.*command=".*$|'(?:varve|virsh|systemctl|iptables|qemu-img) [^']*'|(?<![\w/-])(?:varve|virsh|systemctl|iptables|qemu-img) .*?(?=[.,;] |\.?$)/gm;
 
 /** A text without paths of layers and without options of the command line. */
 export function brief(text: string): string {
