@@ -109,6 +109,20 @@ class AwayTest {
 
   @ParameterizedTest
   @ValueSource(strings = {"usb", "repo::usb"})
+  void aDriveThatMayNotBeAwayIsOneFailureAtOnce(String to) throws IOException {
+    add("a", to);
+    bed.protect(ProtectVm.of("shop").keep("2d").destKeep("3d").to(List.of(to)));
+    mount(null);
+    assertThat(bed.findings()).filteredOn(AttentionItem::urgent).hasSize(1);
+    nextDay();
+    assertThat(bed.findings()).filteredOn(AttentionItem::urgent).hasSize(1);
+    mount("a");
+    nextDay();
+    assertThat(bed.findings()).noneMatch(AttentionItem::urgent);
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"usb", "repo::usb"})
   void aDriveIsAdviceUntilItIsOverdueAndThenOneFailure(String to) throws IOException {
     add("a", to);
     bed.protect(ProtectVm.of("shop").keep("2d").destKeep("3d").to(List.of(to)).away(List.of("3d")));

@@ -82,6 +82,18 @@ class OriginalImagesIT {
   }
 
   @Test
+  void statusReportsALostHeaderAndItsFixRestoresTheImage() throws IOException {
+    bed.define("web");
+    List<byte[]> good = protect("--to other");
+    sh("dd if=/dev/zero of=%s count=1 conv=notrunc", bed.files("web").getFirst());
+    String fix = "vm restore p/web --to-original";
+    assertThat(bed.fails("status")).contains("has no qcow2 header", fix);
+    bed.ok(fix + " --yes");
+    MirrorBed.assertEqual(bed.contents("web"), good);
+    assertProtected();
+  }
+
+  @Test
   void writesOnlyTheDifferencesAndCanBeUndone() throws IOException {
     bed.define("web");
     List<byte[]> good = protect("--to other");

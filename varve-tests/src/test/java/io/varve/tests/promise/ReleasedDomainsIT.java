@@ -172,7 +172,9 @@ class ReleasedDomainsIT {
             "vm blog: protected",
             "vm web: protected",
             "mail: has its own settings",
-            "test-1: excepted");
+            "test-1: excepted")
+        .containsOnlyOnce("vm blog: protected")
+        .containsOnlyOnce("no systemd timer");
   }
 
   @ParameterizedTest
