@@ -60,8 +60,8 @@ public enum FindingCode {
   /// A replica is incomplete, or has lacked changes for 26 hours. Advice if upkeep does not update
   /// it.
   REPLICA_BEHIND(AttentionKind.REPLICA_STALE),
-  /// A destination that may be away is not connected, or upkeep has not updated it since it
-  /// returned. Advice until it is overdue.
+  /// A destination is not connected, or not updated since it returned. Advice while `--away`
+  /// permits that.
   DESTINATION_AWAY(AttentionKind.REPLICA_STALE),
   /// A destination has lost something that was sent there.
   DESTINATION_LOSS(AttentionKind.REPLICA_STALE),
@@ -108,7 +108,7 @@ public enum FindingCode {
   CHAIN_CHANGED(AttentionKind.VM_PROBLEM),
   /// Advice: a libvirt storage pool is in a pool's directory.
   LIBVIRT_STORAGE_POOL(AttentionKind.VM_PROBLEM),
-  /// A disk of a VM was deleted.
+  /// A VM's disk was deleted, or lost its header.
   DISK_DELETED(AttentionKind.VM_PROBLEM),
   /// A protected VM has a disk in no pool that was not excluded.
   DISK_UNCOVERED(AttentionKind.VM_PROBLEM),

@@ -339,6 +339,7 @@ class ChecksTest {
         new Repositories.Entry(
             "safe", "id", "key", new RepositorySettings(root + "/safe", null, null, 0, null));
     RepositoryAccess.of(context).put(entry);
+    Files.createDirectories(root.resolve("safe/keys"));
     return entry;
   }
 
