@@ -87,7 +87,12 @@ test("a plan does not undo a later change of the protection", async ({ page }) =
   await page.goto(`${host.origin}/vms/git`);
   await button(page, "Protect").click();
   await plan(page, "Schedule:");
+  const reloaded = page.waitForResponse(
+    async (response) =>
+      response.url().endsWith("/schedules") && (await response.text()).includes('"30d"'),
+  );
   await protect("git", { keep: "30d" });
+  await reloaded;
   await button(dialog(page), "Protect").click();
   await expect.soft(dialog(page)).toContainText("has changed in the meantime");
   expect.soft((await protection("git")).keep).toBe("30d");

@@ -56,6 +56,7 @@ export function ProtectDialog({ vm, current }: Props) {
   const schedules = stored.data?.schedules ?? [];
   const inherited = vm ? inheritedSchedules(schedules, vm.name, disksOf(vm)) : [];
   const schedule = schedules.find(({ kind, name }) => kind === "vm" && name === vm?.name);
+  const scheduled = schedule !== undefined && schedule.keep !== "none";
   const oldAt = schedule?.at ?? "";
   const [at, atInput] = useText(inherited[0]?.at ?? oldAt);
   const oldQuiesce = schedule?.quiesce ?? false;
@@ -98,7 +99,7 @@ export function ProtectDialog({ vm, current }: Props) {
   const body = {
     vm: vm?.name ?? domain,
     // A retention that is sent overrides the rule for all VMs.
-    keep: keep === schedule?.keep ? undefined : keep,
+    keep: scheduled && keep === current?.keep ? undefined : keep,
     at: at === oldAt ? undefined : at || "00:00",
     quiesce: quiesce === oldQuiesce ? undefined : quiesce,
     to: to.join() === oldTo.join() ? [] : to.length > 0 ? to : ["none"],
