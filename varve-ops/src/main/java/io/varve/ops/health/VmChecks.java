@@ -19,6 +19,7 @@ import io.varve.engine.model.VmView;
 import io.varve.engine.view.EngineViews;
 import io.varve.engine.view.Inspection;
 import io.varve.engine.view.Inspection.VmFault;
+import io.varve.engine.view.Mirrors;
 import io.varve.engine.view.VmDirectory;
 import io.varve.engine.vm.VmRollbacks;
 import io.varve.image.words.ShellWord;
@@ -30,6 +31,8 @@ import io.varve.ops.machine.VmResults;
 import io.varve.ops.vm.VmAddresses;
 import java.io.IOException;
 import java.io.UncheckedIOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashMap;
@@ -347,41 +350,58 @@ final class VmChecks {
         : Optional.empty();
   }
 
-  /// Its own disks may be newer than its mirrors, so the first fix does not switch to those.
+  /// Its own disks may be newer than its mirrors, so the first fix uses those only if the images
+  /// are gone.
   private void missingWithMirrors(VmFault fault) {
     String vm = fault.vm();
+    List<String> mirrors = inventory.disksOf(vm);
     Optional<FixCommand> define = define(vm);
+    Fix continuation = continuation(vm);
+    boolean hasSuccessor = continuation.command() != null;
+    List<Fix> fixes = new ArrayList<>(List.of(continuation));
+    define
+        .map(command ->
+            command.to(
+                "Define it on its mirrors, which discards the writes since its last snapshot"))
+        .ifPresent(fixes::add);
+    RestoreSource.of(found, mirrors)
+        .map(source ->
+            source
+                .replace(vm)
+                .to(
+                    "Restore it into the pool, which discards any later writes; "
+                        + source.describe()))
+        .ifPresent(fixes::add);
+    if (!mirrors.isEmpty()) {
+      boolean first =
+          !hasSuccessor && define.isPresent() && mirrors.stream().allMatch(this::isImageDeleted);
+      fixes.add(
+          first ? 0 : fixes.size(),
+          toOriginal(Addresses.pool(mirrors.getFirst()), vm)
+              .to("Define it on its original images, and write its last snapshot to them"));
+    }
+    if (!hasSuccessor) {
+      fixes.add(unprotect(vm));
+    }
     Finding finding =
         found
             .add(
                 FindingCode.DOMAIN_MISSING,
                 ScheduleSubject.vm(vm),
                 fault.problem(),
-                continuation(vm))
+                fixes.getFirst())
             .asCause()
             .asConsequence();
-    define.ifPresent(command ->
-        finding.or(
-            command.to(
-                "Define it on its mirrors, which discards the writes since its last"
-                    + " snapshot")));
-    RestoreSource.of(found, inventory.disksOf(vm))
-        .ifPresent(source ->
-            finding.or(
-                source
-                    .replace(vm)
-                    .to(
-                        "Restore it into the pool, which discards any later writes; "
-                            + source.describe())));
-    inventory.disksOf(vm).stream()
-        .limit(1)
-        .forEach(disk ->
-            finding.or(
-                toOriginal(Addresses.pool(disk), vm)
-                    .to("Define it on its original images, and write its last snapshot to them")));
-    if (finding.fixes.getFirst().command() == null) {
-      finding.or(unprotect(vm));
-    }
+    fixes.stream().skip(1).forEach(finding::or);
+  }
+
+  /// Also true for a medium, which has no writes to lose.
+  private boolean isImageDeleted(String mirror) {
+    Mirrors.Contents pool =
+        EngineViews.of(context.varve()).mirrors().contents(Addresses.pool(mirror));
+    String image = pool.sources().getOrDefault(mirror, "");
+    return pool.media().contains(mirror)
+        || (image.startsWith("/") && !image.startsWith("/dev/") && Files.notExists(Path.of(image)));
   }
 
   /// A domain of the same name cannot continue the history once it has its own.
