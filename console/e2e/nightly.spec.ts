@@ -2,7 +2,7 @@
 // From an empty home to a backed-up host and back, without a command of Varve.
 import { execFileSync } from "node:child_process";
 import { once } from "node:events";
-import { mkdtempSync, renameSync, rmSync } from "node:fs";
+import { mkdtempSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { type AddressInfo, createServer } from "node:net";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
@@ -122,6 +122,28 @@ test("a lost image comes first, and is restored from the latest backup", async (
   await submit(page);
   await expect(region(page, "Verdict")).toContainText("No problems");
   qemuIo("web", "read -P 7 64k 4k");
+});
+
+test("a VM that was deleted with its image stays on the card, and is restored", async ({
+  page,
+}) => {
+  await libvirt.virsh("undefine", "web");
+  rmSync(image("web"));
+  await page.goto(origin);
+  await expect.soft(card(page)).toContainText(/1 of 2 VMs.*web Missing in libvirt/);
+  await button(region(page, "Needs attention"), "Restore").click();
+  await submit(page);
+  await expect(card(page)).toContainText("2 of 2 VMs");
+  expect(await libvirt.virsh("domblklist", "web")).toContain(image("web"));
+  qemuIo("web", "read -P 7 64k 4k");
+});
+
+test("the card promises no run while upkeep is not running", async ({ page }) => {
+  const record = join(site.home, "last-upkeep");
+  writeFileSync(record, new Date(Date.now() - 3 * 3_600_000).toISOString());
+  await page.goto(origin);
+  await expect(card(page)).toContainText("Schedules are not running");
+  writeFileSync(record, new Date().toISOString());
 });
 
 test("the page of a VM with disks in place restores them, and deletes only mirrors", async ({

@@ -6,12 +6,14 @@ import { Link } from "wouter";
 import { vmUrl } from "../api/address";
 import type { Schemas } from "../api/client";
 import { schedulesQuery } from "../api/queries";
+import { findingTitle } from "../format/finding";
 import { place } from "../format/place";
 import { interval, retention } from "../format/policy";
 import { count } from "../format/units";
 import { isPending, useBatch } from "../overview/batch";
 import { DriveRows, isAway } from "../overview/Drives";
 import { domainRows, rowKey, rowName } from "../overview/rows";
+import { hasFinding } from "../overview/verdict";
 import { Part } from "../protection/ProtectionSummary";
 import { repositoriesQuery } from "../protection/queries";
 import { ActionButton } from "../ui/ActionButton";
@@ -74,7 +76,12 @@ export function RuleCard({ rule, overview }: { rule: Rule; overview: Schemas["Ov
     ...domainRows(rule.pending.map((name) => ({ name: domainName(rule, name) }))),
   ];
   const repositories = useQuery(repositoriesQuery).data ?? [];
-  const results = rows.map((row) => resultOf(row, to, overview, repositories));
+  // A rule lists only the domains that still exist.
+  const missing = overview.rows.filter(
+    (row) => !isCovered(row) && hasFinding(row, overview.attention, "domain-missing"),
+  );
+  const stopped = overview.attention.find(({ code }) => code === "upkeep-stopped");
+  const results = [...missing, ...rows].map((row) => resultOf(row, to, overview, repositories));
   const stored = useQuery(schedulesQuery).data;
   const schedules = stored?.schedules.filter(isCovered) ?? [];
   const last = [
@@ -124,7 +131,7 @@ export function RuleCard({ rule, overview }: { rule: Rule; overview: Schemas["Ov
       <dl className="summary">
         <Part
           label="Last run"
-          setting={`${results.filter(({ tone }) => tone === "good").length} of ${count(rows.length, "VM")} without problems`}
+          setting={`${results.filter(({ tone }) => tone === "good").length} of ${count(results.length, "VM")} without problems`}
         >
           {last && <Time value={last} />}
         </Part>
@@ -134,10 +141,14 @@ export function RuleCard({ rule, overview }: { rule: Rule; overview: Schemas["Ov
             .filter(Boolean)
             .join(" ")}
         >
-          {!stored
-            ? "–"
-            : next &&
-              (Date.parse(next) > Date.parse(overview.time) ? <Time value={next} /> : "due now")}
+          {stopped ? (
+            <Tag tone="warn">{findingTitle(stopped)}</Tag>
+          ) : !stored ? (
+            "–"
+          ) : (
+            next &&
+            (Date.parse(next) > Date.parse(overview.time) ? <Time value={next} /> : "due now")
+          )}
         </Part>
         <Part
           label="Stored in"
@@ -157,7 +168,7 @@ export function RuleCard({ rule, overview }: { rule: Rule; overview: Schemas["Ov
             <Warnings of={[rule.problem]} />
           </li>
         )}
-        {rows.length > 0 && <Results results={results} />}
+        {results.length > 0 && <Results results={results} />}
         {others.length > 0 && (
           <li>
             <Details label={`${count(others.length, "VM")} outside this rule`}>

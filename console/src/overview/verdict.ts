@@ -25,6 +25,9 @@ const concerns = ({ subjectKind, subject, affects }: Item, row: Row) =>
 export const isLost = (row: Row, items: Item[]) =>
   items.some((item) => isLoss(item) && concerns(item, row));
 
+export const hasFinding = (row: Row, items: Item[], code: Item["code"]) =>
+  items.some((item) => item.code === code && concerns(item, row));
+
 /** The title of a row's worst problem. */
 export function trouble(row: Row, items: Item[]): string | undefined {
   const [item] = worstFirst(items.filter((each) => each.urgent && concerns(each, row)));
