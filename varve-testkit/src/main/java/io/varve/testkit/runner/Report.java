@@ -21,6 +21,9 @@ final class Report {
   private static final int LONGEST_FAILURE = 20_000;
   private static final int REPEATED_LINES = 8;
 
+  /// A browser test's error is followed by its call log, source and attachments.
+  private static final int REPEATED_COMMAND_LINES = 32;
+
   private final PrintStream out;
   private final List<Task> planned;
   private final List<Outcome> outcomes = new ArrayList<>();
@@ -137,8 +140,11 @@ final class Report {
     for (Outcome outcome : failed) {
       out.println("  " + outcome.task().simpleName());
       List<String> lines = outcome.failures().lines().filter(line -> !line.isBlank()).toList();
-      int from = outcome.task().isClass() ? 0 : Math.max(0, lines.size() - REPEATED_LINES);
-      lines.stream().skip(from).limit(REPEATED_LINES).forEach(line -> out.println("    " + line));
+      List<String> essence =
+          outcome.task().isClass()
+              ? lines.subList(0, Math.min(lines.size(), REPEATED_LINES))
+              : lines.subList(Math.max(0, lines.size() - REPEATED_COMMAND_LINES), lines.size());
+      essence.forEach(line -> out.println("    " + line));
     }
   }
 

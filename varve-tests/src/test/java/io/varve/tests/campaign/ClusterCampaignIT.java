@@ -13,7 +13,7 @@ import org.junit.jupiter.api.io.TempDir;
 ///
 /// Each fault occurs once. `-Dvarve.iterations=MINUTES` continues for that long, with the guide's
 /// guest taking part. `docs/internals/takeover.md` lists the other options. A failure keeps the
-/// history and the servers' logs.
+/// history, and the servers' logs and thread dumps.
 @Tag("cluster")
 class ClusterCampaignIT {
   @TempDir Path folder;

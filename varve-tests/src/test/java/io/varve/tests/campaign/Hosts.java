@@ -252,7 +252,7 @@ final class Hosts implements Closeable {
     startServer(host);
   }
 
-  /// Keeps the history and the logs for the analysis of a failure, and returns their directory.
+  /// Keeps the history, logs and thread dumps after a failure, and returns their directory.
   Path saveEvidence() throws IOException {
     Path kept = Files.createTempDirectory("varve-campaign-");
     history.save(kept.resolve("history"));
@@ -260,9 +260,27 @@ final class Hosts implements Closeable {
       Path log = bed.directory(host).resolve(SERVER + ".log");
       if (Files.exists(log)) {
         Files.copy(log, kept.resolve("h" + host + ".log"));
+        Files.writeString(kept.resolve("h" + host + ".threads"), threads(host));
       }
     }
     return kept;
+  }
+
+  /// Shows whether a server hangs in the file system or in its own code. For one that does not run,
+  /// it is the error.
+  private String threads(int host) {
+    String script =
+        """
+        exec 2>&1; pid=$(cat "$1.pid"); ps -Lo tid,stat,wchan:32,comm -p "$pid" || exit
+        timeout 30 "$0/bin/jcmd" "$pid" Thread.dump_to_file -overwrite "$1.dump" && cat "$1.dump"
+        """;
+    String server = bed.directory(host).resolve(SERVER).toString();
+    try {
+      ToolRun run = bed.run(host, "sh", "-c", script, System.getProperty("java.home"), server);
+      return run.out() + run.err();
+    } catch (IOException | ToolRun.TimedOut e) {
+      return e.toString();
+    }
   }
 
   @Override
