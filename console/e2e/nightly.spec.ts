@@ -224,7 +224,17 @@ test("a new host gets all VMs back from the second drive", async ({ page, site: 
   await page.goto(await next.start("console", "--home", next.home));
   await button(page, "Restore a host").click();
   await page.getByLabel("Directory").fill(drive);
+  // A slow overview prolongs the time in which the drive is being added.
+  let release = () => {};
+  const released = new Promise<void>((resolve) => {
+    release = resolve;
+  });
+  await page.route("**/api/v1/overview*", (route) => released.then(() => route.continue()));
   await button(page, "Add the drive").click();
+  await expect(page.getByLabel("Restore from")).toContainText("repository usb");
+  expect(await page.getByLabel("Restore from").inputValue()).not.toBe("repo::usb");
+  release();
+  await expect(dialog(page)).toContainText("Added the pool backup");
   await expect(page.getByLabel("Pool", { exact: true })).toHaveValue("backup");
   await page.getByLabel("Trust the definitions").check();
   await page.getByText("More settings").click();

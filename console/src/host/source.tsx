@@ -95,19 +95,20 @@ function useDrive() {
       <Warnings of={found?.warnings} />
     </>
   );
-  return [found?.pool, fields] as const;
+  return { drive: found?.pool, adding: rescan.isPending, driveFields: fields };
 }
 
 /** What a host's restore and a drill have in common: which VMs, from where, and into which pool. */
 export function useHostSource(preset: Preset, purpose: "restore" | "drill") {
   const known = useProtectionDestinations([], true);
-  const [drive, driveFields] = useDrive();
+  const { drive, adding, driveFields } = useDrive();
   // A new pool joins the list of sources, and must not become the default.
   const [pinned, pin] = useState<string>();
   const [chosen, sourceField] = useChoice({
     label: "Restore from",
     name: "source",
-    initial: drive ?? preset.source ?? pinned ?? known?.find(repositoryOf),
+    // Nor must a destination that is recorded on the drive.
+    initial: adding ? DRIVE.value : (drive ?? preset.source ?? pinned ?? known?.find(repositoryOf)),
     options: known && [...known.map(placeOption), DRIVE],
     other: { label: "A backup host", description: "USER@HOST:POOL, through ssh." },
     focus: true,

@@ -6,7 +6,7 @@ import { useRef } from "react";
 import { diskPath, vmUrl } from "../api/address";
 import { api, result, type Schemas } from "../api/client";
 import { longApi } from "../api/operations";
-import { schedulesQuery } from "../api/queries";
+import { poolsQuery, schedulesQuery } from "../api/queries";
 import { command, option } from "../format/command";
 import { interval, retention } from "../format/policy";
 import { usePoolChoice } from "../settings/PoolChoice";
@@ -51,6 +51,7 @@ export function ProtectDialog({ vm, current }: Props) {
   const [pool, poolField] = usePoolChoice({ mirrors: leaveDisks });
   const pools = vm ? disksOf(vm).map((disk) => diskPath(disk).pool) : [];
   const adopts = pools.length === 0;
+  const loadsPools = !useQuery(poolsQuery).isFetched;
   const [keep, keepInput] = useText(current?.keep ?? "7d");
   const stored = useQuery(schedulesQuery);
   const schedules = stored.data?.schedules ?? [];
@@ -153,7 +154,7 @@ export function ProtectDialog({ vm, current }: Props) {
         negatable("bitmaps", body.bitmaps),
         body.plainMirror && "--plain-mirror",
       )}
-      ready={body.vm !== "" && !(vm && stored.isPending)}
+      ready={body.vm !== "" && !(vm && stored.isPending) && !(adopts && loadsPools)}
       plan={plan}
       run={run}
     >

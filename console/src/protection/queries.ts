@@ -64,9 +64,10 @@ export function useProtectionDestinations(
   withReadOnly = false,
 ): string[] | undefined {
   const places = useDestinations(exceptPools);
-  const repositories = (useQuery(repositoriesQuery).data ?? []).filter(
-    ({ asOf }) => withReadOnly || !asOf,
-  );
+  const { data = [], isFetched } = useQuery(repositoriesQuery);
+  // A partial list would give a form a default that changes.
+  if (!isFetched) return undefined;
+  const repositories = data.filter(({ asOf }) => withReadOnly || !asOf);
   return places && [...new Set([...places, ...repositories.map(({ name }) => `repo::${name}`)])];
 }
 

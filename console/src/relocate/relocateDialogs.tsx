@@ -56,7 +56,7 @@ export function AdoptVmDialog() {
       title="Adopt a libvirt VM"
       submitLabel="Adopt"
       command={command("vm adopt", domain || "DOMAIN", "--pool", pool, copy && "--copy")}
-      ready={domain !== ""}
+      ready={domain !== "" && pool !== ""}
       plan={plan}
       run={run}
     >
