@@ -378,7 +378,9 @@ final class VmChecks {
       fixes.add(
           first ? 0 : fixes.size(),
           toOriginal(Addresses.pool(mirrors.getFirst()), vm)
-              .to("Define it on its original images, and write its last snapshot to them"));
+              .to(
+                  "Unless its images were only moved or unmounted, restore it to their paths,"
+                      + " without the writes since its last snapshot"));
     }
     if (!hasSuccessor) {
       fixes.add(unprotect(vm));
