@@ -15,8 +15,8 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 /// apt and dnf replace a package only with one that has a higher version.
 class PackageVersionTest {
-  /// The version of the newest released package, which was built from commit 02806279.
-  private static final String RELEASED = "0.2.0";
+  /// The version of the newest released package, which was built from commit 92c1acf4.
+  private static final String RELEASED = "0.3.0";
 
   @ParameterizedTest
   @ValueSource(strings = {"dpkg", "rpm"})
