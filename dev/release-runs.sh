@@ -65,6 +65,11 @@ full_guest() {
   "$@"
 }
 
+minimal_root() {
+  command -v mmdebstrap || apt-get install -y -q --no-install-recommends mmdebstrap
+  dev/test-minimal-root
+}
+
 arm64() {
   dev/install-test-tools --all
   command -v mmdebstrap || apt-get install -y -q --no-install-recommends mmdebstrap
@@ -84,6 +89,7 @@ stock_host() {
   fi
 }
 
+entry minimal-root "the README's two commands in a minimal Debian" minimal_root
 entry suite-checks 'the formatter and the linters, on all files' checks
 entry suite-basic 'the basic tier, with all variations' ./varve test -Dvarve.effort=9
 entry suite-libvirt 'the tests with libvirt' ./varve test -Dvarve.effort=9 --tags libvirt
