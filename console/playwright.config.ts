@@ -15,6 +15,7 @@ export default defineConfig({
     ignoreHTTPSErrors: true,
     reducedMotion: "reduce",
     screenshot: "only-on-failure",
+    trace: { mode: "retain-on-failure", screenshots: false, sources: false },
     actionTimeout: 60_000,
   },
   projects: [

@@ -6,6 +6,10 @@ say() { printf '%s: %s\n' "$tool" "$*" >&2; }
 . "$root/varve-dist/src/main/launcher/jdk25.sh"
 . "$root/dev/maven.sh"
 find_jdk25 || exit 1
+# The tests find their tools only on the PATH.
+export PATH=$PATH:/usr/sbin:/sbin:/opt/varve-test-tools/bin
+# Selects the cases of Effort.sample, and the order of the classes under a deadline.
+variation=-Dvarve.variation=$(<"$root/dev/test-variation")
 
 # Each checkout has a folder of its own outside the checkout: what lies there is never packaged.
 work=${TMPDIR:-/tmp}/varve-quick-$(printf '%s' "$root" | sha256sum | cut -c 1-12)
@@ -30,7 +34,10 @@ dependency() {
 
 # jars_of NAME: the jars of what standard input names as <dependency> elements, as the parent pom
 # pins them, go to $work/NAME.classpath.
-jars_of() {
+jars_of() (
+  # Several checks may need the same jars at once.
+  exec 7>"$work/$1.lock"
+  flock 7
   {
     cat <<POM
 <project>
@@ -49,7 +56,7 @@ POM
     printf '  </dependencies>\n</project>\n'
   } >"$work/$1.xml"
   class_path "$work/$1.xml" "$work/$1.classpath"
-}
+)
 
 # java_files --all|--changed PATTERN...: lists the Java sources whose paths match. A file is changed if
 # it differs from the origin's default branch or, without one, from the first commit in the reflog.

@@ -10,6 +10,9 @@ import { test as base, expect, type Locator, type Page } from "@playwright/test"
 /** The launcher under test; dev/test-console sets it. */
 const VARVE = process.env.VARVE ?? "varve";
 
+/** The sites that have not been removed. */
+const sites = new Set<Site>();
+
 /** A real server on a temporary directory. */
 export class Site {
   readonly folder = mkdtempSync(join(tmpdir(), "varve-console-"));
@@ -17,6 +20,7 @@ export class Site {
   /** Added to the environment of the server. */
   readonly environment: Record<string, string> = {};
   private server: ChildProcess | undefined;
+  private output = "";
 
   /** Starts a command that serves, and returns the first URL that it prints. */
   start(...words: string[]): Promise<string> {
@@ -25,16 +29,17 @@ export class Site {
       env: { ...process.env, ...this.environment },
     });
     this.server = server;
-    let output = "";
+    this.output = "";
+    sites.add(this);
     return new Promise((resolve, reject) => {
       for (const stream of [server.stdout, server.stderr]) {
         stream.on("data", (chunk) => {
-          output += chunk;
-          const url = /https?:\/\/\S+(?=\n)/.exec(output);
+          this.output += chunk;
+          const url = /https?:\/\/\S+(?=\n)/.exec(this.output);
           if (url) resolve(url[0]);
         });
       }
-      server.on("exit", () => reject(new Error(`varve ${words.join(" ")} exited:\n${output}`)));
+      server.on("exit", () => reject(new Error(`varve ${words.join(" ")} exited:\n${this.output}`)));
     });
   }
 
@@ -47,7 +52,30 @@ export class Site {
     }
   }
 
+  /** The server's last lines, and its threads that wait in Varve's code. */
+  async evidence(): Promise<string> {
+    const lines = this.output.trimEnd().split("\n").slice(-6);
+    const start = this.output.length;
+    const dump = () => this.output.slice(start);
+    // The JVM prints its threads on SIGQUIT.
+    if (this.server?.kill("SIGQUIT")) {
+      await expect
+        .poll(dump, { timeout: 15_000 })
+        .toContain("JNI global refs")
+        .catch(() => lines.push("The server does not print its threads."));
+    }
+    const threads = dump()
+      .split("\n\n")
+      .filter((thread) => thread.includes("io.varve."))
+      .sort((a, b) => Number(b.includes("BLOCKED")) - Number(a.includes("BLOCKED")))
+      .slice(0, 6)
+      .map((thread) => [/"[^"]*"/, /State: \w+/, /io\.varve\.\S+\)/].map((part) => part.exec(thread)))
+      .map((parts) => parts.join(" "));
+    return [`The server of ${this.folder}:`, ...lines, ...threads].join("\n  ");
+  }
+
   async remove() {
+    sites.delete(this);
     await this.stop();
     // A cluster member's etcd outlives its server, and has the folder in its command line.
     const { error } = spawnSync("pkill", ["-KILL", "-f", `${this.folder}/`]);
@@ -90,14 +118,15 @@ export const test = base.extend<{ site: Site; admin: Page }, { demo: Demo }>({
 
   /** An empty directory for a server of the test's own. */
   // biome-ignore lint/correctness/noEmptyPattern: Playwright requires the pattern
-  site: async ({}, use) => {
+  site: async ({}, use, info) => {
     const site = new Site();
     await use(site);
+    if (info.status !== info.expectedStatus) info.errors.push({ message: await site.evidence() });
     await site.remove();
   },
 
   /** Every test also fails on a script error, a policy violation or a request to another origin. */
-  page: async ({ page }, use) => {
+  page: async ({ page }, use, info) => {
     const faults: string[] = [];
     page.on("pageerror", (error) => faults.push(error.message));
     page.on(
@@ -109,6 +138,9 @@ export const test = base.extend<{ site: Site; admin: Page }, { demo: Demo }>({
       (request) => new URL(request.url()).hostname !== "127.0.0.1" && faults.push(request.url()),
     );
     await use(page);
+    if (info.status !== info.expectedStatus) {
+      for (const site of sites) info.errors.push({ message: await site.evidence() });
+    }
     expect(faults).toEqual([]);
   },
 

@@ -23,6 +23,7 @@ import io.varve.engine.model.SnapshotKindChoice;
 import io.varve.engine.model.SnapshotView;
 import io.varve.image.LayerFormat;
 import io.varve.testkit.MemoryFolder;
+import io.varve.testkit.Shards;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
@@ -48,6 +49,7 @@ import org.junit.jupiter.api.io.TempDir;
 /// files), everything that was flushed reads as before, the verb has happened or not, and nothing
 /// is left over.
 @Tag("slow")
+@Shards(2)
 final class RecoveryIT {
   private static final int MOST_STEPS = 64;
 

@@ -2,13 +2,13 @@
 package io.varve.nbd;
 
 import io.varve.testkit.ToolRun;
+import io.varve.testkit.Tools;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
-import org.junit.jupiter.api.Assumptions;
 
 /// Folders with certificates as QEMU's `tls-creds-x509` has them, made by openssl for a test.
 final class Certificates {
@@ -16,7 +16,7 @@ final class Certificates {
 
   /// An authority, a server named `localhost`, and a client.
   static Path make(Path folder) throws IOException {
-    require();
+    Tools.require("openssl");
     Files.createDirectories(folder);
     openssl(
         folder,
@@ -75,16 +75,5 @@ final class Certificates {
     List<String> command = new ArrayList<>(List.of("openssl"));
     command.addAll(Arrays.asList(arguments));
     ToolRun.of(command, folder, "").ok();
-  }
-
-  private static void require() {
-    try {
-      ToolRun.of(List.of("openssl", "version"));
-    } catch (IOException e) {
-      if ("true".equals(System.getenv("CI"))) {
-        throw new AssertionError("openssl must be installed where CI=true", e);
-      }
-      Assumptions.abort("openssl is not installed: dev/install-test-tools");
-    }
   }
 }

@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.varve.image.LayerFormat;
 import io.varve.testkit.QemuTools;
 import io.varve.testkit.ToolRun;
+import io.varve.testkit.Tools;
 import io.varve.testkit.UnixSocket;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -36,20 +37,9 @@ class LibnbdPeersIT {
     return ToolRun.of(List.of(command)).ok().out();
   }
 
-  static void require(String tool) {
-    try {
-      ToolRun.of(List.of(tool, "--version"));
-    } catch (IOException e) {
-      if ("true".equals(System.getenv("CI"))) {
-        throw new AssertionError(tool + " must be installed where CI=true", e);
-      }
-      Assumptions.abort(tool + " is not installed: dev/install-test-tools");
-    }
-  }
-
   @Test
   void nbdinfoSeesWhatTheExportCanDo() throws IOException {
-    require("nbdinfo");
+    Tools.require("nbdinfo");
     try (ServedDisk disk = ServedDisk.of(image, LayerFormat.QCOW2)) {
       assertThat(run("nbdinfo", disk.uri()))
           .contains("export-size: 67108864", "qemu:dirty-bitmap:since", "can_multi_conn: true")
@@ -66,7 +56,7 @@ class LibnbdPeersIT {
 
   @Test
   void nbdcopyCopiesBothWays() throws IOException {
-    require("nbdcopy");
+    Tools.require("nbdcopy");
     Path copy = folder.resolve("copy.raw");
     try (ServedDisk disk = ServedDisk.of(image, LayerFormat.QCOW2)) {
       run("nbdcopy", disk.uri(), copy.toString());
@@ -81,7 +71,7 @@ class LibnbdPeersIT {
 
   @Test
   void fioReadsBackWhatItWroteOverFourConnections() throws IOException {
-    require("fio");
+    Tools.require("fio");
     Assumptions.assumeTrue(run("fio", "--enghelp").contains("nbd"), "this fio is without NBD");
     try (ServedDisk disk = ServedDisk.of(image, LayerFormat.QCOW2)) {
       run(

@@ -10,6 +10,7 @@ import io.varve.nbd.protocol.OptionReply;
 import io.varve.testkit.QemuTools;
 import io.varve.testkit.Stamp;
 import io.varve.testkit.ToolRun;
+import io.varve.testkit.Tools;
 import java.io.IOException;
 import java.io.RandomAccessFile;
 import java.nio.ByteBuffer;
@@ -118,7 +119,7 @@ class TlsTest {
 
   @Test
   void nbdinfoFindsTheDisk() throws IOException {
-    LibnbdPeersIT.require("nbdinfo");
+    Tools.require("nbdinfo");
     String uri =
         "nbds+unix://localhost/disk?socket=%s&tls-certificates=%s&tls-hostname=localhost"
             .formatted(served.socket, certificates);

@@ -19,6 +19,7 @@ import io.varve.nbd.NbdClient;
 import io.varve.ops.json.ApiJson;
 import io.varve.server.client.ServeLink;
 import io.varve.server.remote.HttpTransport;
+import io.varve.testkit.Await;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -29,7 +30,6 @@ import java.time.Duration;
 import java.time.InstantSource;
 import java.util.List;
 import java.util.Map;
-import java.util.concurrent.locks.LockSupport;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 
@@ -175,10 +175,7 @@ final class ServerBed implements AutoCloseable {
   }
 
   static void await(BooleanSupplier condition) {
-    for (int i = 0; !condition.getAsBoolean(); i++) {
-      assertThat(i).isLessThan(3000);
-      LockSupport.parkNanos(10_000_000);
-    }
+    Await.until("the server's state", condition::getAsBoolean);
   }
 
   static DiskAddress at(String address) {

@@ -12,7 +12,7 @@ import java.util.stream.Stream;
 public final class Effort {
   public static final String PROPERTY = "varve.effort";
 
-  /// Selects the cases that [#sample] keeps. CI derives it from the commit.
+  /// Selects the cases that [#sample] keeps. The default is in `dev/test-variation`.
   public static final String VARIATION = "varve.variation";
 
   public static final int BASIC = 1;
@@ -43,6 +43,11 @@ public final class Effort {
     return level() >= RELEASE;
   }
 
+  /// The number that rotates the cases of tests from one run to another.
+  public static long variation() {
+    return Seeds.number(VARIATION);
+  }
+
   /// Scales a number of rounds. A positive number stays positive.
   public static int scale(int atFullEffort) {
     return scale(atFullEffort, level());
@@ -60,7 +65,7 @@ public final class Effort {
   /// Thins out the variations of a test: every ninth in the basic tier, every third in the full
   /// tier, and all in the release tier. At least one remains.
   public static <T> Stream<T> sample(Stream<T> cases) {
-    return sample(cases.toList(), level(), Seeds.number(VARIATION));
+    return sample(cases.toList(), level(), variation());
   }
 
   static <T> Stream<T> sample(List<T> all, int level, long variation) {

@@ -2,7 +2,6 @@
 package io.varve.testkit;
 
 import java.io.Closeable;
-import java.io.File;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -94,9 +93,9 @@ public final class LibvirtDaemon implements Closeable {
   private static LibvirtDaemon start(boolean system, boolean hook, boolean counting)
       throws IOException {
     Tiers.require("libvirt");
-    Path qemu = require("qemu-system-x86_64");
-    require("libvirtd");
-    require("virsh");
+    Path qemu = Tools.require("qemu-system-x86_64");
+    Tools.require("libvirtd");
+    Tools.require("virsh");
     Path guest = QemuGuest.requireFolder();
     Path folder = createFolder();
     if (folder.toString().length() > LONGEST_FOLDER) {
@@ -108,10 +107,10 @@ public final class LibvirtDaemon implements Closeable {
     }
     // libvirt asks each QEMU that it finds for its abilities, which takes seconds.
     Files.createSymbolicLink(folder.resolve("bin/qemu-system-x86_64"), qemu);
-    Files.createSymbolicLink(folder.resolve("bin/qemu-img"), require("qemu-img"));
+    Files.createSymbolicLink(folder.resolve("bin/qemu-img"), Tools.require("qemu-img"));
     for (String program :
         List.of("swtpm", "swtpm_setup", "swtpm_ioctl", "swtpm_cert", "certtool")) {
-      Optional<Path> found = find(program);
+      Optional<Path> found = Tools.find(program);
       if (found.isPresent()) {
         Files.createSymbolicLink(folder.resolve("bin").resolve(program), found.get());
       }
@@ -145,26 +144,6 @@ public final class LibvirtDaemon implements Closeable {
     return Files.move(temporary, temporary.resolveSibling(name));
   }
 
-  private static Optional<Path> find(String program) {
-    String places = System.getenv("PATH") + File.pathSeparator + "/usr/sbin";
-    return Arrays.stream(places.split(File.pathSeparator))
-        .map(place -> Path.of(place, program))
-        .filter(Files::isExecutable)
-        .findFirst();
-  }
-
-  static Path require(String program) {
-    Optional<Path> found = find(program);
-    if (found.isEmpty()) {
-      String reason = program + " is not installed: dev/install-test-tools --all";
-      if ("true".equals(System.getenv("CI"))) {
-        throw new AssertionError(reason);
-      }
-      Assumptions.abort(reason);
-    }
-    return found.orElseThrow();
-  }
-
   private Process launch() throws IOException {
     Files.deleteIfExists(socket());
     List<String> command = new ArrayList<>();
@@ -172,10 +151,10 @@ public final class LibvirtDaemon implements Closeable {
       command.addAll(LibvirtNamespace.prefix(folder, system));
     }
     if (ROOT && !system) {
-      command.add(require("setpriv").toString());
+      command.add(Tools.require("setpriv").toString());
       command.addAll(List.of("--reuid=" + NOBODY, "--regid=" + NOBODY, "--clear-groups"));
     }
-    command.add(require("libvirtd").toString());
+    command.add(Tools.require("libvirtd").toString());
     command.add("--config=" + folder.resolve("libvirtd.conf"));
     command.add("--pid-file=" + folder.resolve("run/pid"));
     ProcessBuilder builder =
@@ -192,6 +171,7 @@ public final class LibvirtDaemon implements Closeable {
     environment.put("XDG_RUNTIME_DIR", folder.resolve("run").toString());
     environment.put("DBUS_SYSTEM_BUS_ADDRESS", "unix:path=" + folder.resolve("no-bus"));
     environment.put("DBUS_SESSION_BUS_ADDRESS", "unix:path=" + folder.resolve("no-bus"));
+    watchLogs();
     Process started = builder.start();
     for (int tries = 0; !Files.exists(socket()); tries++) {
       if (!started.isAlive() || tries == SECONDS * 50) {
@@ -201,6 +181,11 @@ public final class LibvirtDaemon implements Closeable {
       GuestConsole.pause();
     }
     return started;
+  }
+
+  private void watchLogs() {
+    DaemonLogs.watch(folder.resolve("run/out"));
+    DaemonLogs.watch(folder.resolve("log"));
   }
 
   private Path socket() {
@@ -321,6 +306,7 @@ public final class LibvirtDaemon implements Closeable {
   /// Kills the daemon and its domains.
   @Override
   public void close() throws IOException {
+    watchLogs();
     end(process.toHandle());
     Path state = folder.resolve(system ? "run/libvirt/qemu" : "run/libvirt/qemu/run");
     try (Stream<Path> files = Files.list(state)) {

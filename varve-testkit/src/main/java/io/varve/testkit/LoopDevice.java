@@ -20,16 +20,12 @@ public record LoopDevice(Path path) implements Closeable {
     try (RandomAccessFile backing = new RandomAccessFile(file.toFile(), "rw")) {
       backing.setLength(size);
     }
-    try {
-      ToolRun run = ToolRun.of(List.of("losetup", "--find", "--show", file.toString()));
-      Path path = Path.of(run.out().strip());
-      if (run.exit() == 0 && Files.isReadable(path) && Files.isWritable(path)) {
-        return new LoopDevice(path);
-      }
-      return Assumptions.abort("no loop device to be had: " + run.err());
-    } catch (IOException e) {
-      return Assumptions.abort("no losetup: " + e.getMessage());
-    }
+    ToolRun run = ToolRun.of(List.of("losetup", "--find", "--show", file.toString()));
+    Path path = Path.of(run.out().strip());
+    Assumptions.assumeTrue(
+        run.exit() == 0 && Files.isReadable(path) && Files.isWritable(path),
+        "no loop device is available: " + run.err());
+    return new LoopDevice(path);
   }
 
   @Override

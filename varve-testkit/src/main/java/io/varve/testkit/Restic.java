@@ -39,7 +39,7 @@ public record Restic(String location, List<String> options) {
                 "RESTIC_PASSWORD=" + PASSWORD,
                 "AWS_ACCESS_KEY_ID=" + S3Server.KEY_ID,
                 "AWS_SECRET_ACCESS_KEY=" + S3Server.SECRET,
-                BackupTools.require("restic"),
+                Tools.require("restic").toString(),
                 "--no-cache",
                 "--repo",
                 location));

@@ -58,6 +58,7 @@ public final class S3Server implements AutoCloseable {
   }
 
   private void start(List<String> command) throws IOException {
+    DaemonLogs.watch(folder.resolve("log"));
     ProcessBuilder builder = new ProcessBuilder(command);
     builder.environment().clear();
     builder
@@ -107,7 +108,7 @@ public final class S3Server implements AutoCloseable {
 
   private List<String> minio() {
     return List.of(
-        BackupTools.require("minio"),
+        Tools.require("minio").toString(),
         "server",
         "--address=127.0.0.1:" + port,
         "--certs-dir=" + folder.resolve("certs"),
@@ -122,7 +123,7 @@ public final class S3Server implements AutoCloseable {
           "credentials": [{"accessKey": "%s", "secretKey": "%s"}]}]}
         """
             .formatted(KEY_ID, SECRET));
-    List<String> command = new ArrayList<>(List.of(BackupTools.require("weed")));
+    List<String> command = new ArrayList<>(List.of(Tools.require("weed").toString()));
     String options =
         "server -dir=data -ip=127.0.0.1 -ip.bind=127.0.0.1 -master.telemetry=false -volume.max=400"
             + " -master.volumeSizeLimitMB=64 -s3 -s3.port.iceberg=0 -s3.config=users.json";
@@ -136,7 +137,7 @@ public final class S3Server implements AutoCloseable {
 
   /// A Ceph cluster of one monitor and one OSD, which keeps its objects in memory.
   private void startRadosGateway() throws IOException {
-    BackupTools.require("radosgw");
+    Tools.require("radosgw");
     UUID cluster = UUID.randomUUID();
     UUID osd = UUID.randomUUID();
     String monitor = "[v2:127.0.0.1:%d]".formatted(freePort());
@@ -192,7 +193,7 @@ public final class S3Server implements AutoCloseable {
 
   private List<String> ceph(String line) {
     List<String> command = new ArrayList<>(List.of(line.split(" ")));
-    command.set(0, BackupTools.require(command.getFirst()));
+    command.set(0, Tools.require(command.getFirst()).toString());
     command.add("--conf=" + folder.resolve("ceph.conf"));
     return command;
   }

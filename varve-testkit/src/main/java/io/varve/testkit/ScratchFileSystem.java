@@ -51,12 +51,8 @@ public record ScratchFileSystem(Path root) implements Closeable {
   }
 
   private static void run(List<String> command) throws IOException {
-    ToolRun run;
-    try {
-      run = ToolRun.of(command);
-    } catch (IOException e) {
-      run = Assumptions.abort(command.getFirst() + " cannot be run: " + e.getMessage());
-    }
+    Tools.require(command.getFirst());
+    ToolRun run = ToolRun.of(command);
     if (run.exit() != 0) {
       Assumptions.abort("no file system of our own: " + run);
     }

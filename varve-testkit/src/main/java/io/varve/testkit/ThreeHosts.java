@@ -104,6 +104,7 @@ public final class ThreeHosts implements Closeable {
 
   /// Starts a command in the background. It logs to `NAME.log` in [#directory].
   public void spawn(int host, String name, String... command) throws IOException {
+    DaemonLogs.watch(directory(host).resolve(name + ".log"));
     List<String> arguments = new ArrayList<>(List.of(name));
     arguments.addAll(List.of(command));
     control("spawn", host, arguments.toArray(String[]::new)).ok();

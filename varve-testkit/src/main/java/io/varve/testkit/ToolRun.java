@@ -60,8 +60,11 @@ public record ToolRun(List<String> command, int exit, String out, String err) {
     }
     try {
       if (!process.waitFor(seconds, TimeUnit.SECONDS)) {
+        TimedOut failure =
+            Evidence.attach(
+                new TimedOut(String.join(" ", command) + " ran for over " + seconds + " s"));
         process.destroyForcibly();
-        throw new TimedOut(String.join(" ", command) + " ran for over " + seconds + " s");
+        throw failure;
       }
     } catch (InterruptedException e) {
       process.destroyForcibly();

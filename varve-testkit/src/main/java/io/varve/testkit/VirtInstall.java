@@ -87,8 +87,7 @@ public record VirtInstall(List<String> options) {
       List<String> command =
           new ArrayList<>(
               List.of("env", "XDG_CACHE_HOME=" + daemon.images().resolveSibling("run")));
-      command.addAll(
-          List.of(LibvirtDaemon.require("virt-install").toString(), "--connect", daemon.uri()));
+      command.addAll(List.of(Tools.require("virt-install").toString(), "--connect", daemon.uri()));
       command.addAll(List.of(COMMON.split(" ")));
       command.addAll(List.of("--virt-type", Accelerator.LIBVIRT));
       command.addAll(options);

@@ -11,10 +11,12 @@ import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /// Dependency cycles between the source files of the engine. [LayeringTest] orders its internal
 /// packages; this test also covers the API and the files within a package.
+@Tag("structure")
 class EngineCyclesTest {
   private static final String ENGINE = "io.varve.engine";
 

@@ -9,10 +9,12 @@ import com.tngtech.archunit.core.domain.JavaClasses;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.regex.Pattern;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /// Only `Fence` changes the files of a pool. A class that is missing from a list here must use it,
 /// unless its files are not in a pool.
+@Tag("structure")
 class FencingRulesTest {
   private final JavaClasses engine = ProductClasses.in("io.varve.engine..");
 

@@ -3,8 +3,10 @@ package io.varve.tests;
 
 import static com.tngtech.archunit.library.dependencies.SlicesRuleDefinition.slices;
 
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
+@Tag("structure")
 class OpsCyclesTest {
   @Test
   void thePackagesOfVarveOpsHaveNoCycles() {

@@ -9,9 +9,12 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.function.Predicate;
+import java.util.regex.Pattern;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /// Rules of the house that hold for the text of every Java file.
+@Tag("structure")
 class SourceRulesTest {
   private static final int LONGEST = 600;
 
@@ -48,6 +51,20 @@ class SourceRulesTest {
                     && lines.stream().filter(line -> line.matches("([a-z]+ )*class .*")).count()
                         > 1))
         .isEmpty();
+  }
+
+  /// The basic tier limits the `PATH` to its own tools, so a test must not look elsewhere.
+  @Test
+  void testsFindTheirToolsOnThePath() {
+    Pattern elsewhere = Pattern.compile("[:\"](/usr(/local)?)?/sbin|(List\\.of|Builder)\\(\"/usr/");
+    assertThat(filesWhere(lines -> lines.stream().anyMatch(elsewhere.asPredicate())))
+        .as("tests that name a directory of programs")
+        .noneMatch(file -> file.toString().contains("/src/test/") && !isFullTier(file));
+  }
+
+  private static boolean isFullTier(Path file) {
+    return linesOf(Checkout.root().resolve(file)).stream()
+        .anyMatch(line -> line.matches("@Tag\\(\"(guest|libvirt|cluster|package)\"\\)"));
   }
 
   private static List<Path> filesWhere(Predicate<List<String>> breaksTheRule) {

@@ -9,10 +9,12 @@ import java.io.InputStream;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.List;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /// What short commands run must not spin classes: no cache keeps these, and the first alone costs
 /// ten milliseconds of a start (docs/adr/0008).
+@Tag("structure")
 class StartRulesTest {
   /// Bootstraps that the cache of the launchers cannot resolve ahead: those of a `switch` over
   /// types, or over a string or an enum with `case null`.

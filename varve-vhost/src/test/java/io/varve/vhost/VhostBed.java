@@ -5,15 +5,14 @@ import static io.varve.testkit.vhost.BlockDriver.filled;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.varve.image.device.DeviceClient;
+import io.varve.testkit.Await;
 import io.varve.testkit.vhost.VhostFrontEnd;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;
-import java.util.concurrent.locks.LockSupport;
 import java.util.function.BooleanSupplier;
 import java.util.stream.Stream;
 
@@ -60,11 +59,7 @@ final class VhostBed implements AutoCloseable {
   }
 
   static void await(BooleanSupplier condition) {
-    long start = System.nanoTime();
-    while (!condition.getAsBoolean()) {
-      assertThat(Duration.ofNanos(System.nanoTime() - start)).isLessThan(Duration.ofSeconds(60));
-      LockSupport.parkNanos(1_000_000);
-    }
+    Await.until("the back end's state", condition::getAsBoolean);
   }
 
   /// The eventfds, sockets and memfds that this process has open or mapped, and the server's

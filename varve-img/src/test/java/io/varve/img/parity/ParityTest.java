@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.DynamicTest.dynamicTest;
 
 import io.varve.testkit.QemuTools;
+import io.varve.testkit.Shards;
 import java.io.IOException;
 import java.nio.file.FileVisitResult;
 import java.nio.file.Files;
@@ -30,6 +31,7 @@ import org.junit.jupiter.api.parallel.ExecutionMode;
 /// well, by turns; `-Dvarve.iterations=1` runs each with both. `-Dvarve.parity=PART` runs only the
 /// scripts whose path contains PART.
 @Tag("slow")
+@Shards(2)
 class ParityTest {
   private static final boolean ALL = !System.getProperty("varve.iterations", "").isBlank();
 

@@ -2,9 +2,9 @@
 package io.varve.img.serve;
 
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import io.varve.img.QemuNbd;
+import io.varve.testkit.Tools;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -22,9 +22,7 @@ class SocketActivationTest {
 
   @BeforeAll
   static void requireNbdinfo() {
-    assumeTrue(
-        System.getenv("CI") != null || Files.isExecutable(Path.of("/usr/bin/nbdinfo")),
-        "nbdinfo is not installed: dev/install-test-tools");
+    Tools.require("nbdinfo");
   }
 
   private String nbdinfo(String... options) throws Exception {

@@ -325,8 +325,7 @@ class DirectoryBackupTest {
     Path root = Files.createDirectories(folder.resolve("root/etc")).getParent();
     Files.writeString(root.resolve("etc/hosts"), "127.0.0.1 web\n");
     Path image = folder.resolve("web.raw");
-    ToolRun.of(List.of("/sbin/mkfs.ext4", "-q", "-d", root.toString(), image.toString(), "8M"))
-        .ok();
+    ToolRun.of(List.of("mkfs.ext4", "-q", "-d", root.toString(), image.toString(), "8M")).ok();
     bed.ops.call(DiskOperations.IMPORT, new ImportDisk("main", "web", image.toString(), "raw"));
     bed.snapshot("web", "monday");
     bed.add(directory);

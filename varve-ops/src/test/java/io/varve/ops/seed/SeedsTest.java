@@ -3,11 +3,11 @@ package io.varve.ops.seed;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
-import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import io.varve.api.ApiException;
 import io.varve.api.vm.CloneVm;
 import io.varve.ops.io.Tool;
+import io.varve.testkit.Tools;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
@@ -16,7 +16,6 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Base64;
 import java.util.List;
-import java.util.Optional;
 import java.util.zip.GZIPOutputStream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -45,9 +44,7 @@ class SeedsTest {
   }
 
   private static String run(String name, Object... arguments) throws IOException {
-    Optional<Tool> tool = Tool.find(name, System.getenv("PATH"));
-    assumeTrue(tool.isPresent() || Boolean.parseBoolean(System.getenv("CI")), "needs " + name);
-    return tool.orElseThrow().must(arguments);
+    return Tool.at(Tools.require(name)).must(arguments);
   }
 
   private String read(Seeds seeds, String file) throws IOException {

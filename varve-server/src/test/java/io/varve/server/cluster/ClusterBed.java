@@ -29,6 +29,7 @@ import io.varve.server.client.ServeLink;
 import io.varve.server.etcd.EtcdLauncher;
 import io.varve.server.http.ListeningSocket;
 import io.varve.server.remote.ApiClient;
+import io.varve.testkit.Await;
 import io.varve.testkit.Tiers;
 import java.io.Closeable;
 import java.io.IOException;
@@ -44,7 +45,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Random;
-import java.util.concurrent.locks.LockSupport;
 import java.util.function.BooleanSupplier;
 import org.junit.jupiter.api.Assumptions;
 
@@ -116,11 +116,7 @@ public final class ClusterBed implements AutoCloseable {
   }
 
   public static void await(String what, BooleanSupplier condition) {
-    long start = System.nanoTime();
-    while (!condition.getAsBoolean()) {
-      assertThat(System.nanoTime() - start).as(what).isLessThan(TIMEOUT.toNanos());
-      LockSupport.parkNanos(50_000_000);
-    }
+    Await.until(what, TIMEOUT, condition::getAsBoolean);
   }
 
   /// The first of four free ports. They are below the range that the kernel assigns, and a lock

@@ -34,6 +34,7 @@ import org.junit.jupiter.api.io.TempDir;
 @Tag("cluster")
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 @TestMethodOrder(MethodOrderer.OrderAnnotation.class)
+@Tag("essential")
 class ClusterFindingsIT {
   private ClusterBed bed;
   private ClusterBed.Node h1;

@@ -41,7 +41,6 @@ import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
-import org.junit.jupiter.api.condition.EnabledIfSystemProperty;
 import org.junit.jupiter.api.io.TempDir;
 
 /// Two domains move between two libvirt daemons: `files` opens its disk itself, and `served` gets
@@ -50,10 +49,10 @@ import org.junit.jupiter.api.io.TempDir;
 /// The test writes through QEMU's monitor. With `varve.iterations` above 1 the domains run guests
 /// that write instead, whose memory takes long to encrypt in a test's JVM.
 @Tag("interop")
-@EnabledIfSystemProperty(named = "varve.iterations", matches = "\\d+")
 @Timeout(900)
 @Tag("libvirt")
 @Tag("cluster")
+@Tag("essential")
 class LibvirtMigrationIT {
   private static final List<String> GUESTS = List.of("files", "served");
   private static final byte[] MARK = "only in its memory".getBytes(UTF_8);

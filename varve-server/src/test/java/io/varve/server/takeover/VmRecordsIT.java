@@ -84,6 +84,7 @@ import org.junit.jupiter.api.io.TempDir;
 @Tag("libvirt")
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 @TestMethodOrder(MethodOrderer.OrderAnnotation.class)
+@Tag("essential")
 class VmRecordsIT {
   private VmBed bed;
   private Path notifications;

@@ -6,20 +6,22 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Iterator;
 import java.util.List;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /// The arguments of `./varve test`.
 ///
 /// @param deadline counts from the start of `./varve test`
+/// @param repeat the number of rounds under load, or 0 for one ordinary run
 /// @param tags a JUnit tag expression
-/// @param classes simple or qualified names
 /// @param properties `-D` options for the test JVMs
 record Options(
     boolean all,
     @Nullable Duration deadline,
     int jobs,
+    int repeat,
     @Nullable String tags,
-    List<String> classes,
+    List<Selector> selectors,
     List<String> properties) {
 
   /// @throws IllegalArgumentException with a message for the user
@@ -27,8 +29,9 @@ record Options(
     boolean all = false;
     Duration deadline = null;
     int jobs = Math.min(Runtime.getRuntime().availableProcessors() + 1, 6);
+    int repeat = 0;
     String tags = null;
-    List<String> classes = new ArrayList<>();
+    List<Selector> selectors = new ArrayList<>();
     List<String> properties = new ArrayList<>();
     for (Iterator<String> rest = arguments.iterator(); rest.hasNext(); ) {
       String argument = rest.next();
@@ -36,6 +39,7 @@ record Options(
         case "--all" -> all = true;
         case "--deadline" -> deadline = Duration.ofMinutes(number(argument, rest));
         case "--jobs" -> jobs = number(argument, rest);
+        case "--repeat" -> repeat = number(argument, rest);
         case "--tags" -> tags = value(argument, rest);
         default -> {
           if (argument.startsWith("-D")) {
@@ -43,12 +47,15 @@ record Options(
           } else if (argument.startsWith("-")) {
             throw new IllegalArgumentException("unknown option " + argument);
           } else {
-            classes.add(argument);
+            selectors.add(Selector.parse(argument));
           }
         }
       }
     }
-    return new Options(all, deadline, jobs, tags, classes, properties);
+    if (repeat > 0 && deadline != null) {
+      throw new IllegalArgumentException("--repeat and --deadline exclude each other");
+    }
+    return new Options(all, deadline, jobs, repeat, tags, selectors, properties);
   }
 
   private static String value(String option, Iterator<String> rest) {
@@ -68,7 +75,7 @@ record Options(
 
   /// Whether the user has chosen tests, instead of a tier.
   boolean isSelection() {
-    return tags != null || !classes.isEmpty();
+    return tags != null || !selectors.isEmpty();
   }
 
   /// The tag expression of the tests to run.
@@ -93,6 +100,29 @@ record Options(
   long variation() {
     String stated = property(Effort.VARIATION);
     return stated == null ? 0 : Long.parseLong(stated);
+  }
+
+  /// The command that runs one task again, with the same effort, variation and properties.
+  ///
+  /// @param method empty for all of the task's methods
+  String commandFor(Task task, String method) {
+    List<String> words = new ArrayList<>(List.of("./varve", "test"));
+    if (all || tags != null) {
+      words.add("--all");
+    }
+    if (task instanceof Task.Tests) {
+      words.add("-D%s=%d".formatted(Effort.PROPERTY, effort()));
+      words.add("-D%s=%d".formatted(Effort.VARIATION, variation()));
+      properties.stream()
+          .filter(option -> !option.matches("-Dvarve\\.(effort|variation)=.*"))
+          .forEach(words::add);
+    }
+    words.add(new Selector(task.name(), method).toString());
+    return words.stream().map(Options::quote).collect(Collectors.joining(" "));
+  }
+
+  private static String quote(String word) {
+    return word.matches("[\\w./=#,:-]+") ? word : "'" + word.replace("'", "'\\''") + "'";
   }
 
   private @Nullable String property(String name) {

@@ -19,17 +19,22 @@ final class Report {
   record Phase(String name, Duration elapsed, Duration cpu) {}
 
   private static final int LONGEST_FAILURE = 20_000;
-  private static final int REPEATED_LINES = 8;
+  private static final int LONGEST_LINE = 400;
 
-  /// A browser test's error is followed by its call log, source and attachments.
-  private static final int REPEATED_COMMAND_LINES = 32;
+  /// Further failures get only their command and the start of their cause.
+  private static final int FULLY_EXPLAINED = 5;
+
+  private static final int SHORT_EXPLANATION = 4;
 
   private final PrintStream out;
+  private final Options options;
   private final List<Task> planned;
   private final List<Outcome> outcomes = new ArrayList<>();
 
-  Report(PrintStream out, List<Task> planned) {
+  /// @param planned has a task once for each round
+  Report(PrintStream out, Options options, List<Task> planned) {
     this.out = out;
+    this.options = options;
     this.planned = planned;
   }
 
@@ -50,7 +55,7 @@ final class Report {
   }
 
   private static boolean ranNoTest(Outcome outcome) {
-    return outcome.task().isClass() && outcome.passed() + outcome.failed() == 0;
+    return outcome.task() instanceof Task.Tests && outcome.passed() + outcome.failed() == 0;
   }
 
   /// One line for each task, longest first: seconds, a tab, and its name.
@@ -75,25 +80,19 @@ final class Report {
     groups().forEach(this::print);
     print(total);
 
+    long seconds = sum(outcomes, Outcome::elapsed).toSeconds();
+    out.printf("The tasks add up to %d minutes.%n", Math.round(seconds / 60.0));
+
     List<Outcome> failed = outcomes.stream().filter(each -> each.failed() > 0).toList();
     List<Task> idle = outcomes.stream().filter(Report::ranNoTest).map(Outcome::task).toList();
     list("Skipped entirely, as long runs or for a missing tool or right", idle);
     list("Not started because of the deadline", left);
-    repeat(failed);
+    explain(failed);
     out.printf(
-        "%n%d of %d test classes ran; %d were skipped, and %d were left at the deadline.%n",
-        outcomes.stream().filter(each -> each.task().isClass()).count() - idle.size(),
-        planned.stream().filter(Task::isClass).count(),
-        idle.size(),
-        left.stream().filter(Task::isClass).count());
-    left.stream()
-        .filter(task -> !task.isClass())
-        .forEach(task -> out.printf("The %s tests were left as well.%n", task.name()));
-    boolean basicTierRan = left.stream().noneMatch(task -> task.stage() == Task.Stage.BASIC);
-    if (!basicTierRan) {
-      out.println("The deadline is too short even for the basic tier.");
-    }
-    boolean passed = failed.isEmpty() && basicTierRan && sum(Outcome::passed) > 0;
+        "%n%d of %d tasks ran; %d were skipped, and %d were left at the deadline.%n",
+        outcomes.size() - idle.size(), planned.size(), idle.size(), left.size());
+    boolean onlyCommands = planned.stream().allMatch(Task.Command.class::isInstance);
+    boolean passed = failed.isEmpty() && (onlyCommands || sum(Outcome::passed) > 0);
     out.printf(
         "%d tests passed, %d failed, %d were skipped. The run has %s.%n",
         sum(Outcome::passed),
@@ -109,9 +108,7 @@ final class Report {
         outcomes.stream()
             .collect(
                 Collectors.groupingBy(
-                    each -> (each.task().isClass() ? "test " : "") + each.task().group(),
-                    TreeMap::new,
-                    Collectors.toList()));
+                    each -> each.task().group(), TreeMap::new, Collectors.toList()));
     List<Phase> phases = new ArrayList<>();
     groups.forEach((name, members) ->
         phases.add(new Phase(name, sum(members, Outcome::elapsed), sum(members, Outcome::cpu))));
@@ -123,7 +120,10 @@ final class Report {
   }
 
   private int sum(ToIntFunction<Outcome> count) {
-    return outcomes.stream().filter(each -> each.task().isClass()).mapToInt(count).sum();
+    return outcomes.stream()
+        .filter(each -> each.task() instanceof Task.Tests)
+        .mapToInt(count)
+        .sum();
   }
 
   private void print(Phase phase) {
@@ -131,20 +131,17 @@ final class Report {
         "%-30s %7d s %7d s%n", phase.name(), phase.elapsed().toSeconds(), phase.cpu().toSeconds());
   }
 
-  /// Names each failed task with the essence of its failure, because CI may keep only the end of
-  /// its log. A test's failure starts with its essence, and a command's output ends with it.
-  private void repeat(List<Outcome> failed) {
-    if (!failed.isEmpty()) {
-      out.printf("%nFAILED:%n");
-    }
-    for (Outcome outcome : failed) {
-      out.println("  " + outcome.task().simpleName());
-      List<String> lines = outcome.failures().lines().filter(line -> !line.isBlank()).toList();
-      List<String> essence =
-          outcome.task().isClass()
-              ? lines.subList(0, Math.min(lines.size(), REPEATED_LINES))
-              : lines.subList(Math.max(0, lines.size() - REPEATED_COMMAND_LINES), lines.size());
-      essence.forEach(line -> out.println("    " + line));
+  /// CI may keep only the end of its log, so the first failures, which may explain the others, are
+  /// last.
+  private void explain(List<Outcome> failed) {
+    for (int i = failed.size() - 1; i >= 0; i--) {
+      Outcome outcome = failed.get(i);
+      out.printf("%nFAILED: %s%n", outcome.task().simpleName());
+      outcome.explanation().stream()
+          .limit(i < FULLY_EXPLAINED ? Long.MAX_VALUE : SHORT_EXPLANATION)
+          .forEach(line ->
+              out.println("    " + line.substring(0, Math.min(line.length(), LONGEST_LINE))));
+      out.println("  To reproduce: " + options.commandFor(outcome.task(), outcome.method()));
     }
   }
 

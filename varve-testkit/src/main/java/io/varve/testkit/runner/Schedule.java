@@ -11,13 +11,14 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Random;
+import java.util.concurrent.CopyOnWriteArrayList;
 import org.jspecify.annotations.Nullable;
 
 /// The queue of a run. Thread-safe.
 ///
 /// The stages run in order. Within a stage the longest task is first, so that all workers finish at
-/// about the same time. With a deadline, the stages after the basic tier are shuffled instead, so
-/// that each commit leaves other classes out.
+/// about the same time. With a deadline, the optional stages are shuffled instead, so that each
+/// variation leaves other classes out.
 final class Schedule {
   /// The estimates for tasks without a recorded time.
   private static final Duration NEW_BASIC_TASK = Duration.ofSeconds(2);
@@ -27,7 +28,7 @@ final class Schedule {
   private final Map<String, Duration> recorded;
   private final @Nullable Instant deadline;
   private final List<Task> waiting;
-  private final List<Task> running = new ArrayList<>();
+  private final List<Task> running = new CopyOnWriteArrayList<>();
   private final List<Task> left = new ArrayList<>();
 
   // The sums over the finished tasks. Their initial value damps the effect of the first ones.
@@ -45,7 +46,7 @@ final class Schedule {
     waiting.sort(
         Comparator.comparing(Task::stage)
             .thenComparing(task ->
-                deadline != null && task.stage().compareTo(Stage.BASIC) > 0
+                deadline != null && task.stage().isOptional()
                     ? Duration.ZERO
                     : estimate(task).negated()));
   }
@@ -74,7 +75,7 @@ final class Schedule {
 
   private boolean isTooLate(Task task, Instant now) {
     return deadline != null
-        && task.stage() != Stage.CHECK
+        && task.stage().isOptional()
         && now.plus(estimate(task)).isAfter(deadline);
   }
 
@@ -87,6 +88,11 @@ final class Schedule {
     }
   }
 
+  /// Takes no lock, because idle jobs call it in a loop.
+  boolean isBusy() {
+    return !running.isEmpty();
+  }
+
   /// The time after which a task counts as hung. It ends early enough for CI to print the summary.
   ///
   /// @param factor allows for an effort above that of the recorded times
@@ -97,12 +103,11 @@ final class Schedule {
         : Collections.min(List.of(limit, Duration.between(now, deadline).plusMinutes(10)));
   }
 
-  /// Grows on a machine that has been slower than the recorded times. It does not shrink on a
-  /// faster one, because many tests wait for timeouts.
+  /// Follows the speed of this machine, but only down to half, because tests wait for timeouts.
   private Duration estimate(Task task) {
     Duration usual =
         recorded.getOrDefault(task.name(), task.stage() == Stage.BASIC ? NEW_BASIC_TASK : NEW_TASK);
-    double slowdown = Math.max(1, (double) observed.toMillis() / expected.toMillis());
+    double slowdown = Math.max(0.5, (double) observed.toMillis() / expected.toMillis());
     return Duration.ofMillis(Math.round(usual.toMillis() * slowdown));
   }
 

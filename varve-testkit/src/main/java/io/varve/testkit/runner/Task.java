@@ -3,33 +3,61 @@ package io.varve.testkit.runner;
 
 import java.util.List;
 
-/// A test class, or a command such as the formatter.
-///
-/// @param group the module of a class, whose classes share JVMs, or the name of a command
-/// @param name the qualified name of a class, or the name of a command
-/// @param command the command line, or empty for a class
-record Task(String group, String name, List<String> command, Stage stage) {
+/// What a worker runs in one go: tests of one class, or a command such as the formatter.
+sealed interface Task {
   /// The order of a run.
   enum Stage {
+    STRUCTURE,
     CHECK,
     BASIC,
+    ESSENTIAL,
     CHANGED,
-    REST
+    REST;
+
+    /// Whether a deadline may leave its tasks out.
+    boolean isOptional() {
+      return compareTo(ESSENTIAL) > 0;
+    }
   }
 
-  static Task ofClass(String module, String name, Stage stage) {
-    return new Task(module, name, List.of(), stage);
+  /// Unique in a run. The parts of a class or command have its name, a hyphen and a suffix.
+  String name();
+
+  /// Related tasks. The tests of a group share JVMs.
+  String group();
+
+  Stage stage();
+
+  default String simpleName() {
+    return name().substring(name().lastIndexOf('.') + 1);
   }
 
-  static Task ofCommand(String name, Stage stage, String... command) {
-    return new Task(name, name, List.of(command), stage);
+  /// @param basic whether it has the class's tests of the basic tier, or the others
+  /// @param shard from 1, or 0 if the class has no shards
+  /// @param methods the names of the methods to run, or empty for all
+  record Tests(
+      String name,
+      Stage stage,
+      String module,
+      String className,
+      boolean basic,
+      int shard,
+      List<String> methods)
+      implements Task {
+    @Override
+    public String group() {
+      return "test " + module + (basic ? "" : ", full");
+    }
   }
 
-  boolean isClass() {
-    return command.isEmpty();
-  }
+  record Command(String name, Stage stage, List<String> words) implements Task {
+    Command(String name, Stage stage, String... words) {
+      this(name, stage, List.of(words));
+    }
 
-  String simpleName() {
-    return name.substring(name.lastIndexOf('.') + 1);
+    @Override
+    public String group() {
+      return name.replaceFirst("-.*", "");
+    }
   }
 }

@@ -29,26 +29,30 @@ final class TestRun {
   private final Path logs = root.resolve("target/test-logs");
   private final Options options;
   private final Instant start;
-  private final Schedule schedule;
+  private final List<Task> tasks;
   private final Report report;
+  private final BasicPath basicPath;
   private boolean stopped;
 
   private TestRun(Options options, Instant start) throws IOException {
     this.options = options;
     this.start = start;
-    Set<String> changed = Set.copyOf(Files.readAllLines(logs.resolve("changed")));
-    List<Task> tasks = Plan.of(root, options, changed);
-    Duration deadline = options.deadline();
-    schedule =
-        new Schedule(
-            tasks,
-            recordedTimes(),
-            deadline == null ? null : start.plus(deadline),
-            options.variation());
-    report = new Report(System.out, tasks);
+    tasks = Plan.of(root, options, Set.copyOf(Files.readAllLines(logs.resolve("changed"))));
+    List<Task> planned =
+        Collections.nCopies(rounds(), tasks).stream().flatMap(List::stream).toList();
+    report = new Report(System.out, options, planned);
+    basicPath = BasicPath.create(root.resolve("dev/test-tools.tsv"));
     System.out.printf(
-        "Running %d tasks with effort %d, %d at a time. Their logs are in %s.%n",
-        tasks.size(), options.effort(), options.jobs(), root.relativize(logs));
+        "Running %d tasks with effort %d and variation %d, %d at a time. Their logs are in %s.%n",
+        planned.size(),
+        options.effort(),
+        options.variation(),
+        options.jobs(),
+        root.relativize(logs));
+  }
+
+  private int rounds() {
+    return Math.max(1, options.repeat());
   }
 
   /// @param arguments the start of `dev/test` in seconds since the epoch, and its arguments
@@ -76,11 +80,23 @@ final class TestRun {
   }
 
   private boolean execute() throws IOException, InterruptedException, ExecutionException {
-    try (ExecutorService threads = Executors.newFixedThreadPool(options.jobs())) {
-      Callable<Boolean> job = Executors.callable(this::work, true);
-      for (Future<Boolean> each : threads.invokeAll(Collections.nCopies(options.jobs(), job))) {
-        each.get();
+    Duration deadline = options.deadline();
+    List<Task> left = new ArrayList<>();
+    for (int round = 1; round <= rounds(); round++) {
+      Schedule schedule =
+          new Schedule(
+              tasks,
+              recordedTimes(),
+              deadline == null ? null : start.plus(deadline),
+              options.variation());
+      String logSuffix = options.repeat() > 0 ? "." + round + ".log" : ".log";
+      try (ExecutorService threads = Executors.newFixedThreadPool(options.jobs())) {
+        Callable<Boolean> job = Executors.callable(() -> work(schedule, logSuffix), true);
+        for (Future<Boolean> each : threads.invokeAll(Collections.nCopies(options.jobs(), job))) {
+          each.get();
+        }
       }
+      left.addAll(schedule.left());
     }
     Files.write(root.resolve("target/test-times.tsv"), report.times());
     Phase total =
@@ -88,24 +104,32 @@ final class TestRun {
             "total",
             Duration.between(start, Instant.now()),
             Worker.cpuTime(ProcessHandle.current()));
-    return report.summarize(earlierPhases(), total, schedule.left());
+    return report.summarize(earlierPhases(), total, left);
   }
 
-  /// Runs tasks until none is left, and reuses a worker while its group has more.
-  private void work() {
+  /// Runs tasks until none is left, and reuses a JVM while its group has more.
+  private void work(Schedule schedule, String logSuffix) {
     try {
       Optional<Task> next = schedule.next("", Instant.now());
       while (next.isPresent()) {
         String group = next.get().group();
         try (Worker worker = startWorker(next.get())) {
           do {
-            run(worker, next.get());
+            run(worker, next.get(), schedule, logSuffix);
             next = schedule.next(group, Instant.now());
-          } while (worker.isAlive() && next.filter(task -> task.group().equals(group)).isPresent());
+          } while (worker.isAlive()
+              && next.orElse(null) instanceof Task.Tests tests
+              && tests.group().equals(group));
         }
       }
     } catch (IOException | InterruptedException e) {
-      throw new IllegalStateException("cannot run the tests", e);
+      // The other jobs would wait for this one's task.
+      System.err.println("varve test: cannot run the tests: " + e);
+      System.exit(1);
+    }
+    // A job without a task keeps a core busy, so that the load is always that of a full run.
+    while (options.repeat() > 0 && schedule.isBusy()) {
+      Thread.onSpinWait();
     }
   }
 
@@ -114,16 +138,22 @@ final class TestRun {
     while (stopped) {
       wait();
     }
-    return Worker.start(root, task, options);
+    return Worker.start(root, task, options, basicPath.directory());
   }
 
   private synchronized void stop() {
     stopped = true;
     ProcessHandle.current().children().forEach(Worker::kill);
+    try {
+      basicPath.close();
+    } catch (IOException e) {
+      System.err.println("varve test: cannot delete " + basicPath.directory() + ": " + e);
+    }
   }
 
-  private void run(Worker worker, Task task) throws IOException, InterruptedException {
-    Path log = logs.resolve(task.name() + ".log");
+  private void run(Worker worker, Task task, Schedule schedule, String logSuffix)
+      throws IOException, InterruptedException {
+    Path log = logs.resolve(task.name() + logSuffix);
     int patience = options.effort() > Effort.FULL ? options.effort() : 1;
     Outcome outcome = worker.run(task, schedule.limit(task, patience, Instant.now()), log);
     schedule.finished(task, outcome.elapsed());

@@ -4,6 +4,7 @@ package io.varve.testkit.runner;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.varve.testkit.Effort;
+import io.varve.testkit.Tools;
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.io.Writer;
@@ -35,32 +36,44 @@ final class Worker implements AutoCloseable {
 
   /// Answers like [WorkerMain], and stays alive so that its CPU time can be read.
   private static final String SHELL =
-      "read -r || exit; \"$@\" </dev/null; echo \"%s0 $(($? != 0)) 0\"; read -r"
-          .formatted(WorkerMain.RESULT);
+      "read -r || exit; \"$@\" </dev/null; echo \"%s%s 0 $(($? != 0)) 0\"; read -r"
+          .formatted(WorkerMain.MARKER, WorkerMain.RESULT);
 
-  private static final String EXITED = "\u001fexited";
+  private static final String EXITED = WorkerMain.MARKER + "exited";
+
+  /// The time that a terminated JVM gets to print its evidence.
+  private static final Duration GRACE = Duration.ofSeconds(90);
 
   private final Process process;
   private final BlockingQueue<String> lines = new LinkedBlockingQueue<>();
   private Duration cpuSoFar = Duration.ZERO;
 
-  Worker(List<String> command, Path directory) throws IOException {
-    process =
-        new ProcessBuilder(command).directory(directory.toFile()).redirectErrorStream(true).start();
+  Worker(ProcessBuilder builder) throws IOException {
+    process = builder.redirectErrorStream(true).start();
     Thread reader = Thread.ofPlatform().daemon().start(this::readOutput);
     Thread.ofPlatform().daemon().start(() -> awaitExit(reader));
   }
 
-  static Worker start(Path root, Task task, Options options) throws IOException {
-    if (!task.isClass()) {
-      List<String> command = new ArrayList<>(List.of("bash", "-c", SHELL, "bash"));
-      command.addAll(task.command());
-      return new Worker(command, root);
-    }
+  static Worker start(Path root, Task task, Options options, Path basicPath) throws IOException {
+    return new Worker(
+        switch (task) {
+          case Task.Command command -> shell(root, command);
+          case Task.Tests tests -> jvm(root, tests, options, basicPath);
+        });
+  }
+
+  private static ProcessBuilder shell(Path root, Task.Command task) {
+    List<String> command = new ArrayList<>(List.of("bash", "-c", SHELL, "bash"));
+    command.addAll(task.words());
+    return new ProcessBuilder(command).directory(root.toFile());
+  }
+
+  private static ProcessBuilder jvm(Path root, Task.Tests task, Options options, Path basicPath)
+      throws IOException {
     List<String> command = new ArrayList<>();
     command.add(System.getProperty("java.home") + "/bin/java");
     command.addAll(List.of("-ea", "-Xmx1g", "-XX:+UseSerialGC", "-XX:ReservedCodeCacheSize=240m"));
-    if (!OPTIMIZED.contains(task.group())) {
+    if (!OPTIMIZED.contains(task.module())) {
       command.add("-XX:TieredStopAtLevel=1");
     }
     command.addAll(List.of("--enable-native-access=ALL-UNNAMED", "--illegal-native-access=deny"));
@@ -68,10 +81,18 @@ final class Worker implements AutoCloseable {
     command.addAll(List.of("-Dvarve.root=" + root, "-Dvarve.home=" + root.resolve(PROGRAM)));
     command.add("-D" + Effort.PROPERTY + "=" + options.effort());
     command.add("-Dvarve.test.scryptN=16");
+    command.add("-D" + Tools.BASIC_ONLY + "=" + task.basic());
     command.addAll(options.properties());
-    command.addAll(List.of("-cp", classPath(root, task.group())));
-    command.addAll(List.of(WorkerMain.class.getName(), options.filter()));
-    return new Worker(command, root.resolve(task.group()));
+    command.addAll(List.of("-cp", classPath(root, task.module())));
+    String tags =
+        "(%s) & %s(%s)".formatted(options.filter(), task.basic() ? "" : "!", Plan.BASIC_TAGS);
+    command.addAll(List.of(WorkerMain.class.getName(), tags));
+    ProcessBuilder builder =
+        new ProcessBuilder(command).directory(root.resolve(task.module()).toFile());
+    if (task.basic()) {
+      builder.environment().put("PATH", basicPath.toString());
+    }
+    return builder;
   }
 
   /// The modules below varve-testkit cannot depend on it, but need [WorkerMain].
@@ -111,82 +132,66 @@ final class Worker implements AutoCloseable {
   /// the task has failed and the worker is no longer alive.
   Outcome run(Task task, Duration limit, Path log) throws IOException, InterruptedException {
     Instant start = Instant.now();
-    StringBuilder failures = new StringBuilder();
-    String counts;
     try (Writer out = Files.newBufferedWriter(log)) {
-      request(task.name(), out);
-      counts = awaitResult(limit, out, failures);
+      Transcript transcript = new Transcript(task, out);
+      request(task, transcript);
+      switch (read(limit, transcript)) {
+        case COMPLETE -> {}
+        case EXITED -> transcript.abort("the process exited with status " + process.exitValue());
+        case LATE -> {
+          transcript.abort("not finished after %d s".formatted(limit.toSeconds()));
+          terminate(transcript);
+        }
+      }
+      return transcript.outcome(Duration.between(start, Instant.now()), cpuSinceLastTask());
     }
-    String[] numbers = counts.split(" ");
-    int failed = Integer.parseInt(numbers[1]);
-    if (failed > 0 && !task.isClass()) {
-      List<String> output = Files.readAllLines(log);
-      output
-          .subList(Math.max(0, output.size() - 200), output.size())
-          .forEach(line -> failures.append(line).append('\n'));
-    }
-    return new Outcome(
-        task,
-        Integer.parseInt(numbers[0]),
-        failed,
-        Integer.parseInt(numbers[2]),
-        Duration.between(start, Instant.now()),
-        cpuSinceLastTask(),
-        failures.toString());
   }
 
-  private void request(String name, Writer log) throws IOException {
+  private void request(Task task, Transcript transcript) throws IOException {
+    String line =
+        task instanceof Task.Tests tests
+            ? "%s %d %s"
+                .formatted(tests.className(), tests.shard(), String.join(" ", tests.methods()))
+            : task.name();
     try {
-      process.getOutputStream().write((name + "\n").getBytes(UTF_8));
+      process.getOutputStream().write((line + "\n").getBytes(UTF_8));
       process.getOutputStream().flush();
     } catch (IOException e) {
       // The process has exited, which fails the task.
-      log.write("cannot send the request: " + e + "\n");
+      transcript.add("cannot send the request: " + e);
     }
   }
 
-  private String awaitResult(Duration limit, Writer log, StringBuilder failures)
-      throws IOException, InterruptedException {
+  private enum End {
+    COMPLETE,
+    EXITED,
+    LATE
+  }
+
+  private End read(Duration limit, Transcript transcript) throws IOException, InterruptedException {
     long end = System.nanoTime() + limit.toNanos();
-    while (true) {
+    while (!transcript.isComplete()) {
       long remaining = end - System.nanoTime();
       String line = remaining > 0 ? lines.poll(remaining, TimeUnit.NANOSECONDS) : null;
       if (line == null) {
-        failures.append("not finished after %d s\n".formatted(limit.toSeconds()));
-        log.write(threadDump());
-        kill(process.toHandle());
-        process.waitFor();
-        return "0 1 0";
+        return End.LATE;
       }
       if (line.equals(EXITED)) {
-        failures.append("the process exited with status %d\n".formatted(process.exitValue()));
-        return "0 1 0";
+        return End.EXITED;
       }
-      // A marker may follow output that has no line end.
-      String[] result = line.split(WorkerMain.RESULT, 2);
-      if (result.length == 2) {
-        log.write(result[0]);
-        return result[1];
-      }
-      String[] failure = line.split(WorkerMain.FAILURE, 2);
-      if (failure.length == 2) {
-        failures.append(failure[1]).append('\n');
-      }
-      log.write(String.join("", failure) + "\n");
-      log.flush();
+      transcript.add(line);
     }
+    return End.COMPLETE;
   }
 
-  private String threadDump() throws IOException {
-    if (!process.info().command().orElse("").endsWith("/java")) {
-      return "";
-    }
-    String jcmd = System.getProperty("java.home") + "/bin/jcmd";
-    Process dump =
-        new ProcessBuilder("timeout", "30", jcmd, Long.toString(process.pid()), "Thread.print")
-            .redirectErrorStream(true)
-            .start();
-    return new String(dump.getInputStream().readAllBytes(), UTF_8);
+  private void terminate(Transcript transcript) throws IOException, InterruptedException {
+    // After the exit, they would no longer be descendants.
+    List<ProcessHandle> descendants = process.descendants().toList();
+    process.toHandle().destroy();
+    read(GRACE, transcript);
+    kill(process.toHandle());
+    descendants.forEach(Worker::kill);
+    process.waitFor();
   }
 
   private Duration cpuSinceLastTask() throws IOException {

@@ -3,35 +3,43 @@ package io.varve.testkit.runner;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import io.varve.testkit.Evidence;
+import io.varve.testkit.Sharding;
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.InputStreamReader;
 import java.io.PrintStream;
-import java.io.PrintWriter;
-import java.io.StringWriter;
-import java.util.HashMap;
-import java.util.Locale;
-import java.util.Map;
-import org.junit.platform.engine.TestExecutionResult;
+import java.util.List;
+import java.util.concurrent.atomic.AtomicBoolean;
+import org.junit.platform.engine.FilterResult;
 import org.junit.platform.engine.discovery.DiscoverySelectors;
 import org.junit.platform.engine.support.descriptor.MethodSource;
 import org.junit.platform.launcher.Launcher;
+import org.junit.platform.launcher.LauncherDiscoveryRequest;
+import org.junit.platform.launcher.PostDiscoveryFilter;
 import org.junit.platform.launcher.TagFilter;
-import org.junit.platform.launcher.TestExecutionListener;
-import org.junit.platform.launcher.TestIdentifier;
 import org.junit.platform.launcher.core.LauncherDiscoveryRequestBuilder;
 import org.junit.platform.launcher.core.LauncherFactory;
 
-/// The JVM of a [Worker]. Reads class names from standard input, and runs their tests that match
-/// the tag expression in its argument. The results go to standard output, among the tests' own
-/// output.
+/// The JVM of a [Worker]. Each line of its standard input has a class, a shard or 0, and optionally
+/// methods. It runs those tests that match the tag expression in its argument. The results go to
+/// standard output, among the tests' own output.
 final class WorkerMain {
-  /// Precedes each line of a failure.
-  static final String FAILURE = "\u001ffailure ";
+  /// Starts a line for the runner. One of the following kinds, a space and a text complete it.
+  static final String MARKER = "\u001f";
 
-  /// Ends the output of a class, and precedes the numbers of passed, failed and skipped tests.
-  static final String RESULT = "\u001fresult ";
+  /// A line of a failure.
+  static final String FAILURE = "failure";
+
+  /// A line that explains the first failure of a task.
+  static final String EXPLANATION = "explanation";
+
+  /// The method that repeats that failure.
+  static final String METHOD = "method";
+
+  /// Ends the output of a task, with the numbers of passed, failed and skipped tests.
+  static final String RESULT = "result";
 
   private WorkerMain() {}
 
@@ -39,79 +47,46 @@ final class WorkerMain {
     var requests = new BufferedReader(new InputStreamReader(System.in, UTF_8));
     System.setIn(InputStream.nullInputStream());
     PrintStream out = System.out;
+    AtomicBoolean busy = new AtomicBoolean();
+    // The runner terminates a task that hangs.
+    Runtime.getRuntime()
+        .addShutdownHook(
+            new Thread(() -> {
+              if (busy.get()) {
+                print(out, EXPLANATION, Evidence.collect());
+              }
+            }));
     Launcher launcher = LauncherFactory.create();
-    for (String name = requests.readLine(); name != null; name = requests.readLine()) {
-      Listener listener = new Listener(out);
-      launcher.execute(
-          LauncherDiscoveryRequestBuilder.request()
-              .selectors(DiscoverySelectors.selectClass(name))
-              .filters(TagFilter.includeTags(arguments[0]))
-              .build(),
-          listener);
-      out.println(RESULT + listener.counts());
+    for (String line = requests.readLine(); line != null; line = requests.readLine()) {
+      ResultPrinter results = new ResultPrinter(out);
+      busy.set(true);
+      launcher.execute(request(List.of(line.split(" ")), arguments[0]), results);
+      busy.set(false);
+      print(out, RESULT, results.counts());
     }
     // Tests may have left threads that are not daemons.
     System.exit(0);
   }
 
-  private static final class Listener implements TestExecutionListener {
-    private final PrintStream out;
-    private final Map<TestIdentifier, Long> starts = new HashMap<>();
-    private int passed;
-    private int failed;
-    private int skipped;
+  static void print(PrintStream out, String kind, String text) {
+    text.lines().forEach(line -> out.println(MARKER + kind + " " + line));
+  }
 
-    Listener(PrintStream out) {
-      this.out = out;
+  private static LauncherDiscoveryRequest request(List<String> words, String tags) {
+    List<String> methods = words.subList(2, words.size());
+    PostDiscoveryFilter named =
+        test ->
+            FilterResult.includedIf(
+                methods.isEmpty()
+                    || (test.getSource().orElse(null) instanceof MethodSource method
+                        && methods.contains(method.getMethodName())));
+    LauncherDiscoveryRequestBuilder request =
+        LauncherDiscoveryRequestBuilder.request()
+            .selectors(DiscoverySelectors.selectClass(words.getFirst()))
+            .filters(TagFilter.includeTags(tags), named);
+    if (!words.get(1).equals("0")) {
+      request.configurationParameter(Sharding.SHARD, words.get(1));
     }
-
-    synchronized String counts() {
-      return passed + " " + failed + " " + skipped;
-    }
-
-    @Override
-    public synchronized void executionStarted(TestIdentifier test) {
-      starts.put(test, System.nanoTime());
-    }
-
-    @Override
-    public synchronized void executionSkipped(TestIdentifier test, String reason) {
-      skipped++;
-      out.println("SKIPPED " + name(test) + ": " + reason);
-    }
-
-    @Override
-    public synchronized void executionFinished(TestIdentifier test, TestExecutionResult result) {
-      switch (result.getStatus()) {
-        case SUCCESSFUL -> {
-          if (test.isTest()) {
-            passed++;
-            double seconds = (System.nanoTime() - starts.getOrDefault(test, 0L)) / 1e9;
-            out.println(String.format(Locale.ROOT, "PASSED %.1f s %s", seconds, name(test)));
-          }
-        }
-        case ABORTED ->
-            executionSkipped(test, result.getThrowable().map(String::valueOf).orElse(""));
-        case FAILED -> {
-          failed++;
-          StringWriter trace = new StringWriter();
-          result.getThrowable().ifPresent(cause -> cause.printStackTrace(new PrintWriter(trace)));
-          out.println(FAILURE + "FAILED " + name(test));
-          trace
-              .toString()
-              .lines()
-              .filter(line -> !line.matches("\\s*at (org\\.junit|java\\.base/).*"))
-              .forEach(line -> out.println(FAILURE + line));
-        }
-      }
-    }
-
-    private static String name(TestIdentifier test) {
-      String display = test.getDisplayName();
-      return test.getSource().orElse(null) instanceof MethodSource method
-              && !display.startsWith(method.getMethodName())
-          ? method.getMethodName() + " " + display
-          : display;
-    }
+    return request.build();
   }
 }

@@ -21,28 +21,34 @@ class ScheduleTest {
       Map.of("short", ofMinutes(1), "medium", ofMinutes(5), "long", ofMinutes(10));
 
   private static Task task(String name, Stage stage) {
-    return Task.ofClass("module", name, stage);
+    return task("module", name, stage);
+  }
+
+  private static Task task(String module, String name, Stage stage) {
+    return new Task.Tests(name, stage, module, name, true, 0, List.of());
   }
 
   private static List<String> drain(Schedule schedule, Instant now) {
-    return Stream.generate(() -> schedule.next("module", now))
+    return Stream.generate(() -> schedule.next("test module", now))
         .takeWhile(Optional::isPresent)
         .map(next -> next.orElseThrow().name())
         .toList();
   }
 
   @Test
-  void runsChecksThenTheBasicTierThenChangedClasses() {
+  void runsTheStagesInOrder() {
     List<Task> tasks =
         List.of(
             task("long", Stage.REST),
             task("changed", Stage.CHANGED),
+            task("table", Stage.ESSENTIAL),
+            task("rules", Stage.STRUCTURE),
             task("short", Stage.BASIC),
             task("medium", Stage.BASIC),
-            Task.ofCommand("format", Stage.CHECK, "true"));
+            new Task.Command("format", Stage.CHECK, "true"));
 
     assertThat(drain(new Schedule(tasks, TIMES, DEADLINE, 1), START))
-        .containsExactly("format", "medium", "short", "changed", "long");
+        .containsExactly("rules", "format", "medium", "short", "table", "changed", "long");
   }
 
   @Test
@@ -60,7 +66,7 @@ class ScheduleTest {
   void leavesWhatWouldEndAfterTheDeadlineButNeverACheck() {
     Task late = task("long", Stage.REST);
     List<Task> tasks =
-        List.of(late, task("short", Stage.REST), Task.ofCommand("medium", Stage.CHECK, "true"));
+        List.of(late, task("short", Stage.REST), new Task.Command("medium", Stage.CHECK, "true"));
     Schedule schedule = new Schedule(tasks, TIMES, DEADLINE, 1);
 
     assertThat(drain(schedule, DEADLINE.minus(ofMinutes(2)))).containsExactly("medium", "short");
@@ -80,6 +86,25 @@ class ScheduleTest {
   }
 
   @Test
+  void expectsShorterTimesOnAFastMachine() {
+    Schedule schedule =
+        new Schedule(
+            List.of(task("long", Stage.BASIC), task("medium", Stage.REST)), TIMES, DEADLINE, 1);
+
+    schedule.finished(schedule.next("", START).orElseThrow(), ofMinutes(4));
+
+    assertThat(drain(schedule, DEADLINE.minus(ofMinutes(4)))).containsExactly("medium");
+  }
+
+  @Test
+  void theDeadlineNeverLeavesTheBasicTierOrAnEssentialTask() {
+    List<Task> tasks = List.of(task("long", Stage.ESSENTIAL), task("medium", Stage.BASIC));
+
+    assertThat(drain(new Schedule(tasks, TIMES, DEADLINE, 1), DEADLINE))
+        .containsExactly("medium", "long");
+  }
+
+  @Test
   void aHungTaskEndsTenMinutesAfterTheDeadlineAtTheLatest() {
     Task task = task("long", Stage.REST);
     Schedule schedule = new Schedule(List.of(task), TIMES, DEADLINE, 1);
@@ -92,13 +117,15 @@ class ScheduleTest {
   void workersKeepToTheirModuleAndSpreadOverTheOthers() {
     List<Task> tasks =
         List.of(
-            Task.ofClass("a", "long", Stage.BASIC),
-            Task.ofClass("a", "medium", Stage.BASIC),
-            Task.ofClass("b", "short", Stage.BASIC),
-            Task.ofClass("b", "new", Stage.BASIC));
+            task("a", "long", Stage.BASIC),
+            task("a", "medium", Stage.BASIC),
+            task("b", "short", Stage.BASIC),
+            task("b", "new", Stage.BASIC));
     Schedule schedule = new Schedule(tasks, TIMES, null, 1);
 
-    assertThat(Stream.of("", "a", "b", "b").map(group -> schedule.next(group, START).orElseThrow()))
+    assertThat(
+            Stream.of("", "test a", "test b", "test b")
+                .map(group -> schedule.next(group, START).orElseThrow()))
         .extracting(Task::name)
         .containsExactly("long", "short", "new", "medium");
   }

@@ -60,7 +60,7 @@ class FuseStoreTest {
     try {
       return ToolRun.of(List.of("filefrag", "-v", beneath.toString())).out().contains("delalloc");
     } catch (IOException e) {
-      return Assumptions.abort("filefrag cannot be run: " + e.getMessage());
+      throw new AssertionError("filefrag cannot be run", e);
     }
   }
 }

@@ -2,10 +2,10 @@
 package io.varve.tests.api;
 
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import io.varve.engine.DiskAddress;
 import io.varve.testkit.ToolRun;
+import io.varve.testkit.Tools;
 import io.varve.tests.Checkout;
 import java.io.IOException;
 import java.net.InetAddress;
@@ -27,18 +27,10 @@ class ExternalClientsIT extends ApiTest {
   private static final Path RULES =
       Checkout.root().resolve("varve-dist/src/main/prometheus/varve.rules.yml");
 
-  private static void require(String tool) throws IOException {
-    boolean installed = ToolRun.of(List.of("sh", "-c", "command -v " + tool)).exit() == 0;
-    assertThat(installed || !"true".equals(System.getenv("CI")))
-        .as(tool + " is installed")
-        .isTrue();
-    assumeTrue(installed, tool + " is not installed: dev/install-test-tools");
-  }
-
   @Test
   @Tag("slow")
   void aGeneratedTypeScriptClientWorksWithoutCasts(@TempDir Path work) throws IOException {
-    require("npm");
+    Tools.require("npm");
     Path example = Checkout.root().resolve("examples/typescript");
     Files.createDirectory(work.resolve("src"));
     for (String file :
@@ -95,7 +87,7 @@ class ExternalClientsIT extends ApiTest {
   @Test
   @Tag("slow")
   void theAlertRulesFireAndUseOnlySeriesThatExist() throws IOException {
-    require("promtool");
+    Tools.require("promtool");
     Path cases =
         Checkout.root().resolve("varve-tests/src/test/resources/prometheus/rules-test.yml");
     ToolRun.of(List.of("promtool", "check", "rules", RULES.toString())).ok();
@@ -114,7 +106,7 @@ class ExternalClientsIT extends ApiTest {
   @Test
   @Tag("slow")
   void prometheusScrapesWithAViewerToken() throws Exception {
-    require("prometheus");
+    Tools.require("prometheus");
     populate();
     bed.local.ok("disk", "create", "p/broken", "1M");
     Files.delete(bed.varve.disks().show(DiskAddress.parse("p/broken")).file());

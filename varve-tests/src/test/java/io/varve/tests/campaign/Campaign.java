@@ -3,6 +3,7 @@ package io.varve.tests.campaign;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.varve.testkit.Effort;
 import io.varve.testkit.Seed;
 import io.varve.testkit.ThreeHosts;
 import java.io.IOException;
@@ -78,7 +79,7 @@ final class Campaign {
     this.guest = guest;
   }
 
-  /// Causes every fault once, and continues until `duration` has passed.
+  /// Causes one round of faults, and continues until `duration` has passed.
   void run(Duration duration) throws IOException {
     Inspection inspection = new Inspection(hosts, DISKS, images);
     Deque<Fault> round = shuffledFaults();
@@ -118,8 +119,11 @@ final class Campaign {
         (guest == null && fault.compareTo(Fault.KILLED_HOST) > 0)
             || (fault == Fault.LATE_RETURN && hosts.store != ThreeHosts.Store.CEPH)
             || !(only.isEmpty() || List.of(only.split(",")).contains(fault.name())));
-    Collections.shuffle(faults, random);
-    return new ArrayDeque<>(faults);
+    // Every third fault in this order includes one with a takeover.
+    List<Fault> round =
+        new ArrayList<>(only.isEmpty() ? Effort.sample(faults.stream()).toList() : faults);
+    Collections.shuffle(round, random);
+    return new ArrayDeque<>(round);
   }
 
   private void checkImages(Inspection inspection) throws IOException {

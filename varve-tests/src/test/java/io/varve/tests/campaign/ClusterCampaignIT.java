@@ -11,9 +11,9 @@ import org.junit.jupiter.api.io.TempDir;
 
 /// A cluster on a real store, from its set-up by the guide through a seeded sequence of faults.
 ///
-/// Each fault occurs once. `-Dvarve.iterations=MINUTES` continues for that long, with the guide's
-/// guest taking part. `docs/internals/takeover.md` lists the other options. A failure keeps the
-/// history, and the servers' logs and thread dumps.
+/// The variation selects a third of the faults. `-Dvarve.iterations=MINUTES` repeats all of them
+/// for that long, with the guide's guest taking part. `docs/internals/takeover.md` lists the other
+/// options. A failure keeps the history, and the servers' logs and thread dumps.
 @Tag("cluster")
 class ClusterCampaignIT {
   @TempDir Path folder;
@@ -29,14 +29,14 @@ class ClusterCampaignIT {
         Guest guest = new Guest(hosts);
         GuideRun guide = new GuideRun(hosts, guest);
         guide.createCluster();
-        boolean withGuest = !Boolean.getBoolean("varve.faults.only");
+        boolean withGuest = duration.isPositive() && !Boolean.getBoolean("varve.faults.only");
         if (withGuest && System.getProperty("varve.faults") != null) {
           guest.define(1);
           Guest.addDisk(hosts, 1, Guest.VM);
         } else if (withGuest) {
           guide.runGuest();
         }
-        new Campaign(hosts, seed, withGuest && duration.isPositive() ? guest : null).run(duration);
+        new Campaign(hosts, seed, withGuest ? guest : null).run(duration);
       } catch (IOException | RuntimeException | AssertionError e) {
         throw new AssertionError(
             "%s, evidence in %s: %s".formatted(seed, hosts.saveEvidence(), e), e);

@@ -3,6 +3,7 @@ package io.varve.tests.campaign;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.varve.testkit.Await;
 import io.varve.testkit.ThreeHosts;
 import io.varve.testkit.ToolRun;
 import io.varve.tests.Checkout;
@@ -17,7 +18,6 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.locks.LockSupport;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 import tools.jackson.databind.JsonNode;
@@ -34,8 +34,6 @@ final class Hosts implements Closeable {
   /// take several minutes to migrate a guest.
   static final Duration PATIENCE =
       Duration.ofMinutes("nfs".equals(System.getProperty("varve.store")) ? 20 : 8);
-
-  private static final Duration POLL = Duration.ofMillis(250);
 
   private static final Pattern TRANSIENT =
       Pattern.compile(
@@ -133,13 +131,7 @@ final class Hosts implements Closeable {
   }
 
   void await(String what, Condition condition) throws IOException {
-    long start = System.nanoTime();
-    while (!condition.holds()) {
-      if (System.nanoTime() - start > PATIENCE.toNanos()) {
-        throw new AssertionError("timed out waiting for " + what);
-      }
-      LockSupport.parkNanos(POLL.toNanos());
-    }
+    Await.until(what, PATIENCE, condition::holds);
   }
 
   interface Request {

@@ -3,6 +3,7 @@ package io.varve.tests.cli;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.varve.testkit.Await;
 import io.varve.testkit.LibvirtDaemon;
 import io.varve.testkit.Restic;
 import io.varve.testkit.ToolRun;
@@ -13,6 +14,7 @@ import java.io.RandomAccessFile;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Comparator;
@@ -93,11 +95,8 @@ class BackupRestoreIT {
     }
   }
 
-  private static void await(Callable<Boolean> condition) throws Exception {
-    for (int i = 0; !condition.call(); i++) {
-      assertThat(i).as("attempts").isLessThan(480);
-      TimeUnit.MILLISECONDS.sleep(250);
-    }
+  private static void await(Callable<Boolean> condition) {
+    Await.until("the restore's progress", Duration.ofMinutes(5), condition);
   }
 
   private static boolean hasWritten(String vm) throws IOException {

@@ -8,6 +8,7 @@ import io.varve.engine.Varve;
 import io.varve.engine.VarveException;
 import io.varve.testkit.LibvirtDaemon;
 import io.varve.testkit.QemuHolder;
+import io.varve.testkit.Shards;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -26,6 +27,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 /// Jobs finish and free their space under a running libvirt VM, and its switch survives crashes.
 @Tag("libvirt")
+@Shards(3)
 class ChainRefreshIT {
 
   private static LibvirtDaemon daemon;

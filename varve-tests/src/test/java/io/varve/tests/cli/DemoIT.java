@@ -2,7 +2,6 @@
 package io.varve.tests.cli;
 
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -17,10 +16,6 @@ class DemoIT {
 
   @Test
   void everyVerdictIsGood() {
-    boolean e2fsprogs =
-        Files.isExecutable(Path.of("/usr/sbin/mke2fs"))
-            || Files.isExecutable(Path.of("/sbin/mke2fs"));
-    assumeTrue(e2fsprogs || "true".equals(System.getenv("CI")), "e2fsprogs is not installed");
     Cli.Result result =
         new Cli(folder.resolve("home")).run("demo", "--dir", folder.resolve("demo").toString());
     assertThat(result.code()).as(result.out() + result.err()).isZero();

@@ -27,7 +27,6 @@ class DynamicOwnershipIT {
       List.of("unshare", "--mount", "--net", "--pid", "--mount-proc", "--kill-child");
   private static final String DAEMON =
       """
-      PATH=$PATH:/usr/sbin
       mkdir -p etc/libvirt bin
       cp -L /etc/ld.so.cache etc
       echo 'root:x:0:0::/:' > etc/passwd
@@ -65,9 +64,7 @@ class DynamicOwnershipIT {
 
   @BeforeEach
   void startDaemon() throws IOException {
-    assumeTrue(
-        ToolRun.of(unshared("PATH=$PATH:/usr/sbin command -v libvirtd")).exit() == 0,
-        "needs root and libvirtd");
+    assumeTrue(ToolRun.of(unshared("command -v libvirtd")).exit() == 0, "needs root and libvirtd");
     Files.setAttribute(folder, "unix:mode", 0755);
     daemon =
         new ProcessBuilder(unshared(DAEMON))

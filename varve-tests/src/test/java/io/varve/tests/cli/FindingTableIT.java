@@ -7,6 +7,7 @@ import io.varve.api.system.AttentionItem;
 import io.varve.api.system.FindingCode;
 import io.varve.api.system.Fix;
 import io.varve.testkit.LibvirtDaemon;
+import io.varve.testkit.Shards;
 import io.varve.tests.Checkout;
 import io.varve.tests.cli.FindingRow.Trait;
 import java.io.IOException;
@@ -29,6 +30,8 @@ import org.junit.jupiter.api.TestFactory;
 ///
 /// `-Dvarve.rows=REGEX` selects rows by their names.
 @Tag("libvirt")
+@Tag("essential")
+@Shards(4)
 class FindingTableIT {
   /// The rows that need a cluster are methods in the tests of varve-server.
   private static final Map<FindingCode, String> IN_A_CLUSTER =

@@ -22,7 +22,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 class GuestPathsIT {
   private static final String DISKS =
       """
-      set -e; PATH=$PATH:/usr/sbin:/sbin
+      set -e
       mkdir -p boot data/db root/{etc,boot,www,tmp,proc,manual,mnt/nas,mnt/gone,'srv/my data'}
       printf kernel >boot/vmlinuz; printf rows >data/db/table
       printf hidden >'root/srv/my data/underneath'

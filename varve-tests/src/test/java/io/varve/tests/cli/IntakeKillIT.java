@@ -8,6 +8,7 @@ import io.varve.engine.StepHook;
 import io.varve.engine.Varve;
 import io.varve.engine.view.VmIntakes;
 import io.varve.testkit.LibvirtDaemon;
+import io.varve.testkit.Shards;
 import java.io.IOException;
 import java.util.LinkedHashSet;
 import java.util.Set;
@@ -20,6 +21,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 
 /// Kills an intake of two disks before each of its steps.
 @Tag("libvirt")
+@Shards(2)
 class IntakeKillIT {
   private static LibvirtDaemon daemon;
 

@@ -6,6 +6,7 @@ import static org.assertj.core.api.SoftAssertions.assertSoftly;
 import io.varve.testkit.Effort;
 import io.varve.testkit.LibvirtDaemon;
 import io.varve.testkit.S3Server;
+import io.varve.testkit.Shards;
 import io.varve.tests.cli.JobAttempts.Outcome;
 import io.varve.tests.cli.JobAttempts.Result;
 import io.varve.tests.cli.JobScenario.Job;
@@ -30,6 +31,8 @@ import org.junit.jupiter.params.provider.MethodSource;
 ///
 /// `-Dvarve.jobs=REGEX` selects scenarios by name.
 @Tag("libvirt")
+@Tag("essential")
+@Shards(6)
 class JobTableIT {
   private static S3Server s3;
   private static SshDaemon sshd;

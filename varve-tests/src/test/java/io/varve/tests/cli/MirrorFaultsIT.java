@@ -10,6 +10,7 @@ import io.varve.testkit.LibvirtDaemon;
 import io.varve.testkit.LoopDevice;
 import io.varve.testkit.QemuTools;
 import io.varve.testkit.ScratchFileSystem;
+import io.varve.testkit.Shards;
 import io.varve.testkit.ToolRun;
 import io.varve.testkit.VirtInstall;
 import java.io.Closeable;
@@ -32,6 +33,7 @@ import org.junit.jupiter.api.Test;
 
 /// Pulls from unusual disks, with bitmaps, and through failures.
 @Tag("libvirt")
+@Shards(2)
 class MirrorFaultsIT {
   private static LibvirtDaemon daemon;
   private MirrorBed bed;

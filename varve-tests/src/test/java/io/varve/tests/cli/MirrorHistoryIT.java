@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.varve.api.system.AttentionItem;
 import io.varve.testkit.LibvirtDaemon;
+import io.varve.testkit.Shards;
 import io.varve.testkit.ToolRun;
 import io.varve.testkit.VirtInstall;
 import java.io.IOException;
@@ -22,6 +23,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 /// The mirrors of a VM follow its domain and its disks, and a restore has all that it needs.
 @Tag("libvirt")
+@Shards(2)
 class MirrorHistoryIT {
   private static LibvirtDaemon daemon;
   private MirrorBed bed;

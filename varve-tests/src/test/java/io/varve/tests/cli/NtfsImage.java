@@ -15,7 +15,6 @@ final class NtfsImage {
   private static final String SCRIPT =
       """
       set -e
-      PATH=$PATH:/usr/sbin:/sbin
       truncate -s 2M ntfs.raw
       mkntfs -FQq ntfs.raw
       mkdir mount

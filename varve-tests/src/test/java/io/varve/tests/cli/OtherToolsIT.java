@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.varve.api.system.AttentionItem;
 import io.varve.api.system.FindingCode;
 import io.varve.testkit.LibvirtDaemon;
+import io.varve.testkit.Shards;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -21,6 +22,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 /// A protected VM beside virsh and virt-clone. [OtherToolsModelIT] has the remaining tools.
 @Tag("libvirt")
+@Shards(2)
 class OtherToolsIT {
   private static LibvirtDaemon daemon;
 

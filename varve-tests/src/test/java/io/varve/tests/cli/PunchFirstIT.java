@@ -7,6 +7,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.varve.testkit.LibvirtDaemon;
 import io.varve.testkit.QemuHolder;
 import io.varve.testkit.QemuTools;
+import io.varve.testkit.Shards;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -22,6 +23,7 @@ import tools.jackson.databind.JsonNode;
 
 /// A delete under a running libvirt VM frees its space at once, and merges later.
 @Tag("libvirt")
+@Shards(2)
 class PunchFirstIT {
   private static LibvirtDaemon daemon;
 

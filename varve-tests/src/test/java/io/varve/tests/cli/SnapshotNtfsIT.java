@@ -32,10 +32,8 @@ class SnapshotNtfsIT {
   @BeforeAll
   static void fill() throws IOException {
     assumeTrue(
-        "true".equals(System.getenv("CI"))
-            || ToolRun.of(List.of("bash", "-c", "hash ntfs-3g setfattr && ((UID == 0))")).exit()
-                == 0,
-        "needs root, ntfs-3g and setfattr");
+        "true".equals(System.getenv("CI")) || "root".equals(System.getProperty("user.name")),
+        "needs root");
     varve = new Cli(shared.resolve("home"));
     varve.ok("pool", "create", "main", shared.resolve("pool").toString());
     ntfs = NtfsImage.make(shared);

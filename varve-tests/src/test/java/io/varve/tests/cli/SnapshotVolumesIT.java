@@ -4,6 +4,7 @@ package io.varve.tests.cli;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
+import io.varve.testkit.Shards;
 import io.varve.testkit.ToolRun;
 import java.io.IOException;
 import java.io.InputStream;
@@ -25,6 +26,7 @@ import tools.jackson.databind.JsonNode;
 /// libguestfs appliance, so only three of those run by default.
 @Tag("interop")
 @Tag("guest")
+@Shards(2)
 class SnapshotVolumesIT {
   /// Creates `fs.raw`, where the new content of `/hosts` exists only in the journal.
   private static final String DIRTY_EXT =
@@ -70,7 +72,7 @@ class SnapshotVolumesIT {
   }
 
   private void snapshot(String script) throws IOException {
-    ToolRun.of(List.of("bash"), folder, "set -e; PATH=$PATH:/usr/sbin:/sbin\n" + script).ok();
+    ToolRun.of(List.of("bash"), folder, "set -e\n" + script).ok();
     snapshot(folder.resolve("disk.raw"), "raw");
   }
 

@@ -3,7 +3,10 @@ package io.varve.tests.cli;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.varve.testkit.Await;
+import io.varve.testkit.DaemonLogs;
 import io.varve.testkit.ToolRun;
+import io.varve.testkit.Tools;
 import java.io.Closeable;
 import java.io.File;
 import java.io.IOException;
@@ -14,14 +17,10 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
-import org.junit.jupiter.api.Assumptions;
 
 /// An sshd of the test's own, on a free port of the loopback, with keys that nobody else has. Its
 /// one key may run one command, as `authorized_keys` of a backup host says it.
 final class SshDaemon implements Closeable {
-  private static final Path PROGRAM = Path.of("/usr/sbin/sshd");
-  private static final int ATTEMPTS = 100;
-
   private final Path folder;
   private final int port;
   private final Process process;
@@ -32,14 +31,9 @@ final class SshDaemon implements Closeable {
     this.process = process;
   }
 
-  /// Skips the test where there is no sshd; where `CI=true` it fails.
-  ///
   /// @param command that the key may run
   static SshDaemon start(Path folder, String command) throws Exception {
-    if (!Files.isExecutable(PROGRAM)) {
-      assertThat(System.getenv("CI")).as("sshd is needed where CI is set").isNull();
-      Assumptions.abort("no sshd: dev/install-test-tools");
-    }
+    Path program = Tools.require("sshd");
     Files.createDirectories(folder);
     if (System.getProperty("user.name").equals("root")) {
       // Where the system's own sshd never ran since the start.
@@ -77,9 +71,10 @@ final class SshDaemon implements Closeable {
         """
             .formatted(port, folder, folder));
     File log = folder.resolve("log").toFile();
+    DaemonLogs.watch(log.toPath());
     Process process =
         new ProcessBuilder(
-                PROGRAM.toString(), "-D", "-e", "-f", folder.resolve("config").toString())
+                program.toString(), "-D", "-e", "-f", folder.resolve("config").toString())
             .redirectErrorStream(true)
             .redirectOutput(log)
             .start();
@@ -88,16 +83,17 @@ final class SshDaemon implements Closeable {
     return daemon;
   }
 
-  private void await() throws Exception {
-    for (int i = 0; i < ATTEMPTS; i++) {
-      assertThat(process.isAlive()).as(Files.readString(folder.resolve("log"))).isTrue();
-      try (Socket _ = new Socket(InetAddress.getLoopbackAddress(), port)) {
-        return;
-      } catch (IOException _) {
-        process.waitFor(50, TimeUnit.MILLISECONDS);
-      }
-    }
-    throw new AssertionError("sshd does not listen: " + Files.readString(folder.resolve("log")));
+  private void await() {
+    Await.until(
+        "sshd listens",
+        () -> {
+          assertThat(process.isAlive()).as("sshd runs").isTrue();
+          try (Socket _ = new Socket(InetAddress.getLoopbackAddress(), port)) {
+            return true;
+          } catch (IOException _) {
+            return false;
+          }
+        });
   }
 
   /// What stands in VARVE_SSH.

@@ -19,7 +19,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 class UnlistedMountsIT {
   private static final String DISKS =
       """
-      set -e; PATH=$PATH:/usr/sbin:/sbin
+      set -e
       disk() {
         truncate -s 6M $1.raw
         printf '%s\\n' start=2048,size=4096 start=6144,size=4096 | sfdisk $1.raw

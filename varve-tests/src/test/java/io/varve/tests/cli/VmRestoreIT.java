@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.varve.image.storage.FileAccess;
 import io.varve.image.storage.FileStorage;
 import io.varve.image.storage.LockMode;
+import io.varve.testkit.Await;
 import io.varve.testkit.LibvirtDaemon;
 import io.varve.testkit.QemuTools;
 import io.varve.testkit.ToolRun;
@@ -13,12 +14,12 @@ import io.varve.testkit.VirtInstall;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.Callable;
-import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
@@ -165,11 +166,8 @@ class VmRestoreIT {
     children.forEach(ProcessHandle::destroyForcibly);
   }
 
-  private static void await(Callable<Boolean> condition) throws Exception {
-    for (int i = 0; !condition.call(); i++) {
-      assertThat(i).as("attempts").isLessThan(480);
-      TimeUnit.MILLISECONDS.sleep(250);
-    }
+  private static void await(Callable<Boolean> condition) {
+    Await.until("the restore's progress", Duration.ofMinutes(5), condition);
   }
 
   private static void awaitFrom(Process process, Callable<Boolean> condition) throws Exception {

@@ -2,28 +2,34 @@
 package io.varve.tests.dist;
 
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import io.varve.testkit.ToolRun;
+import io.varve.testkit.Tools;
 import io.varve.tests.Checkout;
 import java.io.IOException;
 import java.nio.file.Files;
-import java.nio.file.Path;
 import java.util.List;
-import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.ValueSource;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
 
 /// apt and dnf replace a package only with one that has a higher version.
 class PackageVersionTest {
   /// The version of the newest released package, which was built from commit 92c1acf4.
   private static final String RELEASED = "0.3.0";
 
-  @ParameterizedTest
-  @ValueSource(strings = {"dpkg", "rpm"})
-  void eachBuildUpgradesTheEarlierOnes(String tool) throws IOException {
-    assumeTrue(
-        Files.exists(Path.of("/usr/bin", tool)) || "true".equals(System.getenv("CI")),
-        tool + " is not installed");
+  @Test
+  void eachBuildUpgradesTheEarlierOnesForDpkg() throws IOException {
+    assertAscending("dpkg");
+  }
+
+  @Test
+  @Tag("package")
+  void eachBuildUpgradesTheEarlierOnesForRpm() throws IOException {
+    assertAscending("rpm");
+  }
+
+  private static void assertAscending(String tool) throws IOException {
+    Tools.require(tool);
     String next =
         Files.readString(Checkout.root().resolve("pom.xml"))
             .replaceFirst("(?s).*?\n  <version>([\\d.]+).*", "$1");

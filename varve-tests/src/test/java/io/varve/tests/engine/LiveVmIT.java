@@ -100,6 +100,6 @@ class LiveVmIT {
   }
 
   private static int e2fsck(String how, Path image) throws IOException {
-    return ToolRun.of(List.of("/usr/sbin/e2fsck", how, image.toString())).exit();
+    return ToolRun.of(List.of("e2fsck", how, image.toString())).exit();
   }
 }

@@ -4,6 +4,7 @@ package io.varve.tests.promise;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.varve.testkit.Await;
 import io.varve.testkit.ToolRun;
 import io.varve.testkit.UnixSocket;
 import io.varve.tests.cli.Cli;
@@ -118,7 +119,7 @@ final class Host implements AutoCloseable {
     serve("--https", address);
     List<String> probe =
         List.of("curl", "--noproxy", "*", "--cacert", certificate(), "https://" + address);
-    Poll.until(address, () -> ToolRun.of(probe).exit() == 0);
+    Await.until(address, () -> ToolRun.of(probe).exit() == 0);
   }
 
   String certificate() {

@@ -3,6 +3,7 @@ package io.varve.tests.promise;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.varve.testkit.Await;
 import io.varve.tests.cli.Cli;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -21,6 +22,7 @@ import tools.jackson.databind.JsonNode;
 /// Clusters of earlier releases keep working, and so do the scripts and clients that manage them.
 @Tag("interop")
 @Tag("cluster")
+@Tag("essential")
 class ReleasedClusterIT {
   @TempDir static Path recording;
   @TempDir Path folder;
@@ -46,7 +48,7 @@ class ReleasedClusterIT {
       h1.run("host maintenance h2 --dry-run");
       h1.run("host maintenance h2");
       h1.run("host maintenance h2 --end");
-      Poll.until(
+      Await.until(
           "h2 has reported the pool",
           () -> !hosts.h1.json("host takeover h2 --dry-run").get("pools").isEmpty());
       h1.run("host takeover h2 --dry-run");
@@ -83,7 +85,7 @@ class ReleasedClusterIT {
       StoredCluster.prepare(hosts, story);
       h1.serve();
       h2.serveHttps(hosts.loopback.https());
-      Poll.until("both members", () -> seesBothUp(h1) && seesBothUp(h2));
+      Await.until("both members", () -> seesBothUp(h1) && seesBothUp(h2));
       JsonNode status = h2.json("cluster status");
       assertThat(status.get("members").findValuesAsString("name")).containsExactly("h1", "h2");
       assertThat(status.get("members").findValuesAsString("maintenance"))
@@ -102,7 +104,7 @@ class ReleasedClusterIT {
 
       // Two members cannot take storage snapshots, but one can.
       h2.ok("cluster leave");
-      Poll.until("h1 to be alone", () -> h1.json("cluster status").get("members").size() == 1);
+      Await.until("h1 to be alone", () -> h1.json("cluster status").get("members").size() == 1);
       h1.ok("vm snapshot shop@two");
       h1.stopVm("shop");
       h1.ok("upkeep");

@@ -26,6 +26,7 @@ import org.junit.jupiter.params.provider.MethodSource;
 /// working. Each test has its own daemon, because a rule covers every domain.
 @Tag("interop")
 @Tag("libvirt")
+@Tag("essential")
 class ReleasedDomainsIT {
   private static final Pattern BITMAP = Pattern.compile("varve-[0-9a-f-]{36}-[01]");
   private static final int BLOCK = 64 << 10;

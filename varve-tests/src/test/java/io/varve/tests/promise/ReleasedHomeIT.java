@@ -33,6 +33,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 /// The pools and images of every release open, and each state in them reads as the program of that
 /// release read it.
+@Tag("essential")
 class ReleasedHomeIT {
   @TempDir(factory = MemoryFolder.class)
   Path folder;

@@ -26,6 +26,7 @@ import org.junit.jupiter.params.provider.MethodSource;
 /// `-Dvarve.listing=write -Dvarve.release=NAME` records the current program as a release.
 @Tag("interop")
 @Tag("libvirt")
+@Tag("essential")
 class ReleasedHostIT {
   private static LibvirtDaemon libvirt;
 

@@ -19,6 +19,7 @@ import org.junit.jupiter.api.io.TempDir;
 /// `-Dvarve.listing=write` renews `routes.txt`, and records a response for each request in
 /// `http*.txt` that has none. It never changes a recorded response.
 @Tag("interop")
+@Tag("essential")
 class ReleasedHttpIT {
   /// These succeed only with a cluster of libvirt hosts, three members or Object Lock.
   /// `operations.txt` pins their requests and results.

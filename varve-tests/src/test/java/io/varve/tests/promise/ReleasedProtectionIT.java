@@ -24,6 +24,7 @@ import org.junit.jupiter.params.provider.MethodSource;
 /// Protected VMs, generations of replicas and backup repositories of earlier releases keep working.
 @Tag("interop")
 @Tag("libvirt")
+@Tag("essential")
 class ReleasedProtectionIT {
   private static LibvirtDaemon libvirt;
 

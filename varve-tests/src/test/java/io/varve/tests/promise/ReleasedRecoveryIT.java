@@ -22,6 +22,7 @@ import org.junit.jupiter.params.provider.MethodSource;
 /// `recovery-RELEASE.tar.gz` has only what outlives a host: a repository and a pool of replicas.
 @Tag("interop")
 @Tag("libvirt")
+@Tag("essential")
 class ReleasedRecoveryIT {
   private static Host host(LibvirtDaemon libvirt, String name) throws IOException {
     return Host.named(name, Files.createDirectory(libvirt.images().resolve(name)));

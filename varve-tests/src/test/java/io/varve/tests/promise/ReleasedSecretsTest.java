@@ -15,6 +15,7 @@ import org.junit.jupiter.api.Test;
 
 /// The recordings contain no private key, API token or join token.
 @Tag("slow")
+@Tag("essential")
 class ReleasedSecretsTest {
   private static final Pattern SECRET = Pattern.compile("PRIVATE KEY|" + HttpReplay.TOKEN);
 

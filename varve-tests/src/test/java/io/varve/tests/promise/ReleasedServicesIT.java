@@ -21,6 +21,7 @@ import org.junit.jupiter.params.provider.MethodSource;
 /// Checksums, replicas, hooks, tokens, boot tests and restores of earlier releases keep working.
 @Tag("interop")
 @Tag("libvirt")
+@Tag("essential")
 class ReleasedServicesIT {
   private static LibvirtDaemon libvirt;
 

@@ -3,6 +3,7 @@ package io.varve.tests.promise;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import io.varve.testkit.Await;
 import io.varve.testkit.ToolRun;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -42,7 +43,7 @@ final class StoredCluster {
       hosts.h2.ok("cluster join " + token + " --address " + hosts.address(2));
       hosts.awaitPool();
       h1.ok("host maintenance h2");
-      Poll.until("an owner", () -> h1.ok("cluster status").out().contains("main/root"));
+      Await.until("an owner", () -> h1.ok("cluster status").out().contains("main/root"));
       hosts.h2.stopServer();
       h1.stopServer();
       Files.writeString(folder.resolve("etcd.json"), dump(hosts).toPrettyString());
@@ -86,7 +87,7 @@ final class StoredCluster {
     String prefix = credentials.renew(hosts);
     Process etcd = bootstrap(hosts.h1.folder().resolve("home/cluster/etcd"));
     try {
-      Poll.until(
+      Await.until(
           "etcd", () -> !etcd.isAlive() || etcd(hosts, "range", Map.of("key", prefix)).exit() == 0);
       for (var entry : JsonMapper.shared().readTree(folder.resolve("etcd.json")).properties()) {
         String value = credentials.reseal(entry.getKey(), entry.getValue().asString());

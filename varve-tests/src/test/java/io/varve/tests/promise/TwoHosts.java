@@ -2,6 +2,7 @@
 package io.varve.tests.promise;
 
 import io.varve.server.etcd.EtcdLauncher;
+import io.varve.testkit.Await;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.InstantSource;
@@ -34,7 +35,7 @@ final class TwoHosts implements AutoCloseable {
 
   /// Waits until `h2` has added the shared pool.
   void awaitPool() throws IOException {
-    Poll.until("the pool on h2", () -> h2.varve().run("pool", "show", "main").code() == 0);
+    Await.until("the pool on h2", () -> h2.varve().run("pool", "show", "main").code() == 0);
   }
 
   /// Also stops the etcd that a server has started, which outlives it.
