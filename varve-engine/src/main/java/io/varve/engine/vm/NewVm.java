@@ -24,6 +24,8 @@ import org.jspecify.annotations.Nullable;
 ///   this one, and these are the new names of its networks and bridges, by their old ones
 /// @param sources the [VmImages.Image#source] of each device that gets no layer. One that is also
 ///   in `disks` leaves its backing files to its header
+/// @param hasSecrets `definition` is as [StoredVm#definition] returned it, so a display without a
+///   password has never had one
 public record NewVm(
     String definition,
     Map<String, Path> disks,
@@ -35,7 +37,8 @@ public record NewVm(
     @Nullable List<VmFile> formerFiles,
     boolean newGeneration,
     @Nullable Map<String, String> networks,
-    Map<String, String> sources) {
+    Map<String, String> sources,
+    boolean hasSecrets) {
   public NewVm(
       String definition,
       Map<String, Path> disks,
@@ -56,7 +59,8 @@ public record NewVm(
         formerFiles,
         false,
         null,
-        Map.of());
+        Map.of(),
+        false);
   }
 
   public NewVm(
@@ -98,7 +102,8 @@ public record NewVm(
         formerFiles,
         true,
         networks,
-        sources);
+        sources,
+        hasSecrets);
   }
 
   /// Returns a copy that is adapted to this host; see [#networks].
@@ -114,7 +119,8 @@ public record NewVm(
         formerFiles,
         newGeneration,
         Map.copyOf(names),
-        sources);
+        sources,
+        hasSecrets);
   }
 
   /// Returns a copy with [#sources], and without these devices instead of [#excluded].
@@ -130,6 +136,24 @@ public record NewVm(
         formerFiles,
         newGeneration,
         networks,
-        Map.copyOf(byDevice));
+        Map.copyOf(byDevice),
+        hasSecrets);
+  }
+
+  /// Returns a copy with [#hasSecrets].
+  public NewVm withSecrets() {
+    return new NewVm(
+        definition,
+        disks,
+        files,
+        trusted,
+        replace,
+        identity,
+        excluded,
+        formerFiles,
+        newGeneration,
+        networks,
+        sources,
+        true);
   }
 }

@@ -22,9 +22,9 @@ final class BootDefinition {
 
   static String of(Domain domain) throws LibvirtException {
     if (!domain.calls().persistent()) {
-      return domain.calls().xml(LibvirtDomain.XML_MIGRATABLE);
+      return DisplayPasswords.dump(domain, LibvirtDomain.XML_MIGRATABLE);
     }
-    String xml = domain.calls().xml(LibvirtDomain.XML_INACTIVE);
+    String xml = DisplayPasswords.dump(domain, LibvirtDomain.XML_INACTIVE);
     Definition stored = domain.parse(xml);
     Node unchanged = stored.root().cloneNode(true);
     complete(stored, domain.ofGuest());
@@ -44,7 +44,9 @@ final class BootDefinition {
       // A DOM is not thread-safe, even for readers.
       synchronized (stored) {
         try {
-          return isSame(earlier, stored.xml() + (autostart ? AUTOSTART : ""));
+          return isSame(
+              earlier,
+              stored.xml() + DisplayPasswords.comments(stored) + (autostart ? AUTOSTART : ""));
         } catch (LibvirtException _) {
           // The caller asks the domain.
           return false;
@@ -104,11 +106,13 @@ final class BootDefinition {
             && live.served().map(ServedDisk::name).equals(stored.served().map(ServedDisk::name)));
   }
 
-  /// Ignores the files of writable disks, which change with each snapshot.
-  static boolean isSame(String one, String other) throws LibvirtException {
-    String current = settings(other);
+  /// Ignores the files of writable disks, which change with each snapshot. A display that has
+  /// gained a password is a change, because `earlier` would restore it to the network without one.
+  static boolean isSame(String earlier, String now) throws LibvirtException {
+    String current = settings(now);
     try {
-      return settings(one).equals(current);
+      return settings(earlier).equals(current)
+          && DisplayPasswords.unprotected(now).containsAll(DisplayPasswords.unprotected(earlier));
     } catch (LibvirtException _) {
       // A malformed definition differs, so a new snapshot replaces it.
       return false;
@@ -116,7 +120,7 @@ final class BootDefinition {
   }
 
   private static String settings(String xml) throws LibvirtException {
-    Definition definition = Definition.parse(ImageComments.strip(xml));
+    Definition definition = Definition.parse(DisplayPasswords.strip(ImageComments.strip(xml)));
     // A revert changes it.
     definition.renewGenerationId();
     for (DefinedDisk disk : definition.disks()) {

@@ -1,32 +1,148 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.vm.libvirt;
 
-import io.varve.ffi.libvirt.LibvirtConnection;
+import io.varve.engine.model.VmCloneChange;
 import io.varve.ffi.libvirt.LibvirtDomain;
 import io.varve.ffi.libvirt.LibvirtException;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import java.util.regex.Pattern;
+import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
 import org.w3c.dom.Element;
 
-/// Stored definitions have no passwords, so a redefined domain keeps those that it has.
+/// The passwords of VNC and SPICE displays, which snapshots do not store.
+///
+/// A comment after the stored XML names each display that had none. Any other display counts as one
+/// that had a password, because earlier releases wrote no such comment. libvirt's QEMU driver
+/// allows one display of each type.
 final class DisplayPasswords {
+  private static final List<String> TYPES = List.of("vnc", "spice");
+  private static final List<String> CREDENTIALS = List.of("passwd", "passwdValidTo", "connected");
+  private static final String LOCALHOST = "127.0.0.1";
+  private static final Pattern LOOPBACK = Pattern.compile("127(\\.\\d{1,3}){3}|::1|localhost");
+
   private DisplayPasswords() {}
 
-  static void keep(LibvirtConnection connection, DomainAddress address, Definition next)
-      throws LibvirtException {
-    try (LibvirtDomain domain = LibvirtLink.lookUp(connection, address)) {
-      Definition now =
-          Definition.parse(domain.xml(LibvirtDomain.XML_INACTIVE | LibvirtDomain.XML_SECURE));
-      for (Element old : Xml.descendants(now.root(), "devices", "graphics")) {
-        for (Element display : Xml.descendants(next.root(), "devices", "graphics")) {
-          if (old.hasAttribute("passwd")
-              && display.getAttribute("type").equals(old.getAttribute("type"))) {
-            display.setAttribute("passwd", old.getAttribute("passwd"));
-          }
-        }
+  /// The XML of a domain without its passwords, followed by the comments.
+  static String dump(Domain domain, int flags) throws LibvirtException {
+    String xml = domain.calls().xml(flags);
+    if (!xml.contains("<graphics")) {
+      return xml;
+    }
+    String comments =
+        comments(Definition.parse(domain.calls().xml(flags | LibvirtDomain.XML_SECURE)));
+    // The migratable XML has the passwords even without XML_SECURE.
+    if (xml.contains(" passwd=")) {
+      Definition definition = Definition.parse(xml);
+      Xml.descendants(definition.root(), "devices", "graphics")
+          .forEach(display -> display.removeAttribute("passwd"));
+      xml = definition.xml() + "\n";
+    }
+    return xml + comments;
+  }
+
+  /// @param whole a definition with its passwords
+  static String comments(Definition whole) {
+    return displays(whole).stream()
+        .filter(display -> !display.hasAttribute("passwd"))
+        .map(display -> comment(display.getAttribute("type")) + "\n")
+        .collect(Collectors.joining());
+  }
+
+  private static String comment(String type) {
+    return "<!-- varve: no password for " + type + " -->";
+  }
+
+  static String strip(String xml) {
+    for (String type : TYPES) {
+      xml = xml.replace(comment(type), "");
+    }
+    return xml;
+  }
+
+  /// The types of the displays that a stored definition records as having no password.
+  static List<String> unprotected(String xml) {
+    String tail = xml.substring(Math.max(0, xml.lastIndexOf("</domain>")));
+    return TYPES.stream().filter(type -> tail.contains(comment(type))).toList();
+  }
+
+  /// Gives each display of `next` the password that it has in the existing domain. If there is none
+  /// and it may have had one, it is bound to localhost and reported.
+  ///
+  /// @param stored the text that `next` was built from
+  /// @param existing with its passwords; null for a new domain
+  static List<VmCloneChange> restore(
+      Definition next, String stored, @Nullable Definition existing, DomainAddress address) {
+    List<VmCloneChange> changes = new ArrayList<>();
+    for (Element display : displays(next)) {
+      String type = display.getAttribute("type");
+      Optional.ofNullable(existing).stream()
+          .flatMap(domain -> displays(domain).stream())
+          .filter(own -> own.getAttribute("type").equals(type) && own.hasAttribute("passwd"))
+          .forEach(own -> copyCredentials(own, display));
+      if (display.hasAttribute("passwd") || unprotected(stored).contains(type)) {
+        continue;
       }
-    } catch (LibvirtException e) {
-      if (e.code() != LibvirtException.NO_DOMAIN) {
-        throw e;
+      String detail = "snapshots store no password";
+      Optional<String> exposure = exposure(display);
+      if (exposure.isPresent()) {
+        bindToLocalhost(display);
+        detail =
+            "listens on %s instead of %s, because %s"
+                .formatted(LOCALHOST, AllowList.printable(exposure.get()), detail);
+      }
+      changes.add(
+          new VmCloneChange(
+              VmCloneChange.Kind.CHANGED,
+              "graphics " + type,
+              "%s; to set one, add passwd='...' to <graphics> with: %s"
+                  .formatted(detail, address.virsh("edit"))));
+    }
+    return changes;
+  }
+
+  private static List<Element> displays(Definition definition) {
+    return Xml.descendants(definition.root(), "devices", "graphics").stream()
+        .filter(display -> TYPES.contains(display.getAttribute("type")))
+        .toList();
+  }
+
+  /// The expiry goes with the password, or an expired one would become valid again.
+  private static void copyCredentials(Element from, Element to) {
+    CREDENTIALS.forEach(to::removeAttribute);
+    CREDENTIALS.stream()
+        .filter(from::hasAttribute)
+        .forEach(name -> to.setAttribute(name, from.getAttribute(name)));
+  }
+
+  /// Where other hosts may reach a display; empty if they cannot.
+  private static Optional<String> exposure(Element display) {
+    List<Element> listens = Xml.children(display, "listen");
+    List<String> places = new ArrayList<>();
+    for (Element listen : listens) {
+      switch (listen.getAttribute("type")) {
+        case "socket", "none" -> {}
+        case "network" -> places.add("network " + listen.getAttribute("network"));
+        default -> places.add(listen.getAttribute("address"));
       }
     }
+    if (display.hasAttribute("listen") || (listens.isEmpty() && !display.hasAttribute("socket"))) {
+      places.add(display.getAttribute("listen"));
+    }
+    return places.stream()
+        .filter(place -> !LOOPBACK.matcher(place).matches())
+        .map(place -> place.isEmpty() ? "the address in qemu.conf" : place)
+        .findFirst();
+  }
+
+  /// The TLS and WebSocket ports use the same address.
+  private static void bindToLocalhost(Element display) {
+    List.of("listen", "socket").forEach(display::removeAttribute);
+    Xml.remove(display, "listen");
+    Element listen = Xml.add(display, "listen");
+    listen.setAttribute("type", "address");
+    listen.setAttribute("address", LOCALHOST);
   }
 }

@@ -169,7 +169,6 @@ final class DomainFactory implements VmFactory {
           DomainBuilder builder = build(connection, vm);
           vm.disks().keySet().forEach(device -> builder.definition().disk(device).ifPresent(edit));
           install(builder);
-          DisplayPasswords.keep(connection, address, builder.definition());
           connection.define(builder.definition().xml());
           return builder.changes();
         });
@@ -343,7 +342,7 @@ final class DomainFactory implements VmFactory {
               domain.name(),
               domain.uuid(),
               domain.state() != LibvirtState.SHUTOFF || domain.hasManagedSave(),
-              Definition.parse(domain.xml(LibvirtDomain.XML_INACTIVE))));
+              Definition.parse(domain.xml(LibvirtDomain.XML_INACTIVE | LibvirtDomain.XML_SECURE))));
     } catch (LibvirtException e) {
       if (e.code() != LibvirtException.NO_DOMAIN) {
         throw e;
@@ -370,6 +369,14 @@ final class DomainFactory implements VmFactory {
     String uuid =
         existing.isPresent() ? existing.get().uuid() : freeUuid(connection, builder, vm.identity());
     builder.identify(name, uuid);
+    if (!vm.hasSecrets()) {
+      DisplayPasswords.restore(
+              builder.definition(),
+              vm.definition(),
+              existing.map(Existing::definition).orElse(null),
+              new DomainAddress(address.uri(), name))
+          .forEach(each -> builder.change(each.kind(), each.item(), each.detail()));
+    }
     Optional<HostAdaptation> host = adapt(connection, builder, vm);
     StateFolders folders = StateFolders.of(address.uri(), connection);
     List<FirmwareStore> own =

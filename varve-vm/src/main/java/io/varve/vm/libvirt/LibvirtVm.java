@@ -498,7 +498,7 @@ final class LibvirtVm implements RunningVm {
 
   @Override
   public String definition() throws VmException {
-    return answer(() -> domain.calls().xml(LibvirtDomain.XML_MIGRATABLE));
+    return answer(() -> DisplayPasswords.dump(domain, LibvirtDomain.XML_MIGRATABLE));
   }
 
   @Override

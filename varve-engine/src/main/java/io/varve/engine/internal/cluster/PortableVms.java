@@ -242,7 +242,7 @@ final class PortableVms {
         });
     List<VmCloneChange> changes =
         VmConnector.factory(vm.address())
-            .define(new NewVm(vm.definition(), files, state, true, true));
+            .define(new NewVm(vm.definition(), files, state, true, true).withSecrets());
     useOwnServer(vm);
     return changes;
   }
