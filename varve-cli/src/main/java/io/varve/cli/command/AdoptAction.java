@@ -141,7 +141,8 @@ final class AdoptAction extends Action {
     return files.stream().allMatch(file -> isPlain(file.from()) && isPlain(file.to()))
         ? List.of(
             first + ". Under libvirt, where VM is its name:",
-            "    virsh dumpxml --inactive VM | sed%s | virsh define /dev/stdin".formatted(changes))
+            "    virsh dumpxml --inactive --security-info VM | sed%s | virsh define /dev/stdin"
+                .formatted(changes))
         : List.of(first + " (virsh edit VM, at each <source file=...>)");
   }
 }
