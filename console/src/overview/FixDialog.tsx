@@ -39,16 +39,21 @@ type Props = {
 export function FixDialog({ item, fix, request: { url, method, body } }: Props) {
   const restores = fix.operationId === "restoreVm";
   async function run() {
-    const { warnings = [] } = await result(
-      outcome<{ warnings?: string[] }>(longFetch(url, method, body)),
+    const { changes = [], warnings = [] } = await result(
+      outcome<{ changes?: Schemas["DefinitionChange"][]; warnings?: string[] }>(
+        longFetch(url, method, body),
+      ),
     );
+    // The `changes` of other operations have other types.
+    const defines = restores || fix.operationId === "defineVm";
+    const remarks = defines ? changes.map(({ item, detail }) => `${item}: ${detail}`) : [];
     const { findings } = await result(api.GET("/health"));
     const left = findings.filter(
       (each) => each.code === item.code && each.subject === item.subject,
     );
     return {
       text: left.length > 0 ? `${item.subject} still needs attention.` : `Fixed ${item.subject}.`,
-      warnings: [...left.map((each) => each.message), ...warnings],
+      warnings: [...left.map((each) => each.message), ...remarks, ...warnings],
     };
   }
   return (

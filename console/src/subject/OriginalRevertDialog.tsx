@@ -35,8 +35,13 @@ export function OriginalRevertDialog({ vm, name }: { vm: string; name: string })
     ),
   );
   async function run() {
-    const { warnings } = await result(longApi.POST(REVERT, { params, body }));
-    return { text: `Wrote ${name} to the original images of ${vm}.`, warnings };
+    const { definitionChanges, warnings = [] } = await result(
+      longApi.POST(REVERT, { params, body }),
+    );
+    return {
+      text: `Wrote ${name} to the original images of ${vm}.`,
+      warnings: [...definitionChanges.map(({ item, detail }) => `${item}: ${detail}`), ...warnings],
+    };
   }
   return (
     <ActionDialog
