@@ -3,6 +3,7 @@ package io.varve.ops.failover;
 
 import io.varve.api.Problem;
 import io.varve.engine.model.FailureCause;
+import io.varve.engine.model.ScheduleSubject;
 import io.varve.ops.OperationContext;
 import io.varve.ops.cluster.ClusterStore;
 import io.varve.ops.hook.Failure;
@@ -12,8 +13,10 @@ import java.time.Instant;
 import java.time.InstantSource;
 import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
+import java.util.Collection;
 import java.util.Comparator;
 import java.util.List;
+import java.util.Objects;
 import java.util.UUID;
 
 /// Passes takeovers and failed restarts to the audit log and the failure hooks of every host,
@@ -25,13 +28,20 @@ public final class ClusterEvents {
 
   /// @param action for the audit log
   /// @param subject `VM NAME` or `host NAME`
+  /// @param affects see [Failure#affects]
   public record Event(
       Instant time,
       String action,
       String subject,
       List<String> pools,
       String message,
-      String cure) {}
+      String cure,
+      List<String> affects) {
+    public Event {
+      // An earlier release has stored none.
+      affects = Objects.requireNonNullElse(affects, List.of());
+    }
+  }
 
   private final ClusterStore store;
   private final InstantSource clock;
@@ -41,7 +51,9 @@ public final class ClusterEvents {
     this.clock = clock;
   }
 
-  public void hostFailed(String host, List<String> pools, String message) {
+  /// @param affected the VMs and disks whose hooks get the event too
+  public void hostFailed(
+      String host, List<String> pools, Collection<ScheduleSubject> affected, String message) {
     publish(
         new Event(
             clock.instant(),
@@ -49,7 +61,8 @@ public final class ClusterEvents {
             "host " + host,
             pools,
             message,
-            "See: varve cluster status"));
+            "See: varve cluster status",
+            affected.stream().map(ScheduleSubject::argument).toList()));
   }
 
   public void vmFailed(VmRecord vm, String message) {
@@ -60,12 +73,14 @@ public final class ClusterEvents {
             "VM " + vm.name(),
             vm.pools(),
             message,
-            ClusterHealth.cure(vm.name())));
+            ClusterHealth.cure(vm.name()),
+            List.of()));
   }
 
   public void changesLeftBehind(String vm, String message) {
     String cure = "Apply what you need on its new host, then delete that directory.";
-    publish(new Event(clock.instant(), "vmFailed", "VM " + vm, List.of(), message, cure));
+    publish(
+        new Event(clock.instant(), "vmFailed", "VM " + vm, List.of(), message, cure, List.of()));
   }
 
   private void publish(Event event) {
@@ -98,7 +113,8 @@ public final class ClusterEvents {
             Problem.of(503, "cluster-event", message, event.cure()));
         FailureCause cause =
             FailureCause.of(FailureCause.Step.CLUSTER, event.action()).at(entry.key());
-        failures.add(new Failure(event.subject(), cause, message, event.cure()));
+        failures.add(
+            new Failure(event.subject(), message, event.cure(), null, event.affects(), cause));
       }
     }
     List<String> problems = Notifier.send(context, failures);

@@ -116,7 +116,8 @@ record CapacityChecks(OperationContext context, Inventory inventory, Findings fo
         inventory.disks().containsKey(disk)
             ? ScheduleSubject.disk(disk)
             : ScheduleSubject.pool(view.pool());
-    found
+    Finding finding =
+        found
             .add(
                 FindingCode.JOB_FAILED,
                 SubjectKind.JOB,
@@ -126,11 +127,12 @@ record CapacityChecks(OperationContext context, Inventory inventory, Findings fo
                     .word(job.shortId())
                     .field("job", job.id().toString())
                     .to("Remove the cause, then run"))
-            .affecting(inventory.withDependents(subject))
-            .folded =
-        found.explains(
+            .affecting(inventory.withDependents(subject));
+    found
+        .explanation(
             subject,
-            job.state() == JobState.FAILED ? FailureCause.of(FailureCause.Step.JOB) : BLOCKED_JOB);
+            job.state() == JobState.FAILED ? FailureCause.of(FailureCause.Step.JOB) : BLOCKED_JOB)
+        .ifPresent(finding::foldInto);
   }
 
   void chains() {

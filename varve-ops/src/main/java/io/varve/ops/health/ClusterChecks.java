@@ -152,7 +152,10 @@ record ClusterChecks(OperationContext context, Inventory inventory, Findings fou
                   .operand("vm", vm)
                   .option("restart", "off")
                   .to("Accept that it stays off after a failure"))
-          .affecting(each.vms().stream().map(name -> ScheduleSubject.vm(name).argument()).toList())
+          .affecting(
+              each.vms().stream()
+                  .flatMap(name -> inventory.withDependents(ScheduleSubject.vm(name)).stream())
+                  .toList())
           .urgentIf(!maintenance)
           .asConsequence();
     }

@@ -27,6 +27,7 @@ import io.varve.ops.Addresses;
 import io.varve.ops.OperationContext;
 import io.varve.ops.copy.Absences;
 import io.varve.ops.copy.LocalDrive;
+import io.varve.ops.hook.Failure;
 import io.varve.ops.machine.VmResults;
 import io.varve.ops.peer.Destination;
 import java.nio.file.Files;
@@ -88,12 +89,21 @@ record DamageChecks(OperationContext context, Inventory inventory, Findings foun
       finding
           .asCause()
           .asConsequence()
+          .representing(sourcesOf(name))
           .covering((_, cause) -> cause.step() == Step.REPLICATION && isIn(cause.target(), name))
           .covering((on, cause) ->
               on == null
                   && (cause.is(ProblemCode.POOL_GONE)
                       || (unreadable != null && cause.problem().equals(unreadable.code()))));
     }
+  }
+
+  /// The VMs and disks that upkeep replicates to a pool.
+  private List<String> sourcesOf(String pool) {
+    return inventory.promises().replicas().stream()
+        .filter(copy -> copy.following() && isIn(copy.to(), pool))
+        .flatMap(copy -> inventory.withDependents(ScheduleSubject.disk(copy.disk())).stream())
+        .toList();
   }
 
   /// True if a destination is this pool, or a disk in it.
@@ -429,13 +439,14 @@ record DamageChecks(OperationContext context, Inventory inventory, Findings foun
             .covering(
                 (_, cause) -> cause.is(ProblemCode.CORRUPT_IMAGE) && isIn(cause.target(), pool));
     Set<String> readers = new HashSet<>(finding.affects);
-    damage.affected().stream()
-        .map(each -> ScheduleSubject.disk(each.subject().replaceFirst("@.*", "")))
-        .forEach(each -> readers.addAll(inventory.withDependents(each)));
-    finding.covering((on, cause) ->
-        on != null
-            && readers.contains(on.argument())
-            && (cause.is(ProblemCode.CORRUPT_IMAGE) || cause.equals(CapacityChecks.BLOCKED_JOB)));
+    Failure.readersOf(damage).forEach(each -> readers.addAll(inventory.withDependents(each)));
+    finding
+        .representing(readers)
+        .covering((on, cause) ->
+            on != null
+                && readers.contains(on.argument())
+                && (cause.is(ProblemCode.CORRUPT_IMAGE)
+                    || cause.equals(CapacityChecks.BLOCKED_JOB)));
     if (!damage.problem().equals(Damage.WITHOUT_CHECKSUMS)) {
       finding.or(fixes.getLast());
     }

@@ -37,7 +37,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
-import java.util.Set;
+import java.util.Optional;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
@@ -96,15 +96,23 @@ record DestinationChecks(
 
   void replicas() {
     // Decided first, because the findings below explain each other.
-    Set<CopyView> explained =
-        inventory.promises().replicas().stream()
-            .filter(this::hasKnownCause)
-            .collect(Collectors.toSet());
+    Map<CopyView, @Nullable Finding> explained = new HashMap<>();
+    for (CopyView copy : inventory.promises().replicas()) {
+      String replica = Inventory.localReplica(copy);
+      if (found.isUnreadable(replica)) {
+        explained.put(copy, found.whyUnreadable(replica));
+      } else if (copy.problem() != null) {
+        reporterOf(copy).ifPresent(reporter -> explained.put(copy, reporter));
+      }
+    }
     Map<Finding, CopyView> all = new HashMap<>();
     for (CopyView copy : inventory.promises().replicas()) {
       Finding finding = inventory.absences().isWaiting(copy) ? null : replica(copy);
       if (finding != null) {
-        finding.asConsequence().folded = explained.contains(copy);
+        finding.asConsequence();
+        if (explained.containsKey(copy)) {
+          finding.foldInto(explained.get(copy));
+        }
         all.put(finding, copy);
       }
     }
@@ -127,9 +135,8 @@ record DestinationChecks(
     return FailureCause.of(Step.REPLICATION, copy.problemCode()).at(copy.to());
   }
 
-  private boolean hasKnownCause(CopyView copy) {
-    return found.isUnreadable(Inventory.localReplica(copy))
-        || (copy.problem() != null && found.covers(ScheduleSubject.disk(copy.disk()), cause(copy)));
+  private Optional<Finding> reporterOf(CopyView copy) {
+    return found.reporter(ScheduleSubject.disk(copy.disk()), cause(copy));
   }
 
   /// True if a failure concerns the storage of a repository, whatever was being done there.
@@ -297,8 +304,9 @@ record DestinationChecks(
       String problem = lock.problem();
       if (problem != null) {
         String to = RepositoryAccess.PREFIX + lock.repository();
-        boolean known = found.covers(null, FailureCause.of(Step.OBJECT_LOCK).at(to));
-        found
+        Optional<Finding> known = found.reporter(null, FailureCause.of(Step.OBJECT_LOCK).at(to));
+        Finding finding =
+            found
                 .add(
                     FindingCode.LOCK_NOT_EXTENDED,
                     SubjectKind.REPOSITORY,
@@ -309,9 +317,8 @@ record DestinationChecks(
                         .to("Try again; a failure prints its own fix"))
                 .affecting(sourcesOf(lock.repository()))
                 .covering(
-                    (_, cause) -> cause.step() == Step.OBJECT_LOCK && cause.target().equals(to))
-                .folded =
-            known;
+                    (_, cause) -> cause.step() == Step.OBJECT_LOCK && cause.target().equals(to));
+        known.ifPresent(finding::foldInto);
       }
     }
     RepositoryLocks.failedChecks(context)
@@ -351,16 +358,16 @@ record DestinationChecks(
                   .to("Find out why. Then acknowledge the loss, which deletes nothing"));
       loss.disks()
           .forEach(disk -> finding.affecting(inventory.withDependents(ScheduleSubject.disk(disk))));
-      finding.folded =
-          inventory.promises().replicas().stream()
-                  .anyMatch(copy ->
-                      copy.to().equals(to)
-                          && copy.problem() != null
-                          && loss.disks().contains(copy.disk()))
-              || earlier.stream()
-                  .anyMatch(each ->
-                      each.code == FindingCode.BACKUP_DAMAGED
-                          && to.equals(RepositoryAccess.PREFIX + each.subject));
+      inventory.promises().replicas().stream()
+          .filter(copy ->
+              copy.to().equals(to) && copy.problem() != null && loss.disks().contains(copy.disk()))
+          .findFirst()
+          .ifPresent(copy -> finding.foldInto(reporterOf(copy).orElse(null)));
+      earlier.stream()
+          .filter(each ->
+              each.code == FindingCode.BACKUP_DAMAGED
+                  && to.equals(RepositoryAccess.PREFIX + each.subject))
+          .forEach(finding::foldInto);
     }
   }
 

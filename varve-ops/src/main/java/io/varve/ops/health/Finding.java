@@ -12,6 +12,7 @@ import io.varve.engine.model.ScheduleSubject;
 import io.varve.ops.hook.Failure;
 import java.util.ArrayList;
 import java.util.Collection;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
 import java.util.TreeSet;
@@ -31,6 +32,14 @@ final class Finding {
   final String message;
   final List<Fix> fixes;
   final Set<String> affects = new TreeSet<>();
+
+  /// Further subjects whose failures it reports. Unlike [#affects], they decide nothing about other
+  /// findings: a VM whose destination is absent can still have problems of its own.
+  private final Set<String> represented = new HashSet<>();
+
+  /// The findings that it is reported in place of.
+  private final Set<Finding> replaced = new HashSet<>();
+
   private final List<Symptom> symptoms = new ArrayList<>();
 
   /// Distinguishes it from the other findings with its code and subject.
@@ -40,8 +49,7 @@ final class Finding {
   boolean cause;
   boolean consequence;
 
-  /// Another finding reports it.
-  boolean folded;
+  private boolean folded;
 
   Finding(FindingCode code, SubjectKind subjectKind, String subject, String message, Fix fix) {
     if (fix.discards() != null) {
@@ -117,10 +125,47 @@ final class Finding {
   /// It is reported in place of these.
   Finding replacing(List<Finding> others) {
     for (Finding each : others) {
-      each.folded = true;
+      each.foldInto(this);
       affects.addAll(each.affects);
     }
     return this;
+  }
+
+  /// Another finding reports it, and so reaches the hooks of its subjects.
+  ///
+  /// @param reporter null if its destination may be away, which [AwayChecks] reports later
+  void foldInto(@Nullable Finding reporter) {
+    folded = true;
+    if (reporter != null) {
+      reporter.replaced.add(this);
+    }
+  }
+
+  boolean isFolded() {
+    return folded;
+  }
+
+  /// It reports a failure of these subjects that has no finding of its own.
+  Finding representing(Collection<String> subjects) {
+    represented.addAll(subjects);
+    return this;
+  }
+
+  /// All that it is reported for, including the subjects of the urgent findings folded into it.
+  Set<String> subjects() {
+    Set<String> subjects = new TreeSet<>();
+    collectSubjects(subjects, new HashSet<>());
+    return subjects;
+  }
+
+  private void collectSubjects(Set<String> subjects, Set<Finding> visited) {
+    if (visited.add(this)) {
+      subjects.addAll(affects);
+      subjects.addAll(represented);
+      replaced.stream()
+          .filter(each -> each.urgent)
+          .forEach(each -> each.collectSubjects(subjects, visited));
+    }
   }
 
   /// A finding that prints the same, and affects nothing yet.
@@ -144,6 +189,6 @@ final class Finding {
         urgent,
         code,
         List.copyOf(fixes.subList(1, fixes.size())),
-        List.copyOf(affects));
+        List.copyOf(subjects()));
   }
 }

@@ -8,17 +8,21 @@ import io.varve.api.system.Fix;
 import io.varve.api.system.SubjectKind;
 import io.varve.engine.model.FailureCause;
 import io.varve.engine.model.ScheduleSubject;
+import io.varve.ops.Addresses;
 import io.varve.ops.Enums;
 import io.varve.ops.hook.Failure;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.Collections;
 import java.util.Comparator;
+import java.util.HashMap;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
+import java.util.function.Predicate;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
@@ -59,34 +63,54 @@ public final class Findings {
             .anyMatch(pool -> pool.problem() != null && disk.startsWith(pool.name() + "/"));
   }
 
+  /// The finding that reports why a disk [#isUnreadable]; null if its pool may be away.
+  @Nullable Finding whyUnreadable(String disk) {
+    return blocker(ScheduleSubject.pool(Addresses.pool(disk)))
+        .or(() -> blocker(ScheduleSubject.disk(disk)))
+        .orElse(null);
+  }
+
   /// Folds consequences into their causes, and returns the rest.
   List<Finding> fold() {
-    Set<String> blocked = new HashSet<>();
+    Map<String, Finding> blocked = new HashMap<>();
     for (Finding each : all) {
-      each.folded |=
-          each.consequence && blocked.contains(Enums.word(each.subjectKind) + ":" + each.subject);
+      Finding cause = blocked.get(Enums.word(each.subjectKind) + ":" + each.subject);
+      if (each.consequence && cause != null) {
+        each.foldInto(cause);
+      }
       if (each.cause && each.urgent) {
-        blocked.addAll(each.affects);
+        each.affects.forEach(subject -> blocked.putIfAbsent(subject, each));
       }
     }
-    return all.stream().filter(each -> !each.folded).toList();
+    return all.stream().filter(each -> !each.isFolded()).toList();
   }
 
   /// True if all work on a subject fails for a cause that has been reported.
   boolean isBlocked(@Nullable ScheduleSubject subject) {
-    return all.stream().anyMatch(each -> each.cause && each.urgent && each.concerns(subject));
+    return blocker(subject).isPresent();
   }
 
-  /// True if a finding reports this very failure. An overlay does so while it is still advice.
-  boolean covers(@Nullable ScheduleSubject subject, FailureCause cause) {
+  private Optional<Finding> blocker(@Nullable ScheduleSubject subject) {
+    return all.stream()
+        .filter(each -> each.cause && each.urgent && each.concerns(subject))
+        .findFirst();
+  }
+
+  /// The finding that reports this very failure. An overlay does so while it is still advice.
+  Optional<Finding> reporter(@Nullable ScheduleSubject subject, FailureCause cause) {
     return all.stream()
         .filter(each -> each.urgent || each.code == FindingCode.FOREIGN_OVERLAY)
-        .anyMatch(each -> each.covers(subject, cause));
+        .filter(each -> each.covers(subject, cause))
+        .findFirst();
   }
 
-  /// True if a finding reports this failure or its cause.
+  /// The finding that reports this failure or its cause.
+  Optional<Finding> explanation(@Nullable ScheduleSubject subject, FailureCause cause) {
+    return blocker(subject).or(() -> reporter(subject, cause));
+  }
+
   boolean explains(@Nullable ScheduleSubject subject, FailureCause cause) {
-    return isBlocked(subject) || covers(subject, cause);
+    return explanation(subject, cause).isPresent();
   }
 
   /// One for each cause, most urgent first. The first of several VMs stands for their equal
@@ -96,7 +120,7 @@ public final class Findings {
     for (Finding each : fold()) {
       boolean shared = each.subjectKind == SubjectKind.VM || each.code == FindingCode.UPKEEP_FAILED;
       Object key = shared ? List.of(each.code, each.urgent, each.message, each.fixes) : each.item();
-      distinct.computeIfAbsent(key, _ -> each.copy()).affecting(each.affects);
+      distinct.computeIfAbsent(key, _ -> each.copy()).affecting(each.subjects());
     }
     return distinct.values().stream()
         .sorted(
@@ -144,15 +168,21 @@ public final class Findings {
   }
 
   /// True if an earlier finding is still there, or if another problem may hide it.
-  public boolean mayPersist(Failure earlier) {
+  ///
+  /// @param relevant selects the findings of one hook, for which an earlier finding of several VMs
+  ///   ends when its own have recovered
+  public boolean mayPersist(Failure earlier, Predicate<Failure> relevant) {
     return all.stream()
         .filter(each -> each.urgent)
         .anyMatch(each ->
             each.code == FindingCode.NOT_CHECKED
-                || (each.code == earlier.code()
-                    && each.failure().subject().equals(earlier.subject()))
-                || ((each.cause || each.code == earlier.code())
-                    && !Collections.disjoint(each.affects, earlier.affects())));
+                || (continues(each, earlier) && relevant.test(each.failure())));
+  }
+
+  private static boolean continues(Finding finding, Failure earlier) {
+    boolean same = finding.code == earlier.code();
+    return (same && finding.failure().subject().equals(earlier.subject()))
+        || ((same || finding.cause) && !Collections.disjoint(finding.affects, earlier.affects()));
   }
 
   /// The first few names, for a message.

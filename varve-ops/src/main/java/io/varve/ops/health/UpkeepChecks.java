@@ -23,6 +23,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /// Whether upkeep runs and succeeds, and whether somebody would learn of a problem.
@@ -117,13 +118,20 @@ record UpkeepChecks(OperationContext context, Inventory inventory, Findings foun
     List<Finding> overdue = overdue();
     for (UpkeepFailure each : failures) {
       ScheduleSubject subject = each.subject(inventory);
-      if (each.judgedBy(found).explained() || !isVisible(subject)) {
+      if (!isVisible(subject)) {
+        continue;
+      }
+      Optional<Finding> explanation = found.explanation(subject, each.failure().cause());
+      List<String> failing = failing(each.failure(), subject);
+      explanation.ifPresent(finding -> finding.representing(failing));
+      if (each.explained() || explanation.isPresent()) {
         continue;
       }
       Finding finding =
           byCause.computeIfAbsent(
               List.of(each.failure().subject(), each.failure().cause()),
               _ -> failed(each, subject).from(each.failure().cause()));
+      finding.representing(failing);
       if (subject != null) {
         finding
             .affecting(inventory.withDependents(subject))
@@ -136,6 +144,19 @@ record UpkeepChecks(OperationContext context, Inventory inventory, Findings foun
                     .toList());
       }
     }
+  }
+
+  /// The failure of a pool, such as damage in one of its files, need not concern all its VMs.
+  private List<String> failing(Failure failure, @Nullable ScheduleSubject subject) {
+    return Stream.concat(
+            Stream.ofNullable(subject),
+            failure.affects().stream().flatMap(each -> ScheduleSubject.parse(each).stream()))
+        .filter(this::isVisible)
+        .flatMap(each ->
+            each.kind() == ScheduleSubject.Kind.POOL
+                ? Stream.of(each.argument())
+                : inventory.withDependents(each).stream())
+        .toList();
   }
 
   private Finding failed(UpkeepFailure stored, @Nullable ScheduleSubject subject) {

@@ -3,6 +3,7 @@ package io.varve.ops.hook;
 
 import io.varve.api.system.AttentionItem;
 import io.varve.api.system.FindingCode;
+import io.varve.engine.integrity.Damage;
 import io.varve.engine.model.FailureCause;
 import io.varve.engine.model.ScheduleSubject;
 import io.varve.ops.repository.RepositoryAccess;
@@ -44,6 +45,16 @@ public record Failure(
         };
     return new Failure(
         subject, item.message(), item.fix().description(), item.code(), item.affects(), cause);
+  }
+
+  /// The disks and VMs that read a damaged file.
+  public static List<ScheduleSubject> readersOf(Damage damage) {
+    return damage.affected().stream()
+        .map(each -> each.subject().replaceFirst("@.*", ""))
+        .distinct()
+        .map(name ->
+            ScheduleSubject.parse(name.replaceFirst(" ", ":")).orElse(ScheduleSubject.disk(name)))
+        .toList();
   }
 
   /// Equal for two reports of one failure. A failure that spreads to another VM is a new one.

@@ -16,6 +16,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.function.BiPredicate;
 import java.util.function.Predicate;
 import java.util.stream.Collectors;
 import tools.jackson.core.JacksonException;
@@ -27,16 +28,19 @@ public final class FindingHooks {
 
   private FindingHooks() {}
 
-  /// @param persists false for an earlier finding that has certainly gone
+  /// @param persists false for an earlier finding that has certainly gone, as far as the findings
+  ///   that match one hook are concerned
   /// @return what went wrong with the hooks
   public static synchronized List<String> update(
-      OperationContext context, List<Failure> current, Predicate<Failure> persists) {
+      OperationContext context,
+      List<Failure> current,
+      BiPredicate<Failure, Predicate<Failure>> persists) {
     List<String> problems = new ArrayList<>();
     HookStore store = new HookStore(context.home());
     Path file = store.folder().resolve("open");
     List<Open> before = read(file, problems);
     Map<List<String>, Open> after = new LinkedHashMap<>();
-    List<Failure> ended = new ArrayList<>();
+    List<Open> ended = new ArrayList<>();
     for (Hook hook : store.list(problems::add)) {
       if (hook.on() != HookEvent.FAILURE && hook.on() != HookEvent.RESOLVED) {
         continue;
@@ -46,8 +50,9 @@ public final class FindingHooks {
               .filter(each -> each.hook.equals(hook.name()))
               .map(Open::failure)
               .collect(Collectors.toCollection(ArrayList::new));
-      List<Failure> gone = open.stream().filter(persists.negate()).toList();
-      ended.addAll(gone);
+      Predicate<Failure> matches = each -> Notifier.matches(hook, each, List.of());
+      List<Failure> gone = open.stream().filter(each -> !persists.test(each, matches)).toList();
+      gone.forEach(each -> ended.add(new Open(hook.name(), each)));
       String problem =
           hook.on() == HookEvent.RESOLVED && !gone.isEmpty()
               ? resolved(context, latest(gone)).run(hook)
@@ -57,7 +62,7 @@ public final class FindingHooks {
       } else {
         problems.add(problem);
       }
-      current.stream().filter(each -> Notifier.matches(hook, each, List.of())).forEach(open::add);
+      current.stream().filter(matches).forEach(open::add);
       open.forEach(
           each -> after.put(List.of(hook.name(), each.identity()), new Open(hook.name(), each)));
     }

@@ -35,7 +35,7 @@ public final class Notifier {
 
   /// @param gone are sent at once if they return
   static synchronized List<String> send(
-      OperationContext context, List<Failure> failures, List<Failure> gone) {
+      OperationContext context, List<Failure> failures, List<FindingHooks.Open> gone) {
     List<String> problems = new ArrayList<>();
     if (failures.isEmpty() && gone.isEmpty()) {
       return problems;
@@ -52,7 +52,9 @@ public final class Notifier {
     List<VmDirectory.Listing> vms =
         hooks.stream().allMatch(hook -> hook.match() == null) ? List.of() : vms(context, problems);
     for (Hook hook : hooks) {
-      gone.forEach(each -> sent.remove(key(hook, each)));
+      gone.stream()
+          .filter(each -> each.hook().equals(hook.name()))
+          .forEach(each -> sent.remove(key(hook, each.failure())));
       List<Failure> due =
           failures.stream()
               .filter(each -> matches(hook, each, vms))
@@ -79,7 +81,7 @@ public final class Notifier {
     HookPattern pattern = HookPattern.parse(hook.match());
     return hook.match() == null
         || pattern.matchesFailure(failure.subject(), vms)
-        || failure.affects().stream().anyMatch(each -> pattern.matchesFailure(each, List.of()));
+        || failure.affects().stream().anyMatch(each -> pattern.matchesFailure(each, vms));
   }
 
   private static HookCall call(OperationContext context, List<Failure> failures) {

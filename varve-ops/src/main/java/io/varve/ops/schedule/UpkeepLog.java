@@ -7,6 +7,7 @@ import io.varve.engine.CancelledException;
 import io.varve.engine.VarveException;
 import io.varve.engine.model.FailureCause;
 import io.varve.engine.model.FailureCause.Step;
+import io.varve.engine.model.ScheduleSubject;
 import io.varve.engine.model.UpkeepEvent;
 import io.varve.ops.OperationContext;
 import io.varve.ops.Problems;
@@ -71,7 +72,13 @@ final class UpkeepLog {
       if (drive != null && excuse(drive)) {
         return false;
       }
-      notifyLater(new Failure(event.subject(), cause, event.text(), event.cure()));
+      // The snapshot of a group has the first of its VMs as its subject.
+      List<String> vms =
+          event.schedules().stream()
+              .filter(each -> each.kind() == ScheduleSubject.Kind.VM)
+              .map(ScheduleSubject::argument)
+              .toList();
+      notifyLater(new Failure(event.subject(), event.text(), event.cure(), null, vms, cause));
       if (drive != null && !absent.add(drive)) {
         return folded.add(event);
       }
@@ -145,7 +152,8 @@ final class UpkeepLog {
     List<Failure> known = failures();
     Findings found = Checks.afterUpkeep(context, pool, known);
     List<Failure> urgent = found.failures();
-    FindingHooks.update(context, urgent, each -> !complete || found.mayPersist(each))
+    FindingHooks.update(
+            context, urgent, (each, relevant) -> !complete || found.mayPersist(each, relevant))
         .forEach(this::hookFailed);
     if (complete && pool == null && urgent.isEmpty() && failures().isEmpty()) {
       FindingHooks.upkeepOk(context).forEach(this::hookFailed);

@@ -9,6 +9,7 @@ import io.varve.engine.integrity.RepairResult;
 import io.varve.engine.integrity.ScrubResult;
 import io.varve.engine.integrity.ScrubSpec;
 import io.varve.engine.model.FailureCause;
+import io.varve.engine.model.ScheduleSubject;
 import io.varve.ops.Addresses;
 import io.varve.ops.OperationContext;
 import io.varve.ops.hook.Failure;
@@ -80,9 +81,11 @@ final class PoolScrubber {
     String file = damage.file().toString();
     return new Failure(
         pool,
-        FailureCause.of(FailureCause.Step.DAMAGE).at(file),
         damage.describe(file),
-        damage.fix(pool));
+        damage.fix(pool),
+        null,
+        Failure.readersOf(damage).stream().map(ScheduleSubject::argument).toList(),
+        FailureCause.of(FailureCause.Step.DAMAGE).at(file));
   }
 
   /// For a file that could not be read or repaired.

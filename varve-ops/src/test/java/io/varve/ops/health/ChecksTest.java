@@ -402,7 +402,8 @@ class ChecksTest {
     gaps.add("jobs", "p", "stale", "stale handle", "");
     gaps.add("holds", "p", "stale", "stale handle", "");
     assertFinds("NOT_CHECKED checks, NOT_CHECKED p");
-    assertThat(run().mayPersist(new Failure("q", FailureCause.UNKNOWN, "earlier", ""))).isTrue();
+    assertThat(run().mayPersist(new Failure("q", FailureCause.UNKNOWN, "earlier", ""), _ -> true))
+        .isTrue();
   }
 
   @Test
@@ -501,16 +502,17 @@ class ChecksTest {
         .isFalse();
     Failure earlier =
         new Failure("p/a", "", "", FindingCode.REPLICA_BEHIND, List.of("vm:shop"), null);
-    assertThat(found.mayPersist(earlier)).isFalse();
+    assertThat(found.mayPersist(earlier, _ -> true)).isFalse();
     assertThat(
-            found.mayPersist(new Failure("q", "", "", FindingCode.SCRUB_OVERDUE, List.of(), null)))
+            found.mayPersist(
+                new Failure("q", "", "", FindingCode.SCRUB_OVERDUE, List.of(), null), _ -> true))
         .isTrue();
 
     cause.urgentIf(true);
     assertThat(text(found.items())).isEqualTo("POOL_UNAVAILABLE p, SCRUB_OVERDUE q");
     assertThat(found.explains(SHOP, FailureCause.UNKNOWN)).isTrue();
     assertThat(found.explains(ScheduleSubject.pool("q"), FailureCause.UNKNOWN)).isFalse();
-    assertThat(found.mayPersist(earlier)).isTrue();
+    assertThat(found.mayPersist(earlier, _ -> true)).isTrue();
   }
 
   @Test

@@ -10,6 +10,7 @@ import io.varve.api.host.ShowTakeoverPlan;
 import io.varve.api.host.TakeOverHost;
 import io.varve.api.host.TakeoverPlan;
 import io.varve.engine.VarveException;
+import io.varve.engine.model.ScheduleSubject;
 import io.varve.engine.shared.SharedPools;
 import io.varve.ops.Enums;
 import io.varve.ops.OperationContext;
@@ -24,8 +25,10 @@ import io.varve.server.takeover.TakeoverRecords.HostReport;
 import io.varve.server.takeover.TakeoverRecords.PoolReport;
 import java.io.IOException;
 import java.time.Duration;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.UUID;
 import java.util.concurrent.ConcurrentHashMap;
 import org.jspecify.annotations.Nullable;
@@ -145,7 +148,10 @@ final class TakeoverHandlers {
           "host '" + host.name() + "' is already being taken over",
           "Wait until that has finished.");
     }
+    Set<ScheduleSubject> affected = new LinkedHashSet<>();
     try {
+      VmTakeover guests = new VmTakeover(context, copies, local, host);
+      guests.names(request.pools()).forEach(vm -> affected.add(ScheduleSubject.vm(vm)));
       HostReport report = report(host, request.pools(), context);
       Runnable requireFailed =
           () -> requireExpired(cluster.view().requireQuorum().named(host.name()));
@@ -155,18 +161,18 @@ final class TakeoverHandlers {
           request.pools().isEmpty()
               ? report.pools().stream().map(PoolReport::name).toList()
               : request.pools();
-      VmTakeover guests = new VmTakeover(context, copies, local, host);
       guests.adoptCopies();
       Duration wait = seconds == null ? fence.lockWait() : Duration.ofSeconds(seconds);
       Takeover takeover = new Takeover(context, guests, host, wait);
       // A fenced host cannot continue with its disks, even if it has come back.
       Runnable check = fencing.isEmpty() ? requireFailed : () -> {};
       List<HostTakenOver.Disk> disks = takeover.takeDisks(pools, check);
+      disks.forEach(disk -> affected.add(ScheduleSubject.disk(disk.disk())));
       List<HostTakenOver.Vm> vms = guests.move(pools, request.restart());
       takeover.requireAllDisks();
       failures.remove(host.id());
       if (!disks.isEmpty() || !vms.isEmpty() || !fencing.isEmpty()) {
-        events.hostFailed(host.name(), pools, "it was taken over by " + self.name());
+        events.hostFailed(host.name(), pools, affected, "it was taken over by " + self.name());
       }
       return new HostTakenOver(host.name(), self.name(), fencing, disks, vms);
     } catch (IOException | RuntimeException e) {
@@ -175,7 +181,7 @@ final class TakeoverHandlers {
       if (context.caller().channel() == Channel.SCHEDULE
           && !problem.code().equals("no-quorum")
           && !message.equals(failures.put(host.id(), message))) {
-        events.hostFailed(host.name(), request.pools(), message);
+        events.hostFailed(host.name(), request.pools(), affected, message);
       }
       throw e;
     } finally {

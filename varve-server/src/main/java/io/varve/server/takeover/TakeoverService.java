@@ -11,6 +11,7 @@ import io.varve.api.host.TakeOverHost;
 import io.varve.api.host.TakeoverOperations;
 import io.varve.engine.DiskAddress;
 import io.varve.engine.Varve;
+import io.varve.engine.model.ScheduleSubject;
 import io.varve.engine.shared.LockMonitor;
 import io.varve.engine.shared.Owners;
 import io.varve.engine.shared.Takeovers;
@@ -162,6 +163,7 @@ public final class TakeoverService {
       events.hostFailed(
           Owners.of(varve).self().name(),
           lost.stream().map(DiskAddress::pool).distinct().toList(),
+          lost.stream().map(disk -> ScheduleSubject.disk(disk.toString())).toList(),
           HostReporter.lostLocks(lost));
       lost.clear();
     }

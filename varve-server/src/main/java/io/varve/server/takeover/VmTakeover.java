@@ -103,6 +103,16 @@ final class VmTakeover {
     return plan;
   }
 
+  /// The names of the host's VMs that have disks in these pools.
+  ///
+  /// @param pools empty for all
+  List<String> names(List<String> pools) {
+    return ofHost().stream()
+        .filter(vm -> pools.isEmpty() || vm.pools().stream().anyMatch(pools::contains))
+        .map(VmRecord::name)
+        .toList();
+  }
+
   /// Gives the VMs of an earlier release a record, before anything else changes.
   void adoptCopies() {
     for (VmReport copy : copies.of(host.id())) {
