@@ -39,7 +39,7 @@ public record ReplicaState(
   public static final String BOOT_DEFINITION = FILE + "boot-definition";
 
   /// The [#vmId] of a state that a copy has inherited. Its definition has the original's UUID and
-  /// MAC addresses.
+  /// MAC addresses. All copies share this value, so it identifies no VM.
   public static final UUID INHERITED = new UUID(0, 0);
 
   /// @param disk a [ReplicaDisk#name]

@@ -12,11 +12,19 @@ import io.varve.engine.vm.VmFile;
 import io.varve.engine.vm.VmGoneException;
 import io.varve.engine.vm.VmIdentity;
 import io.varve.engine.vm.VmLink;
+import io.varve.image.GuestOffset;
+import io.varve.image.LayerFormat;
+import io.varve.image.chain.Chain;
+import io.varve.image.chain.ChainOptions;
+import io.varve.image.chain.OpenGate;
 import java.io.IOException;
+import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.TreeMap;
 import java.util.UUID;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CopyOnWriteArrayList;
@@ -217,9 +225,22 @@ public final class SimulatedLibvirt implements VmLink {
       throw SimulatedDomain.neverRuns();
     }
 
+    /// The guest reports its domain's name and the first byte of each disk, as in `web [1, 2]`. It
+    /// boots unless its first disk starts with zero.
     @Override
-    public BootTest.Result boot(NewVm vm, BootTest test) throws VmException {
-      throw SimulatedDomain.neverRuns();
+    public BootTest.Result boot(NewVm vm, BootTest test) throws IOException {
+      List<Byte> bytes = new ArrayList<>();
+      for (Path file : new TreeMap<>(vm.disks()).values()) {
+        try (Chain chain =
+            Chain.open(file, LayerFormat.QCOW2, ChainOptions.readOnly(OpenGate.anyPlainFile()))) {
+          ByteBuffer first = ByteBuffer.allocate(1);
+          chain.read(GuestOffset.of(0), first);
+          bytes.add(first.get(0));
+        }
+      }
+      test.started().close();
+      return new BootTest.Result(
+          bytes.getFirst() != 0, summarize(vm.definition()).name() + " " + bytes, List.of());
     }
   }
 }

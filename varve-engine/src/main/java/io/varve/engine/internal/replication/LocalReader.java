@@ -141,7 +141,13 @@ final class LocalReader implements ReplicaReader {
       } else {
         ReplicaRow row =
             new ReplicaRow(
-                mirror.disk(), null, null, null, state.vm(), state.vmId(), mirror.settings());
+                mirror.disk(),
+                null,
+                null,
+                null,
+                state.vm(),
+                state.permanentVmId(),
+                mirror.settings());
         all.add(new Source(each.name, each.found, row, Scope.READABLE));
       }
     }

@@ -8,6 +8,7 @@ import io.varve.engine.catalog.CatalogTx;
 import io.varve.engine.catalog.DiskRow;
 import io.varve.engine.catalog.PoolRow;
 import io.varve.engine.catalog.SnapshotRow;
+import io.varve.engine.internal.machine.VmCatalog;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.PoolDirectory;
 import io.varve.engine.internal.state.SavedVmState;
@@ -18,11 +19,14 @@ import io.varve.engine.internal.tree.ResolvedDisk;
 import io.varve.engine.recovery.Verifications;
 import java.io.IOException;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.Set;
 import java.util.UUID;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /// A VM snapshot with the disks that it still has.
@@ -43,6 +47,44 @@ record BootableSnapshot(SavedVmState state, String name, List<Member> disks) {
         .anyMatch(layer -> layer.id().equals(first.snapshot.layer()));
   }
 
+  /// The snapshot that a restore has just reverted its disks to.
+  ///
+  /// @param first the first of those disks
+  /// @return empty if the restore has brought no state of a whole VM
+  static Optional<BootableSnapshot> restoredOn(Context context, DiskRow first) throws IOException {
+    UUID layer = Layers.active(context, first).parent();
+    Optional<SnapshotRow> snapshot =
+        context.read(tx -> tx.snapshots(first.id())).stream()
+            .filter(row -> row.layer().equals(layer))
+            .findFirst();
+    if (snapshot.isEmpty()) {
+      return Optional.empty();
+    }
+    return new VmStates(context).of(snapshot.get().id()).flatMap(state -> of(context, state));
+  }
+
+  private static Optional<BootableSnapshot> of(Context context, SavedVmState state) {
+    List<Member> disks = context.read(tx -> members(tx, state));
+    return disks.isEmpty() || !state.isOfWholeVm()
+        ? Optional.empty()
+        : Optional.of(new BootableSnapshot(state, disks.getFirst().snapshot.name(), disks));
+  }
+
+  /// A disk that came from another VM is still part of that VM's snapshots.
+  private boolean isOfRegistered(Context context, String vm, List<String> registered)
+      throws IOException {
+    Set<String> own = disks.stream().map(each -> each.disk.address()).collect(Collectors.toSet());
+    if (Collections.disjoint(own, registered)) {
+      return false;
+    }
+    if (own.equals(Set.copyOf(registered))) {
+      return true;
+    }
+    UUID id = state.record().permanentVmId();
+    Optional<String> owner = id == null ? Optional.empty() : new VmCatalog(context).listedName(id);
+    return owner.orElse(state.record().vm()).equals(vm);
+  }
+
   /// Finds a snapshot of a registered VM by the VM's disks, and that of any other VM, such as a
   /// replica, by the name that the snapshot recorded.
   ///
@@ -58,19 +100,22 @@ record BootableSnapshot(SavedVmState state, String name, List<Member> disks) {
         states.stream()
             .map(SavedVmState::record)
             .filter(each -> each.vm().equals(spec.vm()))
-            .map(StateRecord::vmId)
+            .map(StateRecord::permanentVmId)
             .filter(Objects::nonNull)
             .distinct()
             .toList();
     for (SavedVmState state : states) {
-      List<Member> disks = context.read(tx -> members(tx, state));
+      BootableSnapshot snapshot = of(context, state).orElse(null);
+      if (snapshot == null) {
+        continue;
+      }
       boolean ofVm =
           registered.isEmpty()
               ? state.record().vm().equals(spec.vm())
-                  || (ids.size() == 1 && ids.getFirst().equals(state.record().vmId()))
-              : disks.stream().anyMatch(member -> registered.contains(member.disk.address()));
-      if (ofVm && !disks.isEmpty() && state.isOfWholeVm()) {
-        all.add(new BootableSnapshot(state, disks.getFirst().snapshot.name(), disks));
+                  || (ids.size() == 1 && ids.getFirst().equals(state.record().permanentVmId()))
+              : snapshot.isOfRegistered(context, spec.vm(), registered);
+      if (ofVm) {
+        all.add(snapshot);
       }
     }
     all.removeIf(each -> spec.pool() != null && !each.poolDir().row().name().equals(spec.pool()));

@@ -86,8 +86,7 @@ final class DrillBatch {
             Problems.guard(() ->
                 new TemporaryClone(context, guest.snapshot, guest.test)
                     .boot(
-                        Objects.requireNonNullElse(
-                            guest.test.libvirt(), VerificationsImpl.SYSTEM_LIBVIRT),
+                        VerificationsImpl.libvirt(guest.test),
                         VerificationsImpl.pattern(guest.test),
                         this));
         List<String> unused =

@@ -144,10 +144,9 @@ final class DrillRun {
     try {
       return Problems.guard(() -> {
         Verifications.Spec test = disks.test(vm.test());
-        BootableSnapshot snapshot =
-            BootableSnapshot.find(context, test, List.of(), restored.snapshot());
+        BootableSnapshot snapshot = disks.snapshot();
         long bytes =
-            VmConnector.factory("libvirt:" + test.vm())
+            VmConnector.factory("libvirt:" + VerificationsImpl.libvirt(test) + "#" + test.vm())
                 .memoryBytes(Objects.requireNonNullElse(snapshot.state().bootDefinition(), ""));
         if (bytes > memory) {
           throw new RefusedException(

@@ -8,6 +8,7 @@ import io.varve.engine.DiskAddress;
 import io.varve.engine.Disks;
 import io.varve.engine.Names;
 import io.varve.engine.NotFoundException;
+import io.varve.engine.ProblemCode;
 import io.varve.engine.VarveException;
 import io.varve.engine.internal.lifecycle.TemporaryDisks;
 import io.varve.engine.internal.pool.Context;
@@ -20,7 +21,6 @@ import io.varve.engine.recovery.Verifications;
 import java.io.Closeable;
 import java.io.IOException;
 import java.time.Duration;
-import java.util.List;
 import java.util.Objects;
 import java.util.UUID;
 import java.util.function.BiConsumer;
@@ -46,28 +46,25 @@ public final class TemporaryRestores {
     this.records = new HomeRecords(TemporaryDisks.folder(context));
   }
 
-  /// @param test receives the spec of the restored VM
-  <T> T with(
-      Verifications.Spec spec,
-      @Nullable String snapshot,
-      Verifications.Backups backups,
-      Function<Verifications.Spec, T> test)
+  /// Restores the backup that a boot test names.
+  ///
+  /// @param snapshot null for the newest one
+  Restored restore(
+      Verifications.Spec spec, @Nullable String snapshot, Verifications.Backups backups)
       throws IOException {
     String pool = Objects.requireNonNull(spec.pool());
-    Restores.Spec restore =
+    return restore(
         Restores.Spec.of(backups.select(spec, snapshot), spec.vm(), pool)
             .libvirt(spec.libvirt())
             .exclude(spec.exclude())
-            .build();
-    try (Restored restored = restore(restore, backups::transport)) {
-      return test.apply(restored.test(spec));
-    }
+            .build(),
+        backups::transport);
   }
 
   /// Temporary disks, which [#close] deletes.
   final class Restored implements Closeable {
-    private final TemporaryDisks copy;
     private final PoolLocks.Held lock;
+    private TemporaryDisks copy;
     private Restores.@Nullable Plan plan;
     private boolean closed;
 
@@ -78,6 +75,17 @@ public final class TemporaryRestores {
 
     Restores.Plan plan() {
       return Objects.requireNonNull(plan);
+    }
+
+    /// The restored snapshot of these disks.
+    BootableSnapshot snapshot() throws IOException {
+      DiskAddress first = DiskAddress.disk(copy.pool(), plan().disks().getFirst().name());
+      return BootableSnapshot.restoredOn(context, resolver.disk(first).disk())
+          .orElseThrow(() ->
+              new NotFoundException(
+                  ProblemCode.SNAPSHOT_NOT_FOUND,
+                  "@%s was restored without a VM state".formatted(plan().snapshot()),
+                  "Choose an undamaged snapshot of the whole VM."));
     }
 
     /// The same test, of these disks.
@@ -110,10 +118,7 @@ public final class TemporaryRestores {
     Restores.Spec restore = wanted.toBuilder().name(name).mode(Restores.Mode.DISKS_ONLY).build();
     Restores.Transport transport = transports.apply(restore);
     // The preview refuses a name that is taken, so the record never names another disk.
-    List<Restores.Disk> planned = restores.preview(restore, transport).disks();
-    TemporaryDisks copy =
-        new TemporaryDisks(
-            restore.pool(), name, planned.stream().map(Restores.Disk::name).toList());
+    TemporaryDisks copy = disksOf(restore, restores.preview(restore, transport));
     Restored restored =
         new Restored(copy, Objects.requireNonNull(tryLock(resolver.pool(copy.pool()), copy)));
     try (Closeable _ =
@@ -123,9 +128,20 @@ public final class TemporaryRestores {
           }
         }) {
       records.put(name, copy.encode());
-      restored.plan = restores.restore(restore, transport, false);
+      Restores.Plan plan = restores.restore(restore, transport, false);
+      // The source may have received a snapshot with other disks since the preview.
+      restored.copy = disksOf(restore, plan);
+      if (!restored.copy.equals(copy)) {
+        records.put(name, restored.copy.encode());
+      }
+      restored.plan = plan;
     }
     return restored;
+  }
+
+  private static TemporaryDisks disksOf(Restores.Spec restore, Restores.Plan plan) {
+    return new TemporaryDisks(
+        restore.pool(), restore.name(), plan.disks().stream().map(Restores.Disk::name).toList());
   }
 
   private PoolLocks.@Nullable Held tryLock(PoolDirectory poolDir, TemporaryDisks copy)

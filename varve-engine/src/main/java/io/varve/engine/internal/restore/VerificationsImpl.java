@@ -99,6 +99,11 @@ public final class VerificationsImpl implements Verifications {
         Objects.requireNonNullElse(spec.libvirt(), own));
   }
 
+  /// The URI to boot temporary disks at.
+  static String libvirt(Spec spec) {
+    return Objects.requireNonNullElse(spec.libvirt(), SYSTEM_LIBVIRT);
+  }
+
   static @Nullable Pattern pattern(Spec spec) {
     try {
       return spec.pattern() == null ? null : Pattern.compile(spec.pattern(), Pattern.MULTILINE);
@@ -129,11 +134,9 @@ public final class VerificationsImpl implements Verifications {
   private Outcome verifyBackup(Spec spec, @Nullable String snapshot, Backups backups)
       throws IOException {
     Pattern pattern = pattern(spec);
-    return restored.with(
-        spec,
-        snapshot,
-        backups,
-        copy -> Problems.guard(() -> verify(copy, pattern, target(copy, null))));
+    try (TemporaryRestores.Restored disks = restored.restore(spec, snapshot, backups)) {
+      return verify(disks.test(spec), pattern, new Target(disks.snapshot(), libvirt(spec)));
+    }
   }
 
   /// A backup has no stored result that could supersede the failure of its schedule.

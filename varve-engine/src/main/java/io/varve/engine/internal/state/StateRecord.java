@@ -3,6 +3,7 @@ package io.varve.engine.internal.state;
 
 import io.varve.engine.internal.journal.Args;
 import io.varve.engine.model.Consistency;
+import io.varve.engine.replica.ReplicaState;
 import io.varve.engine.vm.VmFile;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -20,7 +21,8 @@ import org.jspecify.annotations.Nullable;
 /// @param program the hypervisor and its version; null if unknown
 /// @param disks in the VM's order
 /// @param files the VM's other files that were saved, with their original paths
-/// @param vmId the VM's permanent id; null if it had none, or if an earlier version saved the state
+/// @param vmId as stored; all restored copies have [ReplicaState#INHERITED]. To identify the VM,
+///   use [#permanentVmId]
 public record StateRecord(
     UUID id,
     String vm,
@@ -56,6 +58,12 @@ public record StateRecord(
       List<Member> disks,
       List<VmFile> files) {
     this(id, vm, name, takenMillis, asked, reached, program, disks, files, null);
+  }
+
+  /// Null if the VM had no id, if an earlier version saved the state, or if a copy has inherited
+  /// it.
+  public @Nullable UUID permanentVmId() {
+    return ReplicaState.INHERITED.equals(vmId) ? null : vmId;
   }
 
   public StateRecord withVmId(@Nullable UUID changed) {
