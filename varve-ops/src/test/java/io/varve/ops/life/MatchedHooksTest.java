@@ -19,6 +19,7 @@ import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -96,6 +97,7 @@ class MatchedHooksTest {
   }
 
   @Test
+  @Tag("slow")
   void aFailedSnapshotOfAGroupReachesTheHooksOfEachMember() throws IOException {
     for (String vm : List.of("db", "web")) {
       bed.protect(ProtectVm.of(vm).keep("48h"));
@@ -112,6 +114,7 @@ class MatchedHooksTest {
   }
 
   @Test
+  @Tag("slow")
   void aFindingOfSeveralVmsEndsForEachWhenItHasRecovered() throws IOException {
     Host nas = bed.newHost("nas");
     for (String vm : List.of("db", "web")) {
@@ -128,6 +131,7 @@ class MatchedHooksTest {
   }
 
   @Test
+  @Tag("slow")
   void aScrubReachesTheHooksOfTheVmThatReadsADamagedFile() throws IOException {
     bed.protect(ProtectVm.of("web").keep("2d"));
     callsOfNextDay();

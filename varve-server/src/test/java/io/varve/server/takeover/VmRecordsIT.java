@@ -257,7 +257,7 @@ class VmRecordsIT {
                       List.of("hostFailed host h1", "hostFailed host h2", "vmFailed VM db")));
     }
     ClusterBed.await("the hook", () -> contents(notifications).contains("taken over by h3"));
-    assertThat(contents(notifications)).contains("h2 cannot define it");
+    assertThat(contents(notifications)).contains("h2 cannot define it", "\"vm:web\"");
   }
 
   @Test
