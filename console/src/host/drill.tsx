@@ -110,6 +110,11 @@ function DrilledRow({ vm }: { vm: Schemas["DrilledVm"] }) {
   );
 }
 
+function Verdict({ drill }: { drill: Schemas["DrillSummary"] }) {
+  if (drill.outdated) return <Tag tone="warn">Not valid</Tag>;
+  return <Tag tone={drill.ok ? "good" : "bad"}>{score(drill)}</Tag>;
+}
+
 export function LastDrill() {
   const last = useQuery({
     queryKey: ["last-drill"],
@@ -132,8 +137,8 @@ export function LastDrill() {
           drill ? (
             <>
               <div className="padded">
-                <Tag tone={drill.ok ? "good" : "bad"}>{score(drill)}</Tag> from{" "}
-                {place(drill.source)}, <Time value={drill.time} />
+                <Verdict drill={drill} /> from {place(drill.source)}, <Time value={drill.time} />
+                {drill.outdated && ". Varve 0.3.0 could boot the wrong VM. Run the drill again."}
               </div>
               {report?.summary.time === drill.time && (
                 <LongList

@@ -10,4 +10,8 @@ public record DrillSummary(
     @Doc("When it began.") Instant time,
     @Doc("Every VM has passed, and the source could be listed completely.") boolean ok,
     @Doc("The number of VMs.") int vms,
-    @Doc("Those that booted, or have only disks and were restored.") int passed) {}
+    @Doc("Those that booted, or have only disks and were restored.") int passed,
+    @Doc(
+            "It was run by Varve 0.3.0, which could boot the wrong VM. No VM counts as passed;"
+                + " repeat the drill.")
+        boolean outdated) {}

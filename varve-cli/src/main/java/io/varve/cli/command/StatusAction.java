@@ -136,7 +136,13 @@ final class StatusAction extends Action {
               .formatted(
                   drill.source(),
                   age(Duration.between(drill.time(), status.time()).toSeconds()),
-                  VmRestoreDrill.verdict(drill)));
+                  drill.outdated() ? "not valid" : VmRestoreDrill.verdict(drill)));
+      if (drill.outdated()) {
+        lines.add("  Varve 0.3.0 could boot the wrong VM. Repeat the drill:");
+        lines.add(
+            "  varve vm restore %s --all --drill --pool POOL"
+                .formatted(ShellWord.of(drill.source())));
+      }
     }
     return lines;
   }

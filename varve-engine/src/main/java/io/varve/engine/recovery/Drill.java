@@ -65,7 +65,10 @@ public record Drill(
   public record Boot(int batch, Duration duration, List<VmCloneChange> changes) {}
 
   /// @param time when it began
-  public record Summary(String source, Instant time, int vms, int passed, boolean sourceIntact) {}
+  /// @param outdated it was run by a version that could boot one VM in place of another, so no VM
+  ///   counts as passed
+  public record Summary(
+      String source, Instant time, int vms, int passed, boolean sourceIntact, boolean outdated) {}
 
   /// @param networked false if the guests had no network interfaces
   public record Report(

@@ -126,7 +126,8 @@ public final class VerificationHandlers {
         drill.time(),
         drill.sourceIntact() && drill.passed() == drill.vms(),
         drill.vms(),
-        drill.passed());
+        drill.passed(),
+        drill.outdated());
   }
 
   /// True if a search for a pattern from an untrusted source has a bounded cost.

@@ -84,7 +84,8 @@ final class DrillRun {
     }
     int passed = (int) results.stream().filter(each -> each.outcome().passed()).count();
     return new Drill.Report(
-        new Drill.Summary(drill.source(), time, results.size(), passed, drill.sourceIntact()),
+        new Drill.Summary(
+            drill.source(), time, results.size(), passed, drill.sourceIntact(), false),
         Duration.ofNanos(System.nanoTime() - start),
         memory,
         network != null,

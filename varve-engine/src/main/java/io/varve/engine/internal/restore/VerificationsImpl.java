@@ -44,6 +44,9 @@ import org.jspecify.annotations.Nullable;
 public final class VerificationsImpl implements Verifications {
   static final String SYSTEM_LIBVIRT = "qemu:///system";
 
+  /// Absent from the record of an [outdated][Drill.Summary#outdated] drill.
+  private static final String OWN_DISKS = "booted-own-disks";
+
   private final Resolver resolver;
   private final VmConnector connector;
   private final Context context;
@@ -199,26 +202,27 @@ public final class VerificationsImpl implements Verifications {
               .with("time", summary.time().toEpochMilli())
               .with("vms", summary.vms())
               .with("passed", summary.passed())
-              .with("complete", summary.sourceIntact()));
+              .with("complete", summary.sourceIntact())
+              .with(OWN_DISKS, true));
       return report;
     });
   }
 
   @Override
   public Optional<Drill.Summary> lastDrill() {
-    return Problems.guard(() ->
-        drills
-            .all(
-                context,
-                args ->
-                    new Drill.Summary(
-                        args.text("source"),
-                        Instant.ofEpochMilli(args.number("time")),
-                        (int) args.number("vms"),
-                        (int) args.number("passed"),
-                        args.flag("complete")))
-            .stream()
-            .findFirst());
+    return Problems.guard(
+        () -> drills.all(context, VerificationsImpl::decodeDrill).stream().findFirst());
+  }
+
+  private static Drill.Summary decodeDrill(Args args) {
+    boolean outdated = !args.flag(OWN_DISKS);
+    return new Drill.Summary(
+        args.text("source"),
+        Instant.ofEpochMilli(args.number("time")),
+        (int) args.number("vms"),
+        outdated ? 0 : (int) args.number("passed"),
+        args.flag("complete"),
+        outdated);
   }
 
   private void deleteAbandoned(@Nullable String pool, BiConsumer<String, VarveException> failures)
