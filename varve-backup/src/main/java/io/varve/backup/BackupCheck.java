@@ -124,7 +124,7 @@ public final class BackupCheck {
 
   private void check(Backup backup) {
     visit(Id.parse(backup.tree()), true);
-    Tree tree = readTree(Id.parse(backup.tree()));
+    Tree tree = readTree(backup);
     for (Manifest.Disk disk : backup.manifest().disks()) {
       repository.parse(disk.file(), () -> ChunkList.of(disk, tree));
     }
@@ -152,9 +152,10 @@ public final class BackupCheck {
     environment.progress().progress("check", readBytes, 0);
   }
 
-  private Tree readTree(Id id) {
+  private Tree readTree(Backup backup) {
+    Id id = Id.parse(backup.tree());
     try {
-      return blobs.readTree(id);
+      return blobs.readTree(id, backup.manifest().files());
     } catch (DamagedException e) {
       index.find(id, true).forEach(blob -> damagedPacks.add(blob.pack()));
       throw e;
@@ -201,7 +202,7 @@ public final class BackupCheck {
     for (Id id : ids) {
       try {
         if (!intact.contains(id)) {
-          blobs.read(id, false);
+          blobs.read(id);
         }
       } catch (DamagedException e) {
         found.put(id, e.reason());

@@ -113,7 +113,7 @@ final class BackupContent implements SnapshotContent {
   private byte[] content(int chunk, Map<Id, byte[]> fetched) {
     Id id = Objects.requireNonNull(chunks.get(chunk));
     try {
-      byte[] content = Objects.requireNonNullElseGet(fetched.get(id), () -> blobs.read(id, false));
+      byte[] content = Objects.requireNonNullElseGet(fetched.get(id), () -> blobs.read(id));
       if (content.length != chunks.length(chunk)) {
         throw repository.damaged("blob " + id.abbreviated() + " has another length");
       }

@@ -71,10 +71,10 @@ public record BackupList(List<Backup> backups, List<String> damage, int others) 
   /// `restic tag` and `restic copy` drop the manifest from a snapshot file. Null if the snapshot
   /// only has Varve's tag.
   private static @Nullable JsonNode manifestIn(Id tree, BlobReader blobs) {
-    Tree.File file = blobs.readTree(tree).files().get(Manifest.FILE);
+    Tree.File file = blobs.readTree(tree, Set.of(Manifest.FILE)).files().get(Manifest.FILE);
     return file == null || file.blobs() != 1
         ? null
-        : Json.MAPPER.readTree(blobs.read(file.blob(0), false));
+        : Json.MAPPER.readTree(blobs.read(file.blob(0)));
   }
 
   /// The ids of the snapshot files that record this host name.

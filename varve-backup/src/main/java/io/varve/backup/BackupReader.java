@@ -134,7 +134,7 @@ final class BackupReader implements ReplicaReader {
   private synchronized Tree tree(Backup backup) {
     Tree found = tree.get(backup.tree());
     if (found == null) {
-      found = blobs.readTree(Id.parse(backup.tree()));
+      found = blobs.readTree(Id.parse(backup.tree()), backup.manifest().files());
       tree = Map.of(backup.tree(), found);
     }
     return found;
@@ -158,7 +158,7 @@ final class BackupReader implements ReplicaReader {
     Tree.File file = tree(backup).files().get(name);
     long copied = 0;
     for (int i = 0; file != null && i < file.blobs() && copied <= size; i++) {
-      byte[] content = blobs.read(file.blob(i), false);
+      byte[] content = blobs.read(file.blob(i));
       copied += content.length;
       try {
         out.write(content);

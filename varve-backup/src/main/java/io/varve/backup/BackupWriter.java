@@ -79,6 +79,7 @@ final class BackupWriter {
         source.settings() != null || previous == null
             ? source.settings()
             : previous.manifest().settings();
+    int smallestChunk = smallestChunkSize();
     List<Manifest.Disk> disks = new ArrayList<>();
     for (BackupTarget.Disk disk : source.disks()) {
       Earlier base = bases.get(disk.name());
@@ -89,7 +90,7 @@ final class BackupWriter {
               Manifest.fileOf(disk.name(), source.state()),
               disk.id(),
               generation,
-              base == null ? ChunkList.chunkSizeFor(own.size()) : base.disk.chunkSize(),
+              chunkSize(disk, smallestChunk),
               Manifest.portable(
                   own.id(), own.origin(), own.name(), own.created(), own.size(), own.description()),
               Stream.concat(
@@ -114,6 +115,43 @@ final class BackupWriter {
           "Take another snapshot.",
           e);
     }
+  }
+
+  private int chunkSize(BackupTarget.Disk disk, int smallest) {
+    Earlier base = bases.get(disk.name());
+    return Math.max(
+        smallest,
+        base == null ? ChunkList.chunkSizeFor(disk.snapshot().size()) : base.disk.chunkSize());
+  }
+
+  /// The smallest chunk size with which the tree fits, whatever the disks contain.
+  private int smallestChunkSize() {
+    for (int smallest = ChunkList.SMALLEST; smallest <= ChunkList.LARGEST; smallest *= 2) {
+      if (treeFits(smallest)) {
+        return smallest;
+      }
+    }
+    throw new RefusedException(
+        ProblemCode.NOT_ALLOWED_HERE,
+        "the disks of '%s' have more than 488 TiB together, and cannot be backed up"
+            .formatted(source.name()),
+        "Replicate it to another pool instead.");
+  }
+
+  private boolean treeFits(int smallestChunk) {
+    // The manifest is one file with one blob.
+    int files = 1;
+    long blobs = 1;
+    for (BackupTarget.Disk disk : source.disks()) {
+      files++;
+      blobs += ChunkList.maxBlobs(disk.snapshot().size(), chunkSize(disk, smallestChunk));
+    }
+    ReplicaState state = source.state();
+    for (long size : state == null ? List.<Long>of() : state.files().values()) {
+      files++;
+      blobs += Math.ceilDiv(size, FILE_BLOB);
+    }
+    return Tree.fits(files, blobs);
   }
 
   /// A backup remains a scheduled one if its snapshot is renamed.
@@ -170,7 +208,7 @@ final class BackupWriter {
       BackupTarget.Disk disk = source.disks().get(i);
       Manifest.Disk stored = manifest.disks().get(i);
       long before = writer.storedBytes();
-      DiskUpload.Base base = base(disk, blobs, trees);
+      DiskUpload.Base base = base(disk, stored.chunkSize(), blobs, trees);
       ChunkList chunks =
           DiskUpload.run(
               source.reader(), disk, stored.chunkSize(), base, index, writer, this::report);
@@ -199,15 +237,15 @@ final class BackupWriter {
     return new Tree(files);
   }
 
-  /// Null without an intact earlier backup.
+  /// Null without an intact earlier backup that has this chunk size.
   private DiskUpload.@Nullable Base base(
-      BackupTarget.Disk disk, BlobReader blobs, Map<String, Tree> trees) {
+      BackupTarget.Disk disk, int chunkSize, BlobReader blobs, Map<String, Tree> trees) {
     Earlier earlier = bases.get(disk.name());
-    if (earlier == null) {
+    if (earlier == null || earlier.disk.chunkSize() != chunkSize) {
       return null;
     }
     try {
-      Tree tree = trees.computeIfAbsent(earlier.backup.tree(), id -> blobs.readTree(Id.parse(id)));
+      Tree tree = trees.computeIfAbsent(earlier.backup.tree(), id -> blobs.readTree(Id.parse(id), earlier.backup.manifest().files()));
       return new DiskUpload.Base(
           earlier.snapshot,
           repository.parse(earlier.backup.label(), () -> ChunkList.of(earlier.disk, tree)));

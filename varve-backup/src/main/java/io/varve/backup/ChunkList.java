@@ -18,25 +18,28 @@ import org.jspecify.annotations.Nullable;
 /// that have a blob of 512 KiB of zeros, so holes use that size where it does not lengthen the list
 /// much.
 final class ChunkList {
-  private static final int SMALLEST = 256 << 10;
-  private static final int LARGEST = 16 << 20;
+  static final int SMALLEST = 256 << 10;
+  static final int LARGEST = 16 << 20;
   private static final int SPARSE = 512 << 10;
 
   /// For a first backup. A disk may then grow to [#MOST_CHUNKS].
   private static final long PREFERRED_CHUNKS = 1 << 20;
 
   private static final long MOST_CHUNKS = 1 << 21;
+  private static final int PAGE_CHUNKS = 1024;
   private static final Id HOLE = new Id(0, 0, 0, 0);
 
   private final long size;
   private final int chunkSize;
-  private final long[] ids;
+
+  /// The ids, in the layout of [Id#at]. A page is null until one of its chunks has data.
+  private final long[] @Nullable [] pages;
 
   /// A disk of zeros.
   ChunkList(long size, int chunkSize) {
     this.size = size;
     this.chunkSize = chunkSize;
-    this.ids = new long[4 * count()];
+    this.pages = new long[Math.ceilDiv(count(), PAGE_CHUNKS)][];
   }
 
   static boolean fits(long size, int chunkSize) {
@@ -58,6 +61,11 @@ final class ChunkList {
           "Replicate it to another pool instead.");
     }
     return chunkSize;
+  }
+
+  /// An upper bound for the blobs of [#toFile], which may split one hole.
+  static long maxBlobs(long size, int chunkSize) {
+    return Math.ceilDiv(size, chunkSize) + chunkSize / SPARSE;
   }
 
   long size() {
@@ -86,12 +94,21 @@ final class ChunkList {
 
   /// Null for a hole.
   @Nullable Id get(int chunk) {
-    Id id = Id.at(ids, chunk);
+    long[] page = pages[chunk / PAGE_CHUNKS];
+    Id id = page == null ? HOLE : Id.at(page, chunk % PAGE_CHUNKS);
     return id.equals(HOLE) ? null : id;
   }
 
   void set(int chunk, @Nullable Id id) {
-    Objects.requireNonNullElse(id, HOLE).storeAt(ids, chunk);
+    long[] page = pages[chunk / PAGE_CHUNKS];
+    if (page == null) {
+      if (id == null) {
+        return;
+      }
+      page = new long[4 * PAGE_CHUNKS];
+      pages[chunk / PAGE_CHUNKS] = page;
+    }
+    Objects.requireNonNullElse(id, HOLE).storeAt(page, chunk % PAGE_CHUNKS);
   }
 
   /// @param zeros returns the id of a blob with that many zeros

@@ -11,10 +11,12 @@ import io.varve.engine.replica.ReplicaState;
 import io.varve.engine.replica.Replicas;
 import java.time.Instant;
 import java.util.ArrayList;
+import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Set;
 import java.util.TreeMap;
 import java.util.UUID;
 import java.util.regex.Pattern;
@@ -70,6 +72,14 @@ public record Manifest(
   /// The snapshot's name on the first disk.
   public String snapshot() {
     return disks.getFirst().snapshot.name();
+  }
+
+  /// The names of the files in its tree.
+  Set<String> files() {
+    Set<String> names = new HashSet<>(state == null ? Set.of() : state.files().keySet());
+    disks.forEach(disk -> names.add(disk.file));
+    names.add(FILE);
+    return names;
   }
 
   Manifest withKeep(@Nullable Keep changed) {

@@ -4,17 +4,20 @@ package io.varve.backup;
 import io.varve.backup.restic.Id;
 import io.varve.backup.restic.ResticRepository;
 import io.varve.backup.restic.Tasks;
-import io.varve.backup.store.ObjectStore;
+import io.varve.backup.restic.Tree;
+import io.varve.backup.store.Digests;
 import io.varve.backup.store.S3Store;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
 import io.varve.engine.file.AtomicFile;
 import java.io.IOException;
 import java.io.UncheckedIOException;
+import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
+import java.security.MessageDigest;
 import java.time.Duration;
 import java.time.Instant;
 import java.time.format.DateTimeParseException;
@@ -47,6 +50,9 @@ final class ObjectRetention {
   private static final List<String> PREFIXES =
       List.of("config", "keys/", "snapshots/", "index/", "data/");
   private static final int PARALLEL_REQUESTS = 8;
+
+  /// One request reads a usual pack. That of a large tree takes several.
+  private static final int READ_BYTES = 32 << 20;
 
   private final S3Store bucket;
   private final Path ledger;
@@ -272,8 +278,18 @@ final class ObjectRetention {
   /// A retried upload also leaves a second version. Opening the repository has verified `config`.
   private boolean isIntact(Current object) {
     Id name = Id.ofKey(object.key());
-    byte[] content = bucket.get(object.key(), object.id(), 0, ObjectStore.LARGEST_OBJECT);
-    return content != null && (name == null || name.equals(Id.of(content)));
+    MessageDigest digest = Digests.create("SHA-256");
+    for (long at = 0; at < Tree.MAX_STORED_LENGTH; at += READ_BYTES) {
+      byte[] part = bucket.get(object.key(), object.id(), at, READ_BYTES);
+      if (part == null) {
+        return false;
+      }
+      Digests.update(digest, ByteBuffer.wrap(part));
+      if (part.length < READ_BYTES) {
+        break;
+      }
+    }
+    return name == null || name.equals(Id.read(ByteBuffer.wrap(digest.digest())));
   }
 
   /// Another host may have set a later date, which cannot be shortened.

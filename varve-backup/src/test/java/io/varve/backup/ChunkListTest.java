@@ -53,6 +53,15 @@ class ChunkListTest {
   }
 
   @Test
+  void theLargestDiskFitsIntoAFileOfTheTree() {
+    ChunkList list = new ChunkList(32L << 40, ChunkList.chunkSizeFor(32L << 40));
+
+    assertThat((long) list.toFile(length -> new Id(1, 2, 3, length)).blobs())
+        .isLessThanOrEqualTo(ChunkList.maxBlobs(list.size(), list.chunkSize()))
+        .isLessThanOrEqualTo(Tree.MAX_BLOBS);
+  }
+
+  @Test
   void largeDisksGetLargerChunks() {
     assertThat(ChunkList.chunkSizeFor(256L << 30)).isEqualTo(256 << 10);
     assertThat(ChunkList.chunkSizeFor((256L << 30) + 512)).isEqualTo(SPARSE);

@@ -157,15 +157,18 @@ public final class BlobIndex {
   private static void decodePack(JsonNode pack, Consumer<Blob> blobs) {
     Id id = Id.parse(Json.text(pack, "id"));
     for (JsonNode blob : pack.path("blobs")) {
+      boolean tree = Json.text(blob, "type").equals("tree");
+      int maxStored = tree ? Tree.MAX_STORED_LENGTH : ObjectStore.LARGEST_OBJECT;
+      int maxPlain = tree ? Tree.MAX_LENGTH : ObjectStore.LARGEST_OBJECT;
       blobs.accept(
           new Blob(
               Id.parse(Json.text(blob, "id")),
-              Json.text(blob, "type").equals("tree"),
+              tree,
               id,
               Json.number(blob, "offset", 0xffff_ffffL),
-              (int) Json.number(blob, "length", ObjectStore.LARGEST_OBJECT),
+              (int) Json.number(blob, "length", maxStored),
               blob.has("uncompressed_length")
-                  ? (int) Json.number(blob, "uncompressed_length", ObjectStore.LARGEST_OBJECT)
+                  ? (int) Json.number(blob, "uncompressed_length", maxPlain)
                   : 0));
     }
   }

@@ -13,6 +13,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.function.BiConsumer;
+import java.util.function.BiFunction;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
@@ -64,8 +65,22 @@ public final class BlobReader {
     return loaded;
   }
 
+  /// Reads a data blob.
+  ///
   /// @throws DamagedException if no pack has an intact copy
-  public byte[] read(Id id, boolean tree) {
+  public byte[] read(Id id) {
+    return read(id, false, (blob, stored) -> repository.decode(blob, stored, 0));
+  }
+
+  /// Reads those files of a tree that have one of these names.
+  ///
+  /// @throws DamagedException if no pack has an intact copy, or if it is not a tree
+  public Tree readTree(Id id, Set<String> names) {
+    return read(id, true, (blob, stored) -> repository.decodeTree(blob, stored, names));
+  }
+
+  /// @param decoder returns null for a damaged copy
+  private <T> T read(Id id, boolean tree, BiFunction<Blob, byte[], @Nullable T> decoder) {
     BlobIndex current = index();
     Set<Id> damaged = new HashSet<>();
     while (true) {
@@ -75,7 +90,7 @@ public final class BlobReader {
             repository
                 .store()
                 .get(ResticRepository.packKey(blob.pack()), blob.offset(), blob.length());
-        byte[] plain = stored == null ? null : repository.decode(blob, stored, 0);
+        T plain = stored == null ? null : decoder.apply(blob, stored);
         if (plain != null) {
           return plain;
         }
@@ -95,11 +110,6 @@ public final class BlobReader {
 
   public boolean isIndexed(Id data) {
     return index().contains(data, false);
-  }
-
-  public Tree readTree(Id id) {
-    byte[] blob = read(id, true);
-    return repository.parse("tree " + id.abbreviated(), () -> Tree.decode(blob));
   }
 
   /// Reads data blobs with few requests. It leaves out those that it does not find intact at their

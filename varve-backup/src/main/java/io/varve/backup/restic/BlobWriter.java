@@ -111,8 +111,8 @@ public final class BlobWriter implements AutoCloseable {
 
   /// The tree of a million chunks has 67 MB, so it is compressed as it is written.
   private Encoded encode(Tree tree, Instant modified) throws IOException {
-    int blobs = tree.files().values().stream().mapToInt(Tree.File::blobs).sum();
-    ByteArrayOutputStream compressed = new ByteArrayOutputStream(4096 + 36 * blobs);
+    int runs = tree.files().values().stream().mapToInt(Tree.File::runs).sum();
+    ByteArrayOutputStream compressed = new ByteArrayOutputStream((64 << 10) + 36 * runs);
     MessageDigest digest = Digests.create("SHA-256");
     int[] length = {0};
     try (OutputStream zstd =

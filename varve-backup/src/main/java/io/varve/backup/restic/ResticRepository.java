@@ -4,6 +4,7 @@ package io.varve.backup.restic;
 import com.github.luben.zstd.Zstd;
 import com.github.luben.zstd.ZstdException;
 import com.github.luben.zstd.ZstdInputStreamNoFinalizer;
+import io.varve.backup.store.Digests;
 import io.varve.backup.store.ObjectStore;
 import io.varve.engine.DamagedException;
 import io.varve.engine.ProblemCode;
@@ -12,6 +13,7 @@ import java.io.ByteArrayInputStream;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.ByteBuffer;
+import java.security.MessageDigest;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.HexFormat;
@@ -421,6 +423,44 @@ public final class ResticRepository {
             .filter(pack -> !listing.packs.containsKey(pack))
             .map(ResticRepository::packKey));
     return index;
+  }
+
+  /// Like [#decode] for a tree, whose JSON may not fit into memory. It is decompressed twice, so
+  /// that only a verified blob is parsed.
+  @Nullable Tree decodeTree(Blob blob, byte[] stored, Set<String> names) {
+    byte[] payload = key.open(stored, 0, blob.length());
+    try {
+      if (payload == null || !hasItsHash(blob, payload)) {
+        return null;
+      }
+      try (InputStream in = content(blob, payload)) {
+        return parse("tree " + blob.id().abbreviated(), () -> Tree.decode(in, names));
+      }
+    } catch (IOException _) {
+      // The caller reports the blob as damaged.
+      return null;
+    }
+  }
+
+  private static boolean hasItsHash(Blob blob, byte[] payload) throws IOException {
+    MessageDigest digest = Digests.create("SHA-256");
+    byte[] buffer = new byte[Digests.SLICE];
+    long length = 0;
+    try (InputStream in = content(blob, payload)) {
+      for (int read = in.read(buffer); read >= 0; read = in.read(buffer)) {
+        length += read;
+        if (length > blob.size()) {
+          return false;
+        }
+        digest.update(buffer, 0, read);
+      }
+    }
+    return Id.read(ByteBuffer.wrap(digest.digest())).equals(blob.id());
+  }
+
+  private static InputStream content(Blob blob, byte[] payload) throws IOException {
+    InputStream in = new ByteArrayInputStream(payload);
+    return blob.plainLength() == 0 ? in : new ZstdInputStreamNoFinalizer(in);
   }
 
   /// Decrypts a blob and verifies its hash; null if it is damaged.

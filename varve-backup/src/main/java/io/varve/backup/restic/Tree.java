@@ -1,49 +1,120 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.backup.restic;
 
+import java.io.InputStream;
 import java.io.OutputStream;
 import java.time.Instant;
 import java.util.Arrays;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
 import java.util.TreeMap;
 import tools.jackson.core.JsonGenerator;
 import tools.jackson.core.JsonParser;
 import tools.jackson.core.JsonToken;
+import tools.jackson.core.StreamReadConstraints;
+import tools.jackson.core.json.JsonFactory;
+import tools.jackson.databind.json.JsonMapper;
 
-/// A tree blob that contains only files. It is streamed, because a disk may have a million chunks.
+/// A tree blob that contains only files. Its JSON is streamed, because a disk may have a million
+/// chunks, and a VM many disks.
 ///
 /// @param files by name
 public record Tree(Map<String, File> files) {
+  /// The length of the largest tree, before compression.
+  static final int MAX_LENGTH = Integer.MAX_VALUE;
+
+  /// The largest tree as it is stored. Its hexadecimal ids compress to little more than half.
+  public static final int MAX_STORED_LENGTH = 1536 << 20;
+
+  /// The most blobs in one file.
+  public static final int MAX_BLOBS = 1 << 22;
+
+  /// An id with its quotes and a comma.
+  private static final int BLOB_LENGTH = 2 * Id.LENGTH + 3;
+
+  /// An upper bound for a node without its content.
+  private static final int NODE_LENGTH = 512;
+
   private static final int MODE = 0600;
 
-  /// @param content the ids of its blobs, in the layout of [Id#at]
-  public record File(long size, long[] content) {
+  /// The parser retains field names, so their length is limited too.
+  private static final JsonMapper PARSER =
+      new JsonMapper(
+          JsonFactory.builder()
+              .streamReadConstraints(
+                  StreamReadConstraints.builder()
+                      .maxNameLength(256)
+                      .maxStringLength(64 << 10)
+                      .build())
+              .build());
+
+  /// The ids of a file's blobs. They are run-length encoded, because a thin disk repeats one.
+  public static final class File {
+    private final long size;
+
+    /// The id of each run, in the layout of [Id#at].
+    private final long[] ids;
+
+    /// The number of blobs up to the end of each run.
+    private final int[] ends;
+
+    private File(long size, long[] ids, int[] ends) {
+      this.size = size;
+      this.ids = ids;
+      this.ends = ends;
+    }
+
+    public long size() {
+      return size;
+    }
+
     public int blobs() {
-      return content.length / 4;
+      return ends.length == 0 ? 0 : ends[ends.length - 1];
+    }
+
+    int runs() {
+      return ends.length;
     }
 
     public Id blob(int index) {
-      return Id.at(content, index);
+      int found = Arrays.binarySearch(ends, Objects.checkIndex(index, blobs()));
+      return Id.at(ids, found < 0 ? -found - 1 : found + 1);
     }
   }
 
   /// Collects the content of a [File].
   public static final class FileBuilder {
-    private long[] ids = new long[64];
-    private int count;
+    private long[] ids = new long[4];
+    private int[] ends = new int[1];
+    private int runs;
+    private int blobs;
 
+    /// @throws IllegalArgumentException if the file already has [#MAX_BLOBS]
     public void add(Id blob) {
-      if (4 * count == ids.length) {
-        ids = Arrays.copyOf(ids, 2 * ids.length);
+      if (blobs == MAX_BLOBS) {
+        throw new IllegalArgumentException("a file has more than " + MAX_BLOBS + " blobs");
       }
-      blob.storeAt(ids, count++);
+      if (runs == 0 || !blob.equals(Id.at(ids, runs - 1))) {
+        if (runs == ends.length) {
+          ids = Arrays.copyOf(ids, 8 * runs);
+          ends = Arrays.copyOf(ends, 2 * runs);
+        }
+        blob.storeAt(ids, runs++);
+      }
+      ends[runs - 1] = ++blobs;
     }
 
     public File build(long size) {
-      return new File(size, Arrays.copyOf(ids, 4 * count));
+      return new File(size, Arrays.copyOf(ids, 4 * runs), Arrays.copyOf(ends, runs));
     }
+  }
+
+  /// True if a tree can have this many files, with this many blobs in total.
+  public static boolean fits(int files, long blobs) {
+    return (files + 1L) * NODE_LENGTH + blobs * BLOB_LENGTH <= MAX_LENGTH;
   }
 
   /// Writes the blob, and closes the stream.
@@ -64,8 +135,11 @@ public record Tree(Map<String, File> files) {
                 .writeNumberProperty("gid", 0)
                 .writeNumberProperty("size", file.size)
                 .writeArrayPropertyStart("content");
-            for (int i = 0; i < file.blobs(); i++) {
-              json.writeString(file.blob(i).toString());
+            for (int run = 0, blob = 0; run < file.runs(); run++) {
+              String id = Id.at(file.ids, run).toString();
+              for (; blob < file.ends[run]; blob++) {
+                json.writeString(id);
+              }
             }
             json.writeEndArray().writeEndObject();
           });
@@ -73,14 +147,15 @@ public record Tree(Map<String, File> files) {
     }
   }
 
+  /// @param names the files to return; others take no memory
   /// @throws IllegalArgumentException or a [JacksonException] if it is not a tree
-  static Tree decode(byte[] blob) {
+  static Tree decode(InputStream blob, Set<String> names) {
     Map<String, File> files = new HashMap<>();
-    try (JsonParser parser = Json.MAPPER.createParser(blob)) {
+    try (JsonParser parser = PARSER.createParser(blob)) {
       parser.nextToken();
       for (String field = Json.nextField(parser); field != null; field = Json.nextField(parser)) {
         if (field.equals("nodes")) {
-          Json.forEach(parser, JsonToken.START_OBJECT, () -> decodeNode(parser, files));
+          Json.forEach(parser, JsonToken.START_OBJECT, () -> decodeNode(parser, names, files));
         } else {
           parser.skipChildren();
         }
@@ -89,7 +164,7 @@ public record Tree(Map<String, File> files) {
     return new Tree(files);
   }
 
-  private static void decodeNode(JsonParser parser, Map<String, File> files) {
+  private static void decodeNode(JsonParser parser, Set<String> names, Map<String, File> files) {
     String name = "";
     long size = 0;
     FileBuilder content = new FileBuilder();
@@ -97,12 +172,19 @@ public record Tree(Map<String, File> files) {
       switch (field) {
         case "name" -> name = parser.getString();
         case "size" -> size = parser.getLongValue();
-        case "content" ->
+        case "content" -> {
+          if (name.isEmpty() || names.contains(name)) {
             Json.forEach(
                 parser, JsonToken.VALUE_STRING, () -> content.add(Id.parse(parser.getString())));
+          } else {
+            parser.skipChildren();
+          }
+        }
         default -> parser.skipChildren();
       }
     }
-    files.put(name, content.build(size));
+    if (names.contains(name)) {
+      files.put(name, content.build(size));
+    }
   }
 }

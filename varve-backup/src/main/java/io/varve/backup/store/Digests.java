@@ -16,11 +16,16 @@ public final class Digests {
   /// Does not change the buffer's position.
   public static byte[] of(String algorithm, ByteBuffer content) {
     MessageDigest digest = create(algorithm);
+    update(digest, content);
+    return digest.digest();
+  }
+
+  /// Does not change the buffer's position.
+  public static void update(MessageDigest digest, ByteBuffer content) {
     int end = content.arrayOffset() + content.limit();
     for (int at = content.arrayOffset() + content.position(); at < end; at += SLICE) {
       digest.update(content.array(), at, Math.min(SLICE, end - at));
     }
-    return digest.digest();
   }
 
   /// @param algorithm one that every Java has

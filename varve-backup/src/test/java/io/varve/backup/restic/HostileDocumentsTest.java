@@ -8,6 +8,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import com.github.luben.zstd.Zstd;
 import io.varve.backup.store.DirectoryStore;
 import io.varve.backup.store.Throttle;
+import java.io.ByteArrayInputStream;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.HashSet;
@@ -38,7 +39,7 @@ class HostileDocumentsTest {
   @ParameterizedTest
   @ValueSource(strings = {"{\"nodes\":[1]}", "{\"nodes\":[[]]}"})
   void aTreeWhoseNodeIsNoObject(String tree) {
-    assertThatThrownBy(() -> Tree.decode(tree.getBytes(UTF_8)))
+    assertThatThrownBy(() -> Tree.decode(new ByteArrayInputStream(tree.getBytes(UTF_8)), Set.of()))
         .isInstanceOf(IllegalArgumentException.class);
   }
 

@@ -81,12 +81,12 @@ class SharedLockTest {
     byte[] data = "data".getBytes(UTF_8);
     store(data);
     BlobReader reader = new BlobReader(repository, null, _ -> {});
-    assertThat(reader.read(Id.of(data), false)).isEqualTo(data);
+    assertThat(reader.read(Id.of(data))).isEqualTo(data);
     for (String directory : List.of("data", ResticRepository.INDEX)) {
       repository.store().list(directory).keySet().forEach(repository.store()::delete);
     }
     store(data);
-    assertThat(reader.read(Id.of(data), false)).isEqualTo(data);
+    assertThat(reader.read(Id.of(data))).isEqualTo(data);
   }
 
   private void store(byte[] data) throws IOException {
