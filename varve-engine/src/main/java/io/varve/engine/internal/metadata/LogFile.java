@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.metadata;
 
+import io.varve.engine.ProblemCode;
+import io.varve.engine.RefusedException;
 import io.varve.engine.internal.pool.Fence;
 import io.varve.ffi.AllocateMode;
 import io.varve.ffi.Fd;
@@ -29,7 +31,9 @@ final class LogFile implements Closeable {
   /// Space allocated beyond the end, so that a delete can commit on a full file system.
   private static final long RESERVE = 1 << 20;
 
-  private static final long MAX_LENGTH = 1 << 27;
+  /// The longest log that is read or written.
+  static final long MAX_LENGTH = 1 << 29;
+
   private static final int MAX_RETRIES = 10;
 
   private final Path path;
@@ -148,9 +152,20 @@ final class LogFile implements Closeable {
     return bytes.array();
   }
 
+  /// Refuses a length at which the log could not be read again.
+  static void requireReadable(Path path, long length) {
+    if (length > MAX_LENGTH) {
+      throw new RefusedException(
+          ProblemCode.NOT_ALLOWED_HERE,
+          "%s: the metadata of a pool may have %d MiB".formatted(path, MAX_LENGTH >> 20),
+          "Use another pool for new disks and snapshots.");
+    }
+  }
+
   /// Replaces whatever follows `end` with a transaction, durably. The caller has locked and then
   /// read the file.
   void append(long end, byte[] transaction) throws IOException {
+    requireReadable(path, end + transaction.length);
     FileStat before = Objects.requireNonNull(stat);
     try {
       if (before.size() > end) {

@@ -73,7 +73,7 @@ final class LogWriter implements AutoCloseable {
     if (base.file() == null) {
       throw new IllegalStateException("the locked file was replaced");
     }
-    if (base.end() > COMPACT_FROM && base.end() > 4 * base.baseLength()) {
+    if (isCompactionDue(base.end(), base.baseLength())) {
       try {
         return replace(changed, base.format(), base.last().number() + 1);
       } catch (IOException e) {
@@ -98,6 +98,14 @@ final class LogWriter implements AutoCloseable {
     return log.committed(
         new LogState(
             changed, base.format(), base.file(), end, base.baseLength(), encoded.commit()));
+  }
+
+  /// True if most of the log may be obsolete, or if it has grown halfway to its limit.
+  ///
+  /// @param compacted its length after the last compaction
+  static boolean isCompactionDue(long length, long compacted) {
+    return length > COMPACT_FROM
+        && length > Math.min(4 * compacted, (compacted + LogFile.MAX_LENGTH) / 2);
   }
 
   /// Replaces the file with one that contains exactly these rows. This writer's lock is on the old

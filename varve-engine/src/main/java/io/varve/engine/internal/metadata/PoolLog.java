@@ -292,6 +292,7 @@ final class PoolLog {
   /// Writes a complete log under the log's name, atomically and durably.
   LogState write(Fence fence, Tables tables, int version, long number) throws IOException {
     LogFormat.Encoded encoded = format.whole(tables, version, number);
+    LogFile.requireReadable(path, encoded.bytes().length);
     if (!poolDir.virtual()) {
       AtomicFile.createFolder(LayerFiles.folderOf(path));
     }

@@ -4,6 +4,7 @@ package io.varve.engine.internal.metadata;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
 
+import io.varve.engine.RefusedException;
 import io.varve.engine.catalog.DeletedRow;
 import io.varve.engine.catalog.DiskRow;
 import io.varve.engine.catalog.HoldRow;
@@ -20,6 +21,7 @@ import io.varve.engine.model.SnapshotKind;
 import io.varve.testkit.Seed;
 import io.varve.testkit.SeededTest;
 import java.io.IOException;
+import java.io.RandomAccessFile;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -69,6 +71,37 @@ class LogFileTest {
 
   private static Tables read(Path path) throws IOException {
     return new LogFormat(path, POOL).decode(null, LogFile.read(path, null), _ -> {}).tables();
+  }
+
+  /// A log of 32 MiB grows to that length between compactions.
+  @Test
+  void aLogOfMoreThan128MebibytesIsRead() throws IOException {
+    int length = 129 << 20;
+    try (RandomAccessFile file = new RandomAccessFile(path.toFile(), "rw")) {
+      file.setLength(length);
+    }
+
+    assertThat(LogFile.read(path, null).bytes().length).isEqualTo(length);
+  }
+
+  @Test
+  void aLogIsCompactedBeforeItReachesItsLimit() {
+    long compacted = LogFile.MAX_LENGTH / 2;
+
+    assertThat(LogWriter.isCompactionDue(compacted + (1 << 20), compacted)).isFalse();
+    assertThat(LogWriter.isCompactionDue(LogFile.MAX_LENGTH - (1 << 20), compacted)).isTrue();
+  }
+
+  @Test
+  void aTransactionThatCouldNotBeReadIsRefused() throws IOException {
+    long before = Files.size(path);
+    try (LogFile file = LogFile.open(path, true)) {
+      file.read(null);
+
+      assertThatExceptionOfType(RefusedException.class)
+          .isThrownBy(() -> file.append(LogFile.MAX_LENGTH, new byte[1]));
+    }
+    assertThat(Files.size(path)).isEqualTo(before);
   }
 
   private static LayerRow layer(long id, NodeRole role) {
