@@ -49,7 +49,6 @@ public record Manifest(
   private static final int FORMAT = 1;
   private static final Pattern DEVICE = Pattern.compile("\\w[\\w-]{0,63}");
   private static final Pattern STATE_FILE = Pattern.compile("definition|file-[\\w.-]{1,200}");
-  private static final long LARGEST_STATE_FILE = 256L << 20;
 
   /// @param file its raw image in the tree
   /// @param id of the disk at the source
@@ -273,7 +272,7 @@ public record Manifest(
       if (!STATE_FILE.matcher(file).matches()) {
         throw new IllegalArgumentException("a file of the VM has an invalid name");
       }
-      files.put(file, Json.number(json.path("files"), file, LARGEST_STATE_FILE));
+      files.put(file, Json.number(json.path("files"), file, ReplicaState.MAX_FILE_BYTES));
     }
     return new ReplicaState(
         id(json, "id"),

@@ -38,6 +38,13 @@ public record ReplicaState(
   /// peers transfer it as a file of the VM.
   public static final String BOOT_DEFINITION = FILE + "boot-definition";
 
+  /// The largest definition that a replica may have.
+  public static final long MAX_DEFINITION_BYTES = 10L << 20;
+
+  /// The largest other file, except [#MEMORY]. The UEFI variables of an Arm guest have 64 MiB, and
+  /// a little more as a qcow2 image.
+  public static final long MAX_FILE_BYTES = 256L << 20;
+
   /// The [#vmId] of a state that a copy has inherited. Its definition has the original's UUID and
   /// MAC addresses. All copies share this value, so it identifies no VM.
   public static final UUID INHERITED = new UUID(0, 0);

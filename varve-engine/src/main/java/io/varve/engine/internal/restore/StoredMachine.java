@@ -41,11 +41,6 @@ import org.jspecify.annotations.Nullable;
 /// @param lost null unless the restore defines the domain of a registered VM again
 record StoredMachine(
     String definition, List<VmFile> files, @Nullable String identity, @Nullable LostDomain lost) {
-  private static final long LARGEST_DEFINITION = 4 << 20;
-
-  /// The UEFI variables of an Arm guest have 64 MiB.
-  private static final long LARGEST_FILE = 64 << 20;
-
   /// Null unless the snapshot is of a libvirt domain.
   static @Nullable StoredMachine read(
       ReplicaReader reader,
@@ -69,7 +64,7 @@ record StoredMachine(
       try (FileStorage copy = fence.createStaged(Path.of("file" + files.size()), LockMode.NONE)) {
         VarveException damage =
             RestoreFetch.damageOf(
-                () -> copy.write(0, ByteBuffer.wrap(content(reader, state, name, LARGEST_FILE))));
+                () -> copy.write(0, ByteBuffer.wrap(content(reader, state, name))));
         if (damage == null) {
           files.add(new VmFile(file, copy.path()));
         } else if (spec.allowDamage()) {
@@ -189,7 +184,7 @@ record StoredMachine(
             ? ReplicaState.BOOT_DEFINITION
             : ReplicaState.DEFINITION;
     try {
-      String definition = new String(content(reader, state, file, LARGEST_DEFINITION), UTF_8);
+      String definition = new String(content(reader, state, file), UTF_8);
       return definition.stripLeading().startsWith("<") ? definition : null;
     } catch (VarveException e) {
       throw DamagedReads.isDamage(e)
@@ -202,8 +197,11 @@ record StoredMachine(
     }
   }
 
-  private static byte[] content(
-      ReplicaReader reader, ReplicaState state, String file, long largest) {
+  static byte[] content(ReplicaReader reader, ReplicaState state, String file) {
+    long largest =
+        file.equals(ReplicaState.DEFINITION) || file.equals(ReplicaState.BOOT_DEFINITION)
+            ? ReplicaState.MAX_DEFINITION_BYTES
+            : ReplicaState.MAX_FILE_BYTES;
     ByteArrayOutputStream bytes =
         new ByteArrayOutputStream() {
           @Override
