@@ -3,6 +3,7 @@ package io.varve.engine.internal.cluster;
 
 import io.varve.engine.DamagedException;
 import io.varve.engine.ProblemCode;
+import io.varve.engine.RefusedException;
 import io.varve.engine.internal.pool.Context;
 import io.varve.engine.internal.pool.Fence;
 import io.varve.engine.internal.pool.Ownership;
@@ -60,8 +61,15 @@ record FirmwareCopies(Context context) {
     ByteArrayOutputStream bytes = new ByteArrayOutputStream();
     DataOutputStream out = new DataOutputStream(bytes);
     for (VmFile file : files) {
-      byte[] content = Files.readAllBytes(file.file());
       out.writeUTF(file.name());
+      if (Files.size(file.file()) > MAX_BYTES - Integer.BYTES - out.size()) {
+        throw new RefusedException(
+            ProblemCode.NOT_ALLOWED_HERE,
+            "%s: the UEFI variables and TPM state of a VM may have %d MiB together"
+                .formatted(file.file(), MAX_BYTES >> 20),
+            "Check that the VM's definition names the right file.");
+      }
+      byte[] content = Files.readAllBytes(file.file());
       out.writeInt(content.length);
       out.write(content);
     }
