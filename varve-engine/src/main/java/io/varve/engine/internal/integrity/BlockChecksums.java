@@ -14,6 +14,10 @@ import org.jspecify.annotations.Nullable;
 final class BlockChecksums {
   private static final long MAGIC = 0x5641525653554d31L;
   static final int HEADER = 60;
+
+  /// The encoding is one array, which is enough for nearly 32 TiB of data.
+  static final int MAX_BYTES = Integer.MAX_VALUE - 8;
+
   private static final int RUN = 17;
   private static final UUID NONE = new UUID(0, 0);
 
@@ -69,7 +73,7 @@ final class BlockChecksums {
 
   /// The longest encoding for a disk of this size.
   static long maxBytes(long size) {
-    return HEADER + 4 + (size / Blocks.SIZE + 1) * (RUN + 4);
+    return Math.min(MAX_BYTES, HEADER + 4 + (size / Blocks.SIZE + 1) * (RUN + 4));
   }
 
   long dataBytes() {

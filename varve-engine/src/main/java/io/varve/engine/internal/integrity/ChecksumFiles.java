@@ -57,7 +57,7 @@ final class ChecksumFiles {
   BlockChecksums load(UUID layer) throws IOException {
     BlockChecksums known = loaded.get(layer);
     if (known == null) {
-      known = read(layer, Integer.MAX_VALUE - 8, BlockChecksums::decode);
+      known = read(layer, BlockChecksums.MAX_BYTES, BlockChecksums::decode);
       loaded.put(layer, known);
     }
     return known;

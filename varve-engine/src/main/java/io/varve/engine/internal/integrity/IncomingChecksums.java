@@ -32,7 +32,7 @@ public final class IncomingChecksums {
 
   /// The most that the checksums of a disk of this size can take.
   public static long maxBytes(long size) {
-    return Math.min(1L << 30, BlockChecksums.maxBytes(size));
+    return BlockChecksums.maxBytes(size);
   }
 
   /// Takes the next range that is written. Keeps the buffer's position.

@@ -33,12 +33,6 @@ final class StateOffers {
   /// Three of these fit into a line, at nine encoded bytes for a character.
   private static final int MAX_TEXT = 512;
 
-  /// A definition is read into memory.
-  private static final long MAX_DEFINITION = 10L << 20;
-
-  /// The UEFI variables of an Arm guest have 64 MiB.
-  private static final long MAX_FILE = 256L << 20;
-
   private static final long MAX_MEMORY = 1L << 50;
 
   private StateOffers() {}
@@ -124,12 +118,29 @@ final class StateOffers {
     int entries = texts.size() + state.files().size();
     texts.addAll(List.of(state.vm(), state.name(), Objects.toString(state.program(), "")));
     if (entries > MAX_ENTRIES || texts.stream().anyMatch(text -> text.length() > MAX_TEXT)) {
-      throw new RefusedException(
-          ProblemCode.DAMAGED_STREAM,
+      throw unlistable(
+          state,
           "a VM state may have %d disks and files, and names of %d characters"
-              .formatted(MAX_ENTRIES, MAX_TEXT),
-          "Delete that VM snapshot at the source.");
+              .formatted(MAX_ENTRIES, MAX_TEXT));
     }
+    state
+        .files()
+        .forEach((file, size) -> {
+          if (!FILE_NAME.matcher(file).matches()) {
+            throw unlistable(state, "the name of its file '%s' is not allowed".formatted(file));
+          }
+          if (size > maxSize(file)) {
+            throw unlistable(
+                state, "its file '%s' has more than %d MiB".formatted(file, maxSize(file) >> 20));
+          }
+        });
+  }
+
+  private static RefusedException unlistable(ReplicaState state, String reason) {
+    return new RefusedException(
+        ProblemCode.DAMAGED_STREAM,
+        "%.64s@%.64s cannot be replicated: %s".formatted(state.vm(), state.name(), reason),
+        "Change the VM accordingly, and delete that VM snapshot at the source.");
   }
 
   /// The part of a state that concerns some of its disks. Memory is useless without all of them.
@@ -180,6 +191,7 @@ final class StateOffers {
   }
 
   static void write(WireProtocol wire, ReplicaState state) throws IOException {
+    requireListable(state);
     wire.line(
         "state",
         state.id(),
@@ -238,10 +250,14 @@ final class StateOffers {
     if (!FILE_NAME.matcher(file.raw(1)).matches()) {
       throw file.invalid();
     }
-    return switch (file.raw(1)) {
-      case ReplicaState.DEFINITION -> MAX_DEFINITION;
+    return maxSize(file.raw(1));
+  }
+
+  private static long maxSize(String file) {
+    return switch (file) {
+      case ReplicaState.DEFINITION -> ReplicaState.MAX_DEFINITION_BYTES;
       case ReplicaState.MEMORY -> MAX_MEMORY;
-      default -> MAX_FILE;
+      default -> ReplicaState.MAX_FILE_BYTES;
     };
   }
 }

@@ -127,7 +127,16 @@ final class WireProtocol {
   }
 
   void refuse(VarveException why) throws IOException {
-    line("refused", why.code(), why.reason(), why.cure());
+    line("refused", why.code(), shortened(why.reason()), shortened(why.cure()));
+  }
+
+  /// Two such texts fit into a line.
+  private static String shortened(String text) {
+    String shown = text;
+    while (URLEncoder.encode(shown, StandardCharsets.UTF_8).length() > LONGEST_LINE / 2 - 64) {
+      shown = shown.substring(0, shown.length() / 2) + "...";
+    }
+    return shown;
   }
 
   /// The next line.
