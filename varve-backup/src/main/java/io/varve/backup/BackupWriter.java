@@ -245,7 +245,10 @@ final class BackupWriter {
       return null;
     }
     try {
-      Tree tree = trees.computeIfAbsent(earlier.backup.tree(), id -> blobs.readTree(Id.parse(id), earlier.backup.manifest().files()));
+      Tree tree =
+          trees.computeIfAbsent(
+              earlier.backup.tree(),
+              id -> blobs.readTree(Id.parse(id), earlier.backup.manifest().files()));
       return new DiskUpload.Base(
           earlier.snapshot,
           repository.parse(earlier.backup.label(), () -> ChunkList.of(earlier.disk, tree)));

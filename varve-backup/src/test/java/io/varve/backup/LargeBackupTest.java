@@ -165,7 +165,8 @@ class LargeBackupTest {
           ByteBuffer first = ByteBuffer.allocate(1);
           content.read(0, first);
           assertThat(first.get(0)).isEqualTo((byte) disk);
-          assertThat(content.map(0, size)).containsExactly(new SnapshotContent.Extent(0, chunkSize));
+          assertThat(content.map(0, size))
+              .containsExactly(new SnapshotContent.Extent(0, chunkSize));
         }
       }
     }

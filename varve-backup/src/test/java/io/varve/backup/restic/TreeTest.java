@@ -66,7 +66,8 @@ class TreeTest {
 
     assertThat(Tree.fits(1, Tree.MAX_LENGTH / blob)).isFalse();
     assertThat(Tree.fits((int) (Tree.MAX_LENGTH / node), 0)).isFalse();
-    assertThat((double) Zstd.compress(json, ResticRepository.COMPRESSION_LEVEL).length / json.length)
+    assertThat(
+            (double) Zstd.compress(json, ResticRepository.COMPRESSION_LEVEL).length / json.length)
         .isLessThan((double) Tree.MAX_STORED_LENGTH / Tree.MAX_LENGTH);
   }
 
