@@ -24,7 +24,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
 
 /// A libguestfs appliance, driven through guestfish. Its kernel activates LVM and replays the XFS
-/// and Btrfs logs, which no user-space tool can do. It runs until its [Workspace] closes. Not
+/// and Btrfs logs, which no user-space tool can do. It runs until its [MountSpace] closes. Not
 /// thread-safe.
 final class Appliance {
   private static final String SETTINGS = "LIBGUESTFS_BACKEND_SETTINGS";
@@ -33,7 +33,7 @@ final class Appliance {
   /// The characters that LVM allows. Other names must not reach a guestfish command.
   private static final String LV_PATH = "/dev/[\\w+.-]+/[\\w+.-]+";
 
-  private final Workspace workspace;
+  private final MountSpace workspace;
   private final List<GuestDisks.Disk> disks;
   private final Process process;
   private final Writer input;
@@ -44,7 +44,7 @@ final class Appliance {
   /// The output of a command, and its error messages.
   private record Reply(List<String> lines, String error) {}
 
-  private Appliance(Workspace workspace, List<GuestDisks.Disk> disks, Process process) {
+  private Appliance(MountSpace workspace, List<GuestDisks.Disk> disks, Process process) {
     this.disks = disks;
     this.workspace = workspace;
     this.process = process;
@@ -56,13 +56,11 @@ final class Appliance {
   static Appliance launch(
       Tool guestfish,
       Map<String, String> environment,
-      Workspace workspace,
+      MountSpace workspace,
       List<GuestDisks.Disk> disks)
       throws IOException {
-    ProcessBuilder command =
-        guestfish.command("--no-sync").redirectInput(ProcessBuilder.Redirect.PIPE);
-    configure(command, environment, workspace);
-    Appliance appliance = new Appliance(workspace, disks, workspace.start(command));
+    Appliance appliance =
+        new Appliance(workspace, disks, workspace.guestfish(guestfish, settings(environment)));
     for (GuestDisks.Disk disk : disks) {
       Path socket = workspace.directory().resolve("nbd" + disks.indexOf(disk));
       disk.window().export(0, socket);
@@ -85,7 +83,7 @@ final class Appliance {
         guestfish
             .command(Stream.concat(Stream.of("--ro", "-i"), drives.stream()).toArray())
             .redirectInput(ProcessBuilder.Redirect.PIPE);
-    configure(command, context.environment(), workspace);
+    configure(command, settings(context.environment()), workspace);
     Appliance appliance = new Appliance(workspace, List.of(), workspace.start(command));
     appliance.input.write("echo\n");
     appliance.input.flush();
@@ -100,16 +98,19 @@ final class Appliance {
     return appliance;
   }
 
-  static void configure(
-      ProcessBuilder command, Map<String, String> environment, Workspace workspace)
-      throws IOException {
+  static void configure(ProcessBuilder command, String settings, Workspace workspace) {
     Map<String, String> variables = command.environment();
     // The libvirt backend runs QEMU as another user, who cannot open the socket.
     variables.put("LIBGUESTFS_BACKEND", "direct");
     variables.put("LIBGUESTFS_TMPDIR", workspace.directory().toString());
     variables.put("XDG_RUNTIME_DIR", workspace.directory().toString());
+    variables.put(SETTINGS, settings);
+  }
+
+  /// The backend settings of libguestfs.
+  static String settings(Map<String, String> environment) throws IOException {
     // Nested KVM can hang instead of failing, and libguestfs then never falls back to TCG.
-    variables.put(SETTINGS, environment.getOrDefault(SETTINGS, hostIsVm() ? "force_tcg" : ""));
+    return environment.getOrDefault(SETTINGS, hostIsVm() ? "force_tcg" : "");
   }
 
   private static boolean hostIsVm() throws IOException {
@@ -251,12 +252,12 @@ final class Appliance {
         paths, String.join("", require("btrfs-subvolume-get-default " + point, failure)));
   }
 
-  /// Exposes the mounted volumes below [Workspace#files]. No other call may follow.
+  /// Exposes the mounted volumes below [MountSpace#files]. No other call may follow.
   void expose() throws IOException {
     Path point = Files.createDirectories(workspace.files());
     Reply reply = send("mount-local " + quoted(point.toString()) + " readonly:true");
     if (!reply.error.isEmpty()) {
-      throw Workspace.mountFailure("guestfish", String.join(" ", reply.lines) + reply.error);
+      throw workspace.mountFailure("guestfish", String.join(" ", reply.lines) + reply.error);
     }
     input.write("mount-local-run\n");
     input.flush();

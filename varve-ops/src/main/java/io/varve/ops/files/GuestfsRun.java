@@ -22,7 +22,7 @@ public final class GuestfsRun {
     try (Workspace workspace = new Workspace()) {
       Path log = workspace.directory().resolve("output");
       ProcessBuilder command = tool.command(arguments.toArray()).redirectOutput(log.toFile());
-      Appliance.configure(command, context.environment(), workspace);
+      Appliance.configure(command, Appliance.settings(context.environment()), workspace);
       Process process = workspace.start(command);
       for (int second = 0; second < TIMEOUT_MINUTES * 60; second++) {
         context.progress(phase, 0, 0);

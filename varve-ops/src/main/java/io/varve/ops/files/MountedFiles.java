@@ -83,6 +83,9 @@ record MountedFiles(Path root, boolean ntfs) implements GuestFiles {
       Path next = name.equals("..") && at.equals(root) ? root : at.resolve(name).normalize();
       if (!Files.isDirectory(at, LinkOption.NOFOLLOW_LINKS)
           || Files.notExists(next, LinkOption.NOFOLLOW_LINKS)) {
+        if (!Files.isDirectory(root)) {
+          throw new IOException("the program that reads the file system has exited");
+        }
         throw GuestFiles.missing(path, "");
       }
       if (names.isEmpty() || entry(next).kind() != GuestFile.Kind.LINK) {

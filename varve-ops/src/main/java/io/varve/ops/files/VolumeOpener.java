@@ -163,7 +163,7 @@ final class VolumeOpener implements Closeable {
 
   private Opened openNtfs(GuestDisks.Disk disk, Partition partition) throws IOException {
     Tool ntfs3g = require("ntfs-3g", "ntfs-3g");
-    Workspace space = workspace();
+    MountSpace space = workspace();
     Path file = asFile(space, disk, partition, "-r");
     Path root = space.files();
     // With ro, ntfs-3g also accepts a volume that Windows left dirty or hibernated.
@@ -233,14 +233,14 @@ final class VolumeOpener implements Closeable {
     }
   }
 
-  private Workspace workspace() throws IOException {
-    Workspace space = new Workspace();
+  private MountSpace workspace() throws IOException {
+    MountSpace space = MountSpace.open();
     workspaces.add(space);
     return space;
   }
 
   /// @param option of nbdfuse: `-r` for read-only, or `-s` for one writing thread
-  private Path asFile(Workspace space, GuestDisks.Disk disk, Partition partition, String option)
+  private Path asFile(MountSpace space, GuestDisks.Disk disk, Partition partition, String option)
       throws IOException {
     Path socket = space.directory().resolve("nbd");
     disk.window().export(partition.start(), socket);

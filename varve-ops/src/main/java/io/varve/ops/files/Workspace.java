@@ -1,9 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.ops.files;
 
-import io.varve.api.ApiException;
 import io.varve.ops.io.Tool;
-import java.io.Closeable;
 import java.io.IOException;
 import java.io.InterruptedIOException;
 import java.io.UncheckedIOException;
@@ -15,13 +13,11 @@ import java.util.List;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
 
-/// A private temporary directory with its FUSE mounts and helper processes.
+/// A private temporary directory, whose programs are children of this process.
 ///
 /// A small shell process removes the mounts and the directory when its input closes, so they are
 /// also removed if Varve is killed. The helpers exit when their mounts are gone.
-final class Workspace implements Closeable {
-  private static final int TIMEOUT_SECONDS = 30;
-
+final class Workspace implements MountSpace {
   private static final String CLEANUP =
       """
       trap '' HUP INT TERM PIPE
@@ -32,10 +28,6 @@ final class Workspace implements Closeable {
       chmod -R u+rwX "$1"/copies >/dev/null 2>&1
       rm -rf --one-file-system "$1"
       """;
-
-  private static final List<String> NO_FUSE =
-      List.of(
-          "Permission denied", "not permitted", "privilege", "/dev/fuse", "modprobe", "fusermount");
 
   private final Path directory;
   private final Process cleanup;
@@ -51,18 +43,9 @@ final class Workspace implements Closeable {
     Runtime.getRuntime().addShutdownHook(hook);
   }
 
-  Path directory() {
+  @Override
+  public Path directory() {
     return directory;
-  }
-
-  /// The mount point for the volume as one file.
-  Path disk() {
-    return directory.resolve("disk");
-  }
-
-  /// The mount point for the guest's directory tree.
-  Path files() {
-    return directory.resolve("files");
   }
 
   /// The directory for copies of guest files, which may have any permissions.
@@ -76,34 +59,32 @@ final class Workspace implements Closeable {
     return helpers.getLast();
   }
 
-  /// Starts a FUSE program in the foreground and waits for its mount.
-  ///
-  /// @param point [#disk] or [#files]
-  /// @throws ApiException if this user cannot mount
-  void mount(Path point, Tool tool, Object... arguments) throws IOException {
+  @Override
+  public void mount(Path point, Tool tool, Object... arguments) throws IOException {
     Files.createDirectory(point);
     Path log = Path.of(point + ".log");
     Process program = start(tool.command(arguments).redirectOutput(log.toFile()));
-    Object device = Files.getAttribute(directory, "unix:dev");
-    for (int i = 0; i < TIMEOUT_SECONDS * 100 && !exits(program, 10); i++) {
-      if (!Files.getAttribute(point, "unix:dev").equals(device)) {
-        return;
-      }
+    if (!awaitMount(point, millis -> exits(program, millis))) {
+      throw mountFailure(
+          String.valueOf(tool.program().getFileName()),
+          new String(Files.readAllBytes(log), StandardCharsets.UTF_8));
     }
-    throw mountFailure(
-        String.valueOf(tool.program().getFileName()),
-        new String(Files.readAllBytes(log), StandardCharsets.UTF_8));
   }
 
-  /// @throws ApiException if the output shows that this user cannot mount
-  static IOException mountFailure(String program, String output) {
-    String message =
-        "%s cannot mount the snapshot: %s"
-            .formatted(program, output.strip().lines().findFirst().orElse("no message"));
-    if (NO_FUSE.stream().anyMatch(output::contains)) {
-      throw ApiException.usage(message, "run the command as root, on a host that has /dev/fuse");
-    }
-    return new IOException(message);
+  @Override
+  public Process guestfish(Tool guestfish, String settings) throws IOException {
+    ProcessBuilder command =
+        guestfish.command("--no-sync").redirectInput(ProcessBuilder.Redirect.PIPE);
+    Appliance.configure(command, settings, this);
+    return start(command);
+  }
+
+  @Override
+  public String mountFix() throws IOException {
+    return MountHelper.isNeeded()
+        ? "this process lacks CAP_SYS_ADMIN; start the helper that mounts for it: systemctl start"
+            + " varve-mount.socket (a container without systemd needs that capability)"
+        : "run the command as root, on a host that has /dev/fuse";
   }
 
   static boolean exits(Process program, long millis) throws IOException {
@@ -126,12 +107,12 @@ final class Workspace implements Closeable {
     helpers.reversed().forEach(Workspace::kill);
     try {
       for (Process helper : helpers) {
-        exits(helper, TIMEOUT_SECONDS * 1000L);
+        exits(helper, TIMEOUT.toMillis());
       }
     } finally {
       cleanup.getOutputStream().close();
     }
-    if (!exits(cleanup, TIMEOUT_SECONDS * 1000L) || cleanup.exitValue() != 0) {
+    if (!exits(cleanup, TIMEOUT.toMillis()) || cleanup.exitValue() != 0) {
       throw new IOException("cannot unmount and remove " + directory);
     }
   }

@@ -5,5 +5,6 @@
 ///
 /// The host kernel never parses guest data. The snapshot is exported over NBD with a scratch
 /// overlay, and user-space programs read the export: e2fsprogs for ext, ntfs-3g for NTFS, and a
-/// libguestfs appliance for XFS, Btrfs, FAT and LVM.
+/// libguestfs appliance for XFS, Btrfs, FAT and LVM. They need FUSE mounts; a process that may not
+/// mount runs them in the [io.varve.ops.files.MountHelper].
 package io.varve.ops.files;
