@@ -1,25 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
 # Installs the .deb in a container with systemd (see "machine"), and runs commands under the
 # restrictions of its units. /given/device has the major and minor number of a free block device.
-set -eEuo pipefail
-trap 'printf "units: line %s failed: %s\n" $LINENO "$BASH_COMMAND" >&2; journalctl -o cat -u "varve-*" >&2' ERR
-cd
-
-await() {
-  local deadline=$((SECONDS + 200))
-  until "$@"; do
-    [ $SECONDS -lt $deadline ]
-    sleep 0.1
-  done
-}
-has() { grep -E -- "$1" <<<"$2" >/dev/null; }
-show() { systemctl show --value -p "$2" "$1"; }
+. /given/service.sh
 api() { curl -sS --fail-with-body --unix-socket /run/varve/varve-api.sock "http://varve/api/v1/$1" -d "$2"; }
-nas() { varve --home /srv/nas/home "$@"; }
 
-# Container images forbid maintainer scripts to start and stop services.
-rm -f /usr/sbin/policy-rc.d
-dpkg --no-triggers --force-unsafe-io -i /given/*.deb
 [ "$(show varve-serve ActiveState) $(show varve-upkeep.timer ActiveState)" = 'inactive inactive' ]
 for unit in libvirtd virtqemud libvirt-guests; do
   has "\b$unit.service" "$(show varve-upkeep After)"
@@ -30,14 +14,7 @@ for unit in varve-serve varve-upkeep; do
   [ "$(show $unit DevicePolicy)$(show $unit DeviceAllow)" = auto ]
 done
 
-# A second home receives replicas through ssh on the container's own loopback interface.
-mkdir -p .ssh /run/sshd
-ssh-keygen -q -t ed25519 -N '' -f .ssh/id_ed25519
-ssh-keygen -q -t ed25519 -N '' -f host-key
-echo "nas $(<host-key.pub)" >.ssh/known_hosts
-echo "restrict,command=\"varve --home /srv/nas/home disk receive main\" $(<.ssh/id_ed25519.pub)" >.ssh/authorized_keys
-/usr/sbin/sshd -f /dev/null -h "$PWD/host-key" -o ListenAddress=127.0.0.1 -o UsePAM=yes
-nas pool create main /srv/nas/pool
+start_sshd 'disk receive main'
 
 # A disk on a block device, and one that a QEMU of another user has open.
 mknod /dev/lun b $(</given/device)
@@ -87,6 +64,12 @@ api pools/main/disks/shop/snapshots '{"name":"api"}'
 api copies '{"what":"main/shop","to":"nas:main","noSnapshot":true}'
 has 'main/shop@api' "$(nas snapshot find -H)"
 api pools/san/disks/db/snapshots '{"name":"api"}'
+# The directories of a pool that a group shares are set-group-ID.
+install -d -m 2775 -g nogroup /srv/team
+api pools '{"name":"team","folder":"/srv/team"}'
+[ "$(stat -c '%G %a' /srv/team/layers)" = 'nogroup 2775' ]
+# After a takeover, the server kills the QEMU that has lost its disks. CAP_KILL is bit 5.
+[ $((0x$(sed -n 's/^CapEff:\t//p' "/proc/$(show varve-serve MainPID)/status") >> 5 & 1)) = 1 ]
 
 # A cluster's etcd is a unit of its own, which a restart of the server leaves running.
 systemctl disable --now varve-serve
@@ -102,14 +85,20 @@ varve cluster leave
 [ "$(show varve-etcd ActiveState)" != active ]
 
 # An upgrade restarts the server. Removal stops the units, and even a purge keeps all data.
+# The version before it may have had no mount helper.
+systemctl stop varve-mount.socket
 server=$(show varve-serve MainPID)
 /var/lib/dpkg/info/varve.postinst configure 0.0.1
 [ "$(show varve-serve ActiveState)" = active ]
 [ "$(show varve-serve MainPID)" != "$server" ]
+[ "$(show varve-mount.socket ActiveState)" = active ]
 touch /usr/lib/varve/start/log
+mkdir -p /var/cache/varve-mount
 dpkg --no-triggers --purge varve
 [ "$(show varve-serve ActiveState) $(show varve-upkeep.timer ActiveState)" = 'inactive inactive' ]
 [ ! -e /usr/lib/varve ]
+[ ! -e /run/varve-mount/socket ]
+[ ! -e /var/cache/varve-mount ]
 [ -z "$(find /etc/systemd/system -type l -name 'varve-*')" ]
 [ -s /var/lib/varve/catalog.db ]
 [ -s /srv/varve/varve-books ]

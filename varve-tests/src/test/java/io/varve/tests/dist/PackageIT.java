@@ -4,20 +4,12 @@ package io.varve.tests.dist;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
-import io.varve.cli.demo.BootSector;
 import io.varve.ffi.libvirt.LibvirtConnection;
-import io.varve.testkit.Extended;
-import io.varve.testkit.LoopDevice;
-import io.varve.testkit.QemuTools;
-import io.varve.testkit.ScratchFileSystem;
 import io.varve.tests.Checkout;
-import java.io.IOException;
-import java.io.InputStream;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
-import java.util.concurrent.TimeUnit;
 import jdk.jfr.consumer.RecordingFile;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
@@ -28,53 +20,20 @@ import org.junit.jupiter.api.io.TempDir;
 /// program runs. No other Java is in reach.
 @Tag("package")
 class PackageIT {
-  /// The time between two runs of upkeep. From three hours on, retention sees a jump of the clock.
-  private static final int HOURS = Integer.getInteger("varve.iterations", 0) > 0 ? 2 : 42;
-
-  private static final int LONGEST_MINUTES =
-      Integer.getInteger("varve.iterations", 0) > 0 ? 60 : 15;
-
   @TempDir static Path folder;
 
-  private static Path program = Path.of(".");
-  private static String packagingLog = "";
+  private static PackageHost host;
 
   @BeforeAll
   static void install() throws Exception {
-    program = Path.of(System.getProperty("varve.home", "")).toAbsolutePath().normalize();
-    assumeTrue(Files.exists(program.resolve("lib/version")), "nothing is built in " + program);
-    Path root = Checkout.root();
-    assumeTrue(Files.exists(root.resolve(".git")), root + " is no repository");
-
-    run("git clone -q --depth 1 'file://" + root + "' clone", true);
-    if (Files.exists(root.resolve("console/target/built"))) {
-      // Saves installing the console's dependencies and building it a second time.
-      run(
-          "mkdir clone/console/target && cp -R '%s/console/target/page' clone/console/target/"
-                  .formatted(root)
-              + " && touch clone/console/target/built",
-          true);
-    }
-    run("clone/dev/package --fast --out packages --program '" + program + "'", true);
-    packagingLog = Files.readString(folder.resolve("err"));
-    run("rm -rf clone", true);
-
-    // A database of its own, without the packages that this system has.
-    run(
-        """
-        mkdir -p root/var/lib/dpkg/info root/var/lib/dpkg/updates
-        touch root/var/lib/dpkg/status root/var/lib/dpkg/available
-        dpkg --root="$PWD/root" --force-not-root --force-depends --force-script-chrootless \\
-          --force-unsafe-io --log=dpkg.log -i packages/*.deb
-        mkdir 'any where' && tar -C 'any where' -xf packages/*.tar.gz
-        """,
-        true);
+    host = PackageHost.in(folder);
+    host.install();
   }
 
   @Test
   void runsWithoutTheCheckoutThatItWasMadeIn() throws Exception {
     assertWorks(folder.resolve("root/usr/bin/varve"), "one");
-    assertWorks(folder.resolve("any where/varve-" + version(program) + "/bin/varve"), "two");
+    assertWorks(folder.resolve("any where/varve-" + host.version() + "/bin/varve"), "two");
     assertThat(completed("varve snapshot rev")).isEqualTo("revert");
     assertThat(completed("varve snapshot revert one/shop@")).isEqualTo("clean");
     assertThat(completed("varve disk create o")).isEqualTo("one/");
@@ -97,8 +56,8 @@ class PackageIT {
     assertThat(folder.resolve("root/usr/share/cockpit/varve/index.html"))
         .content()
         .contains("../base1/cockpit.js");
-    assertThat(run("root/usr/lib/varve/bin/qemu-img --version", false)).startsWith("qemu-img");
-    assertThat(run("gzip -dc root/usr/share/man/man1/varve-snapshot-create.1.gz", false))
+    assertThat(host.run("root/usr/lib/varve/bin/qemu-img --version", false)).startsWith("qemu-img");
+    assertThat(host.run("gzip -dc root/usr/share/man/man1/varve-snapshot-create.1.gz", false))
         .contains("varve snapshot create shop@before\\-upgrade");
   }
 
@@ -108,7 +67,8 @@ class PackageIT {
     assumeTrue(
         LibvirtConnection.available() || "true".equals(System.getenv("CI")),
         "libvirt is not installed");
-    assertThat(packagingLog)
+    assertThat(folder.resolve("packages/log"))
+        .content()
         .contains("building the start-up caches")
         .doesNotContain("training is incomplete", "training:");
   }
@@ -116,7 +76,7 @@ class PackageIT {
   @Test
   void recordsAProfileWithoutTheEnvironment() throws Exception {
     String variables = "RESTIC_PASSWORD=not-for-others VARVE_PROFILE='a, profile.jfr'";
-    assertThat(run(variables + " root/usr/bin/varve version", false)).startsWith("varve ");
+    assertThat(host.run(variables + " root/usr/bin/varve version", false)).startsWith("varve ");
 
     Path profile = folder.resolve("a, profile.jfr");
     assertThat(RecordingFile.readAllEvents(profile))
@@ -124,172 +84,38 @@ class PackageIT {
     assertThat(profile).content(StandardCharsets.ISO_8859_1).doesNotContain("not-for-others");
   }
 
-  /// Uses all three start-up caches and native libraries on the first x86-64 CPU, which has nothing
-  /// beyond SSE2. The scripts that built the caches also rebuild them in a shared directory.
-  @Test
-  void runsOnTheOldestCpu() throws Exception {
-    assumeTrue("amd64".equals(System.getProperty("os.arch")), "the package is not for x86-64");
-    requireTool("qemu-x86_64");
-    String script =
-        """
-        mkdir oldest && cd oldest && cp -al ../root/usr/lib/varve .
-        java=varve/runtime/bin/java
-        mv $java $java.real
-        printf '#!/bin/sh\nexec qemu-x86_64 -cpu Opteron_G1,-pni "$0.real" "$@"\n' >$java
-        chmod +x $java
-        export PATH=$PWD/varve/bin:$PATH VARVE_HOME=$PWD/home
-        # The JVM must fail if it cannot use a cache.
-        export VARVE_JAVA_OPTS=-XX:AOTMode=on
-        seq 100000 | head -c 64K >data
-        varve pool create old "$PWD/pool"
-        qemu-img convert -f raw -O qcow2 -c -o compression_type=zstd data data.qcow2
-        qemu-img compare data data.qcow2
-        """;
-    assertThat(run(script, false)).endsWith("Images are identical.\n");
-  }
-
-  /// Images of three makers, clones, an upgrade that breaks one, a week by the clock, a copy, and a
-  /// store that gets full: typed as in the guide, with what was installed and nothing else.
-  @Test
-  @Extended
-  void carriesAPersonThroughTheFirstHours() throws Exception {
-    QemuTools.require();
-    assumeTrue(
-        Files.exists(Path.of("/usr/bin/faketime")) || "true".equals(System.getenv("CI")),
-        "faketime is not installed");
-    Path hours = Files.createDirectories(folder.resolve("hours"));
-    Path script = hours.resolve("first-hours.sh");
-    try (InputStream in = PackageIT.class.getResourceAsStream("/hours/first-hours.sh");
-        ScratchFileSystem store = ScratchFileSystem.tmpfs(hours, 160 << 20)) {
-      Files.write(script, in.readAllBytes());
-      run("ln -s '" + store.root() + "' hours/usb", false);
-      assertThat(
-              run(
-                  "PATH=$PWD/root/usr/bin:$PATH bash '" + script + "' '" + hours + "' " + HOURS,
-                  false))
-          .contains("20 disks, main/web-001 to main/web-020", "pool main:", "no problems found");
-    }
-  }
-
-  /// Each line of the guide, typed as it stands on a machine that has nothing but the package, and
-  /// what happens to people in between. Takes minutes.
-  @Test
-  void theGuideWorksAsItStands() throws Exception {
-    assumeTrue(Integer.getInteger("varve.iterations", 0) > 0, "only with -Dvarve.iterations=1");
-    assumeTrue("root".equals(System.getProperty("user.name")), "only root starts a machine");
-    Path given = Files.createDirectories(folder.resolve("given"));
-    Files.write(given.resolve("boot-sector"), BootSector.bytes());
-    for (String name : List.of("machine", "guide.sh")) {
-      try (InputStream in = PackageIT.class.getResourceAsStream("/hours/" + name)) {
-        Files.write(given.resolve(name), in.readAllBytes());
-      }
-    }
-    String log =
-        run(
-            """
-            mkdir -p given/varve-dist/target
-            cp -Rl packages given/varve-dist/target/package
-            cp -R '%s/docs/guide' given/
-            bash given/machine given >boot.log 2>&1 || true
-            cat given/log
-            """
-                .formatted(Checkout.root()),
-            true);
-    assertThat(log).contains("the guide works as it stands\n");
-  }
-
   /// What systemd itself finds wrong with the units.
   @Test
   void bringsUnitsThatSystemdTakes() throws Exception {
     assumeTrue(Files.exists(Path.of("/usr/bin/systemd-analyze")), "systemd is not installed");
     String found =
-        run(
+        host.run(
             """
             mkdir units
             for unit in root/usr/lib/systemd/system/*; do
-              sed "s#=/usr/bin/varve#=$PWD/root/usr/bin/varve#" $unit >units/${unit##*/}
+              sed "s#=/usr/bin/varve#=$PWD/root/usr/bin/varve#" $unit \\
+                | sed "s#=/usr/share/varve#=$PWD/root/usr/share/varve#" >units/${unit##*/}
             done
             systemd-analyze verify --man=no units/* 2>&1
             """,
             true);
-    assertThat(found).doesNotContain("varve-upkeep", "varve-serve", "varve-etcd");
-  }
-
-  /// In a container that boots systemd: the maintainer scripts, the timer, and what the commands
-  /// need under the restrictions of the units (ssh, block devices, another user's QEMU).
-  @Test
-  void unitsAllowWhatTheirCommandsNeed() throws Exception {
-    assumeTrue("root".equals(System.getProperty("user.name")), "only root starts a container");
-    requireTool("systemd-nspawn");
-    Path given = Files.createDirectories(folder.resolve("container"));
-    Path scripts = Checkout.root().resolve("varve-tests/src/test/resources/hours");
-    Files.copy(scripts.resolve("machine"), given.resolve("machine"));
-    Files.copy(scripts.resolve("units.sh"), given.resolve("guide.sh"));
-    try (LoopDevice device = LoopDevice.require(given.resolve("lun"), 16 << 20)) {
-      String log =
-          run(
-              """
-              ln packages/*.deb container/
-              printf '%%d %%d' $(stat -c '0x%%t 0x%%T' %s) >container/device
-              timeout 780 bash container/machine container >boot.log 2>&1 || true
-              cat container/log || cat boot.log
-              """
-                  .formatted(device.path()),
-              true);
-      assertThat(log).endsWith("the units work\n");
-    }
-  }
-
-  @Test
-  void theRpmInstallsTheSameProgramAndRemovesIt() throws Exception {
-    requireTool("rpmbuild");
-    // Relocated, with its own database. Its scripts run separately, confined by DPKG_ROOT.
-    String tools =
-        """
-        export DPKG_ROOT=$PWD/rpm-root
-        rpm() { command rpm --dbpath "$PWD/rpm-db" "$@"; }
-        scriptlet() { rpm -qp --qf "%{$1}" packages/*.rpm | sh -s "$2"; }
-        """;
-    String install =
-        """
-        rpm -i --nodeps --noscripts --badreloc --relocate "/=$DPKG_ROOT" packages/*.rpm
-        scriptlet POSTTRANS 1
-        for each in etc usr/bin usr/lib usr/share/{cockpit,man,varve}; do
-          diff -r -x start {root,rpm-root}/$each
-        done
-        mkdir -p rpm-root/etc/systemd/system/timers.target.wants
-        touch rpm-root/etc/systemd/system/timers.target.wants/varve-upkeep.timer
-        touch rpm-root/usr/lib/varve/start/log
-        """;
-    run(tools + install, false);
-    run("VARVE_JAVA_OPTS=-XX:AOTMode=on rpm-root/usr/bin/varve --version", false);
-    String upgrade = "scriptlet PREUN 1; scriptlet POSTUN 1; find rpm-root/etc";
-    assertThat(run(tools + upgrade, false)).contains("varve-upkeep.timer");
-    String remove = "scriptlet PREUN 0; rpm -e --noscripts varve; scriptlet POSTUN 0\n";
-    assertThat(run(tools + remove + "find rpm-root ! -type d", false)).isEmpty();
-  }
-
-  @Test
-  void lintianFindsNoError() throws Exception {
-    requireTool("lintian");
-    String found = run("lintian --no-cfg --fail-on none packages/*.deb", true);
-    assertThat(found.lines()).noneMatch(line -> line.startsWith("E: "));
+    assertThat(found).doesNotContain("varve-upkeep", "varve-serve", "varve-etcd", "varve-mount");
   }
 
   @Test
   void bothPackagesHaveTheManual() throws Exception {
     assumeTrue(Files.exists(Checkout.root().resolve("target/manual/html")), "mdBook has not run");
     assertThat(folder.resolve("root/usr/share/doc/varve/html/index.html")).isNotEmptyFile();
-    Path tar = folder.resolve("any where/varve-" + version(program));
+    Path tar = folder.resolve("any where/varve-" + host.version());
     assertThat(tar.resolve("manual/index.html")).isNotEmptyFile();
   }
 
   @Test
   void bothPackagesHaveTheLicencesOfWhatTheyBundle() throws Exception {
-    Path tar = folder.resolve("any where/varve-" + version(program));
+    Path tar = folder.resolve("any where/varve-" + host.version());
     for (Path doc : List.of(tar, folder.resolve("root/usr/share/doc/varve"))) {
       assertThat(doc.resolve("copyright")).content().contains("Files: runtime/*", "zstd-jni");
-      assertThat(run("cat '" + doc + "'/licenses/*/*", false))
+      assertThat(host.run("cat '" + doc + "'/licenses/*/*", false))
           .contains("Legion of the Bouncy Castle", "QOS.ch", "Apache HttpComponents", "Crawshaw");
     }
     for (Path home : List.of(tar, folder.resolve("root/usr/lib/varve"))) {
@@ -297,18 +123,8 @@ class PackageIT {
     }
   }
 
-  private static void requireTool(String name) {
-    assumeTrue(
-        Files.exists(Path.of("/usr/bin", name)) || "true".equals(System.getenv("CI")),
-        name + " is not installed");
-  }
-
-  private static String version(Path program) throws IOException {
-    return Files.readString(program.resolve("lib/version")).split(" ")[0];
-  }
-
   private static String completedByFish(String line) throws Exception {
-    return run(
+    return host.run(
             """
             export PATH=$PWD/root/usr/bin:$PATH
             fish -N -c "source root/usr/share/fish/vendor_completions.d/varve.fish
@@ -321,7 +137,7 @@ class PackageIT {
 
   /// The line as zsh has it after the key, in a terminal of its own.
   private static String completedByZsh(String line) throws Exception {
-    return run(
+    return host.run(
             """
             export PATH=$PWD/root/usr/bin:$PATH
             cat >press.zsh <<'ZSH'
@@ -358,7 +174,7 @@ class PackageIT {
         echo "${COMPREPLY[*]}"
         """
             .formatted(line);
-    return run(words, false).strip();
+    return host.run(words, false).strip();
   }
 
   private void assertWorks(Path varve, String pool) throws Exception {
@@ -375,43 +191,15 @@ class PackageIT {
         varve disk read %2$s/shop 0 5
         """
             .formatted(varve, pool, folder);
-    assertThat(run(job, false)).startsWith("varve ").endsWith("first");
+    assertThat(host.run(job, false)).startsWith("varve ").endsWith("first");
 
     // What makes it start fast is found, and is good for this Java.
-    run("VARVE_JAVA_OPTS=-Xlog:class+load:file=loaded '" + varve + "' disk list", false);
+    host.run("VARVE_JAVA_OPTS=-Xlog:class+load:file=loaded '" + varve + "' disk list", false);
     long cached =
         Files.readString(folder.resolve("loaded"))
             .lines()
             .filter(l -> l.contains("shared"))
             .count();
     assertThat(cached).isGreaterThan(2000);
-  }
-
-  /// Runs lines of bash that must all succeed, and returns what they print.
-  ///
-  /// @param building false for a user who has no Java and nothing else of ours in the environment
-  private static String run(String lines, boolean building)
-      throws IOException, InterruptedException {
-    Path out = folder.resolve("out");
-    Path err = folder.resolve("err");
-    ProcessBuilder builder =
-        new ProcessBuilder("bash", "-c", "set -e\n" + lines)
-            .directory(folder.toFile())
-            .redirectOutput(out.toFile())
-            .redirectError(err.toFile());
-    if (!building) {
-      builder.environment().clear();
-      builder.environment().put("PATH", "/usr/bin:/bin");
-      builder.environment().put("HOME", folder.toString());
-      builder.environment().put("VARVE_HOME", folder.resolve("home").toString());
-      builder.environment().put("JAVA_HOME", "/no/java");
-    }
-    Process process = builder.start();
-    process.getOutputStream().close();
-    assertThat(process.waitFor(LONGEST_MINUTES, TimeUnit.MINUTES)).isTrue();
-    assertThat(process.exitValue())
-        .as("%s%n%s", lines, Files.readString(err, StandardCharsets.UTF_8))
-        .isZero();
-    return Files.readString(out, StandardCharsets.UTF_8);
   }
 }

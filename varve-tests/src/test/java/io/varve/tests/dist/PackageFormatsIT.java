@@ -1,0 +1,60 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.tests.dist;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.nio.file.Path;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/// The packages, judged by the tools of their distributions.
+@Tag("package")
+class PackageFormatsIT {
+  @TempDir static Path folder;
+
+  private static PackageHost host;
+
+  @BeforeAll
+  static void install() throws Exception {
+    host = PackageHost.in(folder);
+    host.install();
+  }
+
+  @Test
+  void theRpmInstallsTheSameProgramAndRemovesIt() throws Exception {
+    PackageHost.requireTool("rpmbuild");
+    // Relocated, with its own database. Its scripts run separately, confined by DPKG_ROOT.
+    String tools =
+        """
+        export DPKG_ROOT=$PWD/rpm-root
+        rpm() { command rpm --dbpath "$PWD/rpm-db" "$@"; }
+        scriptlet() { rpm -qp --qf "%{$1}" packages/*.rpm | sh -s "$2"; }
+        """;
+    String install =
+        """
+        rpm -i --nodeps --noscripts --badreloc --relocate "/=$DPKG_ROOT" packages/*.rpm
+        scriptlet POSTTRANS 1
+        for each in etc usr/bin usr/lib usr/share/{cockpit,man,varve}; do
+          diff -r -x start {root,rpm-root}/$each
+        done
+        mkdir -p rpm-root/etc/systemd/system/timers.target.wants
+        touch rpm-root/etc/systemd/system/timers.target.wants/varve-upkeep.timer
+        touch rpm-root/usr/lib/varve/start/log
+        """;
+    host.run(tools + install, false);
+    host.run("VARVE_JAVA_OPTS=-XX:AOTMode=on rpm-root/usr/bin/varve --version", false);
+    String upgrade = "scriptlet PREUN 1; scriptlet POSTUN 1; find rpm-root/etc";
+    assertThat(host.run(tools + upgrade, false)).contains("varve-upkeep.timer");
+    String remove = "scriptlet PREUN 0; rpm -e --noscripts varve; scriptlet POSTUN 0\n";
+    assertThat(host.run(tools + remove + "find rpm-root ! -type d", false)).isEmpty();
+  }
+
+  @Test
+  void lintianFindsNoError() throws Exception {
+    PackageHost.requireTool("lintian");
+    String found = host.run("lintian --no-cfg --fail-on none packages/*.deb", true);
+    assertThat(found.lines()).noneMatch(line -> line.startsWith("E: "));
+  }
+}

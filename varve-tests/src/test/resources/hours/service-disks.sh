@@ -1,0 +1,40 @@
+# SPDX-License-Identifier: Apache-2.0
+# varve-serve.service moves, merges, serves and releases the disk of a VM whose QEMU has another user.
+. /given/service.sh
+start_libvirt
+use_server --group libvirt-qemu
+bootable_image /var/lib/libvirt/images/shop.qcow2
+define_domain shop --memorybacking source.type=memfd,access.mode=shared
+virsh -q start shop
+here pool create main /srv/main
+here pool create fast /srv/fast
+source_of() { virsh dumpxml shop | grep -m 1 '<source '; }
+
+# Both pools are on another file system than the image, so the disk is copied while the VM runs.
+varve vm adopt shop --pool main
+here vm snapshot shop@old
+varve vm move shop --pool fast
+has /srv/fast "$(source_of)"
+varve vm delete shop@old --yes
+
+varve vm stop shop --force
+varve vm serve shop
+varve vm start shop
+has nbd "$(source_of)"
+varve vm snapshot shop@served --memory
+systemctl restart varve-serve
+varve snapshot files shop@served /etc/hosts --stdout | cmp - tree/etc/hosts
+virsh -q destroy shop
+varve vm serve shop --off
+varve attach fast/shop --vm shop --vhost
+virsh -q start shop
+has vhost "$(source_of)"
+virsh -q destroy shop
+varve detach fast/shop --vm shop
+
+varve scrub fast
+varve doctor
+mkdir /home/images
+varve vm release shop --to /home/images
+qemu-img compare boot.raw /home/images/*
+echo 'the service works'
