@@ -4,7 +4,7 @@
 start_libvirt
 use_server
 # As much of a Linux system as libguestfs needs to recognize one.
-mkdir -p tree/{bin,etc,lib/systemd,usr/bin,var/lib}
+mkdir -p tree/{bin,etc/systemd/system,lib/systemd,usr/bin,var/lib}
 touch tree/{etc/fstab,lib/systemd/systemd,usr/bin/cloud-init}
 cp /bin/true tree/bin/sh
 printf 'ID=debian\nVERSION_ID=12\n' >tree/etc/os-release

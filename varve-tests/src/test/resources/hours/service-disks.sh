@@ -8,7 +8,7 @@ define_domain shop --memorybacking source.type=memfd,access.mode=shared
 virsh -q start shop
 here pool create main /srv/main
 here pool create fast /srv/fast
-source_of() { virsh dumpxml shop | grep -m 1 '<source '; }
+source_of() { virsh dumpxml shop | grep -A 3 '<disk '; }
 
 # Both pools are on another file system than the image, so the disk is copied while the VM runs.
 varve vm adopt shop --pool main
@@ -16,13 +16,13 @@ here vm snapshot shop@old
 varve vm move shop --pool fast
 has /srv/fast "$(source_of)"
 varve vm delete shop@old --yes
+varve pool collect fast
 
 varve vm stop shop --force
 varve vm serve shop
 varve vm start shop
 has nbd "$(source_of)"
 varve vm snapshot shop@served --memory
-systemctl restart varve-serve
 varve snapshot files shop@served /etc/hosts --stdout | cmp - tree/etc/hosts
 virsh -q destroy shop
 varve vm serve shop --off
