@@ -27,6 +27,13 @@ use_server() {
   export VARVE_TOKEN VARVE_SERVER=https://localhost VARVE_CA=/var/lib/varve/tls/server.crt
 }
 
+# vm protect enables the timer, whose run would race with the test.
+postpone_timer() {
+  mkdir /etc/systemd/system/varve-upkeep.timer.d
+  printf '[Timer]\nOnCalendar=\nOnActiveSec=1d\n' >/etc/systemd/system/varve-upkeep.timer.d/later.conf
+  systemctl daemon-reload
+}
+
 start_libvirt() {
   id libvirt-qemu >/dev/null 2>&1 || useradd -r -d /var/lib/libvirt -s /usr/sbin/nologin libvirt-qemu
   # The container's cgroups and devices are not libvirt's to manage.

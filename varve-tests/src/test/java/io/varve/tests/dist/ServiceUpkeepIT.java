@@ -8,14 +8,14 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/// Mirrors, firmware state, ssh, hooks, boot tests and restic under the installed units.
+/// Mirrors, backups, boot tests, hooks and restic in the installed `varve-upkeep.service`.
 @Tag("package")
 class ServiceUpkeepIT {
   @Test
-  void protectsVmsAndDoesTheScheduledWork(@TempDir Path folder) throws Exception {
+  void doesTheScheduledWork(@TempDir Path folder) throws Exception {
     String log =
         PackageHost.in(folder)
-            .underSystemd("service-upkeep.sh", "nbdfuse", "virt-install", "swtpm", "restic");
+            .underSystemd("service-upkeep.sh", "nbdfuse", "virt-install", "restic");
     assertThat(log).endsWith("the service works\n");
   }
 }
