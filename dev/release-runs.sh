@@ -103,7 +103,7 @@ entry full-guest 'the README with a full Debian guest, through UEFI and with a T
 entry full-guest-11 'the same with libvirt 11' full_guest dev/with-libvirt-backports dev/full-guest/follow-readme
 entry full-guest-clones 'clones of the full guest with cloud-init and with virt-sysprep' full_guest dev/full-guest/clone-template
 entry full-guest-netplan 'clones of a full guest whose netplan file names its MAC address' full_guest dev/full-guest/clone-netplan
-entry package 'the guide, with the installed package under systemd' with_pages campaign tests 1 PackageIT
+entry package 'the guide, with the installed package under systemd' with_pages campaign tests 1 PackageGuideIT
 entry arm64 'a snapshot and a merge with an arm64 Java under qemu-aarch64' arm64
 entry libraries 'a project outside the checkout that uses the libraries' dev/test-libraries
 
