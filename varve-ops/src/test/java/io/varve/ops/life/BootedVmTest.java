@@ -4,6 +4,7 @@ package io.varve.ops.life;
 import static io.varve.api.recovery.DrillOutcome.BOOTED;
 import static io.varve.api.recovery.DrillOutcome.NOT_BOOTED;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.tuple;
 
 import io.varve.api.backup.BackupOperations;
@@ -30,6 +31,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
+import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -144,6 +146,28 @@ final class BootedVmTest {
 
     assertThat(verify("empty-copy", "fast", null)).isEqualTo("empty [0]");
     assertThat(verify("app-copy", "fast", null)).isEqualTo("app [4]");
+  }
+
+  @Test
+  void theReplicasOfTwoVmsWithOneNameAreNotMixedUp() throws IOException {
+    Guest own = create("web", 0);
+    own.snapshot("own");
+    store(Site.VAULT, own);
+    Guest other = Guest.create(site.kvm2, "main", "web", "web", List.of("other"));
+    other.write("vda", 0, 7);
+    other.snapshot("nightly");
+    site.kvm2.call(
+        CopyOperations.SEND, new SendDisks("vm:web", Site.VAULT, false, true, null, false, false));
+    Function<String, String> verify =
+        snapshot -> {
+          String uri = site.nas.libvirt.uri();
+          VerifyVm request = new VerifyVm("web", "vault", snapshot, null, null, uri, null, null);
+          return site.nas.call(VerificationOperations.VERIFY, request).verification().detail();
+        };
+
+    assertThatThrownBy(() -> verify.apply(null)).hasMessageContaining("several VMs");
+    assertThatThrownBy(() -> verify.apply("nightly")).hasMessageContaining("several VMs");
+    assertThat(verify.apply("own")).isEqualTo("web [0]");
   }
 
   @Test

@@ -4,6 +4,7 @@ package io.varve.engine.internal.restore;
 import io.varve.engine.InvalidRequestException;
 import io.varve.engine.NotFoundException;
 import io.varve.engine.ProblemCode;
+import io.varve.engine.RefusedException;
 import io.varve.engine.catalog.CatalogTx;
 import io.varve.engine.catalog.DiskRow;
 import io.varve.engine.catalog.PoolRow;
@@ -21,7 +22,10 @@ import java.io.IOException;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.Comparator;
+import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
@@ -127,8 +131,16 @@ record BootableSnapshot(SavedVmState state, String name, List<Member> disks) {
               .formatted(spec.vm(), String.join(", ", pools)),
           "Name the pool: varve vm verify %s/%s".formatted(pools.getFirst(), spec.vm()));
     }
+    all.removeIf(each -> name != null && !each.name.equals(name));
+    if (registered.isEmpty() && areOfSeveralVms(all)) {
+      throw new RefusedException(
+          ProblemCode.CONFLICT,
+          "several VMs in pool '%s' have or had the name '%s'"
+              .formatted(pools.getFirst(), spec.vm()),
+          "Name a snapshot that only one of them has: varve vm verify %s/%s@SNAPSHOT"
+              .formatted(pools.getFirst(), spec.vm()));
+    }
     return all.stream()
-        .filter(each -> name == null || each.name.equals(name))
         .max(
             Comparator.comparing((BootableSnapshot each) -> context.read(each::isOnCurrentBranch))
                 .thenComparingLong(each -> each.state.record().takenMillis()))
@@ -140,6 +152,21 @@ record BootableSnapshot(SavedVmState state, String name, List<Member> disks) {
                         name == null ? "of " : "",
                         spec.subject() + (name == null ? "" : "@" + name)),
                 "Take one with varve vm snapshot, or replicate the VM to this host."));
+  }
+
+  /// A VM that was registered again has a new id, but keeps its disks.
+  private static boolean areOfSeveralVms(List<BootableSnapshot> snapshots) {
+    Map<UUID, Set<String>> disksByVm = new HashMap<>();
+    for (BootableSnapshot snapshot : snapshots) {
+      UUID vm = snapshot.state.record().permanentVmId();
+      if (vm != null) {
+        Set<String> disks = disksByVm.computeIfAbsent(vm, _ -> new HashSet<>());
+        snapshot.disks.forEach(each -> disks.add(each.disk.address()));
+      }
+    }
+    return disksByVm.values().stream()
+        .anyMatch(
+            one -> disksByVm.values().stream().anyMatch(other -> Collections.disjoint(one, other)));
   }
 
   private static List<Member> members(CatalogTx tx, SavedVmState state) {
