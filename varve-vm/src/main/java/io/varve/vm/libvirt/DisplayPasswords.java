@@ -12,14 +12,15 @@ import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import org.w3c.dom.Element;
 
-/// The passwords of VNC and SPICE displays, which snapshots do not store.
+/// The passwords of VNC, SPICE and RDP displays, which snapshots do not store.
 ///
 /// A comment after the stored XML names each display that had none. Any other display counts as one
 /// that had a password, because earlier releases wrote no such comment. libvirt's QEMU driver
 /// allows one display of each type.
 final class DisplayPasswords {
-  private static final List<String> TYPES = List.of("vnc", "spice");
-  private static final List<String> CREDENTIALS = List.of("passwd", "passwdValidTo", "connected");
+  private static final List<String> TYPES = List.of("vnc", "spice", "rdp");
+  private static final List<String> CREDENTIALS =
+      List.of("username", "passwd", "passwdValidTo", "connected");
   private static final String LOCALHOST = "127.0.0.1";
   private static final Pattern LOOPBACK = Pattern.compile("127(\\.\\d{1,3}){3}|::1|localhost");
 

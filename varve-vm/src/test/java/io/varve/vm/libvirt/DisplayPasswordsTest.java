@@ -33,6 +33,7 @@ class DisplayPasswordsTest {
       strings = {
         "type='vnc'>",
         "type='spice'><listen type='address'/>",
+        "type='rdp' listen='0.0.0.0'>",
         "type='vnc' listen='0.0.0.0' websocket='5700'>",
         "type='spice' listen='::'><listen type='address' address='::'/>",
         "type='vnc'><listen type='address' address='127.0.0.1.example.org'/>",
