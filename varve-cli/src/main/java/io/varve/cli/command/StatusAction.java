@@ -138,7 +138,7 @@ final class StatusAction extends Action {
                   age(Duration.between(drill.time(), status.time()).toSeconds()),
                   drill.outdated() ? "not valid" : VmRestoreDrill.verdict(drill)));
       if (drill.outdated()) {
-        lines.add("  Varve 0.3.0 could boot the wrong VM. Repeat the drill:");
+        lines.add("  Varve 0.3.0 could boot the wrong VM. Repeat the drill, with its options:");
         lines.add(
             "  varve vm restore %s --all --drill --pool POOL"
                 .formatted(ShellWord.of(drill.source())));
