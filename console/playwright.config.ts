@@ -5,6 +5,7 @@ export default defineConfig({
   testDir: "e2e",
   outputDir: "target/e2e",
   reporter: "list",
+  forbidOnly: Boolean(process.env.CI),
   // The tests share one demo site, and each uses other disks of it.
   workers: 1,
   timeout: 480_000,

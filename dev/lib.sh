@@ -8,6 +8,9 @@ say() { printf '%s: %s\n' "$tool" "$*" >&2; }
 find_jdk25 || exit 1
 # The tests find their tools only on the PATH.
 export PATH=$PATH:/usr/sbin:/sbin:/opt/varve-test-tools/bin
+# Some of their file names are not ASCII, and a new system has no locale.
+unset LC_ALL LC_CTYPE
+export LANG=C.UTF-8
 # Selects the cases of Effort.sample, and the order of the classes under a deadline.
 variation=-Dvarve.variation=$(<"$root/dev/test-variation")
 

@@ -39,7 +39,9 @@ export class Site {
           if (url) resolve(url[0]);
         });
       }
-      server.on("exit", () => reject(new Error(`varve ${words.join(" ")} exited:\n${this.output}`)));
+      server.on("exit", () =>
+        reject(new Error(`varve ${words.join(" ")} exited:\n${this.output}`)),
+      );
     });
   }
 
@@ -69,7 +71,9 @@ export class Site {
       .filter((thread) => thread.includes("io.varve."))
       .sort((a, b) => Number(b.includes("BLOCKED")) - Number(a.includes("BLOCKED")))
       .slice(0, 6)
-      .map((thread) => [/"[^"]*"/, /State: \w+/, /io\.varve\.\S+\)/].map((part) => part.exec(thread)))
+      .map((thread) =>
+        [/"[^"]*"/, /State: \w+/, /io\.varve\.\S+\)/].map((part) => part.exec(thread)),
+      )
       .map((parts) => parts.join(" "));
     return [`The server of ${this.folder}:`, ...lines, ...threads].join("\n  ");
   }

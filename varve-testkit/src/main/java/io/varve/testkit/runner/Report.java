@@ -58,6 +58,12 @@ final class Report {
     return outcome.task() instanceof Task.Tests && outcome.passed() + outcome.failed() == 0;
   }
 
+  private boolean wasSkipped(Selector selector) {
+    return outcomes.stream()
+        .filter(outcome -> selector.names(outcome.task()))
+        .allMatch(Report::ranNoTest);
+  }
+
   /// One line for each task, longest first: seconds, a tab, and its name.
   synchronized List<String> times() {
     return outcomes.stream()
@@ -92,7 +98,10 @@ final class Report {
         "%n%d of %d tasks ran; %d were skipped, and %d were left at the deadline.%n",
         outcomes.size() - idle.size(), planned.size(), idle.size(), left.size());
     boolean onlyCommands = planned.stream().allMatch(Task.Command.class::isInstance);
-    boolean passed = failed.isEmpty() && (onlyCommands || sum(Outcome::passed) > 0);
+    List<Selector> unused = options.selectors().stream().filter(this::wasSkipped).toList();
+    unused.forEach(selector -> out.printf("%s was named, but ran no test.%n", selector));
+    boolean passed =
+        failed.isEmpty() && unused.isEmpty() && (onlyCommands || sum(Outcome::passed) > 0);
     out.printf(
         "%d tests passed, %d failed, %d were skipped. The run has %s.%n",
         sum(Outcome::passed),

@@ -35,6 +35,7 @@ class WorkerTest {
   private static final Duration LIMIT = Duration.ofMinutes(5);
 
   @TempDir Path folder;
+  private final List<String> arguments = new ArrayList<>(List.of("-Dvarve.variation=7", "-Dx=a b"));
 
   static class Mixed {
     @Test
@@ -251,6 +252,16 @@ class WorkerTest {
   }
 
   @Test
+  void aRunFailsIfANamedClassRanNoTest() {
+    Outcome skipped =
+        new Outcome(tests("LongIT", 0), 0, 0, 1, Duration.ZERO, Duration.ZERO, "", "", List.of());
+
+    assertThat(summary(outcome(1, 0), skipped)).endsWith("The run has passed.\n");
+    arguments.addAll(List.of("SomeTest", "LongIT"));
+    assertThat(summary(outcome(1, 0), skipped)).endsWith("The run has FAILED.\n");
+  }
+
+  @Test
   void aRunNamesWhatTheDeadlineHasLeft() {
     assertThat(summary(List.of(tests("LateIT", 0)), outcome(1, 0)))
         .contains("LateIT", "1 were left")
@@ -271,7 +282,7 @@ class WorkerTest {
     Report report =
         new Report(
             new PrintStream(text, true, UTF_8),
-            Options.parse(List.of("-Dvarve.variation=7", "-Dx=a b")),
+            Options.parse(arguments),
             Stream.of(outcomes).map(Outcome::task).toList());
     List.of(outcomes).forEach(each -> report.add(each, folder));
     boolean passed =
