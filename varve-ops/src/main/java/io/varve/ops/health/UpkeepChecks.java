@@ -8,6 +8,7 @@ import io.varve.api.hook.HookOperations;
 import io.varve.api.system.FindingCode;
 import io.varve.api.system.Fix;
 import io.varve.api.system.SubjectKind;
+import io.varve.engine.Names;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.model.FailureCause;
 import io.varve.engine.model.FailureCause.Step;
@@ -151,6 +152,8 @@ record UpkeepChecks(OperationContext context, Inventory inventory, Findings foun
     return Stream.concat(
             Stream.ofNullable(subject),
             failure.affects().stream().flatMap(each -> ScheduleSubject.parse(each).stream()))
+        // The boot test of a backup or replica has its source as the name of its VM.
+        .filter(each -> each.kind() != ScheduleSubject.Kind.VM || Names.isValid(each.name()))
         .filter(this::isVisible)
         .flatMap(each ->
             each.kind() == ScheduleSubject.Kind.POOL
