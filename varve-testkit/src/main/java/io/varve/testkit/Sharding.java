@@ -3,6 +3,7 @@ package io.varve.testkit;
 
 import java.lang.reflect.Method;
 import java.util.Optional;
+import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.TestFactory;
 import org.junit.jupiter.api.TestTemplate;
 import org.junit.jupiter.api.extension.ConditionEvaluationResult;
@@ -36,7 +37,9 @@ public final class Sharding implements ExecutionCondition, InvocationInterceptor
 
   @Override
   public void interceptDynamicTest(
-      Invocation<Void> invocation, DynamicTestInvocationContext test, ExtensionContext context)
+      Invocation<@Nullable Void> invocation,
+      DynamicTestInvocationContext test,
+      ExtensionContext context)
       throws Throwable {
     if (!isSelected(context)) {
       throw new TestAbortedException(OTHER_SHARD);
