@@ -16,7 +16,8 @@ export default defineConfig({
     ignoreHTTPSErrors: true,
     reducedMotion: "reduce",
     screenshot: "only-on-failure",
-    trace: { mode: "retain-on-failure", screenshots: false, sources: false },
+    // DOM snapshots would slow down every test.
+    trace: { mode: "retain-on-failure", screenshots: false, snapshots: false, sources: false },
     actionTimeout: 60_000,
   },
   projects: [

@@ -49,7 +49,7 @@ import org.junit.jupiter.api.io.TempDir;
 /// files), everything that was flushed reads as before, the verb has happened or not, and nothing
 /// is left over.
 @Tag("slow")
-@Shards(2)
+@Shards(3)
 final class RecoveryIT {
   private static final int MOST_STEPS = 64;
 

@@ -31,7 +31,7 @@ import org.junit.jupiter.api.parallel.ExecutionMode;
 /// well, by turns; `-Dvarve.iterations=1` runs each with both. `-Dvarve.parity=PART` runs only the
 /// scripts whose path contains PART.
 @Tag("slow")
-@Shards(2)
+@Shards(3)
 class ParityTest {
   private static final boolean ALL = !System.getProperty("varve.iterations", "").isBlank();
 

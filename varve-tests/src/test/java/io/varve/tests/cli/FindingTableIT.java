@@ -31,7 +31,7 @@ import org.junit.jupiter.api.TestFactory;
 /// `-Dvarve.rows=REGEX` selects rows by their names.
 @Tag("libvirt")
 @Tag("essential")
-@Shards(4)
+@Shards(5)
 class FindingTableIT {
   /// The rows that need a cluster are methods in the tests of varve-server.
   private static final Map<FindingCode, String> IN_A_CLUSTER =

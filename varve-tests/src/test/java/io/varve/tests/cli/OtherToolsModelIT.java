@@ -21,7 +21,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 /// The variation deals the tools out to the lives, so that each tool acts once in a run. In the
 /// release tier, each life has all of them.
 @Tag("libvirt")
-@Shards(4)
+@Shards(2)
 class OtherToolsModelIT {
   private static final int LIVES = 4;
 

@@ -26,7 +26,7 @@ import tools.jackson.databind.JsonNode;
 /// libguestfs appliance, so only three of those run by default.
 @Tag("interop")
 @Tag("guest")
-@Shards(2)
+@Shards(4)
 class SnapshotVolumesIT {
   /// Creates `fs.raw`, where the new content of `/hosts` exists only in the journal.
   private static final String DIRTY_EXT =

@@ -10,7 +10,6 @@ import io.varve.testkit.Effort;
 import io.varve.testkit.QemuTools;
 import io.varve.testkit.ReferenceDisk;
 import io.varve.testkit.SeededTest;
-import io.varve.testkit.Shards;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -28,7 +27,6 @@ import org.junit.jupiter.api.io.TempDir;
 /// that was not is there as a whole or not at all (of a write: each sector); no file is left over
 /// and QEMU finds no fault. The history goes on in the next process.
 @Tag("slow")
-@Shards(2)
 class VerbKillIT {
   private static final int KILLS = Effort.scale(3);
   private static final int MOST_STEPS_BEFORE = 12;
