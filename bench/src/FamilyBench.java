@@ -7,7 +7,7 @@ import io.varve.engine.EngineConfig;
 import io.varve.engine.Varve;
 import io.varve.engine.catalog.DiskRow;
 import io.varve.engine.catalog.JobRow;
-import io.varve.engine.internal.metadata.MetadataLogs;
+import io.varve.engine.internal.store.metadata.MetadataLogs;
 import io.varve.engine.model.DiskSpec;
 import io.varve.engine.model.JobState;
 import io.varve.engine.model.PoolSpec;

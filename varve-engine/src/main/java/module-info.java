@@ -21,7 +21,7 @@ module io.varve.engine {
       io.varve.server;
   exports io.varve.engine.model;
   exports io.varve.engine.policy;
-  exports io.varve.engine.internal.host to
+  exports io.varve.engine.internal.store.host to
       io.varve.server;
   exports io.varve.engine.recovery to
       io.varve.ops,

@@ -2,7 +2,7 @@
 package io.varve.engine;
 
 import io.varve.engine.integrity.RepairSource;
-import io.varve.engine.internal.pool.LayerFiles;
+import io.varve.engine.internal.store.pool.LayerFiles;
 import io.varve.image.ExtentKind;
 import io.varve.image.GuestOffset;
 import io.varve.image.LayerExtent;

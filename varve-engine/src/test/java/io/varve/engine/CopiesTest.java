@@ -5,7 +5,7 @@ import static io.varve.engine.TestBed.at;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.varve.engine.internal.lifecycle.RemarkRow;
+import io.varve.engine.internal.store.lifecycle.RemarkRow;
 import io.varve.engine.model.Cadence;
 import io.varve.engine.model.CopyOutcome;
 import io.varve.engine.model.CopyView;

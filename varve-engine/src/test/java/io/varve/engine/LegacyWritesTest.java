@@ -7,10 +7,10 @@ import static io.varve.engine.TestBed.at;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.varve.engine.internal.metadata.MetadataLogs;
-import io.varve.engine.internal.pool.Context;
-import io.varve.engine.internal.pool.PoolDirectory;
-import io.varve.engine.internal.upgrade.LegacyWrites;
+import io.varve.engine.internal.admin.upgrade.LegacyWrites;
+import io.varve.engine.internal.store.metadata.MetadataLogs;
+import io.varve.engine.internal.store.pool.Context;
+import io.varve.engine.internal.store.pool.PoolDirectory;
 import io.varve.engine.model.SnapshotKindChoice;
 import io.varve.engine.serve.DiskHost;
 import io.varve.image.GuestOffset;

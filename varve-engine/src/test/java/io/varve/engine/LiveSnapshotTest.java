@@ -7,8 +7,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
 
 import io.varve.engine.catalog.MemoryCatalog;
-import io.varve.engine.internal.pool.LayerFiles;
-import io.varve.engine.internal.pool.PoolDirectory;
+import io.varve.engine.internal.store.pool.LayerFiles;
+import io.varve.engine.internal.store.pool.PoolDirectory;
 import io.varve.engine.model.DoctorSpec;
 import io.varve.engine.model.SnapshotKindChoice;
 import io.varve.engine.model.SnapshotView;

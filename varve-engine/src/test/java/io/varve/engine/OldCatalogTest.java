@@ -8,7 +8,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
 
 import io.varve.engine.catalog.MemoryCatalog;
-import io.varve.engine.internal.pool.LayerFiles;
+import io.varve.engine.internal.store.pool.LayerFiles;
 import io.varve.engine.model.DiskView;
 import io.varve.engine.model.JobState;
 import io.varve.engine.model.JobView;

@@ -11,7 +11,7 @@ import io.varve.engine.integrity.Damage;
 import io.varve.engine.integrity.Integrity;
 import io.varve.engine.integrity.ScrubResult;
 import io.varve.engine.integrity.ScrubSpec;
-import io.varve.engine.internal.pool.LayerFiles;
+import io.varve.engine.internal.store.pool.LayerFiles;
 import io.varve.engine.model.DiffSpec;
 import io.varve.engine.model.ExportSpec;
 import io.varve.engine.model.PoolSpec;

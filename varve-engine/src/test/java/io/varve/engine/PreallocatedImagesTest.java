@@ -8,7 +8,7 @@ import static org.assertj.core.api.Assertions.within;
 
 import io.varve.engine.integrity.Integrity;
 import io.varve.engine.integrity.ScrubSpec;
-import io.varve.engine.internal.pool.LayerFiles;
+import io.varve.engine.internal.store.pool.LayerFiles;
 import io.varve.engine.model.AdoptSpec;
 import io.varve.engine.model.ApplySpec;
 import io.varve.engine.model.CopyOutcome;

@@ -7,7 +7,7 @@ import static io.varve.engine.TestBed.at;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.varve.engine.internal.pool.Overlays;
+import io.varve.engine.internal.store.pool.Overlays;
 import io.varve.engine.model.DoctorSpec;
 import io.varve.engine.model.VmAdoptSpec;
 import io.varve.engine.model.VmStatus;

@@ -6,9 +6,9 @@ import static io.varve.engine.TestBed.POOL;
 import static io.varve.engine.TestBed.at;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.varve.engine.internal.metadata.MetadataLogs;
-import io.varve.engine.internal.pool.PoolDirectory;
-import io.varve.engine.internal.readers.HeldSpace;
+import io.varve.engine.internal.store.metadata.MetadataLogs;
+import io.varve.engine.internal.store.pool.PoolDirectory;
+import io.varve.engine.internal.store.readers.HeldSpace;
 import io.varve.engine.model.DoctorSpec;
 import io.varve.engine.model.JobState;
 import io.varve.engine.model.SnapshotKindChoice;

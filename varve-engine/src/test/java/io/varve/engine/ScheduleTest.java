@@ -6,7 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.varve.engine.catalog.DiskRow;
-import io.varve.engine.internal.lifecycle.ScheduleRow;
+import io.varve.engine.internal.store.lifecycle.ScheduleRow;
 import io.varve.engine.model.Cadence;
 import io.varve.engine.model.Keep;
 import io.varve.engine.model.Schedule;

@@ -9,8 +9,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.varve.engine.StaleWriterScenarios.Scenario;
 import io.varve.engine.internal.EngineComponents;
-import io.varve.engine.internal.metadata.MetadataLogs;
-import io.varve.engine.internal.pool.Fence;
+import io.varve.engine.internal.store.metadata.MetadataLogs;
+import io.varve.engine.internal.store.pool.Fence;
 import io.varve.engine.model.DoctorReport;
 import io.varve.engine.model.DoctorSpec;
 import io.varve.engine.model.JobState;

@@ -3,7 +3,7 @@ package io.varve.engine;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.varve.engine.internal.lifecycle.SourceId;
+import io.varve.engine.internal.store.lifecycle.SourceId;
 import io.varve.engine.model.SnapshotKindChoice;
 import io.varve.engine.replica.Replicas;
 import io.varve.testkit.MemoryFolder;

@@ -9,7 +9,7 @@ import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
 import io.varve.engine.integrity.Integrity;
 import io.varve.engine.integrity.ScrubResult;
 import io.varve.engine.integrity.ScrubSpec;
-import io.varve.engine.internal.pool.LayerFiles;
+import io.varve.engine.internal.store.pool.LayerFiles;
 import io.varve.engine.model.SnapshotKindChoice;
 import io.varve.engine.replica.SnapshotContent;
 import io.varve.image.storage.FileStorage;

@@ -6,7 +6,7 @@ import static io.varve.engine.TestBed.POOL;
 import static io.varve.engine.TestBed.at;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.varve.engine.internal.pool.BackingName;
+import io.varve.engine.internal.store.pool.BackingName;
 import io.varve.engine.model.DiskSpec;
 import io.varve.engine.model.DiskView;
 import io.varve.engine.model.DoctorReport;

@@ -6,7 +6,7 @@ import static io.varve.engine.TestBed.at;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
 
-import io.varve.engine.internal.journal.Args;
+import io.varve.engine.internal.store.journal.Args;
 import io.varve.engine.model.DiskView;
 import io.varve.engine.model.VmDeleteSpec;
 import io.varve.engine.model.VmSnapshotSpec;

@@ -6,7 +6,7 @@ import static io.varve.engine.TestBed.at;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.varve.engine.internal.replication.source.FollowFiles;
+import io.varve.engine.internal.protection.replication.source.FollowFiles;
 import io.varve.engine.model.Cadence;
 import io.varve.engine.model.DoctorReport;
 import io.varve.engine.model.DoctorSpec;

@@ -7,10 +7,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
 
 import io.varve.engine.TestMachine.Writers;
-import io.varve.engine.internal.metadata.MetadataLogs;
-import io.varve.engine.internal.pool.PoolLocks;
-import io.varve.engine.internal.tree.ResolvedDisk;
-import io.varve.engine.internal.tree.Resolver;
+import io.varve.engine.internal.store.metadata.MetadataLogs;
+import io.varve.engine.internal.store.pool.PoolLocks;
+import io.varve.engine.internal.store.tree.ResolvedDisk;
+import io.varve.engine.internal.store.tree.Resolver;
 import io.varve.engine.model.SnapshotKindChoice;
 import io.varve.engine.model.VmRevertSpec;
 import io.varve.engine.model.VmSnapshotSpec;

@@ -7,9 +7,9 @@ import static org.assertj.core.api.Assertions.assertThatNoException;
 import static org.assertj.core.api.Assertions.tuple;
 
 import io.varve.engine.catalog.DiskRow;
-import io.varve.engine.internal.lifecycle.RemarkRow;
-import io.varve.engine.internal.lifecycle.RemarkRow.Mark;
-import io.varve.engine.internal.lifecycle.ReplicaRow;
+import io.varve.engine.internal.store.lifecycle.RemarkRow;
+import io.varve.engine.internal.store.lifecycle.RemarkRow.Mark;
+import io.varve.engine.internal.store.lifecycle.ReplicaRow;
 import io.varve.engine.model.Cadence;
 import io.varve.engine.model.DiskSpec;
 import io.varve.engine.model.Keep;

@@ -7,8 +7,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.varve.engine.catalog.PoolRow;
-import io.varve.engine.internal.row.RawRow;
-import io.varve.engine.internal.row.RawRows;
+import io.varve.engine.internal.store.row.RawRow;
+import io.varve.engine.internal.store.row.RawRows;
 import io.varve.engine.model.Cadence;
 import io.varve.engine.model.DiskSpec;
 import io.varve.engine.model.Keep;

@@ -8,10 +8,10 @@ import static io.varve.engine.TestBed.at;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.varve.engine.internal.pool.Fence;
-import io.varve.engine.internal.pool.PoolDirectory;
-import io.varve.engine.internal.pool.PoolLocks;
-import io.varve.engine.internal.pool.TestPools;
+import io.varve.engine.internal.store.pool.Fence;
+import io.varve.engine.internal.store.pool.PoolDirectory;
+import io.varve.engine.internal.store.pool.PoolLocks;
+import io.varve.engine.internal.store.pool.TestPools;
 import io.varve.engine.model.DiskSpec;
 import io.varve.engine.model.DoctorReport;
 import io.varve.engine.model.DoctorSpec;

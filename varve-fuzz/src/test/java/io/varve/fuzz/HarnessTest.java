@@ -4,7 +4,7 @@ package io.varve.fuzz;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.varve.engine.internal.pool.Problems;
+import io.varve.engine.internal.store.pool.Problems;
 import io.varve.image.storage.FileAccess;
 import io.varve.image.storage.FileStorage;
 import io.varve.image.storage.LockMode;

@@ -4,7 +4,7 @@ package io.varve.fuzz;
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 
 import io.varve.engine.Varve;
-import io.varve.engine.internal.integrity.ChecksumsTarget;
+import io.varve.engine.internal.disk.integrity.ChecksumsTarget;
 import io.varve.engine.replica.ReplicaReader;
 import io.varve.engine.replica.Replicas;
 import java.io.ByteArrayInputStream;

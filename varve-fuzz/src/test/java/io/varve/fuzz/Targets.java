@@ -2,8 +2,8 @@
 package io.varve.fuzz;
 
 import io.varve.backup.BackupRepositoryTarget;
-import io.varve.engine.internal.integrity.ChecksumsTarget;
-import io.varve.engine.internal.metadata.MetadataLogTarget;
+import io.varve.engine.internal.disk.integrity.ChecksumsTarget;
+import io.varve.engine.internal.store.metadata.MetadataLogTarget;
 import io.varve.image.chain.side.ChainIndexTarget;
 import io.varve.image.qcow2.redo.RedoLogTarget;
 import io.varve.nbd.NbdClientTarget;

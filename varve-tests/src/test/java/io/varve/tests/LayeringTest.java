@@ -57,50 +57,28 @@ class LayeringTest {
           Map.entry("server", Set.of("ffi", "image", "nbd", "vhost", "engine", "api", "ops")),
           Map.entry("cli", Set.of("image", "img", "engine", "catalog", "api", "ops", "server")));
 
-  /// The rooms of the engine from the lowest to the highest; each may know those before it. The one
-  /// without a name puts the parts together.
-  private static final List<String> ROOMS =
+  private static final String INTERNAL = "io.varve.engine.internal";
+
+  /// The engine's parts and their packages, from the lowest to the highest.
+  private static final List<Part> PARTS =
       List.of(
-          ".host",
-          ".pool",
-          ".readers",
-          ".row",
-          ".metadata",
-          ".journal",
-          ".lifecycle",
-          ".state",
-          ".tree",
-          ".drift",
-          ".attach",
-          ".machine",
-          ".guard",
-          ".job",
-          ".open",
-          ".space",
-          ".integrity",
-          ".merge",
-          ".snapshot.storage",
-          ".snapshot.compute",
-          ".snapshot",
-          ".disk",
-          ".clone",
-          ".mirror",
-          ".vm",
-          ".relocate",
-          ".intake",
-          ".refresh",
-          ".doctor",
-          ".diff",
-          ".schedule",
-          ".replication.source",
-          ".replication",
-          ".restore.live",
-          ".restore",
-          ".upgrade",
-          ".serve",
-          ".admin",
-          ".cluster",
-          "");
+          new Part("store", "host pool readers row metadata journal lifecycle state tree"),
+          new Part("access", "drift attach machine guard job open"),
+          new Part(
+              "disk",
+              "space integrity merge snapshot.storage snapshot.compute snapshot core clone diff"),
+          new Part("vm", "mirror core relocate intake refresh serve"),
+          new Part("protection", "schedule replication.source replication restore.live restore"),
+          new Part("admin", "doctor upgrade core cluster"));
+
+  private record Part(String name, String children) {
+    /// The part's own package wires the others, so it is the last.
+    Stream<String> packages() {
+      String own = INTERNAL + "." + name;
+      return Stream.concat(
+          Stream.of(children.split(" ")).map(child -> own + "." + child), Stream.of(own));
+    }
+  }
 
   private static final String[] JSON = {"tools.jackson..", "com.fasterxml.jackson.."};
   private static final String[] SQL = {
@@ -134,45 +112,44 @@ class LayeringTest {
   }
 
   @Test
-  void eachRoomOfTheEngineKnowsOnlyThoseBelow() {
-    String engine = "io.varve.engine.internal";
-    assertThat(ROOMS)
+  void eachPartAndPackageOfTheEngineUsesOnlyThoseBelow() {
+    List<String> order =
+        Stream.concat(PARTS.stream().flatMap(Part::packages), Stream.of(INTERNAL)).toList();
+    assertThat(order)
         .containsAll(
             product.stream()
                 .map(JavaClass::getPackageName)
-                .filter(name -> name.startsWith(engine))
-                .map(name -> name.substring(engine.length()))
+                .filter(name -> name.startsWith(INTERNAL))
                 .toList());
-    for (int i = 0; i < ROOMS.size() - 1; i++) {
-      String[] above =
-          ROOMS.subList(i + 1, ROOMS.size()).stream().map(engine::concat).toArray(String[]::new);
+    for (int i = 0; i < order.size() - 1; i++) {
+      String[] above = order.subList(i + 1, order.size()).toArray(String[]::new);
       check(
           noClasses()
               .that()
-              .resideInAPackage(engine + ROOMS.get(i))
+              .resideInAPackage(order.get(i))
               .should()
               .dependOnClassesThat(resideInAnyPackage(above)));
     }
   }
 
   @ParameterizedTest
-  @CsvSource({"ServerAddress, upgrade", "GuestAddress, upgrade"})
-  void onlyTheMachinePackageInterpretsAddresses(String type, String exception) {
-    String engine = "io.varve.engine.internal.";
-    assertThat(product.contain(engine + "machine." + type)).isTrue();
+  @ValueSource(strings = {"ServerAddress", "GuestAddress"})
+  void onlyTheMachinePackageInterpretsAddresses(String type) {
+    String machine = INTERNAL + ".access.machine";
+    assertThat(product.contain(machine + "." + type)).isTrue();
     noClasses()
         .that()
-        .resideOutsideOfPackages(engine + "machine", engine + exception)
+        .resideOutsideOfPackages(machine, INTERNAL + ".admin.upgrade")
         .should()
         .dependOnClassesThat()
-        .haveFullyQualifiedName(engine + "machine." + type)
+        .haveFullyQualifiedName(machine + "." + type)
         .check(product);
   }
 
   @ParameterizedTest
   @CsvSource({
     "io.varve.engine.vm.VmLink, connect, .*[.]VmLinks",
-    "io.varve.engine.internal.machine.VmLinks, connect, .*[.](VmConnector|GuestMarker)",
+    "io.varve.engine.internal.access.machine.VmLinks, connect, .*[.](VmConnector|GuestMarker)",
     "io.varve.ffi.libvirt.LibvirtConnection, open, io.varve.vm.libvirt[.].*"
   })
   void onlyTheConnectorAndTheDriversConnectToHypervisors(

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.catalog;
 
-import io.varve.engine.internal.metadata.Tables;
+import io.varve.engine.internal.store.metadata.Tables;
 
 /// An in-memory catalog for tests and stateless tools. Transactions are serialized.
 public final class MemoryCatalog implements Catalog {

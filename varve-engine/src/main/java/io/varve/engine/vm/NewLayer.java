@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.vm;
 
-import io.varve.engine.internal.pool.PoolFile;
+import io.varve.engine.internal.store.pool.PoolFile;
 import java.nio.file.Path;
 import java.util.UUID;
 

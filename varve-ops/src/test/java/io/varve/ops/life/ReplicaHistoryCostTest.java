@@ -25,8 +25,8 @@ import org.junit.jupiter.api.io.TempDir;
 @Tag("slow")
 class ReplicaHistoryCostTest {
   private static final String TRACED =
-      "io.varve.engine.internal.diff.CopyOfSnapshot::origin;"
-          + "io.varve.engine.internal.state.SavedVmState::contents";
+      "io.varve.engine.internal.disk.diff.CopyOfSnapshot::origin;"
+          + "io.varve.engine.internal.store.state.SavedVmState::contents";
 
   @TempDir(factory = MemoryFolder.class)
   Path folder;

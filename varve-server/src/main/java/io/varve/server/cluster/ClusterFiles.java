@@ -2,7 +2,7 @@
 package io.varve.server.cluster;
 
 import io.varve.engine.file.AtomicFile;
-import io.varve.engine.internal.host.LocalHost;
+import io.varve.engine.internal.store.host.LocalHost;
 import io.varve.ops.Problems;
 import io.varve.ops.io.Folders;
 import io.varve.ops.json.ApiJson;

@@ -7,7 +7,7 @@ import io.varve.api.ApiException;
 import io.varve.api.cluster.CreateCluster;
 import io.varve.api.cluster.JoinToken;
 import io.varve.api.cluster.RebuildCluster;
-import io.varve.engine.internal.host.LocalHost;
+import io.varve.engine.internal.store.host.LocalHost;
 import io.varve.engine.shared.SharedPools;
 import io.varve.ops.OperationContext;
 import io.varve.ops.failover.VmRecords;

@@ -6,7 +6,7 @@ import static io.varve.server.cluster.ClusterProblems.refused;
 import io.varve.api.ApiException;
 import io.varve.api.cluster.ClusterStatus;
 import io.varve.api.cluster.JoinCluster;
-import io.varve.engine.internal.host.LocalHost;
+import io.varve.engine.internal.store.host.LocalHost;
 import io.varve.engine.shared.SharedPools;
 import io.varve.ops.OperationContext;
 import io.varve.ops.sharing.ClusterResults;

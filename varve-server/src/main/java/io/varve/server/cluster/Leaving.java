@@ -7,7 +7,7 @@ import io.varve.api.ApiException;
 import io.varve.api.cluster.FormerMember;
 import io.varve.api.cluster.LeaveCluster;
 import io.varve.api.cluster.RemoveMember;
-import io.varve.engine.internal.host.LocalHost;
+import io.varve.engine.internal.store.host.LocalHost;
 import io.varve.engine.shared.DiskOwner;
 import io.varve.engine.shared.SharedPools;
 import io.varve.engine.shared.Takeovers;

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.server.cluster;
 
-import io.varve.engine.internal.host.LocalHost;
+import io.varve.engine.internal.store.host.LocalHost;
 import io.varve.ops.Handlers;
 import io.varve.ops.Problems;
 import io.varve.ops.cluster.Cluster;

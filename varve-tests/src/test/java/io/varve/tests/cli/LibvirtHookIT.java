@@ -6,7 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.varve.catalog.SqliteCatalog;
 import io.varve.engine.EngineConfig;
 import io.varve.engine.Varve;
-import io.varve.engine.internal.host.LocalHost;
+import io.varve.engine.internal.store.host.LocalHost;
 import io.varve.engine.model.DoctorReport;
 import io.varve.engine.model.DoctorSpec;
 import io.varve.engine.shared.SharedPools;

@@ -11,7 +11,7 @@ import io.varve.engine.ProblemCode;
 import io.varve.engine.StepHook;
 import io.varve.engine.Varve;
 import io.varve.engine.VarveException;
-import io.varve.engine.internal.pool.LayerFiles;
+import io.varve.engine.internal.store.pool.LayerFiles;
 import io.varve.engine.model.DoctorReport.Ailment;
 import io.varve.engine.model.DoctorReport.Kind;
 import io.varve.engine.model.DoctorSpec;

@@ -9,7 +9,7 @@ import io.varve.engine.StepHook;
 import io.varve.engine.Varve;
 import io.varve.engine.VarveException;
 import io.varve.engine.catalog.MemoryCatalog;
-import io.varve.engine.internal.pool.Fence;
+import io.varve.engine.internal.store.pool.Fence;
 import io.varve.engine.model.DiskSpec;
 import io.varve.engine.model.DoctorSpec;
 import io.varve.engine.model.JobState;

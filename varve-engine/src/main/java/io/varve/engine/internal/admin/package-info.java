@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// Administration of pools and jobs.
+/// Operations on whole pools and hosts: their lists and jobs, checks, upgrades and clusters. It may
+/// depend on every other part.
 package io.varve.engine.internal.admin;

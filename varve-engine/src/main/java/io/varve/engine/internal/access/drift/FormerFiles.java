@@ -1,0 +1,58 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.engine.internal.access.drift;
+
+import io.varve.engine.catalog.CatalogTx;
+import io.varve.engine.catalog.DiskRow;
+import io.varve.engine.internal.store.pool.Context;
+import io.varve.engine.internal.store.row.RowType;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.UUID;
+
+/// The images that a disk's VM has had in its place, such as the one from before its adoption. The
+/// disk's own former layers are recognized by their names.
+///
+/// @param files oldest first
+public record FormerFiles(UUID disk, List<String> files) {
+  private static final int MAX_FILES = 32;
+  private static final RowType<FormerFiles> ROWS =
+      RowType.<FormerFiles>of(
+              "former-files",
+              FormerFiles::disk,
+              (row, out) -> out.id(row.disk).texts(row.files),
+              in -> new FormerFiles(in.id(), in.texts()))
+          .ownedBy(FormerFiles::disk);
+
+  public static List<Path> of(Context context, DiskRow disk) {
+    return context.read(tx -> stored(tx, disk.pool(), disk.id())).stream().map(Path::of).toList();
+  }
+
+  private static List<String> stored(CatalogTx tx, UUID pool, UUID disk) {
+    return ROWS.in(tx, pool).get(disk).map(FormerFiles::files).orElse(List.of());
+  }
+
+  public static boolean contains(Context context, DiskRow disk, Path file) throws IOException {
+    for (Path former : of(context, disk)) {
+      if (former.equals(file.normalize())
+          || (Files.exists(former) && Files.exists(file) && Files.isSameFile(former, file))) {
+        return true;
+      }
+    }
+    return false;
+  }
+
+  /// A full list keeps its first entry, which provisioning tools name.
+  public static void add(CatalogTx tx, UUID pool, UUID disk, Path file) {
+    List<String> files = new ArrayList<>(stored(tx, pool, disk));
+    if (!files.contains(file.normalize().toString())) {
+      if (files.size() >= MAX_FILES) {
+        files.remove(1);
+      }
+      files.add(file.normalize().toString());
+      ROWS.in(tx, pool).put(new FormerFiles(disk, files));
+    }
+  }
+}

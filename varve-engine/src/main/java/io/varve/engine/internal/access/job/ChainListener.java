@@ -1,0 +1,18 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.engine.internal.access.job;
+
+import io.varve.engine.internal.store.pool.PoolDirectory;
+import java.io.IOException;
+import java.util.UUID;
+
+/// Is called around each job, which may change the backing chains of a family.
+
+public interface ChainListener {
+  /// Called before a job deletes layers of this family.
+  ///
+  /// @throws io.varve.engine.BusyException if a VM might not start afterwards
+  void prepare(PoolDirectory poolDir, UUID family) throws IOException;
+
+  /// Called after the job has succeeded.
+  void merged(PoolDirectory poolDir, UUID family) throws IOException;
+}

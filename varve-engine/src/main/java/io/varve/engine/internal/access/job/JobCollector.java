@@ -1,0 +1,24 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.engine.internal.access.job;
+
+import java.util.Set;
+import java.util.UUID;
+import java.util.function.Supplier;
+
+/// Collects the IDs of the jobs that the current thread queues.
+public final class JobCollector {
+  private static final ScopedValue<Set<UUID>> QUEUED = ScopedValue.newInstance();
+
+  private JobCollector() {}
+
+  /// @param ids also receives jobs whose transaction is then rolled back
+  public static <T> T into(Set<UUID> ids, Supplier<T> operation) {
+    return ScopedValue.where(QUEUED, ids).call(operation::get);
+  }
+
+  public static void queued(UUID job) {
+    if (QUEUED.isBound()) {
+      QUEUED.get().add(job);
+    }
+  }
+}

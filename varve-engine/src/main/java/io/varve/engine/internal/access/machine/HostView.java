@@ -1,0 +1,236 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.engine.internal.access.machine;
+
+import io.varve.engine.catalog.LayerRow;
+import io.varve.engine.internal.store.pool.Context;
+import io.varve.engine.internal.store.pool.PoolDirectory;
+import io.varve.engine.internal.store.tree.OwnFiles;
+import io.varve.engine.internal.store.tree.ResolvedDisk;
+import io.varve.engine.vm.DiskReference;
+import io.varve.engine.vm.ServedDisk;
+import io.varve.engine.vm.VmDescription;
+import io.varve.engine.vm.VmDescription.Survey;
+import io.varve.engine.vm.VmDisk;
+import io.varve.engine.vm.VmException;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.HashSet;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+import org.jspecify.annotations.Nullable;
+
+/// What the hypervisors have reported about the registered VMs during this command (ADR 59).
+///
+/// A VM is read when it is first needed, and again after an operation has connected to it or one of
+/// its disks has a new active layer. The view serves listings, and selects the VMs that an
+/// operation visits. The operation then reads them again. Thread-safe.
+public final class HostView {
+
+  /// A VM as its hypervisor reported it. See [RunningVm] for the other components.
+  ///
+  /// @param disks the pool disks whose active layers it has as files, by device
+  /// @param lacksSharedMemory it has a vhost-user disk that cannot work
+  public record Observation(
+      Survey survey,
+      Map<VmDisk, ResolvedDisk> disks,
+      String program,
+      boolean lacksSharedMemory,
+      int safeLayers,
+      int mostLayers) {
+    public VmDescription description() {
+      return survey.description();
+    }
+  }
+
+  /// The entries of one VM. A change removes the slot, which also discards a read in progress.
+  private static final class Slot {
+    private volatile @Nullable Observation observation;
+
+    /// The paths in its stored definition and its managed save, and the IDs of their disks.
+    private volatile @Nullable Set<Object> named;
+  }
+
+  private record Slots(Map<String, Slot> byName) {}
+
+  private final Context context;
+  private final VmConnector connector;
+  private final OwnFiles files;
+
+  HostView(Context context, VmConnector connector) {
+    this.context = context;
+    this.connector = connector;
+    this.files = new OwnFiles(context);
+  }
+
+  private Map<String, Slot> slots() {
+    return context.cache().get(Slots.class, () -> new Slots(new ConcurrentHashMap<>())).byName;
+  }
+
+  private Slot slot(RegisteredVm vm) {
+    return slots().computeIfAbsent(vm.name(), _ -> new Slot());
+  }
+
+  public void invalidate(String vm) {
+    slots().remove(vm);
+  }
+
+  /// The connected VMs, by name.
+  public List<RegisteredVm> vms() throws IOException {
+    return connector.catalog().cached();
+  }
+
+  /// Returns what the view has, or reads the VM. A failure is not cached.
+  public Observation of(RegisteredVm vm) throws IOException {
+    Observation known = cached(vm);
+    return known == null ? read(vm) : known;
+  }
+
+  /// Null if the VM has not been read, or has changed since.
+  public @Nullable Observation cached(RegisteredVm vm) {
+    Observation known = slot(vm).observation;
+    return known != null
+            && context.read(tx ->
+                known.disks.values().stream()
+                    .map(ResolvedDisk::disk)
+                    .allMatch(disk -> tx.disk(disk.id()).filter(disk::equals).isPresent()))
+        ? known
+        : null;
+  }
+
+  /// The survey of a VM if it is [#cached].
+  public Optional<Survey> survey(RegisteredVm vm) {
+    return Optional.ofNullable(cached(vm)).map(Observation::survey);
+  }
+
+  /// Reads a VM now. Writes nothing.
+  public Observation read(RegisteredVm vm) throws IOException {
+    invalidate(vm.name());
+    Slot slot = slot(vm);
+    try (VmSession guest = connector.hypervisor(vm)) {
+      Survey survey = guest.vm().survey();
+      VmDescription description = survey.description();
+      Map<VmDisk, ResolvedDisk> disks = new LinkedHashMap<>();
+      boolean switching = false;
+      for (VmDisk device : description.disks()) {
+        ResolvedDisk disk = files.disk(device.file());
+        if (disk != null) {
+          disks.put(device, disk);
+        } else {
+          switching |= device.writable() && PoolDirectory.layerOf(device.file()).isPresent();
+        }
+      }
+      Observation observation =
+          new Observation(
+              survey,
+              disks,
+              guest.vm().program(),
+              description.served().stream().anyMatch(ServedDisk::isVhost)
+                  && !guest.vm().sharesMemory(),
+              guest.vm().safeLayers(),
+              guest.vm().mostLayers());
+      // During another process's snapshot, no row would show when the observation is outdated.
+      slot.observation = switching ? null : observation;
+      return observation;
+    }
+  }
+
+  /// The VMs whose stored definition or managed save names a layer of one of these disks, also as a
+  /// backing file.
+  ///
+  /// @param disks if their active layers have been deleted, those are recognized by their paths
+  public List<RegisteredVm> naming(List<ResolvedDisk> disks) throws IOException {
+    Set<Object> wanted = new HashSet<>();
+    for (ResolvedDisk disk : disks) {
+      wanted.add(disk.disk().id());
+      wanted.add(disk.poolDir().file(PoolDirectory.fileName(disk.disk().activeLayer())));
+    }
+    return select(disks, vm -> vm.hasDefinition() && !Collections.disjoint(wanted, named(vm)));
+  }
+
+  /// The VMs that have the active layer of one of these disks as a file, or that get one from a
+  /// server, or that are [#naming] one.
+  public List<RegisteredVm> defining(List<ResolvedDisk> disks) throws IOException {
+    Set<Object> wanted = new HashSet<>();
+    disks.forEach(
+        disk -> wanted.addAll(List.of(disk.disk().id(), disk.address(), disk.disk().name())));
+    return select(
+        disks,
+        vm -> {
+          if (!vm.hasDefinition()) {
+            return false;
+          }
+          // A new active layer does not change which disks a VM has.
+          Observation known = slot(vm).observation;
+          Observation seen = known == null ? read(vm) : known;
+          return seen.disks.values().stream().anyMatch(disk -> wanted.contains(disk.disk().id()))
+              || seen.description().served().stream().anyMatch(disk -> wanted.contains(disk.name()))
+              || !Collections.disjoint(wanted, named(vm));
+        });
+  }
+
+  private interface Filter {
+    boolean accepts(RegisteredVm vm) throws IOException;
+  }
+
+  /// Adds the VMs that are recorded with one of the disks, and those that cannot be read.
+  private List<RegisteredVm> select(List<ResolvedDisk> disks, Filter filter) throws IOException {
+    Set<String> recorded = new HashSet<>();
+    connector
+        .catalog()
+        .having(disks.stream().map(disk -> disk.disk().id()).toList())
+        .forEach(vm -> recorded.add(vm.name()));
+    List<RegisteredVm> selected = new ArrayList<>();
+    for (RegisteredVm vm : disks.isEmpty() ? List.<RegisteredVm>of() : vms()) {
+      try {
+        if (recorded.contains(vm.name()) || filter.accepts(vm)) {
+          selected.add(vm);
+        }
+      } catch (VmException _) {
+        // The caller gets the same failure, and decides whether it matters.
+        selected.add(vm);
+      }
+    }
+    return selected;
+  }
+
+  private Set<Object> named(RegisteredVm vm) throws IOException {
+    Slot slot = slot(vm);
+    Set<Object> named = slot.named;
+    if (named == null) {
+      named = new HashSet<>();
+      for (DiskReference reference : references(vm)) {
+        add(reference.disk().file(), named);
+        for (Path backing : reference.backingFiles()) {
+          add(backing, named);
+        }
+      }
+      slot.named = named;
+    }
+    return named;
+  }
+
+  private void add(Path file, Set<Object> named) throws IOException {
+    named.add(file);
+    LayerRow layer = files.layer(file);
+    if (layer != null) {
+      named.add(layer.disk());
+    }
+  }
+
+  /// Does not read the live definition, which lists the whole chain and is much larger.
+  private List<DiskReference> references(RegisteredVm vm) throws IOException {
+    Observation known = cached(vm);
+    if (known != null) {
+      return known.description().references();
+    }
+    try (VmSession guest = connector.hypervisor(vm)) {
+      return guest.vm().references();
+    }
+  }
+}

@@ -1,4 +1,0 @@
-// SPDX-License-Identifier: Apache-2.0
-
-/// Owners, migration and takeover in shared pools.
-package io.varve.engine.internal.cluster;

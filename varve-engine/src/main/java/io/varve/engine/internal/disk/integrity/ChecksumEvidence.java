@@ -1,0 +1,160 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.engine.internal.disk.integrity;
+
+import io.varve.engine.catalog.LayerRow;
+import io.varve.engine.internal.disk.space.RangeSet;
+import io.varve.engine.internal.store.pool.Context;
+import io.varve.engine.internal.store.pool.Fence;
+import io.varve.engine.internal.store.pool.PoolDirectory;
+import io.varve.engine.internal.store.pool.Waits;
+import io.varve.engine.internal.store.tree.Family;
+import io.varve.image.GuestOffset;
+import io.varve.image.LayerExtent;
+import io.varve.image.UnreplayedWritesException;
+import io.varve.image.qcow2.Qcow2Layer;
+import io.varve.image.storage.LockMode;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.util.Collection;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.UUID;
+import java.util.stream.Collectors;
+
+/// What checksums show a rescan: who reads blocks of a retired layer that a compaction or a merge
+/// has changed. Those jobs change only what no disk or snapshot reads, so such a reader's file is
+/// of another age.
+public record ChecksumEvidence(Context context, PoolDirectory poolDir) {
+
+  /// The changed blocks that each disk or snapshot reads, by its layer. Damage that is recorded
+  /// already is left out. Empty if there is no evidence, because checksums or files are unusable.
+  ///
+  /// @param tree the layers as their headers describe them
+  /// @param whole read all data. Otherwise the index shows the freed blocks, and all data is read
+  ///   only if a merge has begun
+  public Optional<Map<UUID, RangeSet>> changedBlocks(Family tree, LayerRow retired, boolean whole)
+      throws IOException {
+    if (tree.chain(retired.id()).getLast().parent() != null) {
+      return Optional.empty();
+    }
+    Optional<ChecksumRow> row = context.read(tx -> ChecksumRow.of(tx, retired));
+    boolean mayMerge = tree.children(retired.id()).size() == 1;
+    boolean merging = mayMerge && row.map(ChecksumRow::altered).orElse(true);
+    ChecksumFiles files = new ChecksumFiles(poolDir);
+    try (LayerReader reader = new LayerReader(poolDir, tree, LockMode.NONE)) {
+      BlockScan scan = new BlockScan(reader, files, retired, _ -> Waits.requireWanted());
+      RangeSet recorded = files.recorded(retired);
+      RangeSet zeros = zeros(reader.layer(retired));
+      RangeSet touched = zeros.roundedOut(Blocks.SIZE);
+      RangeSet held = reader.held(retired, recorded, new RangeSet.Builder());
+      // A freed cluster is a zero entry, or none after a merge.
+      RangeSet freed =
+          recorded
+              .without(held.roundedOut(Blocks.SIZE))
+              .plus(zeros.without(touched.without(zeros).roundedOut(Blocks.SIZE)));
+      RangeSet known = row.map(ChecksumRow::damaged).orElse(RangeSet.NONE);
+      RangeSet exact = whole ? scan.scope() : merging ? RangeSet.NONE : freed;
+      // A job may have changed the hidden part of these, so only a reader of a whole block counts.
+      RangeSet coarse = merging ? scan.scope() : touched;
+      Map<LayerRow, RangeSet> reached =
+          DamageReach.of(poolDir, tree, retired, exact.without(known), false);
+      DamageReach.of(poolDir, tree, retired, coarse.without(known), true)
+          .forEach((layer, blocks) -> reached.merge(layer, blocks, RangeSet::plus));
+      RangeSet changed = scan.mismatches(DamageReach.blocks(reached.values()));
+      Map<UUID, RangeSet> readers = new HashMap<>();
+      for (Map.Entry<LayerRow, RangeSet> each : reached.entrySet()) {
+        RangeSet blocks = each.getValue().within(changed).roundedOut(Blocks.SIZE);
+        if (!blocks.isEmpty()) {
+          // A layer that cannot be opened appears to hide nothing.
+          for (LayerRow layer : tree.chain(each.getKey().id())) {
+            reader.layer(layer);
+          }
+          readers.put(each.getKey().id(), blocks);
+        }
+      }
+      return Optional.of(readers);
+    } catch (ChecksumFiles.Invalid | UnreplayedWritesException _) {
+      return Optional.empty();
+    } catch (IOException e) {
+      // The doctor and scrubs report damaged files.
+      LayerReader.requireDamage(e);
+      return Optional.empty();
+    }
+  }
+
+  /// True if a layer has had checksums, and they or those that they build on are unreadable.
+  public boolean areDamaged(LayerRow layer) throws IOException {
+    ChecksumFiles files = new ChecksumFiles(poolDir);
+    if (!Files.exists(files.file(layer.id()))
+        && context.read(tx -> ChecksumRow.of(tx, layer)).isEmpty()) {
+      return false;
+    }
+    try {
+      Set<UUID> seen = new HashSet<>();
+      UUID next = layer.id();
+      while (next != null && seen.add(next)) {
+        next = files.load(next).header().base();
+      }
+      return next != null;
+    } catch (ChecksumFiles.Invalid _) {
+      // That is the result; a scrub names the file.
+      return true;
+    }
+  }
+
+  /// The disks and snapshots that read zero entries of a retired layer. Without checksums, those
+  /// may be what a compaction has left.
+  public Set<UUID> readersOfZeros(Family tree, LayerRow retired) throws IOException {
+    try (LayerReader reader = new LayerReader(poolDir, tree, LockMode.NONE)) {
+      return DamageReach.of(poolDir, tree, retired, zeros(reader.layer(retired)), false)
+          .keySet()
+          .stream()
+          .map(LayerRow::id)
+          .collect(Collectors.toSet());
+    } catch (IOException e) {
+      LayerReader.requireDamage(e);
+      return tree.branch(retired.id());
+    }
+  }
+
+  private static RangeSet zeros(Qcow2Layer layer) throws IOException {
+    RangeSet.Builder zeros = new RangeSet.Builder();
+    for (long at = 0; at < layer.size(); ) {
+      LayerExtent extent = layer.lookup(GuestOffset.of(at), layer.size() - at);
+      if (extent.kind().readsAsZeroHere()) {
+        zeros.add(at, extent.end());
+      }
+      at = extent.end();
+    }
+    return zeros.build();
+  }
+
+  /// Records blocks of a layer as damaged, so that a scrub reports and repairs them.
+  public void recordDamage(UUID layer, RangeSet blocks) {
+    context.write(tx -> {
+      var rows = ChecksumRow.ROWS.in(tx, poolDir.row().id());
+      ChecksumRow row = rows.get(layer).orElseGet(() -> new ChecksumRow(layer, false, 0));
+      rows.put(row.withDamage(row.damaged().plus(blocks), row.problem()));
+    });
+  }
+
+  /// Deletes the checksums of layers that were restored from before they were frozen. They would
+  /// not match after the next snapshot.
+  public void forget(Fence fence, Collection<UUID> layers) throws IOException {
+    ChecksumFiles files = new ChecksumFiles(poolDir);
+    Map<UUID, ChecksumRow> rows = context.read(tx -> ChecksumRow.all(tx, poolDir));
+    List<UUID> stale =
+        layers.stream().filter(id -> rows.containsKey(id) || Files.exists(files.file(id))).toList();
+    if (stale.isEmpty()) {
+      return;
+    }
+    context.write(tx -> stale.forEach(ChecksumRow.ROWS.in(tx, poolDir.row().id())::delete));
+    for (UUID layer : stale) {
+      fence.delete(files.file(layer));
+    }
+  }
+}

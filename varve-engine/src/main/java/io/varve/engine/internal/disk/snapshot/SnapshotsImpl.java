@@ -1,0 +1,383 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.engine.internal.disk.snapshot;
+
+import io.varve.engine.DiskAddress;
+import io.varve.engine.Names;
+import io.varve.engine.ProblemCode;
+import io.varve.engine.RefusedException;
+import io.varve.engine.Snapshots;
+import io.varve.engine.catalog.DeletedRow;
+import io.varve.engine.catalog.DiskRow;
+import io.varve.engine.catalog.HoldRow;
+import io.varve.engine.catalog.LayerRow;
+import io.varve.engine.catalog.SnapshotRow;
+import io.varve.engine.internal.access.job.BeforeSnapshot;
+import io.varve.engine.internal.access.job.OperationRunner;
+import io.varve.engine.internal.disk.integrity.OutsideChanges;
+import io.varve.engine.internal.disk.merge.Reaper;
+import io.varve.engine.internal.disk.snapshot.compute.ComputeService;
+import io.varve.engine.internal.disk.snapshot.storage.DiskSnapshots;
+import io.varve.engine.internal.disk.snapshot.storage.LabelSnapshot;
+import io.varve.engine.internal.disk.snapshot.storage.RevertDisk;
+import io.varve.engine.internal.disk.space.DiskViews;
+import io.varve.engine.internal.disk.space.SnapshotViews;
+import io.varve.engine.internal.disk.space.TreeViews;
+import io.varve.engine.internal.store.lifecycle.PendingRemark;
+import io.varve.engine.internal.store.lifecycle.RestoreRow;
+import io.varve.engine.internal.store.pool.Context;
+import io.varve.engine.internal.store.pool.EngineCall;
+import io.varve.engine.internal.store.pool.FreeSpaceGuard;
+import io.varve.engine.internal.store.pool.PoolDirectory;
+import io.varve.engine.internal.store.pool.Problems;
+import io.varve.engine.internal.store.tree.Family;
+import io.varve.engine.internal.store.tree.FreeNames;
+import io.varve.engine.internal.store.tree.Layers;
+import io.varve.engine.internal.store.tree.Policy;
+import io.varve.engine.internal.store.tree.ResolvedDisk;
+import io.varve.engine.internal.store.tree.Resolver;
+import io.varve.engine.model.DeleteOutcome;
+import io.varve.engine.model.DeletePreview;
+import io.varve.engine.model.DeletedView;
+import io.varve.engine.model.DiskView;
+import io.varve.engine.model.HoldView;
+import io.varve.engine.model.SnapshotKind;
+import io.varve.engine.model.SnapshotKindChoice;
+import io.varve.engine.model.SnapshotRemark;
+import io.varve.engine.model.SnapshotTree;
+import io.varve.engine.model.SnapshotView;
+import io.varve.engine.policy.Verb;
+import io.varve.image.ImageInUseException;
+import io.varve.image.qcow2.InternalSnapshot;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import org.jspecify.annotations.Nullable;
+
+/// The operations on snapshots.
+public final class SnapshotsImpl implements Snapshots {
+  private final Context context;
+  private final Resolver resolver;
+  private final OperationRunner operations;
+  private final DiskViews diskViews;
+  private final TreeViews trees;
+  private final SnapshotViews snapshotViews;
+  private final RevertDisk revert;
+  private final Reaper reaper;
+  private final LabelSnapshot label;
+  private final UsedDisks usedDisks;
+  private final ReplicaHolds replicaHolds;
+  private final SnapshotTrash trash;
+  private final PreRevertSnapshots preRevert;
+  private final FreeNames names;
+  private final ComputeService compute;
+  private final DiskSnapshots diskSnapshots;
+  private final SnapshotDeletes deletes;
+  private final BeforeSnapshot beforeSnapshot;
+
+  public SnapshotsImpl(
+      Context context,
+      Resolver resolver,
+      OperationRunner operations,
+      DiskViews diskViews,
+      TreeViews trees,
+      SnapshotViews snapshotViews,
+      RevertDisk revert,
+      Reaper reaper,
+      LabelSnapshot label,
+      UsedDisks usedDisks,
+      ReplicaHolds replicaHolds,
+      PreRevertSnapshots preRevert,
+      SnapshotDeletes deletes,
+      SnapshotTrash trash,
+      ComputeService compute,
+      DiskSnapshots diskSnapshots,
+      BeforeSnapshot beforeSnapshot) {
+    this.context = context;
+    this.resolver = resolver;
+    this.operations = operations;
+    this.diskViews = diskViews;
+    this.trees = trees;
+    this.snapshotViews = snapshotViews;
+    this.revert = revert;
+    this.reaper = reaper;
+    this.label = label;
+    this.usedDisks = usedDisks;
+    this.replicaHolds = replicaHolds;
+    this.trash = trash;
+    this.preRevert = preRevert;
+    this.names = new FreeNames(context);
+    this.compute = compute;
+    this.diskSnapshots = diskSnapshots;
+    this.deletes = deletes;
+    this.beforeSnapshot = beforeSnapshot;
+  }
+
+  @Override
+  public SnapshotView create(DiskAddress disk, String name, SnapshotKindChoice choice) {
+    return take(disk, name, choice, PendingRemark.NONE);
+  }
+
+  @Override
+  public SnapshotView create(
+      DiskAddress disk, String name, SnapshotKindChoice choice, SnapshotRemark remark) {
+    return take(disk, name, choice, PendingRemark.of(remark, context.config().clock().instant()));
+  }
+
+  public SnapshotView take(
+      DiskAddress disk, String name, SnapshotKindChoice choice, PendingRemark remark) {
+    Names.check("snapshot", name);
+    Problems.guard(() -> beforeSnapshot.prepare(List.of(resolver.disk(disk.diskOnly()))));
+    return operations.onDisk(
+        disk.diskOnly(),
+        found -> {
+          RestoreRow.requireComplete(context, found.disk());
+          SnapshotKind kind = kind(found.poolDir(), choice);
+          Policy.require(
+              context,
+              found.poolDir(),
+              kind == SnapshotKind.STORAGE ? Verb.STORAGE_SNAPSHOT : Verb.COMPUTE_SNAPSHOT);
+          names.require(found, name);
+          FreeSpaceGuard.requireForLayer(context, found.poolDir());
+          if (kind == SnapshotKind.STORAGE) {
+            diskSnapshots.take(found, name, remark);
+          } else {
+            compute.create(found, name, remark);
+          }
+          return snapshotViews.created(again(found, disk), disk.at(name));
+        });
+  }
+
+  private static SnapshotKind kind(PoolDirectory poolDir, SnapshotKindChoice choice) {
+    return switch (choice) {
+      case STORAGE -> SnapshotKind.STORAGE;
+      case COMPUTE -> SnapshotKind.COMPUTE;
+      case AUTO -> poolDir.virtual() ? SnapshotKind.STORAGE : SnapshotKind.COMPUTE;
+    };
+  }
+
+  private ResolvedDisk again(ResolvedDisk found, DiskAddress address) {
+    return resolver.again(found.disk().id(), address);
+  }
+
+  @Override
+  public SnapshotTree tree(DiskAddress disk, boolean withSpace) {
+    return Problems.guard(() -> trees.tree(operations.look(disk), withSpace));
+  }
+
+  @Override
+  public List<SnapshotView> list(DiskAddress disk) {
+    return Problems.guard(
+        () -> EngineCall.withCachedRows(() -> snapshotViews.list(operations.look(disk))));
+  }
+
+  /// Like [#list], but fails instead of leaving out the compute snapshots of an unreadable image.
+  public List<SnapshotView> listComplete(DiskAddress disk) {
+    return Problems.guard(
+        () -> EngineCall.withCachedRows(() -> snapshotViews.listComplete(operations.look(disk))));
+  }
+
+  @Override
+  public SnapshotView show(DiskAddress snapshot) {
+    return Problems.guard(() -> snapshotViews.show(operations.look(snapshot), snapshot));
+  }
+
+  @Override
+  public DiskView revert(DiskAddress snapshot, @Nullable String keepAs) {
+    String name = Resolver.snapshotName(snapshot);
+    if (keepAs != null) {
+      Names.check("snapshot", keepAs);
+    }
+    requireUnmodified(operations.look(snapshot), name);
+    return operations.onDisk(
+        snapshot,
+        found -> {
+          usedDisks.requireNoGuest(found, name);
+          if (keepAs != null) {
+            names.require(found, keepAs);
+            FreeSpaceGuard.requireForLayer(context, found.poolDir());
+          }
+          Optional<SnapshotRow> row = storageRow(found, name);
+          if (row.isPresent()) {
+            List<ResolvedDisk> disks = List.of(found);
+            String preRevertName = keepAs == null ? preRevert.name(disks) : null;
+            revertStorage(found, row.get(), keepAs == null ? preRevertName : keepAs);
+            preRevert.endUnder(preRevertName, disks);
+            reaper.collect(found.poolDir(), found.disk().family(), false);
+          } else {
+            compute.revert(found, internal(found, snapshot), keepAs);
+          }
+          return diskViews.of(again(found, snapshot));
+        });
+  }
+
+  private void requireUnmodified(ResolvedDisk found, String name) {
+    storageRow(found, name)
+        .ifPresent(row ->
+            Problems.guard(() -> {
+              new OutsideChanges(context, found.poolDir()).requireNone(row.layer());
+              return true;
+            }));
+  }
+
+  private void revertStorage(ResolvedDisk found, SnapshotRow row, @Nullable String keepAs)
+      throws IOException {
+    LayerRow target = context.read(tx -> Layers.require(tx, row.layer()));
+    try {
+      revert.revert(found, target, keepAs);
+    } catch (ImageInUseException e) {
+      throw usedDisks.refusal(found, row.name(), e);
+    }
+  }
+
+  private Optional<SnapshotRow> storageRow(ResolvedDisk found, String name) {
+    return context
+        .read(tx -> tx.snapshot(found.disk().id(), name))
+        .filter(row -> row.kind() == SnapshotKind.STORAGE);
+  }
+
+  InternalSnapshot internal(ResolvedDisk found, DiskAddress snapshot) throws IOException {
+    return deletes.internal(found, snapshot);
+  }
+
+  @Override
+  public DeleteOutcome delete(DiskAddress snapshot) {
+    return delete(List.of(snapshot));
+  }
+
+  @Override
+  public DeleteOutcome delete(List<DiskAddress> snapshots) {
+    return delete(snapshots, null);
+  }
+
+  @Override
+  public DeleteOutcome delete(List<DiskAddress> snapshots, @Nullable Duration grace) {
+    return deletes.delete(snapshots, grace);
+  }
+
+  @Override
+  public List<DeletedView> deleted(@Nullable DiskAddress disk) {
+    return Problems.guard(() -> trash.list(disk == null ? null : operations.look(disk.diskOnly())));
+  }
+
+  @Override
+  public SnapshotView undelete(DiskAddress snapshot, @Nullable String newName) {
+    if (newName != null) {
+      Names.check("snapshot", newName);
+    }
+    return operations
+        .includingMirrors()
+        .onDisk(
+            snapshot,
+            found -> {
+              DeletedRow row = trash.require(found, Resolver.snapshotName(snapshot));
+              String name = newName == null ? row.name() : newName;
+              names.require(found, name, "Recover it under another name (--as NEW-NAME).");
+              return trash.undelete(found, row, name);
+            });
+  }
+
+  private Family family(DiskRow disk) {
+    return context.read(tx -> Family.read(tx, disk.family()));
+  }
+
+  @Override
+  public DeletePreview preview(List<DiskAddress> snapshots) {
+    return deletes.preview(snapshots);
+  }
+
+  @Override
+  public void requireDeletable(List<DiskAddress> snapshots, @Nullable Duration grace) {
+    deletes.requireDeletable(snapshots, grace);
+  }
+
+  @Override
+  public List<List<DiskAddress>> related(List<DiskAddress> snapshots) {
+    return Problems.guard(() -> deletes.related(snapshots));
+  }
+
+  @Override
+  public List<DiskAddress> select(DiskAddress address) {
+    return Problems.guard(() -> {
+      DiskRow disk = resolver.disk(address).disk();
+      return new SnapshotRange(family(disk), disk, address).select();
+    });
+  }
+
+  @Override
+  public HoldView hold(DiskAddress snapshot, String holder, String reason) {
+    Names.checkText("holder", holder);
+    Names.checkText("reason", reason);
+    return operations
+        .includingMirrors()
+        .onDisk(
+            snapshot,
+            found -> {
+              SnapshotRow row = requireStorage(found, snapshot);
+              Holds.requireFree(context, found, List.of(row));
+              label.hold(found.poolDir(), found.disk().family(), row, holder, reason);
+              HoldRow made = context.read(tx -> tx.hold(row.id())).orElseThrow();
+              return Holds.view(context, found.address() + "@" + row.name(), made);
+            });
+  }
+
+  @Override
+  public void release(DiskAddress snapshot) {
+    operations
+        .includingMirrors()
+        .onDisk(
+            snapshot,
+            found -> {
+              SnapshotRow row = requireStorage(found, snapshot);
+              replicaHolds.release(found, row);
+              return true;
+            });
+  }
+
+  @Override
+  public List<HoldView> holds(DiskAddress disk) {
+    return Problems.guard(() -> {
+      ResolvedDisk found = operations.look(disk);
+      List<HoldView> views = new ArrayList<>();
+      for (SnapshotRow row : context.read(tx -> tx.snapshots(found.disk().id()))) {
+        // A view needs a transaction of its own to hide other pools.
+        context
+            .read(tx -> tx.hold(row.id()))
+            .ifPresent(
+                hold -> views.add(Holds.view(context, found.address() + "@" + row.name(), hold)));
+      }
+      return views;
+    });
+  }
+
+  @Override
+  public SnapshotView rename(DiskAddress snapshot, String newName) {
+    Names.check("snapshot", newName);
+    return operations
+        .includingMirrors()
+        .onDisk(
+            snapshot,
+            found -> {
+              SnapshotRow row = requireStorage(found, snapshot);
+              names.require(found, newName);
+              boolean held = Holds.find(context, found.poolDir(), row).isPresent();
+              label.rename(found.poolDir(), found.disk().family(), row, newName, held);
+              return snapshotViews.show(found, snapshot.diskOnly().at(newName));
+            });
+  }
+
+  private SnapshotRow requireStorage(ResolvedDisk found, DiskAddress snapshot) throws IOException {
+    Optional<SnapshotRow> row = storageRow(found, Resolver.snapshotName(snapshot));
+    if (row.isEmpty()) {
+      internal(found, snapshot);
+      throw new RefusedException(
+          ProblemCode.NOT_ALLOWED_HERE,
+          "'"
+              + snapshot
+              + "' is a compute snapshot, stored inside an image that other programs can change",
+          "Only storage snapshots can be held or renamed.");
+    }
+    return row.get();
+  }
+}

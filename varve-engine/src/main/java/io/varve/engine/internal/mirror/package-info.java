@@ -1,4 +1,0 @@
-// SPDX-License-Identifier: Apache-2.0
-
-/// Pulls the disks that VMs keep outside the pools into mirrors.
-package io.varve.engine.internal.mirror;

@@ -1,0 +1,556 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.engine.internal.protection.restore;
+
+import io.varve.engine.BusyException;
+import io.varve.engine.DiskAddress;
+import io.varve.engine.NotFoundException;
+import io.varve.engine.ProblemCode;
+import io.varve.engine.RefusedException;
+import io.varve.engine.Snapshots;
+import io.varve.engine.catalog.DiskRow;
+import io.varve.engine.internal.access.machine.RegisteredVm;
+import io.varve.engine.internal.access.machine.VmCatalog;
+import io.varve.engine.internal.access.machine.VmConnector;
+import io.varve.engine.internal.protection.replication.TreeFetch;
+import io.varve.engine.internal.store.journal.Steps;
+import io.varve.engine.internal.store.lifecycle.MirrorRow;
+import io.varve.engine.internal.store.lifecycle.RestoreRow;
+import io.varve.engine.internal.store.pool.Context;
+import io.varve.engine.internal.store.pool.Fence;
+import io.varve.engine.internal.store.pool.PoolDirectory;
+import io.varve.engine.internal.store.pool.PoolLocks;
+import io.varve.engine.internal.store.pool.SetAside;
+import io.varve.engine.internal.store.tree.Resolver;
+import io.varve.engine.internal.vm.mirror.MirrorRelease;
+import io.varve.engine.internal.vm.mirror.OriginalLayout;
+import io.varve.engine.internal.vm.mirror.OriginalLayout.Entry;
+import io.varve.engine.internal.vm.mirror.OriginalWriter;
+import io.varve.engine.model.Consistency;
+import io.varve.engine.recovery.Restores;
+import io.varve.engine.recovery.Restores.Image.Action;
+import io.varve.engine.replica.ReplicaReader;
+import io.varve.engine.replica.SnapshotContent;
+import io.varve.engine.view.Mirrors;
+import io.varve.engine.vm.NewVm;
+import io.varve.engine.vm.VmImages.Guard;
+import io.varve.engine.vm.VmImages.Image;
+import io.varve.image.words.ShellWord;
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.LinkedHashMap;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.SequencedMap;
+import java.util.Set;
+import java.util.UUID;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/// Restores a VM to the images that it has, or had, outside the pools (ADR 66).
+///
+/// 1. The snapshot is copied into the VM's mirrors and verified. An unknown VM gets new ones.
+/// 2. What the images contain now becomes a held snapshot of the mirrors.
+/// 3. The row and the [Guard] are stored. Nothing of the VM has changed until here.
+/// 4. The images, the firmware state and the definition are written.
+/// 5. The mirrors are reverted, the row is marked as complete, and the guard is deleted.
+final class OriginalImages implements RestoreTarget {
+  private static final String KEPT = "before-restore";
+  private static final String KEPT_HOLDER = "restore";
+
+  /// Holds the selected snapshot until the images are complete.
+  private static final String SOURCE_HOLDER = "unfinished restore";
+
+  private final Attempt attempt;
+  private final RestoreDependencies dependencies;
+  private final Context context;
+  private final Restores.Spec spec;
+  private final OriginalVm vm;
+  private final RestorePoint point;
+  private final RestoredDisks disks;
+  private final OriginalLayout layout;
+  private final boolean definesDomain;
+  private List<Action> actions = List.of();
+
+  OriginalImages(Attempt attempt) throws IOException {
+    this.attempt = attempt;
+    this.dependencies = attempt.dependencies().includingMirrors();
+    this.context = attempt.context();
+    this.spec = attempt.spec();
+    this.vm = new OriginalVm(attempt);
+    this.point = vm.point();
+    this.disks = new RestoredDisks(dependencies, spec, point);
+    this.layout =
+        new OriginalLayout(
+            context, vm.describe(), point.disks().stream().map(this::describe).toList());
+    // The allow-list would strip a working definition of its host devices.
+    this.definesDomain =
+        !layout.entries().stream().allMatch(Entry::attached) || (vm.isEdited() && vm.isTrusted());
+  }
+
+  private OriginalLayout.Disk describe(Restores.Disk disk) {
+    // Another host has recorded the sources of the mirrors that a new one finds.
+    MirrorRow mirror =
+        vm.isOwnSource() && !vm.isRegistered() ? null : vm.mirror(disk.address(spec)).orElse(null);
+    ReplicaReader reader = attempt.reader();
+    return new OriginalLayout.Disk(
+        disk.device().isEmpty() && mirror != null ? mirror.device() : disk.device(),
+        disk.size(),
+        mirror,
+        () -> reader.open(disk.replica(), disk.snapshot()),
+        () -> {
+          try (SnapshotContent content = reader.open(disk.replica(), disk.snapshot())) {
+            return content.map(0, content.size()).stream()
+                .mapToLong(SnapshotContent.Extent::length)
+                .sum();
+          }
+        });
+  }
+
+  @Override
+  public RestorePoint point() {
+    return point;
+  }
+
+  @Override
+  public RestoreRow.@Nullable Target firstStage() {
+    // An abort deletes new disks, which must not be the source.
+    return vm.isRegistered() || vm.isOwnSource() ? null : RestoreRow.Target.NEW_DISKS;
+  }
+
+  @Override
+  public String address() {
+    return vm.address();
+  }
+
+  @Override
+  public boolean definesDomain() {
+    return definesDomain;
+  }
+
+  @Override
+  public LostDomain lostDomain() throws IOException {
+    return new LostDomain(
+        vm.localDefinition(),
+        dependencies.connector().catalog().paths().recordedFiles(spec.name()));
+  }
+
+  @Override
+  public boolean coversAllDisks() {
+    return true;
+  }
+
+  @Override
+  public boolean suppliesOtherDisks() {
+    return vm.exists();
+  }
+
+  @Override
+  public boolean isOwnSource() {
+    return vm.isOwnSource();
+  }
+
+  /// A disk that is not restored keeps its present source. Its stored one may back that by now.
+  @Override
+  public NewVm definition(NewVm stored) {
+    Map<String, String> sources = new HashMap<>();
+    layout.entries().forEach(each -> sources.put(each.disk().device(), each.image().source()));
+    List<String> excluded = new ArrayList<>(vm.exists() ? List.of() : stored.excluded());
+    for (Image drive : vm.exists() ? vm.describe().stored() : List.<Image>of()) {
+      if (!sources.containsKey(drive.device())) {
+        Optional<Image> present =
+            others().filter(each -> each.device().equals(drive.device())).findFirst();
+        if (present.isPresent()) {
+          sources.put(drive.device(), present.get().source());
+        } else if (drive.writable()) {
+          excluded.add(drive.device());
+        }
+      }
+    }
+    return stored.withSources(sources, excluded);
+  }
+
+  /// The drives of the present domain that are not restored.
+  private Stream<Image> others() {
+    return vm.describe().present().stream()
+        .filter(drive ->
+            layout.entries().stream()
+                .noneMatch(
+                    each -> each.attached() && each.image().device().equals(drive.device())));
+  }
+
+  @Override
+  public List<Restores.Image> images() {
+    List<Restores.Image> images = new ArrayList<>();
+    for (Action action : actions) {
+      Entry entry = layout.entries().get(images.size());
+      images.add(
+          new Restores.Image(entry.disk().device(), entry.path(), entry.image().format(), action));
+    }
+    return images;
+  }
+
+  @Override
+  public void check(Steps steps) throws IOException {
+    if (steps.row().historyOnly()) {
+      return;
+    }
+    if (attempt.earlier() == null) {
+      attempt.overlays().requireAbsent();
+      if (!vm.isRegistered() && !vm.isOwnSource()) {
+        new NewDisks(attempt, point).requireFreeNames(true);
+      }
+    }
+    if (!spec.allowDamage()) {
+      RestoreFetch.requireUndamaged(attempt.reader(), point);
+    }
+    if (vm.isRegistered() && !vm.isOwnSource()) {
+      disks.check();
+    }
+    actions = inspect();
+    if (!vm.images().enforcesGuards()) {
+      attempt.warn(
+          "libvirt lacks Varve's hook, so nothing prevents a start of VM '%s' on partly restored disks. See: varve doctor"
+              .formatted(spec.name()));
+    }
+    if (!definesDomain && vm.isEdited()) {
+      attempt.warn(
+          "VM '%s' keeps its present definition; --trust-definition restores the one from the source"
+              .formatted(spec.name()));
+    }
+    Set<String> stored =
+        vm.describe().stored().stream().map(Image::device).collect(Collectors.toSet());
+    layout.entries().forEach(each -> stored.remove(each.disk().device()));
+    others()
+        .filter(Image::writable)
+        .forEach(drive ->
+            attempt.warn(
+                "disk %s (%s) is not restored, and %s"
+                    .formatted(
+                        drive.device(),
+                        Objects.toString(drive.file(), "not a file"),
+                        definesDomain && !stored.contains(drive.device())
+                            ? "is detached"
+                            : "stays as it is")));
+  }
+
+  private List<Action> inspect() throws IOException {
+    vm.requireOff();
+    return layout.inspect(begun(), attempt.earlier() != null);
+  }
+
+  private Optional<Guard> guard() throws IOException {
+    return guard(dependencies, spec.name());
+  }
+
+  private static Optional<Guard> guard(RestoreDependencies dependencies, String name)
+      throws IOException {
+    RegisteredVm entry = dependencies.connector().catalog().find(name).orElse(null);
+    return entry == null || entry.vmId() == null
+        ? Optional.empty()
+        : VmConnector.factory(entry.guestAddress()).images().guard(entry.vmId());
+  }
+
+  private List<Path> begun() throws IOException {
+    return guard().map(Guard::files).orElse(List.of());
+  }
+
+  @Override
+  public TreeFetch tree(ReplicaReader source) {
+    return dependencies.tree(source, attempt.overlays().poolDir()).into(disks.targets());
+  }
+
+  @Override
+  public Map<UUID, DiskAddress> fetch(RestoreFetch fetch, ReplicaReader source) throws IOException {
+    if (!vm.isOwnSource()) {
+      disks.verifyBases(fetch.tree(), source);
+      return fetch.selected();
+    }
+    Map<UUID, DiskAddress> own = fetch.tree().copies();
+    selected(own).forEach(fetch.tree()::verify);
+    return own;
+  }
+
+  private List<DiskAddress> selected(Map<UUID, DiskAddress> copies) {
+    List<DiskAddress> selected =
+        point.disks().stream()
+            .map(disk -> copies.get(disk.snapshot()))
+            .filter(Objects::nonNull)
+            .toList();
+    if (selected.size() < point.disks().size()) {
+      throw new NotFoundException(
+          ProblemCode.SNAPSHOT_NOT_FOUND,
+          "@" + point.name() + " was deleted during the restore",
+          "Name another snapshot.");
+    }
+    return selected;
+  }
+
+  @Override
+  public Path revert(DiskAddress snapshot) throws IOException {
+    return disks.revert(snapshot, null, vm.mirror(snapshot).isPresent());
+  }
+
+  @Override
+  public void write(Steps steps) throws IOException {
+    List<DiskAddress> copies = List.of();
+    if (!vm.isRegistered()) {
+      copies = selected(steps.fetch());
+      steps.advance(RestoreRow.Target.ORIGINAL_IMAGES);
+      markAsMirrors(copies);
+      context.step("restore", "register");
+      register(vm.address());
+    }
+    RegisteredVm entry = dependencies.connector().catalog().require(spec.name());
+    try (PoolLocks.Held _ = MirrorRelease.lock(context, dependencies.connector(), entry);
+        OriginalWriter writer =
+            new OriginalWriter(dependencies.services().mirrors().mirrors(), entry)) {
+      if (vm.isRegistered()) {
+        if (!vm.isOwnSource()) {
+          disks.salvage(attempt.reader());
+          disks.withoutSnapshots().forEach(disk -> disks.snapshot(disk, "incomplete"));
+        }
+        writer.discardPartial();
+        copies = selected(steps.fetch());
+        markAsMirrors(copies);
+      }
+      // The copy may have taken hours.
+      if (!vm.isAsDescribed() || !inspect().equals(actions)) {
+        throw new BusyException(
+            ProblemCode.CONFLICT,
+            "the disks of VM '%s' have changed since they were checked".formatted(spec.name()),
+            "Repeat the command.");
+      }
+      boolean kept = save(writer, copies);
+      context.step("restore", "guard");
+      steps.advance(RestoreRow.Target.ORIGINAL_IMAGES);
+      copies.forEach(
+          copy -> hold(copy, SOURCE_HOLDER, "it is being written to the original image"));
+      forbidStart(Objects.requireNonNull(entry.vmId()));
+      prepareDomain(kept);
+      TreeFetch tree = tree(attempt.reader());
+      for (int i = 0; i < copies.size(); i++) {
+        try (SnapshotContent content = tree.open(copies.get(i))) {
+          writer.write(layout.entries().get(i), actions.get(i), copies.get(i), content);
+        }
+      }
+      restoreDomain(steps, kept);
+      context.step("restore", "mirrors");
+      steps.revertAll();
+      SequencedMap<String, DiskAddress> byDevice = new LinkedHashMap<>();
+      for (Entry each : layout.entries()) {
+        byDevice.put(
+            definesDomain ? each.disk().device() : each.image().device(),
+            copies.get(byDevice.size()));
+      }
+      writer.record(byDevice, vm.describe().uuid());
+    }
+  }
+
+  /// A new mirror gets its source only once the image is the VM's.
+  private void markAsMirrors(List<DiskAddress> copies) throws IOException {
+    for (int i = 0; i < copies.size(); i++) {
+      if (vm.mirror(copies.get(i)).isEmpty()) {
+        revert(copies.get(i));
+        DiskRow disk = new Resolver(context).disk(copies.get(i).diskOnly()).disk();
+        MirrorRow row =
+            MirrorRow.empty(
+                    disk.id(), vm.describe().uuid(), layout.entries().get(i).disk().device())
+                .withPull(disk.activeLayer(), null);
+        context.write(tx -> MirrorRow.ROWS.in(tx, disk.pool()).put(row));
+      }
+    }
+  }
+
+  @Override
+  public void register(String address) throws IOException {
+    VmCatalog catalog = dependencies.connector().catalog();
+    // Existing mirrors bring their VM's id and schedule with them.
+    if (catalog.find(spec.name()).isEmpty() && !vm.isOwnSource()) {
+      new RestoredIdentity(context, spec, point.vm()).reserveId();
+    }
+    catalog
+        .publisher()
+        .setMirrors(
+            spec.name(),
+            address,
+            vm.describe().uuid(),
+            new Mirrors.Settings(spec.pool(), List.of(), false, false));
+    catalog.recordDisks(
+        spec.name(), disks.targets().values().stream().map(DiskAddress::toString).toList());
+  }
+
+  /// Saves the images that will be overwritten. Those that a guard has protected since an earlier
+  /// attempt saved them are only partly restored copies.
+  ///
+  /// @return true if the snapshot has the VM's definition and firmware state
+  private boolean save(OriginalWriter writer, List<DiskAddress> copies) throws IOException {
+    List<Path> done = guard().filter(Guard::enforced).map(Guard::files).orElse(List.of());
+    boolean kept = false;
+    // The present definition names other files for the devices of detached images.
+    for (boolean attached : List.of(true, false)) {
+      SequencedMap<Entry, DiskAddress> images = new LinkedHashMap<>();
+      for (int i = 0; i < copies.size(); i++) {
+        Entry entry = layout.entries().get(i);
+        if (actions.get(i) == Action.OVERWRITE
+            && entry.attached() == attached
+            && !done.contains(entry.file())) {
+          images.put(entry, copies.get(i).diskOnly());
+        }
+      }
+      if (!images.isEmpty()) {
+        String name = disks.freeName(KEPT, vm.mirrors());
+        writer.save(
+            images,
+            name,
+            attached
+                ? vm.state()
+                : new OriginalWriter.State(null, null, List.of(), Consistency.CRASH));
+        context.step("restore", "saved");
+        images
+            .values()
+            .forEach(mirror ->
+                hold(
+                    mirror.at(name),
+                    KEPT_HOLDER,
+                    "the state before a restore to the original images"));
+        attempt.warn(
+            "the former state of %s is kept as %s@%s, which is held until you run 'varve snapshot release' for %s"
+                .formatted(
+                    images.keySet().stream()
+                        .map(each -> each.image().device())
+                        .collect(Collectors.joining(", ")),
+                    spec.name(),
+                    name,
+                    images.values().stream()
+                        .map(each -> each.at(name).toString())
+                        .collect(Collectors.joining(", "))));
+        kept |= attached;
+      }
+    }
+    return kept;
+  }
+
+  private void hold(DiskAddress snapshot, String holder, String reason) {
+    Snapshots snapshots = dependencies.services().snapshots();
+    if (snapshots.holds(snapshot.diskOnly()).stream()
+        .noneMatch(each -> each.snapshot().equals(snapshot.toString()))) {
+      snapshots.hold(snapshot, holder, reason);
+    }
+  }
+
+  private void forbidStart(UUID id) throws IOException {
+    Set<Path> inPlace = new LinkedHashSet<>(begun());
+    for (int i = 0; i < actions.size(); i++) {
+      Path file = layout.entries().get(i).file();
+      if (actions.get(i) == Action.OVERWRITE
+          || (actions.get(i) == Action.REPLACE && !Files.isRegularFile(file))) {
+        inPlace.add(file);
+      }
+    }
+    vm.images().forbidStart(id, spec.name(), vm.describe().uuid(), List.copyOf(inPlace));
+    context.step("restore", "guarded");
+    vm.requireOff();
+  }
+
+  /// Whatever happens later, the guest must not continue with its former memory.
+  private void prepareDomain(boolean kept) throws IOException {
+    if (!vm.exists()) {
+      return;
+    }
+    if (definesDomain && !kept) {
+      PoolDirectory poolDir = attempt.overlays().poolDir();
+      Path aside = new SetAside(poolDir).unused(spec.name() + ".xml");
+      String definition = Objects.requireNonNull(vm.state().definition());
+      Fence.current(poolDir).write(aside, definition.getBytes(StandardCharsets.UTF_8));
+      attempt.warn("the former definition is kept as " + aside);
+    }
+    if (vm.isSavedToFile()) {
+      attempt.warn(
+          "VM '%s' was saved to a file, which no longer matches its disks. Do not restore that file"
+              .formatted(spec.name()));
+    }
+    vm.images()
+        .setMemoryAside()
+        .ifPresent(file -> attempt.warn("the memory of the managed save is kept as " + file));
+    List<String> standalone = new ArrayList<>();
+    for (int i = 0; i < actions.size(); i++) {
+      Entry entry = layout.entries().get(i);
+      if (entry.attached()
+          && (actions.get(i) == Action.CREATE || actions.get(i) == Action.REPLACE)) {
+        standalone.add(entry.image().device());
+      }
+    }
+    vm.images().dropBackingFiles(standalone);
+  }
+
+  private void restoreDomain(Steps steps, boolean kept) throws IOException {
+    context.step("restore", "firmware");
+    if (!vm.exists()) {
+      VmCatalog catalog = dependencies.connector().catalog();
+      // The snapshot may be from before the domain got another UUID.
+      catalog
+          .publisher()
+          .setMirrors(
+              spec.name(),
+              vm.address(),
+              vm.describe().uuid(),
+              Objects.requireNonNull(catalog.require(spec.name()).mirrors()));
+    }
+    ReplacedVm domain = new ReplacedVm(dependencies, attempt.overlays());
+    StoredMachine machine = steps.machine();
+    domain.installFirmware(machine == null ? List.of() : machine.files(), kept);
+    context.step("restore", "define");
+    if (definesDomain) {
+      steps.define(layout.entries().stream().map(Entry::path).toList());
+    } else {
+      domain.renewGenerationId();
+    }
+    if (!vm.exists()) {
+      steps.restoreAutostart();
+    }
+    domain.recordFiles();
+  }
+
+  @Override
+  public void finish(RestoreRow row) throws IOException {
+    context.step("restore", "unguard");
+    release(dependencies, row);
+  }
+
+  /// Deletes the guard, and ends the holds on the snapshots that were being written.
+  private static void release(RestoreDependencies dependencies, RestoreRow row) throws IOException {
+    RegisteredVm entry = dependencies.connector().catalog().find(row.vm()).orElse(null);
+    if (entry != null && entry.vmId() != null) {
+      VmConnector.factory(entry.guestAddress()).images().allowStart(entry.vmId());
+    }
+    Snapshots snapshots = dependencies.services().snapshots();
+    for (String disk : row.disks()) {
+      if (new Resolver(dependencies.context()).idOf(disk).isPresent()) {
+        snapshots.holds(DiskAddress.parseDisk(disk)).stream()
+            .filter(each -> each.holder().equals(SOURCE_HOLDER))
+            .forEach(each -> snapshots.release(DiskAddress.parse(each.snapshot())));
+      }
+    }
+  }
+
+  /// Refuses once the images may be partly written: nothing else would keep the VM from starting.
+  static void abort(RestoreDependencies dependencies, RestoreRow row) throws IOException {
+    Optional<Guard> guard = guard(dependencies, row.vm());
+    if (guard.isPresent() && !row.historyOnly()) {
+      throw new RefusedException(
+          ProblemCode.CONFLICT,
+          "the images of VM '%s' may be partly restored".formatted(row.vm()),
+          "Continue: varve vm restore --resume %s. Or choose another snapshot, such as that of the former state: varve vm revert %s@%s --to-original. To keep the images as they are, first run: rm %s"
+              .formatted(row.vm(), row.vm(), KEPT, ShellWord.of(guard.get().record().toString())));
+    }
+    release(dependencies, row);
+  }
+}

@@ -1,0 +1,338 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.engine.internal.protection.schedule;
+
+import io.varve.engine.DiskAddress;
+import io.varve.engine.catalog.DiskRow;
+import io.varve.engine.internal.access.machine.VmCatalog;
+import io.varve.engine.internal.store.lifecycle.ClockJumps;
+import io.varve.engine.internal.store.lifecycle.RemarkRow;
+import io.varve.engine.internal.store.lifecycle.StoredValues;
+import io.varve.engine.internal.store.pool.Context;
+import io.varve.engine.internal.store.pool.PoolDirectory;
+import io.varve.engine.internal.store.tree.ResolvedDisk;
+import io.varve.engine.internal.store.tree.Resolver;
+import io.varve.engine.model.Cadence;
+import io.varve.engine.model.Count;
+import io.varve.engine.model.DeleteOutcome;
+import io.varve.engine.model.Keep;
+import io.varve.engine.model.UpkeepEvent.Kind;
+import io.varve.engine.model.VmLayerCount;
+import io.varve.engine.model.VmView;
+import java.io.IOException;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.OptionalInt;
+import java.util.Set;
+import java.util.TreeSet;
+import java.util.UUID;
+import java.util.function.Predicate;
+import java.util.function.Supplier;
+import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
+
+/// Deletes the snapshots that retention does not keep, and those that have expired.
+final class SnapshotPruner {
+  private static final int NAMED = 6;
+
+  private final Context context;
+  private final EngineServices services;
+
+  private final UpkeepReporter events;
+  private final boolean dryRun;
+  private @Nullable List<VmLayerCount> layerCounts;
+
+  SnapshotPruner(Context context, EngineServices services, UpkeepReporter events, boolean dryRun) {
+    this.context = context;
+    this.services = services;
+
+    this.events = events;
+    this.dryRun = dryRun;
+  }
+
+  /// Applies a unit's retention. A snapshot of several disks stays on all of them while one of them
+  /// keeps it.
+  ///
+  /// @param clocks by pool id
+  /// @param mayThin false if the VM's destinations have not yet had a chance to catch up
+  void ofSchedule(
+      ScheduleTarget unit,
+      Retention retention,
+      Map<UUID, ClockJumps> clocks,
+      Instant now,
+      boolean mayThin) {
+    if (unit.schedule().keep().isNone()) {
+      return;
+    }
+    List<Keep> rules = retention.rules(unit);
+    Cadence every = unit.schedule().every();
+    Map<ResolvedDisk, List<RetentionCandidate>> past = new LinkedHashMap<>();
+    Set<String> kept = new HashSet<>();
+    Set<String> postponed = new TreeSet<>();
+    Duration wait = Duration.ZERO;
+    for (ResolvedDisk disk : unit.disks()) {
+      List<RetentionCandidate> all = new ArrayList<>(retention.managed(unit, disk));
+      Set<UUID> expendable = retention.expendable(all, rules, every, now);
+      all.stream()
+          .filter(each -> each.needed() || !expendable.contains(each.id()))
+          .forEach(each -> kept.add(each.name()));
+      ClockJumps clock = Objects.requireNonNull(clocks.get(disk.poolDir().row().id()));
+      for (ClockJumps.Jump jump : Retention.jumps(clock, every)) {
+        // Keep the snapshots that the rules retained before the jump, until the new time is
+        // trusted.
+        Set<UUID> before = retention.expendable(all, rules, every, jump.from());
+        for (RetentionCandidate each : all) {
+          if (!each.taken().isAfter(jump.from())
+              && expendable.contains(each.id())
+              && !before.contains(each.id())) {
+            postponed.add(each.name());
+            wait = wait.compareTo(jump.remaining()) < 0 ? jump.remaining() : wait;
+          }
+        }
+      }
+      all.sort(Comparator.comparing(RetentionCandidate::taken));
+      past.put(disk, all);
+    }
+    postponed.removeAll(kept);
+    postpone(
+        unit.label(),
+        List.copyOf(postponed),
+        "for another "
+            + Count.of(Math.ceilDiv(wait.toSeconds(), Duration.ofHours(1).toSeconds()), "hour"));
+    kept.addAll(postponed);
+    String why = "beyond retention (" + unit.schedule().keep() + ")";
+    if (unit.schedule().history().offload() && unit.isVirtual()) {
+      Offload offload = new Offload(context, unit, retention, now);
+      if (offload.hasDestination()) {
+        offload(offload, past, kept, why, mayThin);
+        return;
+      }
+    }
+    past.values().forEach(all -> all.removeIf(each -> kept.contains(each.name())));
+    VmView vm = unit.vm();
+    if (vm != null && unit.isVm() && unit.disks().size() == ScheduleTarget.disksOf(vm).size()) {
+      deleteOnAll(vm.name(), List.copyOf(past.values()), Kind.DELETED, why);
+    }
+    past.forEach(
+        (disk, each) -> delete(ScheduleTarget.address(disk), each, Kind.DELETED, why, null));
+  }
+
+  private void offload(
+      Offload offload,
+      Map<ResolvedDisk, List<RetentionCandidate>> all,
+      Set<String> kept,
+      String why,
+      boolean mayThin) {
+    OptionalInt limit = layerLimit(all.keySet());
+    Offload.Plan plan = offload.plan(kept, limit.orElse(Integer.MAX_VALUE));
+    // A snapshot that can be undeleted keeps its layer in the chain.
+    Duration grace = limit.isPresent() ? Duration.ZERO : null;
+    deleteNamed(all, name -> !kept.contains(name) && !plan.waiting().contains(name), why, grace);
+    deleteNamed(all, plan.moved()::contains, "stored at a destination", grace);
+    if (mayThin && !plan.lost().isEmpty()) {
+      if (!dryRun) {
+        offload.recordLost(plan.lost());
+      }
+      deleteNamed(all, plan.lost()::contains, "lost because the chain is full", grace);
+    }
+  }
+
+  private void deleteNamed(
+      Map<ResolvedDisk, List<RetentionCandidate>> all,
+      Predicate<String> names,
+      String why,
+      @Nullable Duration grace) {
+    all.forEach((disk, ofDisk) ->
+        delete(
+            ScheduleTarget.address(disk),
+            ofDisk.stream().filter(each -> names.test(each.name())).toList(),
+            Kind.DELETED,
+            why,
+            grace));
+  }
+
+  /// Empty unless libvirt opens the files of these disks, and answers.
+  private OptionalInt layerLimit(Set<ResolvedDisk> disks) {
+    if (layerCounts == null) {
+      layerCounts = services.vms().layerCounts();
+    }
+    List<String> addresses = disks.stream().map(ResolvedDisk::address).toList();
+    return layerCounts.stream()
+        .filter(each -> addresses.contains(each.disk()))
+        .mapToInt(VmLayerCount::safe)
+        .min();
+  }
+
+  private void postpone(String subject, List<String> names, String howLong) {
+    if (!names.isEmpty()) {
+      events.add(
+          Kind.NOTE,
+          subject,
+          names,
+          "the clock jumped or the host was off; keeping %s %s: %s"
+              .formatted(Count.of(names.size(), "snapshot"), howLong, named(names)));
+    }
+  }
+
+  /// Deletes through the VM the compute snapshots that are in all of these lists, and removes them
+  /// from the lists. A running VM may be able to delete one only from all its disks at once.
+  private void deleteOnAll(String vm, List<List<RetentionCandidate>> disks, Kind kind, String why) {
+    for (String name : disks.getFirst().stream().map(RetentionCandidate::name).toList()) {
+      if (disks.stream()
+          .allMatch(
+              of -> of.stream().anyMatch(each -> each.compute() && each.name().equals(name)))) {
+        delete(
+            "VM " + vm,
+            List.of(name),
+            kind,
+            why,
+            () -> services.vms().delete(vm, name, null).values());
+        disks.forEach(of -> of.removeIf(each -> each.name().equals(name)));
+      }
+    }
+  }
+
+  void expired(PoolDirectory poolDir, ClockJumps clock, VmCatalog catalog) {
+    Instant now = Objects.requireNonNull(clock.last());
+    Map<UUID, Instant> expired = new HashMap<>();
+    Set<UUID> disks = new HashSet<>();
+    for (RemarkRow row : context.read(tx -> RemarkRow.ROWS.in(tx, poolDir.row().id()).list())) {
+      Instant expires = row.expiry();
+      if (expires != null && !expires.isAfter(now)) {
+        expired.put(row.snapshot(), expires);
+        disks.add(row.disk());
+      } else if (expires == null && row.expires() != null) {
+        events.failed(
+            poolDir.row().name(),
+            "invalid-expiry",
+            "snapshot %s has an invalid expiry time: %s"
+                .formatted(row.snapshot(), StoredValues.printable(row.expires())),
+            "Set it again: varve snapshot set DISK@NAME --expires TIME");
+      }
+    }
+    if (expired.isEmpty()) {
+      return;
+    }
+    Map<String, List<RetentionCandidate>> past = new LinkedHashMap<>();
+    for (DiskRow disk : context.read(tx -> tx.disksOfPool(poolDir.row().id()))) {
+      ResolvedDisk found = new ResolvedDisk(poolDir, disk);
+      List<RetentionCandidate> due = new ArrayList<>();
+      List<String> postponed = new ArrayList<>();
+      // An image is opened only if it has an expired snapshot.
+      if (poolDir.virtual() || disks.contains(disk.id())) {
+        events.attempt(
+            found.address(),
+            "expired snapshots were not deleted",
+            () -> {
+              for (RetentionCandidate each : RetentionCandidate.of(context, services, found)) {
+                Instant expires = expired.get(each.id());
+                if (expires == null || each.needed()) {
+                  continue;
+                }
+                if (clock.doubts(expires)) {
+                  postponed.add(each.name());
+                } else {
+                  due.add(each);
+                }
+              }
+            });
+      }
+      postpone(found.address(), postponed, "for up to another day");
+      past.put(found.address(), due);
+    }
+    if (past.values().stream().allMatch(List::isEmpty)) {
+      return;
+    }
+    for (VmView vm : services.vms().list()) {
+      List<List<RetentionCandidate>> ofVm =
+          ScheduleTarget.disksOf(vm).stream()
+              .map(disk -> past.getOrDefault(disk, new ArrayList<>()))
+              .toList();
+      if (ofVm.stream().allMatch(List::isEmpty)) {
+        continue;
+      }
+      if (!events.attempt(
+          "VM " + vm.name(),
+          "expired snapshots were not deleted",
+          () -> spareNeeded(vm, ofVm, catalog))) {
+        ofVm.forEach(List::clear);
+      }
+      if (ofVm.size() > 1) {
+        deleteOnAll(vm.name(), ofVm, Kind.EXPIRED, "expired");
+      }
+    }
+    past.forEach(
+        (disk, each) -> delete(DiskAddress.parseDisk(disk), each, Kind.EXPIRED, "expired", null));
+  }
+
+  /// An expiring snapshot of a VM stays on all its disks, in any pool, while one of them needs it.
+  private void spareNeeded(VmView vm, List<List<RetentionCandidate>> due, VmCatalog catalog)
+      throws IOException {
+    // A disk in a pool that is not available may need it.
+    catalog.requirePools(vm.name());
+    for (String address : ScheduleTarget.disksOf(vm)) {
+      ResolvedDisk disk = new Resolver(context).disk(DiskAddress.parseDisk(address));
+
+      for (RetentionCandidate each : RetentionCandidate.of(context, services, disk)) {
+        if (each.needed() && each.remark().expiry() != null) {
+          due.forEach(of -> of.removeIf(other -> other.name().equals(each.name())));
+        }
+      }
+    }
+  }
+
+  void delete(
+      DiskAddress disk,
+      List<RetentionCandidate> past,
+      Kind kind,
+      String why,
+      @Nullable Duration grace) {
+    if (past.isEmpty()) {
+      return;
+    }
+    List<String> names = past.stream().map(RetentionCandidate::name).toList();
+    delete(
+        disk.toString(),
+        names,
+        kind,
+        why,
+        () -> List.of(services.snapshots().delete(names.stream().map(disk::at).toList(), grace)));
+  }
+
+  private void delete(
+      String subject,
+      List<String> names,
+      Kind kind,
+      String why,
+      Supplier<Collection<DeleteOutcome>> work) {
+    String text =
+        "%s %s, %s: %s"
+            .formatted(
+                dryRun ? "would delete" : "deleted",
+                Count.of(names.size(), "snapshot"),
+                why,
+                named(names));
+    if (dryRun) {
+      events.add(kind, subject, names, text);
+      return;
+    }
+    events.attempt(
+        subject,
+        "old snapshots could not be deleted",
+        () -> events.deleted(kind, subject, names, text, work.get()));
+  }
+
+  private static String named(List<String> names) {
+    String some =
+        names.stream().limit(NAMED).map(name -> "@" + name).collect(Collectors.joining(", "));
+    return names.size() <= NAMED ? some : some + " and %d more".formatted(names.size() - NAMED);
+  }
+}

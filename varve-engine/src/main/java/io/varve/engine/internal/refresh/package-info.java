@@ -1,4 +1,0 @@
-// SPDX-License-Identifier: Apache-2.0
-
-/// Makes VMs follow the backing chains that jobs have changed, which frees merged layers.
-package io.varve.engine.internal.refresh;

@@ -1,0 +1,230 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.engine.internal.vm.core;
+
+import io.varve.engine.BusyException;
+import io.varve.engine.ProblemCode;
+import io.varve.engine.RefusedException;
+import io.varve.engine.catalog.CatalogTx;
+import io.varve.engine.catalog.PoolRow;
+import io.varve.engine.internal.access.guard.DomainLayers;
+import io.varve.engine.internal.access.machine.LayerLimits;
+import io.varve.engine.internal.access.machine.RegisteredVm;
+import io.varve.engine.internal.access.machine.VmConnector;
+import io.varve.engine.internal.access.machine.VmDisks;
+import io.varve.engine.internal.access.machine.VmSession;
+import io.varve.engine.internal.store.host.LocalHost;
+import io.varve.engine.internal.store.pool.BackingName;
+import io.varve.engine.internal.store.pool.Context;
+import io.varve.engine.internal.store.pool.PoolDirectory;
+import io.varve.engine.internal.store.pool.Problems;
+import io.varve.engine.internal.store.pool.Waits;
+import io.varve.engine.view.Hypervisors;
+import io.varve.engine.vm.VmDescription.Survey;
+import io.varve.engine.vm.VmDisk;
+import io.varve.engine.vm.VmException;
+import io.varve.engine.vm.VmFactory;
+import io.varve.engine.vm.VmGoneException;
+import io.varve.engine.vm.VmIdentity;
+import io.varve.engine.vm.VmLink;
+import io.varve.engine.vm.VmNetwork;
+import io.varve.engine.vm.VmState;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.Set;
+
+/// Implements [Hypervisors].
+public record HypervisorsImpl(Context context, VmConnector connector, VmDisks disks)
+    implements Hypervisors {
+  private static final Duration POLL = Duration.ofMillis(200);
+
+  @Override
+  public List<String> unregistered() {
+    return Problems.guard(() -> {
+      Set<String> hypervisors = DomainLayers.daemons(connector.catalog().all());
+      if (DomainLayers.SYSTEM_SOCKETS.stream().noneMatch(Files::isWritable)
+          && DomainLayers.SYSTEM_SOCKETS.stream().anyMatch(Files::exists)) {
+        context
+            .config()
+            .progress()
+            .warning("the domains of the system's libvirt are left out: this user has no access");
+      }
+      Set<String> registered = new HashSet<>();
+      for (RegisteredVm vm : connector.catalog().all()) {
+        if (vm.hasDefinition()) {
+
+          registered.add(Objects.requireNonNullElse(vm.id(), vm.guestAddress()));
+        }
+      }
+      // Two addresses may lead to one hypervisor.
+      Map<String, String> found = new HashMap<>();
+      for (String hypervisor : hypervisors) {
+        for (VmIdentity vm : VmConnector.identities(hypervisor)) {
+          String address = VmConnector.addressBeside(hypervisor, vm.name());
+          if (!registered.contains(vm.id()) && !registered.contains(address)) {
+            found.putIfAbsent(vm.id(), address);
+          }
+        }
+      }
+      return found.values().stream().sorted().toList();
+    });
+  }
+
+  @Override
+  public int safeLayers(String address) {
+    return Problems.guard(() -> {
+      try (VmSession session = VmConnector.hypervisor(address, address)) {
+        return new LayerLimits(context.config()).of(session.vm());
+      }
+    });
+  }
+
+  @Override
+  public void start(String vm) {
+    Problems.guard(() -> {
+      requireDefined(vm);
+      // An interrupted operation may have left an outdated path in the definition.
+      disks.requireFinished(vm);
+      VmState state = state(vm);
+      if (state == VmState.OFF) {
+        VmConnector.factory(connector.catalog().require(vm).guestAddress()).start();
+        connector.view().invalidate(vm);
+      } else if (state != VmState.RUNNING) {
+        throw new RefusedException(
+            ProblemCode.VM_REFUSED,
+            "VM '" + vm + "' is paused",
+            "Check why with 'virsh domstate --reason', then continue it with 'virsh resume'.");
+      }
+      return true;
+    });
+  }
+
+  @Override
+  public void shutDown(String vm, Duration timeout) {
+    Problems.guard(() -> {
+      requireDefined(vm);
+      try (VmSession guest = connector.hypervisor(vm)) {
+        if (guest.vm().state() != VmState.OFF) {
+          guest.vm().requestShutdown();
+        }
+      }
+      for (Duration left = timeout; state(vm) != VmState.OFF; left = left.minus(POLL)) {
+        if (!left.isPositive()) {
+          throw new BusyException(
+              ProblemCode.BUSY,
+              "the guest of VM '%s' has not shut down after %d s"
+                  .formatted(vm, timeout.toSeconds()),
+              "Wait for it, or cut its power: varve vm stop %s --force".formatted(vm));
+        }
+        context.config().progress().progress("waiting for the guest", 0, 0);
+        Waits.pause(context.config(), POLL);
+      }
+      return true;
+    });
+  }
+
+  @Override
+  public void powerOff(String vm) {
+    Problems.guard(() -> {
+      requireDefined(vm);
+      try (VmSession guest = connector.hypervisor(vm)) {
+        if (guest.vm().state() != VmState.OFF) {
+          guest.vm().powerOff();
+        }
+      }
+      return true;
+    });
+  }
+
+  @Override
+  public VmLink.Surroundings surroundings(String vm) {
+    return Problems.guard(() -> {
+      RegisteredVm entry = connector.catalog().require(vm);
+      Survey seen = connector.view().of(entry).survey();
+      VmIdentity identity = seen.description().identity();
+      if (identity == null) {
+        throw new VmException("VM '" + vm + "' has no stored settings", "");
+      }
+      List<String> networks =
+          seen.description().networks().stream()
+              .filter(each -> each.kind() == VmNetwork.Kind.NETWORK)
+              .map(VmNetwork::name)
+              .toList();
+      return new VmLink.Surroundings(
+          identity.id(), seen.autostart(), VmConnector.networks(entry.guestAddress(), networks));
+    });
+  }
+
+  @Override
+  public String restoreNetwork(
+      String address, VmLink.Network network, boolean trusted, boolean dryRun) {
+    return Problems.guard(() -> VmConnector.restoreNetwork(address, network, trusted, dryRun));
+  }
+
+  @Override
+  public void setAutostart(String vm, boolean on) {
+    Problems.guard(() -> {
+      requireDefined(vm);
+      VmFactory factory = VmConnector.factory(connector.catalog().require(vm).guestAddress());
+      if (on) {
+        factory.enableAutostart();
+      } else {
+        factory.disableAutostart();
+      }
+      connector.view().invalidate(vm);
+      return true;
+    });
+  }
+
+  @Override
+  public String hostName() {
+    return Problems.guard(() -> LocalHost.of(context.config().home())).name();
+  }
+
+  private VmState state(String vm) throws IOException {
+    try (VmSession guest = connector.hypervisor(vm)) {
+      return guest.vm().state();
+    } catch (VmGoneException _) {
+      // A transient domain disappears when it stops.
+      return VmState.OFF;
+    }
+  }
+
+  private void requireDefined(String vm) throws IOException {
+    connector.catalog().requireListed(vm);
+    if (!connector.catalog().require(vm).hasDefinition()) {
+      throw new RefusedException(
+          ProblemCode.VM_REFUSED,
+          "VM '" + vm + "' is not a libvirt domain, so Varve cannot start or stop it",
+          "Use the program that runs it.");
+    }
+  }
+
+  @Override
+  public Optional<String> poolOf(String address) {
+    return Problems.guard(() -> {
+      try (VmSession session = VmConnector.hypervisor(address, address)) {
+        for (VmDisk device : session.vm().disks()) {
+          for (Path file : device.writable() ? BackingName.chain(device.file()) : List.<Path>of()) {
+            for (PoolRow pool : context.read(CatalogTx::pools)) {
+              PoolDirectory poolDir = new PoolDirectory(pool);
+              if (poolDir.virtual() && file.startsWith(poolDir.root())) {
+                return Optional.of(pool.name());
+              }
+            }
+          }
+        }
+      } catch (VmException _) {
+        // The adoption reports that.
+      }
+      return Optional.empty();
+    });
+  }
+}

@@ -1,0 +1,132 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.engine.internal.vm.core;
+
+import io.varve.engine.ProblemCode;
+import io.varve.engine.RefusedException;
+import io.varve.engine.internal.access.machine.VmConnector;
+import io.varve.engine.internal.access.machine.VmFirmware;
+import io.varve.engine.internal.access.machine.VmSession;
+import io.varve.engine.internal.store.state.ReturnFiles;
+import io.varve.engine.internal.store.state.SavedVmState;
+import io.varve.engine.vm.FirmwareStore.Kind;
+import io.varve.engine.vm.RunningVm;
+import io.varve.engine.vm.VariablesFile;
+import io.varve.engine.vm.VmFile;
+import io.varve.engine.vm.VmGoneException;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import org.jspecify.annotations.Nullable;
+
+/// Compares a VM's UEFI variables and TPM state with those of a snapshot.
+public final class VmFileRestore {
+  private final VmConnector connector;
+
+  public VmFileRestore(VmConnector connector) {
+    this.connector = connector;
+  }
+
+  /// A guest that is only reset keeps the UEFI variables and the TPM that it has.
+  static void requireSame(
+      RunningVm running, String vm, String snapshot, @Nullable SavedVmState state)
+      throws IOException {
+    if (state != null) {
+      requireSame(running.files(), vm, snapshot, state);
+    }
+  }
+
+  static void requireSame(List<VmFile> now, String vm, String snapshot, SavedVmState state)
+      throws IOException {
+    for (VmFile saved : state.files()) {
+      Optional<VmFile> file =
+          now.stream().filter(each -> each.name().equals(saved.name())).findFirst();
+      if (file.isPresent() && !VariablesFile.isSame(file.get().file(), saved.file())) {
+        throw new RefusedException(
+            ProblemCode.VM_RUNS,
+            "%s of VM '%s' has changed since @%s, and a reset does not restore it"
+                .formatted(file.get().file(), vm, snapshot),
+            "Shut the VM down, then revert it: varve vm revert " + vm + "@" + snapshot + ".");
+      }
+    }
+  }
+
+  /// The saved files that differ from the current ones, by destination.
+  static Map<Path, Path> changed(List<VmFile> destinations, SavedVmState state) throws IOException {
+    Map<Path, Path> changed = new HashMap<>();
+    for (VmFile saved : state.files()) {
+      for (VmFile destination : destinations) {
+        Path file = destination.file();
+        boolean same = Files.exists(file) && VariablesFile.isSame(file, saved.file());
+        if (destination.name().equals(saved.name()) && !same) {
+          ReturnFiles.requireUnused(file);
+          changed.put(file, saved.file());
+        }
+      }
+    }
+    return changed;
+  }
+
+  /// A file is replaced by a rename, which needs write access to its directory.
+  static void requireReplaceable(List<VmFile> destinations, SavedVmState state) throws IOException {
+    for (VmFile saved : state.files()) {
+      for (VmFile destination : destinations) {
+        Path file = destination.file();
+        Path folder = file.resolveSibling("");
+        if (destination.name().equals(saved.name())
+            && !Files.notExists(folder)
+            && !Files.isWritable(folder)
+            && !(Files.isReadable(file) && VariablesFile.isSame(file, saved.file()))) {
+          throw new RefusedException(
+              ProblemCode.READ_ONLY,
+              "%s cannot be restored, because its directory is not writable".formatted(file),
+              "Run Varve as root, or as the user of a session daemon.");
+        }
+      }
+    }
+  }
+
+  /// A warning for each file of the snapshot for which [#changed] has no destination, and for state
+  /// that the VM has and the snapshot lacks.
+  static List<String> unplaced(List<VmFile> destinations, SavedVmState state) throws IOException {
+    List<String> warnings = new ArrayList<>();
+    List<VmFile> files = state.files();
+    for (VmFile saved : files) {
+      if (destinations.stream().noneMatch(each -> each.name().equals(saved.name()))) {
+        warnings.add(
+            "%s was not restored, because the VM has no such file now. The snapshot's copy is %s."
+                .formatted(saved.name(), saved.file()));
+      }
+    }
+    for (Kind kind : Kind.values()) {
+      if (destinations.stream().map(VmFile::name).anyMatch(kind::includes)
+          && files.stream().map(VmFile::name).noneMatch(kind::includes)) {
+        warnings.add("The snapshot has no %s; the VM keeps its own.".formatted(kind.label()));
+      }
+    }
+    return warnings;
+  }
+
+  /// The paths of the VM's files, including those that it has lost, or the recorded ones if it has
+  /// no stored definition. A recorded path whose folder is gone is of no use to the VM.
+  List<VmFile> places(String vm, SavedVmState state) throws IOException {
+    try (VmSession session = connector.hypervisor(vm)) {
+      return VmFirmware.of(connector.catalog(), vm, session.vm()).placesFor(state.files());
+    } catch (VmGoneException _) {
+      List<VmFile> destinations = new ArrayList<>();
+      for (VmFile saved : state.files()) {
+        connector
+            .catalog()
+            .paths()
+            .filePath(vm, saved.name())
+            .filter(destination -> Files.isDirectory(destination.resolveSibling(".")))
+            .ifPresent(destination -> destinations.add(new VmFile(saved.name(), destination)));
+      }
+      return destinations;
+    }
+  }
+}

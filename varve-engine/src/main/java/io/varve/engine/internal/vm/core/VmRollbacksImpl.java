@@ -1,0 +1,285 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.engine.internal.vm.core;
+
+import io.varve.engine.DiskAddress;
+import io.varve.engine.Names;
+import io.varve.engine.internal.access.job.OperationRunner;
+import io.varve.engine.internal.access.machine.Machine;
+import io.varve.engine.internal.access.machine.RegisteredVm;
+import io.varve.engine.internal.access.machine.VmConnector;
+import io.varve.engine.internal.access.machine.VmDisks;
+import io.varve.engine.internal.access.machine.VmSession;
+import io.varve.engine.internal.store.pool.Context;
+import io.varve.engine.internal.store.pool.EngineCall;
+import io.varve.engine.internal.store.pool.Problems;
+import io.varve.engine.internal.store.state.SavedVmState;
+import io.varve.engine.internal.store.tree.ResolvedDisk;
+import io.varve.engine.internal.vm.core.RevertPlan.Step;
+import io.varve.engine.internal.vm.core.VmSnapshots.Coverage;
+import io.varve.engine.model.Consistency;
+import io.varve.engine.model.SnapshotKind;
+import io.varve.engine.model.VmCloneChange;
+import io.varve.engine.model.VmRevertSpec;
+import io.varve.engine.model.VmStatus;
+import io.varve.engine.model.VmView;
+import io.varve.engine.vm.VmGoneException;
+import io.varve.engine.vm.VmRollbacks;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.List;
+
+/// Gathers the facts for a [RevertPlan], and previews or executes it.
+public record VmRollbacksImpl(
+    Context context,
+    OperationRunner operations,
+    VmConnector connector,
+    VmDisks disks,
+    VmSnapshots snapshots,
+    VmRevert storage,
+    ComputeVmSnapshots compute,
+    ColdRevert cold,
+    VmViews views,
+    VmSnapshotter snapshotter)
+    implements VmRollbacks {
+  @Override
+  public String definition(String vm, String snapshot) {
+    return Problems.guard(() -> {
+      SavedVmState state = snapshots.coverage(vm, disks.look(vm).found(), snapshot).state();
+      String definition = state == null ? null : state.definition();
+      if (definition == null) {
+        throw RevertPlan.noDefinition(vm, snapshot);
+      }
+      return definition;
+    });
+  }
+
+  @Override
+  public List<VmCloneChange> define(String vm, boolean trusted) {
+    return Problems.guard(() -> {
+      connector.catalog().requireListed(vm);
+      connector.catalog().requireComplete(vm);
+      disks.settle(vm);
+      List<DiskAddress> own =
+          disks.recordedDisks(connector.catalog().require(vm)).stream()
+              .map(disk -> DiskAddress.parseDisk(disk.address()))
+              .toList();
+      if (own.isEmpty()) {
+        throw VmDisks.noneInPools(vm, List.of());
+      }
+
+      return snapshotter
+          .mirrors()
+          .release()
+          .takeOver(
+              vm,
+              "define it",
+              () ->
+                  operations.onDisks(
+                      own, _ -> repair().run(connector.catalog().require(vm), trusted)));
+    });
+  }
+
+  @Override
+  public boolean canDefine(String vm) {
+    return Problems.reading(() -> repair().isPossible(connector.catalog().require(vm)));
+  }
+
+  private DefinitionRepair repair() {
+    return new DefinitionRepair(context, connector, disks, snapshots);
+  }
+
+  @Override
+  public VmView inspect(String vm) {
+    return Problems.guard(() -> {
+      disks.settle(null);
+      return views.inspect(connector.catalog().requireListed(vm));
+    });
+  }
+
+  @Override
+  public Preview preview(String vm, String snapshot, Spec spec) {
+    requireName(spec);
+    return Problems.guard(() -> {
+      Machine machine = disks.look(vm);
+      RevertPlan plan = plan(machine, snapshot, spec);
+      if (spec.resume() || spec.definition()) {
+        plan.requireAllowed();
+      }
+      List<VmCloneChange> changes = List.of();
+      List<String> warnings = List.of();
+      if (plan.refusal() == null) {
+        // The revert first recovers that operation, so the present files say nothing about it.
+        if (EngineCall.unfinished(vm) == null) {
+          warnings = checks().require(machine, plan, snapshot, spec);
+        }
+        changes = cold.check(plan, snapshot, spec);
+      }
+      return new Preview(
+          plan.effect(), changes, plan.machine().excluded(), warnings, plan.refusal());
+    });
+  }
+
+  private static void requireName(Spec spec) {
+    String keepAs = spec.keepAs();
+    if (keepAs != null) {
+      Names.check("snapshot", keepAs);
+    }
+  }
+
+  private RevertChecks checks() {
+    return new RevertChecks(context, operations, connector, snapshots, storage);
+  }
+
+  private RevertPlan plan(Machine machine, String snapshot, Spec spec) throws IOException {
+    connector
+        .catalog()
+        .require(machine.name())
+        .requireOwned(
+            "revert it",
+            "Add --to-original to overwrite them with the snapshot, while the VM is off.");
+    Coverage coverage = snapshots.coverage(machine.name(), machine.found(), snapshot);
+    boolean isCompute =
+        new SnapshotKinds(context).of(machine.name(), coverage.disks(), snapshot)
+            == SnapshotKind.COMPUTE;
+    SavedVmState state = coverage.state();
+    boolean restores = spec.resume() || spec.definition();
+    String definition = state != null && restores ? state.definition() : null;
+    boolean memory = state != null && restores && state.memory() != null;
+    if (isCompute && machine.runs() && !spec.restart()) {
+      memory = SavedInside.of(context, coverage.disks(), snapshot).memoryBytes() > 0;
+    }
+    RevertPlan.Target target =
+        new RevertPlan.Target(
+            snapshot,
+            coverage.disks(),
+            coverage.excluded(),
+            coverage.excluded().stream()
+                .filter(disk -> definition != null && names(definition, disk))
+                .toList(),
+            coverage.detached(),
+            memory,
+            definition != null,
+            (state != null && !state.files().isEmpty()) || (spec.restart() && hasFirmware(machine)),
+            hasGenerationId(machine),
+            isCompute);
+    return RevertPlan.of(machine, target, spec);
+  }
+
+  private boolean hasFirmware(Machine machine) throws IOException {
+    if (!machine.defined()) {
+      return false;
+    }
+    try (VmSession guest = connector.hypervisor(connector.catalog().require(machine.name()))) {
+      return !guest.vm().firmware().isEmpty();
+    }
+  }
+
+  private boolean hasGenerationId(Machine machine) throws IOException {
+    RegisteredVm entry = connector.catalog().require(machine.name());
+    if (!machine.runs() || !entry.hasHypervisor()) {
+      return false;
+    }
+    try (VmSession guest = connector.hypervisor(entry)) {
+      return guest.vm().hasGenerationId();
+    } catch (VmGoneException _) {
+      // Only the server still has its disks open.
+      return false;
+    }
+  }
+
+  private boolean names(String definition, ResolvedDisk disk) {
+    return context.read(tx -> tx.layersOfFamily(disk.disk().family())).stream()
+        .anyMatch(
+            layer -> layer.disk().equals(disk.disk().id()) && definition.contains(layer.file()));
+  }
+
+  @Override
+  public Outcome run(String vm, String snapshot, Spec spec) {
+    requireName(spec);
+    return run(vm, snapshot, spec, Consistency.OFF);
+  }
+
+  /// @param atRest the consistency of the disks if the VM is off
+  private Outcome run(String vm, String snapshot, Spec spec, Consistency atRest) {
+    return Problems.guard(() -> {
+      Machine machine = disks.of(vm);
+      RevertPlan plan = plan(machine, snapshot, spec);
+      plan.requireAllowed();
+      checks().require(machine, plan, snapshot, spec);
+      cold.check(plan, snapshot, spec);
+      List<VmCloneChange> changes = new ArrayList<>();
+      Consistency stopped = machine.runs() ? Consistency.CRASH : atRest;
+      ColdRevert.OfflineRevert offline =
+          keepAs ->
+              run(vm, snapshot, new Spec(keepAs, false, false, false, false), stopped)
+                  .vm()
+                  .problem();
+      VmRevertSpec single = new VmRevertSpec(spec.keepAs(), spec.restart());
+      List<String> warnings =
+          plan.steps().size() > 1
+              ? cold.run(machine, plan, snapshot, spec, snapshotter, offline, changes::addAll)
+              : runSingleStep(machine, plan, snapshot, single, atRest);
+      Step step = plan.steps().getFirst();
+      VmView view =
+          views.view(connector.catalog().require(vm)).withExcluded(plan.machine().excluded());
+      if (step == Step.SERVER_RESET) {
+        // The guest reconnects to its disks only once it boots.
+        view = view.withStatus(VmStatus.valueOf(machine.state().name()));
+      } else if (!warnings.isEmpty()) {
+        view = view.withProblem(String.join(" ", warnings));
+      }
+      // A guest whose memory could not be loaded is booted instead.
+      boolean booted = step == Step.LOAD && view.problem() != null;
+      if (step == Step.LOAD && !booted) {
+        storage.setClock(vm);
+      }
+      return new Outcome(view, booted ? Effect.RESTART : plan.effect(), changes);
+    });
+  }
+
+  /// Each of these steps is atomic, and has its own recovery. Returns warnings.
+  private List<String> runSingleStep(
+      Machine machine, RevertPlan plan, String snapshot, VmRevertSpec spec, Consistency atRest)
+      throws IOException {
+    String vm = machine.name();
+    if (plan.steps().contains(Step.SERVER_RESET)) {
+      try (VmSession server = connector.writer(vm)) {
+        if (server.vm().revert(vm, snapshot, spec.keepAs())) {
+          return List.of();
+        }
+      }
+    }
+    return operations.onDisks(
+        plan.machine().addresses(),
+        found -> {
+          operations.requireNoStoppedGuest(found);
+          disks.requireUnchanged(machine);
+          return revertLocked(
+              vm, found, snapshot, spec, !plan.steps().contains(Step.REVERT), atRest);
+        });
+  }
+
+  /// Reverts disks that the server has withdrawn from a waiting guest.
+  void revertTaken(String vm, List<DiskAddress> taken, String snapshot, VmRevertSpec spec) {
+    operations.onDisks(
+        taken,
+        found -> {
+          // The guest may have changed its files before it was paused.
+          storage.requireSameFiles(vm, found, snapshot);
+          return revertLocked(vm, found, snapshot, spec, false, Consistency.CRASH);
+        });
+  }
+
+  private List<String> revertLocked(
+      String vm,
+      List<ResolvedDisk> found,
+      String snapshot,
+      VmRevertSpec spec,
+      boolean runs,
+      Consistency atRest)
+      throws IOException {
+    return new SnapshotKinds(context).of(vm, found, snapshot) == SnapshotKind.COMPUTE
+        ? compute.revert(vm, found, snapshot, spec, runs, atRest)
+        : storage.revert(vm, found, snapshot, spec, runs, atRest);
+  }
+}

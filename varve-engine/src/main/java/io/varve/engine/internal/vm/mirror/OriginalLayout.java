@@ -1,0 +1,389 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.engine.internal.vm.mirror;
+
+import io.varve.engine.ProblemCode;
+import io.varve.engine.RefusedException;
+import io.varve.engine.StoreException;
+import io.varve.engine.internal.access.machine.VmConnector;
+import io.varve.engine.internal.store.lifecycle.MirrorRow;
+import io.varve.engine.internal.store.pool.Context;
+import io.varve.engine.internal.store.pool.FreeSpaceGuard;
+import io.varve.engine.recovery.Restores.Image.Action;
+import io.varve.engine.replica.SnapshotContent;
+import io.varve.engine.vm.VmImages.Image;
+import io.varve.engine.vm.VmImages.Stop;
+import io.varve.ffi.FileStat;
+import io.varve.image.EncryptionException;
+import io.varve.image.UnsupportedImageException;
+import io.varve.image.words.ShellWord;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.function.LongSupplier;
+import java.util.function.Supplier;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/// Decides which image each disk of a restore is written to, and refuses every image that is not
+/// the VM's alone. It writes nothing.
+///
+/// | The path in the snapshot's definition | The image is |
+/// |---|---|
+/// | is a disk of the VM's domain | that disk |
+/// | backs that device, after an external snapshot | the overlay |
+/// | is the file or device of the mirror's last pull | that one |
+/// | is missing | created, if the path is trusted or fit for an image |
+/// | is anything else | refused, unless the user trusts the definition |
+public final class OriginalLayout {
+  /// The VM to restore.
+  ///
+  /// @param name in Varve
+  /// @param uuid of its domain, which need not exist
+  /// @param present the drives of that domain
+  /// @param stored the drives in the snapshot's definition
+  /// @param trusted that definition is from this host, or `vouched`
+  /// @param vouched the user has declared that its paths are the VM's
+  public record Vm(
+      String name,
+      String address,
+      String uuid,
+      List<Image> present,
+      List<Image> stored,
+      boolean trusted,
+      boolean vouched) {}
+
+  /// One disk of the snapshot.
+  ///
+  /// @param mirror null if this host has none yet
+  /// @param content opens it at the source
+  /// @param dataBytes asks the source
+  public record Disk(
+      String device,
+      long size,
+      @Nullable MirrorRow mirror,
+      Supplier<SnapshotContent> content,
+      LongSupplier dataBytes) {}
+
+  /// @param file the image's path without symbolic links
+  /// @param attached the VM's domain has the image now, as [Image#device]
+  public record Entry(Disk disk, Image image, Path file, boolean attached) {
+    OriginalFile original() {
+      return new OriginalFile(image, file);
+    }
+
+    public Path path() {
+      return Objects.requireNonNull(image.file());
+    }
+  }
+
+  private final Context context;
+  private final Vm vm;
+  private final List<Entry> entries = new ArrayList<>();
+
+  public OriginalLayout(Context context, Vm vm, List<Disk> disks) throws IOException {
+    this.context = context;
+    this.vm = vm;
+    for (Disk disk : disks) {
+      Entry entry = locate(disk);
+      for (Entry other : entries) {
+        if (ImagePaths.isSame(other.file, entry.file)) {
+          throw refusal(entry, "is also the image of " + other.disk.device, exclusion(disk));
+        }
+      }
+      entries.add(entry);
+    }
+  }
+
+  /// In the order of the disks.
+  public List<Entry> entries() {
+    return entries;
+  }
+
+  private Entry locate(Disk disk) throws IOException {
+    Image stored =
+        vm.stored.stream()
+            .filter(each -> each.device().equals(disk.device))
+            .findFirst()
+            .orElse(null);
+    Image attached = attached(disk, stored);
+    Image image = attached == null ? stored : withOwner(attached, stored);
+    Path path = image == null ? null : image.file();
+    String obstacle = image == null ? "has no known image" : image.obstacle();
+    if (path != null
+        && (!path.isAbsolute() || path.toString().matches("(?s).*[\\p{Cc}\\p{Cf}].*"))) {
+      obstacle = "has an invalid path";
+    }
+    if (image == null || path == null || obstacle != null) {
+      throw new RefusedException(
+          ProblemCode.VM_REFUSED,
+          "disk %s of VM '%s' %s".formatted(disk.device, vm.name, obstacle),
+          exclusion(disk));
+    }
+    return new Entry(disk, image, ImagePaths.real(path), attached != null);
+  }
+
+  /// A device name alone is no evidence: another disk may have taken it.
+  private @Nullable Image attached(Disk disk, @Nullable Image stored) throws IOException {
+    String pulled = disk.mirror == null ? null : disk.mirror.source();
+    Path wanted =
+        stored != null
+            ? stored.file()
+            : pulled != null && pulled.startsWith("/") ? Path.of(pulled) : null;
+    Image overlay = null;
+    for (Image each : vm.present) {
+      Path file = each.file();
+      if (wanted == null
+          || file == null
+          || (stored != null && stored.writable() != each.writable())) {
+        continue;
+      }
+      if (ImagePaths.isSame(file, wanted)) {
+        return each;
+      }
+      if (each.device().equals(disk.device)
+          && ImagePaths.isBackedBy(file, each.format(), each.backingFiles(), wanted)) {
+        overlay = each;
+      }
+    }
+    return overlay;
+  }
+
+  private static Image withOwner(Image image, @Nullable Image stored) {
+    return new Image(
+        image.device(),
+        image.file(),
+        image.format(),
+        image.block(),
+        image.writable(),
+        image.backingFiles(),
+        image.complete(),
+        image.obstacle(),
+        stored == null ? null : stored.owner(),
+        image.source());
+  }
+
+  private static String exclusion(Disk disk) {
+    return "Restore the other disks with --exclude %s, and copy this one with 'varve disk export'."
+        .formatted(disk.device);
+  }
+
+  private RefusedException refusal(Entry entry, String predicate, String cure) {
+    return new RefusedException(
+        ProblemCode.VM_REFUSED,
+        "disk %s of VM '%s' cannot be restored to %s, which %s"
+            .formatted(entry.disk.device, vm.name, entry.path(), predicate),
+        cure);
+  }
+
+  /// Checks the images as they are now, and returns what to do with each.
+  ///
+  /// @param begun the images that an interrupted attempt has written in place
+  /// @param resumed that attempt may also have created images
+  public List<Action> inspect(List<Path> begun, boolean resumed) throws IOException {
+    for (Path file : begun) {
+      if (Files.exists(file) && entries.stream().noneMatch(each -> each.file.equals(file))) {
+        throw new RefusedException(
+            ProblemCode.CONFLICT,
+            "%s is partly restored, and this restore would leave it out".formatted(file),
+            "Name a snapshot that has all disks, and exclude none of them.");
+      }
+    }
+    Stop stop = VmConnector.factory(vm.address).images().lastStop(vm.uuid);
+    if (stop == Stop.MIGRATED) {
+      throw new RefusedException(
+          ProblemCode.VM_REFUSED,
+          "VM '%s' was migrated to another host, which may be using its disks".formatted(vm.name),
+          "Restore it on that host, or migrate it back first.");
+    }
+    ImagePaths paths = new ImagePaths(context, vm.address);
+    List<Action> actions = new ArrayList<>();
+    for (Entry entry : entries) {
+      boolean written = begun.contains(entry.file);
+      if (paths.belongsToVarve(entry.file)) {
+        throw refusal(
+            entry,
+            "belongs to a pool or to Varve's home",
+            "That snapshot is of a VM whose disks were in a pool. Omit --to-original.");
+      }
+      Action action =
+          Files.exists(entry.file)
+              ? existing(entry, paths, written, resumed)
+              : missing(entry, paths);
+      if (action != Action.KEEP || entry.image.writable()) {
+        requireExclusive(entry, paths);
+      }
+      if (action != Action.KEEP
+          && entry.original().isDevice()
+          && stop != Stop.REQUESTED
+          && !written
+          && !entry.original().isBlank()) {
+        throw refusal(
+            entry,
+            "another host may be using: the VM was not last shut down on this one",
+            "If it runs nowhere else, start it here with 'virsh start --paused', and stop it with 'virsh destroy'. If it cannot start, restore its other disks first, with --exclude %s. A new volume must start with 1 MiB of zeros."
+                .formatted(entry.disk.device));
+      }
+      actions.add(action);
+    }
+    requireSpace(actions);
+    return actions;
+  }
+
+  private Action missing(Entry entry, ImagePaths paths) {
+    if (entry.image.block()
+        || (entry.file.startsWith("/dev") && !entry.file.startsWith("/dev/shm"))) {
+      throw refusal(
+          entry,
+          "is a missing block device",
+          "Create or activate it, with at least %d bytes.".formatted(entry.disk.size));
+    }
+    if (!entry.attached && !wasPulled(entry) && !isAllowed(entry, paths)) {
+      throw refusal(
+          entry,
+          "is an unusual place for an image, and only the source names it",
+          "If you trust the source, add --trust-definition.");
+    }
+    return Action.CREATE;
+  }
+
+  private boolean isAllowed(Entry entry, ImagePaths paths) {
+    return vm.trusted || paths.isForImages(entry.file);
+  }
+
+  private static boolean wasPulled(Entry entry) {
+    return entry.disk.mirror != null && entry.path().toString().equals(entry.disk.mirror.source());
+  }
+
+  /// A new file at the same path may be another VM's.
+  private static boolean isOwn(Entry entry) {
+    String created = entry.disk.mirror == null ? null : entry.disk.mirror.created();
+    return entry.attached
+        || (wasPulled(entry)
+            && (entry.original().isDevice()
+                || (created != null
+                    && created.equals(MirrorRow.creationOf(entry.path().toString())))));
+  }
+
+  private Action existing(Entry entry, ImagePaths paths, boolean written, boolean resumed)
+      throws IOException {
+    OriginalFile original = entry.original();
+    boolean own = isOwn(entry) || vm.vouched || written;
+    if (!own && (original.isDevice() || !isAllowed(entry, paths))) {
+      throw foreign(entry);
+    }
+    try {
+      String damage = original.damage();
+      if (damage == null && !written && (resumed || !entry.image.writable()) && hasContent(entry)) {
+        return Action.KEEP;
+      }
+      if (!own) {
+        throw foreign(entry);
+      }
+      if (damage != null && original.isDevice() && !written && !original.isBlank()) {
+        throw refusal(
+            entry,
+            "is unreadable: " + damage,
+            "Copy what you need from the device, and overwrite its first MiB with zeros.");
+      }
+      String obstacle = damage == null ? original.obstacle(entry.disk.size) : null;
+      if (obstacle != null) {
+        throw refusal(
+            entry,
+            obstacle,
+            original.isDevice() ? "Extend or replace the device." : moveAway(entry));
+      }
+      original.requireUnused();
+      return damage == null ? Action.OVERWRITE : Action.REPLACE;
+    } catch (EncryptionException _) {
+      throw own ? refusal(entry, "is encrypted", exclusion(entry.disk)) : foreign(entry);
+    } catch (UnsupportedImageException e) {
+      throw own
+          ? refusal(entry, "Varve cannot open: " + e.getMessage(), moveAway(entry))
+          : foreign(entry);
+    }
+  }
+
+  static String moveAway(Entry entry) {
+    return "To get a new image instead, move this one away: mv -n %s %s"
+        .formatted(ShellWord.of(entry.file.toString()), ShellWord.of(entry.file + ".old"));
+  }
+
+  private RefusedException foreign(Entry entry) {
+    return refusal(
+        entry,
+        "exists, and is not known to be this VM's",
+        "If it is, and you trust the source, add --trust-definition. Otherwise move it away, or"
+            + " omit --to-original.");
+  }
+
+  private boolean hasContent(Entry entry) throws IOException {
+    try (SnapshotContent content = entry.disk.content.get()) {
+      return entry.original().hasContent(content, context.progress("compare " + entry.disk.device));
+    }
+  }
+
+  /// A lost image counts too: its overlays would read other data from a new one.
+  private void requireExclusive(Entry entry, ImagePaths paths) throws IOException {
+    String domain = paths.otherDomain(entry.file, vm.uuid);
+    if (domain != null) {
+      throw refusal(
+          entry,
+          "is a disk of domain '%s'".formatted(domain),
+          "Detach it there. Or: " + exclusion(entry.disk));
+    }
+    List<Path> folders =
+        entries.stream()
+            .flatMap(each -> Stream.of(each.file, each.path()))
+            .map(file -> file.resolveSibling(""))
+            .toList();
+    Path overlay = paths.overlayOf(entry.file, folders);
+    if (overlay != null) {
+      throw refusal(
+          entry,
+          "backs " + overlay,
+          "Delete that overlay if it is obsolete, or make it standalone: qemu-img rebase -b '' "
+              + ShellWord.of(overlay.toString()));
+    }
+  }
+
+  /// An image that is written in place may grow too. If that fills its file system, the restore can
+  /// be continued.
+  private void requireSpace(List<Action> actions) throws IOException {
+    Map<Long, List<Entry>> byFileSystem = new LinkedHashMap<>();
+    for (int i = 0; i < entries.size(); i++) {
+      Entry entry = entries.get(i);
+      if ((actions.get(i) == Action.CREATE || actions.get(i) == Action.REPLACE)
+          && !entry.original().isDevice()) {
+        byFileSystem
+            .computeIfAbsent(
+                FileStat.of(nearestFolder(entry.file)).device(), _ -> new ArrayList<>())
+            .add(entry);
+      }
+    }
+    for (List<Entry> created : byFileSystem.values()) {
+      Path folder = nearestFolder(created.getFirst().file);
+      FreeSpaceGuard space =
+          new FreeSpaceGuard(folder, FreeSpaceGuard.in(context, folder).free(), 0);
+      if (created.stream().mapToDouble(each -> each.disk.size).sum() > space.free()) {
+        long needed =
+            (long) created.stream().mapToDouble(each -> each.disk.dataBytes.getAsLong()).sum();
+        if (needed > space.free()) {
+          throw new StoreException(
+              ProblemCode.NO_SPACE,
+              space.lack("the restore of VM '%s'".formatted(vm.name), needed),
+              "Free some space there, or mount the file system that had the images.");
+        }
+      }
+    }
+  }
+
+  private static Path nearestFolder(Path file) {
+    Path folder = file.resolveSibling("");
+    return Files.isDirectory(folder) ? folder : nearestFolder(folder);
+  }
+}

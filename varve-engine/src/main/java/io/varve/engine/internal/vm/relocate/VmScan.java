@@ -1,0 +1,324 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.engine.internal.vm.relocate;
+
+import io.varve.engine.AlreadyExistsException;
+import io.varve.engine.InvalidRequestException;
+import io.varve.engine.Names;
+import io.varve.engine.ProblemCode;
+import io.varve.engine.RefusedException;
+import io.varve.engine.catalog.SnapshotRow;
+import io.varve.engine.internal.access.guard.NextStartGuard;
+import io.varve.engine.internal.access.machine.PendingDevices;
+import io.varve.engine.internal.access.machine.VmSession;
+import io.varve.engine.internal.store.pool.Context;
+import io.varve.engine.internal.store.pool.FreeSpaceGuard;
+import io.varve.engine.internal.store.pool.LayerFiles;
+import io.varve.engine.internal.store.pool.Overlays;
+import io.varve.engine.internal.store.pool.Ownership;
+import io.varve.engine.internal.store.pool.PoolDirectory;
+import io.varve.engine.internal.store.tree.OwnFiles;
+import io.varve.engine.internal.store.tree.Policy;
+import io.varve.engine.internal.store.tree.ResolvedDisk;
+import io.varve.engine.model.ExcludedDisk;
+import io.varve.engine.model.Relocation;
+import io.varve.engine.model.VmAdoptSpec;
+import io.varve.engine.policy.Verb;
+import io.varve.engine.vm.DiskReference;
+import io.varve.engine.vm.NewLayer;
+import io.varve.engine.vm.NonFileDisk;
+import io.varve.engine.vm.ServedDisk;
+import io.varve.engine.vm.SwitchOrder;
+import io.varve.engine.vm.VmDisk;
+import io.varve.engine.vm.VmException;
+import io.varve.engine.vm.VmState;
+import io.varve.engine.vm.VmStorage;
+import io.varve.image.BackingReference;
+import io.varve.image.qcow2.Qcow2Create;
+import io.varve.image.qcow2.Qcow2CreateOptions;
+import io.varve.image.qcow2.Qcow2Layer;
+import io.varve.image.storage.Directories;
+import io.varve.image.storage.FileKey;
+import io.varve.image.storage.FileStorage;
+import io.varve.image.storage.LockMode;
+import java.io.Closeable;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.HashSet;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.UUID;
+import java.util.stream.Collectors;
+
+/// Plans the adoption of a VM, and changes nothing. Until it is closed, it keeps the VM's files
+/// open so that they stay as planned.
+public final class VmScan implements Closeable {
+  /// A device that is adopted.
+  record Item(VmDiskPlan plan, SourceTree tree, long copyBytes) {}
+
+  private final Context context;
+  private final PoolDirectory poolDir;
+  private final VmAdoptSpec spec;
+  private final List<SourceTree> trees = new ArrayList<>();
+  private final List<Item> items = new ArrayList<>();
+  private final List<ExcludedDisk> excluded = new ArrayList<>();
+  private final List<String> notes = new ArrayList<>();
+  private final Map<String, List<String>> snapshotNames = new LinkedHashMap<>();
+  private final List<SourceTree> preallocated = new ArrayList<>();
+  private boolean running;
+
+  public VmScan(Context context, PoolDirectory poolDir, VmAdoptSpec spec) {
+    this.context = context;
+    this.poolDir = poolDir;
+    this.spec = spec;
+  }
+
+  /// @throws RefusedException if the VM cannot be adopted
+  public void scan(VmSession session) throws IOException {
+    VmStorage storage = Handover.storageOf(session);
+    running = session.vm().state() != VmState.OFF;
+    List<VmStorage.Drive> drives = storage.drives();
+    requireDevices(session, drives);
+    ForeignSnapshots foreign = new ForeignSnapshots(storage.snapshots());
+    Map<Path, String> readers = new LinkedHashMap<>();
+    storage.filesOfOtherVms().forEach((file, vm) -> readers.put(file, "VM '" + vm + "'"));
+    for (VmStorage.Drive drive : drives) {
+      if (isWanted(drive)) {
+        trees.add(new SourceTree(context, drive));
+        trees.getLast().open(foreign.all(), running);
+      }
+    }
+    addOtherDevices(session);
+    if (snapshotNames.isEmpty() && trees.isEmpty()) {
+      throw nothingToAdopt(session.name());
+    }
+    for (SourceTree tree : trees) {
+      plan(session.name(), tree, foreign, shared(tree, drives, readers), drives);
+    }
+    for (Item item : items) {
+      if (item.plan().mirrored()) {
+        Handover.requireCopyable(session, item.plan().device());
+      }
+    }
+    if (!trees.isEmpty()) {
+      NextStartGuard.requireNotSavedToFile(session);
+    }
+    notes.addAll(foreign.notes(snapshotNames));
+    requirePossible();
+  }
+
+  private void requireDevices(VmSession session, List<VmStorage.Drive> drives) {
+    List<String> devices = drives.stream().map(drive -> drive.disk().device()).toList();
+    for (String device : spec.exclude()) {
+      if (!devices.contains(device)) {
+        throw new InvalidRequestException(
+            ProblemCode.INVALID_REQUEST,
+            "VM '%s' has no device '%s' with a file".formatted(session.name(), device),
+            "Name one of: " + String.join(", ", devices));
+      }
+    }
+  }
+
+  private boolean isWanted(VmStorage.Drive drive) throws IOException {
+    VmDisk disk = drive.disk();
+    ResolvedDisk found = new OwnFiles(context).disk(disk.file());
+    if (found != null) {
+      List<SnapshotRow> rows = context.read(tx -> tx.snapshots(found.disk().id()));
+      snapshotNames.put(disk.device(), rows.stream().map(SnapshotRow::name).toList());
+      notes.add("%s is already disk %s".formatted(disk.device(), found.address()));
+      return false;
+    }
+    String obstacle = drive.obstacle();
+    if (spec.exclude().contains(disk.device())) {
+      obstacle = "excluded";
+    } else if (obstacle == null && drive.encrypted()) {
+      throw SourceTree.encrypted(drive);
+    } else if (obstacle == null && !SourceTree.isSupported(drive.format())) {
+      obstacle = "format " + drive.format();
+    }
+    if (obstacle != null) {
+      excluded.add(new ExcludedDisk(disk.device(), obstacle + ": " + disk.file(), disk.writable()));
+    }
+    return obstacle == null;
+  }
+
+  private void addOtherDevices(VmSession session) throws VmException {
+    for (NonFileDisk disk : session.vm().nonFileDisks()) {
+      excluded.add(new ExcludedDisk(disk.device(), disk.source(), disk.writable()));
+    }
+    for (ServedDisk disk : session.vm().served()) {
+      excluded.add(new ExcludedDisk(disk.device(), disk.source(), disk.writable()));
+    }
+    Set<String> attached = new HashSet<>();
+    session.vm().disks().forEach(disk -> attached.add(disk.device()));
+    session.vm().served().forEach(disk -> attached.add(disk.device()));
+    excluded.addAll(PendingDevices.of(session.vm().describe(), attached));
+    for (DiskReference reference : session.vm().references()) {
+      VmDisk disk = reference.disk();
+      if (attached.add(disk.device())) {
+        String source = "attached only at the next start: " + disk.file();
+        excluded.add(new ExcludedDisk(disk.device(), source, disk.writable(), false));
+      }
+    }
+  }
+
+  private RefusedException nothingToAdopt(String vm) {
+    String devices = excluded.stream().map(ExcludedDisk::label).collect(Collectors.joining(", "));
+    return new RefusedException(
+        ProblemCode.IMPORT_REFUSED,
+        "VM '%s' has no disk that can be adopted%s"
+            .formatted(vm, devices.isEmpty() ? "" : ": " + devices),
+        "Varve adopts writable qcow2 and raw disks on local files and block devices. For other"
+            + " images, see 'varve disk import --help'.");
+  }
+
+  /// The files of a device that other VMs, other devices or other overlays read.
+  private Map<FileKey, String> shared(
+      SourceTree tree, List<VmStorage.Drive> drives, Map<Path, String> vms) throws IOException {
+    Map<Path, String> readers = new LinkedHashMap<>(vms);
+    for (VmStorage.Drive drive : drives) {
+      if (!drive.equals(tree.drive())) {
+        readers.put(drive.disk().file(), "device " + drive.disk().device());
+      }
+    }
+    List<Path> files = tree.images().stream().map(SourceImage::file).toList();
+    Set<FileKey> keys = new HashSet<>();
+    for (Path file : files) {
+      keys.add(FileKey.of(file));
+    }
+    AdoptNeighbours neighbours = new AdoptNeighbours(keys);
+    Map<FileKey, String> shared = neighbours.readers(files, readers);
+    notes.addAll(neighbours.unreadableNotes());
+    return shared;
+  }
+
+  private void plan(
+      String vm,
+      SourceTree tree,
+      ForeignSnapshots foreign,
+      Map<FileKey, String> shared,
+      List<VmStorage.Drive> drives)
+      throws IOException {
+    VmDiskPlanner planner = new VmDiskPlanner(context, tree, foreign);
+    planner.keep(poolDir, spec.copy(), shared);
+    String device = tree.drive().disk().device();
+    VmStorage.Drive first =
+        drives.stream().filter(drive -> drive.obstacle() == null).findFirst().orElseThrow();
+    String name = first.equals(tree.drive()) ? vm : Names.withSuffix(vm, "-" + device);
+    VmDiskPlan plan = planner.plan(vm, name, running);
+    long bytes = 0;
+    for (Map.Entry<SourceImage, String> kept : planner.kept().entrySet()) {
+      SourceImage image = kept.getKey();
+      bytes += Files.isRegularFile(image.file()) ? image.storage().allocatedBytes() : image.size();
+      if (!planner.backsLayer(image)) {
+        notes.add(
+            "%s is copied and stays in place, because %s".formatted(image.file(), kept.getValue()));
+      }
+    }
+    if (plan.mirrored() && !tree.top().internalSnapshots().isEmpty()) {
+      // The block copy cannot leave out what the snapshots already have.
+      bytes += Math.min(tree.top().size(), tree.top().storage().allocatedBytes());
+    }
+    Qcow2Layer top = tree.top().qcow2();
+    if (!running
+        && top != null
+        && tree.top().needsConversion() != null
+        && !top.bitmaps().list().isEmpty()) {
+      notes.add("%s loses its dirty bitmaps: take a full backup next".formatted(device));
+    }
+    if (plan.mirrored() && top != null && MappedHoles.areMany(top)) {
+      preallocated.add(tree);
+      notes.add(
+          "%s is preallocated, so it first gets an overlay beside it, and becomes a snapshot"
+              .formatted(tree.top().file()));
+    }
+    items.add(new Item(plan, tree, bytes));
+    snapshotNames.put(device, plan.layers().stream().map(VmDiskPlan.Frozen::snapshot).toList());
+  }
+
+  private void requirePossible() {
+    Policy.require(context, poolDir, Verb.STORAGE_SNAPSHOT);
+    requireFreeNames();
+    FreeSpaceGuard.requireForLayer(context, poolDir);
+    long bytes = items.stream().mapToLong(Item::copyBytes).sum();
+    FreeSpaceGuard.in(context, poolDir.folder()).require("the adoption", bytes);
+  }
+
+  private void requireFreeNames() {
+    for (Item item : items) {
+      String name = item.plan.name();
+      if (context.read(tx -> tx.disk(poolDir.row().id(), name)).isPresent()) {
+        throw new AlreadyExistsException(
+            ProblemCode.DISK_EXISTS,
+            "%s would become disk '%s/%s', which already exists"
+                .formatted(item.plan.device(), poolDir.row().name(), name),
+            "Rename that disk with 'varve disk rename', or give the VM another name with 'varve vm"
+                + " adopt DOMAIN --name NAME'.");
+      }
+    }
+  }
+
+  List<Item> items() {
+    return items;
+  }
+
+  boolean isRunning() {
+    return running;
+  }
+
+  /// The families to lock.
+  public List<UUID> families() {
+    return items.stream().map(item -> item.plan.family()).toList();
+  }
+
+  /// True if a block copy would fill the holes of a file; see [#freezePreallocated].
+  boolean hasPreallocated() {
+    return !preallocated.isEmpty();
+  }
+
+  /// Switches the running VM to an empty overlay of each such file, which makes this plan outdated.
+  /// The VM is complete before and after the switch, so there is nothing to recover.
+  void freezePreallocated(VmSession session) throws IOException {
+    List<NewLayer> overlays = new ArrayList<>();
+    for (SourceTree tree : preallocated) {
+      SourceImage top = tree.top();
+      UUID id = context.newId();
+      Path file = top.file().resolveSibling("varve-overlay-" + id + PoolDirectory.SUFFIX);
+      try (FileStorage storage = FileStorage.createPrivate(file, LockMode.WRITER)) {
+        Ownership.of(top.file()).giveTo(file);
+        BackingReference backing = Overlays.reference(top.file().toString());
+        Qcow2Create.create(storage, Qcow2CreateOptions.ofSize(top.size()).withBacking(backing));
+        storage.flush();
+      }
+      Directories.flush(LayerFiles.folderOf(file));
+      overlays.add(new NewLayer(tree.drive().disk(), file, id));
+    }
+    session.vm().switchTo(overlays, new SwitchOrder(false, null, null));
+  }
+
+  public Relocation report(String vm, boolean done) {
+    List<Relocation.Disk> disks = new ArrayList<>();
+    for (Item item : items) {
+      VmDiskPlan plan = item.plan;
+      disks.add(
+          new Relocation.Disk(
+              plan.device(),
+              plan.source().toString(),
+              poolDir.row().name() + "/" + plan.name(),
+              plan.layers().stream().map(VmDiskPlan.Frozen::snapshot).toList(),
+              item.copyBytes,
+              plan.mirrored()));
+    }
+    return new Relocation(vm, done, disks, excluded, notes.stream().distinct().toList());
+  }
+
+  @Override
+  public void close() throws IOException {
+    for (SourceTree tree : trees) {
+      tree.close();
+    }
+  }
+}
