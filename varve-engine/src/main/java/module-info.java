@@ -17,6 +17,7 @@ module io.varve.engine {
       io.varve.server,
       io.varve.vm;
   exports io.varve.engine.integrity to
+      io.varve.cli,
       io.varve.ops,
       io.varve.server;
   exports io.varve.engine.model;
@@ -24,6 +25,7 @@ module io.varve.engine {
   exports io.varve.engine.internal.store.host to
       io.varve.server;
   exports io.varve.engine.recovery to
+      io.varve.cli,
       io.varve.ops,
       io.varve.server;
   exports io.varve.engine.replica to
@@ -41,6 +43,7 @@ module io.varve.engine {
       io.varve.server,
       tools.jackson.databind;
   exports io.varve.engine.view to
+      io.varve.cli,
       io.varve.ops,
       io.varve.server;
   exports io.varve.engine.vm to

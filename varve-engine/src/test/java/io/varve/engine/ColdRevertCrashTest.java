@@ -8,8 +8,8 @@ import io.varve.engine.TestMachine.Writers;
 import io.varve.engine.model.DoctorSpec;
 import io.varve.engine.model.VmSnapshotSpec;
 import io.varve.engine.model.VmStatus;
+import io.varve.engine.view.Internals;
 import io.varve.engine.vm.FakeVm;
-import io.varve.engine.vm.VmRollbacks;
 import io.varve.engine.vm.VmRollbacks.Spec;
 import io.varve.testkit.MemoryFolder;
 import java.io.IOException;
@@ -42,7 +42,7 @@ class ColdRevertCrashTest {
   }
 
   private static Consumer<Varve> revert(TestMachine machine, Spec spec) {
-    return varve -> VmRollbacks.of(machine.connect(varve)).run("shop", "one", spec);
+    return varve -> Internals.of(machine.connect(varve)).rollbacks().run("shop", "one", spec);
   }
 
   @ParameterizedTest

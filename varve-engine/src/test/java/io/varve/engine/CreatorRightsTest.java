@@ -12,7 +12,7 @@ import io.varve.engine.model.Keep;
 import io.varve.engine.model.PoolSpec;
 import io.varve.engine.model.Schedule;
 import io.varve.engine.model.UpkeepEvent;
-import io.varve.engine.view.EngineViews;
+import io.varve.engine.view.Internals;
 import io.varve.engine.vm.FakeVm;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -37,7 +37,7 @@ class CreatorRightsTest {
     bed = new TestBed(root.resolve("bed")).withPool().withDisk("a", MIB);
     bed.varve.pools().create(PoolSpec.virtual("other", root.resolve("other")));
     bed.varve.disks().create("other", "payroll", DiskSpec.of(MIB));
-    limited = EngineViews.of(bed.varve).view(ProgressListener.NONE, Set.of("p"));
+    limited = Internals.of(bed.varve).view(ProgressListener.NONE, Set.of("p"));
     vm = new FakeVm("rights-" + root.getFileName(), bed.varve.disks().path(at("a")));
     bed.varve.vms().add("shop", vm.address());
   }

@@ -9,7 +9,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.varve.engine.model.JobState;
 import io.varve.engine.model.JobView;
 import io.varve.engine.model.SnapshotKindChoice;
-import io.varve.engine.view.OwnJobs;
+import io.varve.engine.view.Internals;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
@@ -71,21 +71,22 @@ final class ForegroundJobTest {
 
   @Test
   void aDeleteWaitsForItsMerge() {
-    List<JobView> jobs = duringOtherRun(varve -> OwnJobs.of(varve).runOnly(List.of(job)));
+    List<JobView> jobs =
+        duringOtherRun(varve -> Internals.of(varve).ownJobs().runOnly(List.of(job)));
     assertThat(jobs).extracting(JobView::state).containsExactly(JobState.DONE);
   }
 
   @Test
   void aDeleteReportsAMergeThatHasAlreadyEnded() {
     bed.runJobs();
-    assertThat(OwnJobs.of(bed.varve).runOnly(List.of(job)))
+    assertThat(Internals.of(bed.varve).ownJobs().runOnly(List.of(job)))
         .extracting(JobView::state)
         .containsExactly(JobState.DONE);
   }
 
   @Test
   void anOperationWaitsForItsSingleJob() {
-    assertThat(duringOtherRun(varve -> OwnJobs.of(varve).runNow(job)).state())
+    assertThat(duringOtherRun(varve -> Internals.of(varve).ownJobs().runNow(job)).state())
         .isEqualTo(JobState.DONE);
   }
 

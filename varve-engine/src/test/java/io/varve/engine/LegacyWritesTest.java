@@ -12,7 +12,7 @@ import io.varve.engine.internal.store.metadata.MetadataLogs;
 import io.varve.engine.internal.store.pool.Context;
 import io.varve.engine.internal.store.pool.PoolDirectory;
 import io.varve.engine.model.SnapshotKindChoice;
-import io.varve.engine.serve.DiskHost;
+import io.varve.engine.view.Internals;
 import io.varve.image.GuestOffset;
 import io.varve.image.LayerFormat;
 import io.varve.image.chain.Chain;
@@ -182,7 +182,7 @@ class LegacyWritesTest {
 
   @Test
   void aNewServerThatStopsBeforeTheMigrationKeepsTheWrites() throws IOException {
-    DiskHost.of(bed.varve).announce(null);
+    Internals.of(bed.varve).diskHost().announce(null);
     assertReplayed();
   }
 

@@ -15,6 +15,7 @@ import io.varve.engine.model.SnapshotView;
 import io.varve.engine.model.VmSnapshotSpec;
 import io.varve.engine.serve.ClientProcess;
 import io.varve.engine.serve.DiskHost;
+import io.varve.engine.view.Internals;
 import io.varve.engine.vm.FakeVm;
 import io.varve.engine.vm.FakeVm.Answer;
 import io.varve.image.chain.side.FamilyMap;
@@ -119,7 +120,7 @@ class LiveSnapshotTest {
   void waitsForAServerThatHasJustStarted() throws IOException {
     vm.close();
     bed.withDisk("served", SIZE);
-    DiskHost host = DiskHost.of(bed.varve);
+    DiskHost host = Internals.of(bed.varve).diskHost();
     host.open(at("served"), new DiskHost.Claim("serve:fake", "nbd", ClientProcess.UNKNOWN)).close();
     try (FakeVm server =
         new FakeVm("server-" + root.getFileName(), bed.varve.disks().path(at("served")))) {

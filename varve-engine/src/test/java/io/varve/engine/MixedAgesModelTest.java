@@ -8,11 +8,11 @@ import static io.varve.engine.TestBed.at;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.varve.engine.catalog.MemoryCatalog;
-import io.varve.engine.integrity.Integrity;
 import io.varve.engine.integrity.ScrubSpec;
 import io.varve.engine.model.DiskView;
 import io.varve.engine.model.SnapshotKindChoice;
 import io.varve.engine.model.SnapshotView;
+import io.varve.engine.view.Internals;
 import io.varve.testkit.SeededTest;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -112,7 +112,7 @@ final class MixedAgesModelTest {
     } else if (draw == 13 && view.clonedFrom() != null) {
       varve.clones().promote(disk);
     } else if (draw == 14) {
-      Integrity.of(varve).update(ScrubSpec.of(POOL));
+      Internals.of(varve).integrity().update(ScrubSpec.of(POOL));
     }
     remember(varve);
     if (random.nextInt(4) > 0) {

@@ -8,13 +8,13 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
 
 import io.varve.engine.catalog.MemoryCatalog;
-import io.varve.engine.integrity.Integrity;
 import io.varve.engine.integrity.ScrubSpec;
 import io.varve.engine.model.DoctorReport;
 import io.varve.engine.model.DoctorSpec;
 import io.varve.engine.model.RescanSpec;
 import io.varve.engine.model.SnapshotKindChoice;
 import io.varve.engine.model.SnapshotView;
+import io.varve.engine.view.Internals;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -95,7 +95,7 @@ final class MixedAgesTest {
   @ValueSource(strings = {"old log", "new log", "no log", "new home"})
   void anOldActiveLayerIsNoBackingFile(String metadata) throws IOException {
     Path file = goOn();
-    Integrity.of(bed.varve).update(ScrubSpec.of(POOL));
+    Internals.of(bed.varve).integrity().update(ScrubSpec.of(POOL));
     restore(file);
     switch (metadata) {
       case "old log" -> restore(bed.books());
@@ -117,8 +117,8 @@ final class MixedAgesTest {
     assertThat(TestBed.files(bed.folder.resolve("set-aside"))).hasSize(1);
     assertThat(doctor(false)).isEmpty();
     take("d", "again");
-    assertThat(Integrity.of(bed.varve).scrub(ScrubSpec.of(POOL)).damage()).isEmpty();
-    assertThat(Integrity.of(bed.varve).scrub(ScrubSpec.of(POOL)).damage()).isEmpty();
+    assertThat(Internals.of(bed.varve).integrity().scrub(ScrubSpec.of(POOL)).damage()).isEmpty();
+    assertThat(Internals.of(bed.varve).integrity().scrub(ScrubSpec.of(POOL)).damage()).isEmpty();
   }
 
   @Test
@@ -145,14 +145,14 @@ final class MixedAgesTest {
   @Test
   void anAcceptedMixIsListedAndItsChecksumsShowTheGap() throws IOException {
     Path file = goOn();
-    Integrity.of(bed.varve).update(ScrubSpec.of(POOL));
+    Internals.of(bed.varve).integrity().update(ScrubSpec.of(POOL));
     restore(file);
 
     RescanChoices.run(bed.varve, choices().getLast());
 
     assertThat(blocks("d")).containsExactly(1, 2, 1, 4);
     assertThat(choices()).isEmpty();
-    assertThat(Integrity.of(bed.varve).scrub(ScrubSpec.of(POOL)).damage()).hasSize(1);
+    assertThat(Internals.of(bed.varve).integrity().scrub(ScrubSpec.of(POOL)).damage()).hasSize(1);
   }
 
   @Test

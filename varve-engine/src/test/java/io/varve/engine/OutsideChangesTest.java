@@ -16,6 +16,7 @@ import io.varve.engine.model.DiffSpec;
 import io.varve.engine.model.ExportSpec;
 import io.varve.engine.model.PoolSpec;
 import io.varve.engine.model.SnapshotKindChoice;
+import io.varve.engine.view.Internals;
 import io.varve.image.Below;
 import io.varve.image.GuestOffset;
 import io.varve.image.LayerFormat;
@@ -52,7 +53,7 @@ final class OutsideChangesTest {
     bed = new TestBed(root);
     bed.varve.pools().create(PoolSpec.virtual("p", bed.folder).withExtendedL2(true));
     bed.withDisk("d", 4 * MIB);
-    integrity = Integrity.of(bed.varve);
+    integrity = Internals.of(bed.varve).integrity();
     bed.write("d", 0, 1, 8 * BLOCK);
     bed.varve.snapshots().create(at("d"), "s1", SnapshotKindChoice.AUTO);
     bed.write("d", 0, 2, BLOCK + 4096);

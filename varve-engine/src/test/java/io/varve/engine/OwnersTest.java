@@ -9,17 +9,14 @@ import io.varve.engine.internal.store.host.LocalHost;
 import io.varve.engine.model.DiskSpec;
 import io.varve.engine.model.PoolSpec;
 import io.varve.engine.model.SnapshotKindChoice;
-import io.varve.engine.serve.Attachments;
 import io.varve.engine.serve.ClientProcess;
 import io.varve.engine.serve.DiskHost;
 import io.varve.engine.shared.DiskOwner;
 import io.varve.engine.shared.Host;
 import io.varve.engine.shared.Migration;
 import io.varve.engine.shared.Migrations;
-import io.varve.engine.shared.Owners;
 import io.varve.engine.shared.PortableVm;
-import io.varve.engine.shared.SharedPools;
-import io.varve.engine.shared.Takeovers;
+import io.varve.engine.view.Internals;
 import io.varve.engine.vm.FakeVm;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -66,7 +63,7 @@ class OwnersTest {
     second = host("h2", CLUSTER);
     first.pools().create(PoolSpec.virtual("main", root));
     first.disks().create("main", "a", DiskSpec.of(1 << 20));
-    SharedPools.of(first).share("main", false);
+    Internals.of(first).sharedPools().share("main", false);
     second.pools().rescan(root);
   }
 
@@ -81,57 +78,59 @@ class OwnersTest {
 
   @Test
   void aClaimExcludesOtherHostsUntilItIsReleased() {
-    List<DiskOwner> claimed = Owners.of(first).claim(List.of(DISK), "web");
+    List<DiskOwner> claimed = Internals.of(first).owners().claim(List.of(DISK), "web");
 
-    assertThat(Owners.of(second).list()).isEqualTo(claimed);
+    assertThat(Internals.of(second).owners().list()).isEqualTo(claimed);
     for (Runnable change :
         List.<Runnable>of(
             () -> snapshot(second, "s"),
-            () -> Owners.of(second).claim(List.of(DISK), "web"),
-            () -> DiskHost.of(second).open(DISK, CLIENT),
+            () -> Internals.of(second).owners().claim(List.of(DISK), "web"),
+            () -> Internals.of(second).diskHost().open(DISK, CLIENT),
             () -> second.data().open(DISK, true),
-            () -> SharedPools.of(second).unshare("main"))) {
+            () -> Internals.of(second).sharedPools().unshare("main"))) {
       assertThatThrownBy(change::run).isInstanceOf(BusyException.class).hasMessageContaining("h1");
     }
     snapshot(first, "own");
 
-    Owners.of(first).monitor().accept(Assertions::fail);
+    Internals.of(first).owners().monitor().accept(Assertions::fail);
     snapshot(second, "s");
-    assertThat(Owners.of(second).claim(List.of(DISK), "web").getFirst().epoch())
+    assertThat(Internals.of(second).owners().claim(List.of(DISK), "web").getFirst().epoch())
         .isNotEqualTo(claimed.getFirst().epoch());
   }
 
   @Test
   void theClaimOfAStartingVmStaysUntilItHasStopped() throws IOException {
-    Consumer<Consumer<String>> monitor = Owners.of(first).monitor();
+    Consumer<Consumer<String>> monitor = Internals.of(first).owners().monitor();
     try (FakeVm vm = new FakeVm("starting", first.disks().path(DISK)).persistent()) {
       first.vms().add("web", vm.address());
       vm.shutDown();
       vm.whileStarting = () -> monitor.accept(Assertions::fail);
       List<UUID> disks = List.of(first.disks().show(DISK).id());
 
-      Takeovers.of(first)
+      Internals.of(first)
+          .takeovers()
           .start(
               new PortableVm(
                   "web", vm.address(), "", Map.of(), List.of(), disks, false, false, null));
 
-      assertThat(Owners.of(second).of(DISK).isExclusive()).isTrue();
+      assertThat(Internals.of(second).owners().of(DISK).isExclusive()).isTrue();
       vm.shutDown();
       monitor.accept(Assertions::fail);
-      assertThat(Owners.of(second).of(DISK).isExclusive()).isFalse();
+      assertThat(Internals.of(second).owners().of(DISK).isExclusive()).isFalse();
     }
   }
 
   @Test
   void aMovingFileIsNotChangedAndIsHandedOverOnce() {
-    Migrations migrations = Migrations.of(first);
-    Host target = Owners.of(second).self();
+    Migrations migrations = Internals.of(first).migrations();
+    Host target = Internals.of(second).owners().self();
     Migration migration =
         migrations.begin("web", List.of(DISK), target, Migration.Mode.PREPARED, null);
 
     assertThatThrownBy(() -> snapshot(first, "s")).hasMessageContaining("migrating to host 'h2'");
     migrations.markArrived(migration);
-    migrations.handOver(migration, Migrations.of(second).self("serve:/s"), Set.of(), () -> {});
+    migrations.handOver(
+        migration, Internals.of(second).migrations().self("serve:/s"), Set.of(), () -> {});
     assertThatThrownBy(() -> migrations.markArrived(migration)).isInstanceOf(BusyException.class);
     assertThatThrownBy(() -> snapshot(first, "s")).hasMessageContaining("h2");
     snapshot(second, "s");
@@ -139,16 +138,17 @@ class OwnersTest {
 
   @Test
   void aTakeoverRevokesTheAttachmentOfThePreviousOwner() {
-    DiskHost.of(first).open(DISK, CLIENT).close();
-    DiskOwner served = Owners.of(second).of(DISK);
+    Internals.of(first).diskHost().open(DISK, CLIENT).close();
+    DiskOwner served = Internals.of(second).owners().of(DISK);
     assertThat(served.served()).isTrue();
     assertThat(served.host().name()).isEqualTo("h1");
 
-    Takeovers.of(second).seize(served, () -> {});
-    Owners.of(second).claim(List.of(DISK), null);
+    Internals.of(second).takeovers().seize(served, () -> {});
+    Internals.of(second).owners().claim(List.of(DISK), null);
 
-    assertThat(Attachments.of(first).isAttached(DISK)).isFalse();
-    assertThatThrownBy(() -> DiskHost.of(first).open(DISK, CLIENT)).hasMessageContaining("h2");
+    assertThat(Internals.of(first).diskHost().attachments().isAttached(DISK)).isFalse();
+    assertThatThrownBy(() -> Internals.of(first).diskHost().open(DISK, CLIENT))
+        .hasMessageContaining("h2");
   }
 
   /// A migrating QEMU holds no lock at times, so only its answer shows that it is gone.
@@ -156,7 +156,7 @@ class OwnersTest {
   void theUnlockedDiskOfAnUnreachableVmIsNotChanged() throws IOException {
     try (FakeVm vm = new FakeVm("silent", first.disks().path(DISK))) {
       first.vms().add("web", vm.address());
-      Owners.of(first).recordVms();
+      Internals.of(first).owners().recordVms();
     }
     try (FakeVm withoutLocks = new FakeVm("silent")) {
       withoutLocks.hang(true);
@@ -178,19 +178,19 @@ class OwnersTest {
 
     assertThat(outsider.disks().list("main")).hasSize(1);
     assertThatThrownBy(() -> snapshot(outsider, "s")).hasMessageContaining("not a member");
-    assertThatThrownBy(() -> SharedPools.of(outsider).share("main", false))
+    assertThatThrownBy(() -> Internals.of(outsider).sharedPools().share("main", false))
         .isInstanceOf(RefusedException.class);
     assertThat(root.resolve("varve-pool.json")).content().contains("\"varve-pool\": 4");
 
-    SharedPools.of(outsider).unshare("main");
+    Internals.of(outsider).sharedPools().unshare("main");
     snapshot(outsider, "s");
     assertThat(root.resolve("varve-pool.json")).content().contains("\"varve-pool\": 3");
   }
 
   @Test
   void theRealMembersDecideAndCannotBeDeclared() {
-    UUID pool = SharedPools.of(first).list().getFirst().id();
-    SharedPools.of(first).setMembers(pool, Set.of("h1", "h2"), Set.of());
+    UUID pool = Internals.of(first).sharedPools().list().getFirst().id();
+    Internals.of(first).sharedPools().setMembers(pool, Set.of("h1", "h2"), Set.of());
 
     assertThatThrownBy(() -> first.snapshots().create(DISK, "s", SnapshotKindChoice.STORAGE))
         .hasMessageContaining("two hosts")
@@ -198,7 +198,7 @@ class OwnersTest {
     assertThatThrownBy(() -> first.pools().addWitness("main", "invented"))
         .isInstanceOf(RefusedException.class);
 
-    SharedPools.of(second).setMembers(pool, Set.of("h1", "h2"), Set.of("w"));
+    Internals.of(second).sharedPools().setMembers(pool, Set.of("h1", "h2"), Set.of("w"));
     first.snapshots().create(DISK, "s", SnapshotKindChoice.STORAGE);
   }
 }

@@ -18,6 +18,7 @@ import io.varve.engine.model.DiffView;
 import io.varve.engine.model.FlattenPreview;
 import io.varve.engine.model.PoolSpec;
 import io.varve.engine.model.SnapshotKindChoice;
+import io.varve.engine.view.Internals;
 import io.varve.image.BackingReference;
 import io.varve.image.Below;
 import io.varve.image.GuestOffset;
@@ -156,7 +157,7 @@ class PreallocatedImagesTest {
   @EnumSource
   void checksumsSkipHolesAndNoticeAWriteToOne(Image image) throws IOException {
     adopt(create("a.qcow2", image));
-    Integrity integrity = Integrity.of(bed.varve);
+    Integrity integrity = Internals.of(bed.varve).integrity();
     assertThat(integrity.update(ScrubSpec.of("p")).readBytes())
         .isLessThanOrEqualTo(image.maxRead());
     assertThat(integrity.scrub(ScrubSpec.of("p")).damage()).isEmpty();

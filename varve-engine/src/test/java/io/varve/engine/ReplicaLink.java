@@ -6,7 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.varve.engine.model.CopyOutcome;
 import io.varve.engine.recovery.Restores;
 import io.varve.engine.replica.ReplicaReader;
-import io.varve.engine.replica.Replicas;
+import io.varve.engine.view.Internals;
 import java.io.Closeable;
 import java.io.FilterOutputStream;
 import java.io.IOException;
@@ -136,7 +136,7 @@ final class ReplicaLink {
 
   private <T> T with(Function<Copies.Connection, T> work) {
     return talk(
-        (in, out) -> Replicas.of(receiver).receive(TestBed.POOL, null, name, in, out),
+        (in, out) -> Internals.of(receiver).replicas().receive(TestBed.POOL, null, name, in, out),
         (in, out) -> {
           try (Copies.Connection connection = sender.varve.copies().connect(in, out)) {
             return work.apply(connection);
@@ -147,9 +147,9 @@ final class ReplicaLink {
   /// Reads the replicas from the sender's side.
   <T> T read(Function<ReplicaReader, T> work) {
     return talk(
-        (in, out) -> Replicas.of(receiver).serve(TestBed.POOL, name, in, out),
+        (in, out) -> Internals.of(receiver).replicas().serve(TestBed.POOL, name, in, out),
         (in, out) -> {
-          try (ReplicaReader reader = Replicas.of(sender.varve).open(in, out, out)) {
+          try (ReplicaReader reader = Internals.of(sender.varve).replicas().open(in, out, out)) {
             return work.apply(reader);
           }
         });
@@ -157,12 +157,14 @@ final class ReplicaLink {
 
   /// Restores the disks of a VM into the sender's pool.
   Restores.Plan restore(String vm, String as) {
-    return read(reader -> Restores.of(sender.varve).restore(spec(vm, as), over(reader), false));
+    return read(
+        reader -> Internals.of(sender.varve).restores().restore(spec(vm, as), over(reader), false));
   }
 
   Restores.Plan failback(Varve engine, String vm) {
     return read(reader ->
-        Restores.of(engine)
+        Internals.of(engine)
+            .restores()
             .restore(
                 spec(vm, vm).toBuilder().target(Restores.Target.FAILBACK).build(),
                 over(reader),
@@ -192,7 +194,8 @@ final class ReplicaLink {
 
   /// Copies replicas into the sender's pool, with memory.
   Map<UUID, DiskAddress> fetch(Map<String, String> names) {
-    return read(reader -> Replicas.of(sender.varve).fetch(reader, names, TestBed.POOL, true));
+    return read(
+        reader -> Internals.of(sender.varve).replicas().fetch(reader, names, TestBed.POOL, true));
   }
 
   private <T> T talk(

@@ -18,6 +18,7 @@ import io.varve.engine.replica.ReplicaSnapshot;
 import io.varve.engine.replica.Replicas;
 import io.varve.engine.replica.SnapshotContent;
 import io.varve.engine.replica.SnapshotContent.Extent;
+import io.varve.engine.view.Internals;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
 import java.io.InputStream;
@@ -97,7 +98,8 @@ class ReplicaReaderTest {
                 .containsExactly(new Extent(512, 2L * MIB - 512), new Extent(3L * MIB, BLOCK));
             assertThatThrownBy(() -> content.read(content.size() - 1, ByteBuffer.allocate(2)))
                 .isInstanceOf(InvalidRequestException.class);
-            try (ReplicaReader source = Replicas.of(here.varve).openDisks(List.of(at("p/a")));
+            try (ReplicaReader source =
+                    Internals.of(here.varve).replicas().openDisks(List.of(at("p/a")));
                 SnapshotContent same = source.open("p/a", original.id());
                 SnapshotContent other = source.open("p/a", snapshot(source, "p/a", "root").id())) {
               assertThat(content.digest()).isEqualTo(same.digest()).isNotEqualTo(other.digest());
@@ -109,7 +111,10 @@ class ReplicaReaderTest {
           }
           return true;
         };
-    assertThat(remote ? restoring.read(check) : check.apply(Replicas.of(there.varve).open("p")))
+    assertThat(
+            remote
+                ? restoring.read(check)
+                : check.apply(Internals.of(there.varve).replicas().open("p")))
         .isTrue();
   }
 
@@ -159,11 +164,12 @@ class ReplicaReaderTest {
         .copies()
         .receive("p", null, new ByteArrayInputStream("bye\n".getBytes(UTF_8)), receiver);
     ByteArrayOutputStream server = new ByteArrayOutputStream();
-    Replicas.of(there.varve).serve("p", null, InputStream.nullInputStream(), server);
+    Internals.of(there.varve).replicas().serve("p", null, InputStream.nullInputStream(), server);
     OutputStream none = OutputStream.nullOutputStream();
 
     assertThatThrownBy(() ->
-            Replicas.of(fresh.varve)
+            Internals.of(fresh.varve)
+                .replicas()
                 .open(new ByteArrayInputStream(receiver.toByteArray()), none, none))
         .hasMessageContaining("may only add");
     assertThatThrownBy(
@@ -203,7 +209,7 @@ class ReplicaReaderTest {
     here.varve.clones().fast(at("p/a@left"), "bare");
     here.varve.clones().fast(at("p/a@root"), "clone");
     change(here, "p/clone", 0, BLOCK, "cloned");
-    Replicas replicas = Replicas.of(here.varve);
+    Replicas replicas = Internals.of(here.varve).replicas();
     ReplicaReader reader = replicas.openDisks(List.of(at("p/a"), at("p/bare"), at("p/clone")));
     Map<String, String> names = Map.of("p/a", "z", "p/bare", "bare", "p/clone", "clone");
 

@@ -12,7 +12,7 @@ import io.varve.engine.model.DoctorSpec;
 import io.varve.engine.model.PoolSpec;
 import io.varve.engine.model.SnapshotKindChoice;
 import io.varve.engine.model.SnapshotView;
-import io.varve.engine.view.EngineViews;
+import io.varve.engine.view.Internals;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
@@ -149,7 +149,7 @@ class ReplicaTransferTest {
             throw new CancellationException();
           }
         };
-    Varve view = EngineViews.of(here.varve).view(cancelling, Set.of());
+    Varve view = Internals.of(here.varve).view(cancelling, Set.of());
     try (Copies.Connection connection = view.copies().connect("q", null)) {
       assertThatThrownBy(() -> connection.send(at("p/a"), "a", "q", false))
           .isInstanceOf(CancelledException.class);

@@ -19,6 +19,7 @@ import io.varve.engine.model.SnapshotKindChoice;
 import io.varve.engine.model.SnapshotView;
 import io.varve.engine.model.VmSnapshotSpec;
 import io.varve.engine.replica.Replicas;
+import io.varve.engine.view.Internals;
 import io.varve.engine.vm.FakeVm;
 import io.varve.testkit.MemoryFolder;
 import java.io.IOException;
@@ -63,7 +64,9 @@ class ReplicationDecisionsTest {
   }
 
   private List<String> losses() {
-    return Replicas.of(here.varve).losses().stream().map(Replicas.Loss::description).toList();
+    return Internals.of(here.varve).replicas().losses().stream()
+        .map(Replicas.Loss::description)
+        .toList();
   }
 
   @Test

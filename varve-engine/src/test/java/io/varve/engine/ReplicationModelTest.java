@@ -13,7 +13,7 @@ import io.varve.engine.model.SnapshotView;
 import io.varve.engine.replica.ReplicaDisk;
 import io.varve.engine.replica.ReplicaReader;
 import io.varve.engine.replica.ReplicaSnapshot;
-import io.varve.engine.replica.Replicas;
+import io.varve.engine.view.Internals;
 import io.varve.testkit.Effort;
 import io.varve.testkit.Seed;
 import io.varve.testkit.SeededTest;
@@ -167,7 +167,7 @@ final class ReplicationModelTest {
   }
 
   private ReplicaDisk replica(String disk) {
-    return Replicas.of(there.varve).open(TestBed.POOL).list().disk(disk).orElseThrow();
+    return Internals.of(there.varve).replicas().open(TestBed.POOL).list().disk(disk).orElseThrow();
   }
 
   private void sendAndBreak(String disk) {

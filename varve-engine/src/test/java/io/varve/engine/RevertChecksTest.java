@@ -12,6 +12,7 @@ import io.varve.engine.model.DiskSpec;
 import io.varve.engine.model.VmRevertSpec;
 import io.varve.engine.model.VmSnapshotSpec;
 import io.varve.engine.model.VmStatus;
+import io.varve.engine.view.Internals;
 import io.varve.engine.vm.FakeVm;
 import io.varve.engine.vm.VmRollbacks;
 import io.varve.engine.vm.VmRollbacks.Spec;
@@ -72,7 +73,7 @@ class RevertChecksTest {
   }
 
   private void requireRefused(Spec spec, String reason) throws IOException {
-    VmRollbacks reverts = VmRollbacks.of(varve);
+    VmRollbacks reverts = Internals.of(varve).rollbacks();
     Map<Path, Integer> before = pool();
     List<String> told = machine.vm.told();
 
@@ -90,9 +91,9 @@ class RevertChecksTest {
     List<String> told = machine.vm.told();
 
     for (Spec spec : List.of(RESTART, RESUME, new Spec("kept", true, false, true, false))) {
-      assertThat(VmRollbacks.of(varve).preview("shop", "one", spec).refusal()).isNull();
+      assertThat(Internals.of(varve).rollbacks().preview("shop", "one", spec).refusal()).isNull();
     }
-    assertThat(VmRollbacks.of(varve).preview("shop", "one", PLAIN).refusal())
+    assertThat(Internals.of(varve).rollbacks().preview("shop", "one", PLAIN).refusal())
         .hasMessageContaining("is running");
 
     assertThat(pool()).isEqualTo(before);
@@ -148,7 +149,7 @@ class RevertChecksTest {
 
     assertThatThrownBy(() -> varve.vms().resume("shop")).hasMessageContaining("have changed");
 
-    assertThat(VmRollbacks.of(varve).run("shop", "one", RESUME).vm().status())
+    assertThat(Internals.of(varve).rollbacks().run("shop", "one", RESUME).vm().status())
         .isEqualTo(VmStatus.RUNNING);
     assertThat(varve.disks().show(at("b")).size()).isEqualTo(4L * BLOCK);
   }
@@ -158,7 +159,7 @@ class RevertChecksTest {
     List<String> warnings = new ArrayList<>();
 
     try (Varve engine = machine.bed.warningTo(warnings)) {
-      VmRollbacks.of(engine).run("shop", "one", RESUME);
+      Internals.of(engine).rollbacks().run("shop", "one", RESUME);
     }
 
     assertThat(warnings).singleElement().asString().contains("clock of VM 'shop' is behind");

@@ -5,13 +5,13 @@ import static io.varve.engine.TestBed.BLOCK;
 import static io.varve.engine.TestBed.at;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.varve.engine.integrity.Integrity;
 import io.varve.engine.integrity.ScrubResult;
 import io.varve.engine.integrity.ScrubSpec;
 import io.varve.engine.model.DiskSpec;
 import io.varve.engine.model.JobState;
 import io.varve.engine.model.JobView;
 import io.varve.engine.model.SnapshotKindChoice;
+import io.varve.engine.view.Internals;
 import java.io.IOException;
 import java.nio.file.Path;
 import org.junit.jupiter.api.AfterEach;
@@ -45,7 +45,7 @@ final class ScrubAfterMergeTest {
   }
 
   private ScrubResult scrub() {
-    return Integrity.of(bed.varve).scrub(ScrubSpec.of("p"));
+    return Internals.of(bed.varve).integrity().scrub(ScrubSpec.of("p"));
   }
 
   @Test

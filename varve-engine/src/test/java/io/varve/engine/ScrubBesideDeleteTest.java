@@ -6,11 +6,11 @@ import static io.varve.engine.TestBed.MIB;
 import static io.varve.engine.TestBed.at;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.varve.engine.integrity.Integrity;
 import io.varve.engine.integrity.ScrubResult;
 import io.varve.engine.integrity.ScrubSpec;
 import io.varve.engine.model.DiskSpec;
 import io.varve.engine.model.SnapshotKindChoice;
+import io.varve.engine.view.Internals;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -44,7 +44,7 @@ final class ScrubBesideDeleteTest {
   }
 
   private static ScrubResult scrub(Varve varve) {
-    return Integrity.of(varve).scrub(ScrubSpec.of("p"));
+    return Internals.of(varve).integrity().scrub(ScrubSpec.of("p"));
   }
 
   @ParameterizedTest

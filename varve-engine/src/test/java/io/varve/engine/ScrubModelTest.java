@@ -13,6 +13,7 @@ import io.varve.engine.model.DoctorSpec;
 import io.varve.engine.model.JobState;
 import io.varve.engine.model.PoolSpec;
 import io.varve.engine.model.SnapshotKindChoice;
+import io.varve.engine.view.Internals;
 import io.varve.testkit.Seed;
 import io.varve.testkit.SeededTest;
 import java.io.IOException;
@@ -51,7 +52,7 @@ final class ScrubModelTest {
           .create(PoolSpec.virtual("p", bed.folder).withExtendedL2(random.nextBoolean()));
       int cluster = List.of(4096, BLOCK, BLOCK, 4 * BLOCK).get(random.nextInt(4));
       bed.varve.disks().create("p", "d", DiskSpec.of(SIZE).withClusterSize(cluster));
-      Integrity integrity = Integrity.of(bed.varve);
+      Integrity integrity = Internals.of(bed.varve).integrity();
       for (int step = 0; step < 45; step++) {
         change();
         if (random.nextInt(3) == 0) {

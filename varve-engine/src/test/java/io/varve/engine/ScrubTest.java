@@ -21,6 +21,7 @@ import io.varve.engine.model.JobState;
 import io.varve.engine.model.JobView;
 import io.varve.engine.model.PoolSpec;
 import io.varve.engine.model.SnapshotKindChoice;
+import io.varve.engine.view.Internals;
 import io.varve.image.storage.FileStorage;
 import io.varve.image.storage.LockMode;
 import java.io.ByteArrayOutputStream;
@@ -60,7 +61,7 @@ final class ScrubTest {
     bed = new TestBed(root);
     bed.varve.pools().create(PoolSpec.virtual("p", bed.folder).withExtendedL2(true));
     bed.withDisk("d", 4 * MIB);
-    integrity = Integrity.of(bed.varve);
+    integrity = Internals.of(bed.varve).integrity();
     bed.write("d", 0, 1, 4 * BLOCK);
     snapshot("s1");
     assertThat(integrity.update(ALL).added()).isEqualTo(1);
@@ -326,7 +327,7 @@ final class ScrubTest {
     bed.passes(Duration.ofDays(31));
     Instant start = bed.config.clock().instant();
     try (Varve slow = Varve.open(bed.config.withPause(bed::passes))) {
-      assertThat(Integrity.of(slow).scrub(monthly).verified()).isEqualTo(2);
+      assertThat(Internals.of(slow).integrity().scrub(monthly).verified()).isEqualTo(2);
     }
     assertThat(Duration.between(start, bed.config.clock().instant())).hasSeconds(6);
   }

@@ -16,6 +16,7 @@ import io.varve.engine.model.SnapshotKindChoice;
 import io.varve.engine.model.VmAdoptSpec;
 import io.varve.engine.model.VmRevertSpec;
 import io.varve.engine.model.VmSnapshotSpec;
+import io.varve.engine.view.Internals;
 import io.varve.engine.view.VmIntakes;
 import io.varve.engine.vm.FakeVm;
 import io.varve.engine.vm.VmRollbacks;
@@ -430,7 +431,7 @@ final class StaleWriterScenarios {
     off().varve.vms().add("vm", "defining:displaced");
     varve.vms().snapshot("vm", "s", VmSnapshotSpec.PLAIN);
     write("a", 1, 1, 2).vm.define("vda", image);
-    return v -> VmIntakes.of(v).takeIn("vm", VmIntakes.Mode.LOSSLESS);
+    return v -> Internals.of(v).intakes().takeIn("vm", VmIntakes.Mode.LOSSLESS);
   }
 
   /// The released file is outside the pool, where no fence applies.
@@ -459,7 +460,7 @@ final class StaleWriterScenarios {
     chain().start(file("a")).vm.persistent();
     varve.vms().snapshot("vm", "t", VmSnapshotSpec.PLAIN);
     VmRollbacks.Spec spec = new VmRollbacks.Spec(null, false, true, true, false);
-    return v -> VmRollbacks.of(v).run("vm", "t", spec);
+    return v -> Internals.of(v).rollbacks().run("vm", "t", spec);
   }
 
   private StaleWriterScenarios vm() throws IOException {

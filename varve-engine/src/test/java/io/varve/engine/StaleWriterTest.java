@@ -8,7 +8,7 @@ import static io.varve.engine.TestBed.at;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.varve.engine.StaleWriterScenarios.Scenario;
-import io.varve.engine.internal.EngineComponents;
+import io.varve.engine.internal.Engine;
 import io.varve.engine.internal.store.metadata.MetadataLogs;
 import io.varve.engine.internal.store.pool.Fence;
 import io.varve.engine.model.DoctorReport;
@@ -69,9 +69,9 @@ class StaleWriterTest {
 
   private void assertAllCovered() {
     try (TestBed bed = new TestBed(folder.resolve("empty"))) {
-      EngineComponents parts = EngineComponents.of(MetadataLogs.context(bed.config));
-      assertThat(suspendedOperations).containsAll(parts.journal().registered());
-      assertThat(suspendedCopies).containsAll(parts.jobs().registered());
+      Engine engine = new Engine(MetadataLogs.context(bed.config));
+      assertThat(suspendedOperations).containsAll(engine.journal().registered());
+      assertThat(suspendedCopies).containsAll(engine.jobRunner().registered());
     }
   }
 

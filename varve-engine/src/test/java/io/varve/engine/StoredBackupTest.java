@@ -15,7 +15,7 @@ import io.varve.engine.model.VmSnapshotSpec;
 import io.varve.engine.recovery.Restores;
 import io.varve.engine.replica.ReplicaReader;
 import io.varve.engine.replica.ReplicaState;
-import io.varve.engine.replica.Replicas;
+import io.varve.engine.view.Internals;
 import io.varve.engine.vm.FakeVm;
 import io.varve.engine.vm.VmFile;
 import java.io.ByteArrayInputStream;
@@ -114,7 +114,7 @@ class StoredBackupTest {
         new Restores.Transport() {
           @Override
           public ReplicaReader connect() {
-            return Replicas.of(there.varve).open("p");
+            return Internals.of(there.varve).replicas().open("p");
           }
 
           @Override
@@ -125,7 +125,8 @@ class StoredBackupTest {
           @Override
           public void serving(Restores.Plan plan) {}
         };
-    return Restores.of(there.varve)
+    return Internals.of(there.varve)
+        .restores()
         .preview(
             Restores.Spec.of("p", name, "new")
                 .snapshot(snapshot)

@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.varve.engine.internal.store.lifecycle.SourceId;
 import io.varve.engine.model.SnapshotKindChoice;
-import io.varve.engine.replica.Replicas;
+import io.varve.engine.view.Internals;
 import io.varve.testkit.MemoryFolder;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
@@ -57,7 +57,8 @@ class SuccessionTest {
             .map(word -> words.getOrDefault(word, word).toString())
             .collect(Collectors.joining(" ", "", "\n"));
     ByteArrayOutputStream answers = new ByteArrayOutputStream();
-    Replicas.of(vault.varve)
+    Internals.of(vault.varve)
+        .replicas()
         .receive(
             "p",
             only,

@@ -12,16 +12,13 @@ import io.varve.engine.model.DoctorSpec;
 import io.varve.engine.model.PoolSpec;
 import io.varve.engine.model.SnapshotKindChoice;
 import io.varve.engine.serve.Attachment;
-import io.varve.engine.serve.Attachments;
 import io.varve.engine.serve.ClientProcess;
 import io.varve.engine.serve.DiskHost;
 import io.varve.engine.serve.HeldDisk;
 import io.varve.engine.shared.DiskOwner;
-import io.varve.engine.shared.Owners;
-import io.varve.engine.shared.SharedPools;
 import io.varve.engine.shared.TakeoverPolicy;
 import io.varve.engine.shared.Takeovers;
-import io.varve.engine.view.EngineViews;
+import io.varve.engine.view.Internals;
 import io.varve.image.GuestOffset;
 import io.varve.image.LayerFormat;
 import io.varve.image.chain.Chain;
@@ -73,7 +70,7 @@ class TakeoversTest {
     second = host("h2");
     first.pools().create(PoolSpec.virtual("main", folder.resolve("main")));
     first.disks().create("main", "a", DiskSpec.of(1 << 20));
-    SharedPools.of(first).share("main");
+    Internals.of(first).sharedPools().share("main");
     second.pools().rescan(folder.resolve("main"));
   }
 
@@ -91,7 +88,7 @@ class TakeoversTest {
 
   /// Leaves the first host's attachment, and the layer as its power failure would.
   private DiskOwner loseFirstHost() throws IOException {
-    DiskHost.of(first).open(DISK, CLIENT).close();
+    Internals.of(first).diskHost().open(DISK, CLIENT).close();
     Path file = first.disks().path(DISK);
     RedoLogs logs = new RedoLogs(Files.createDirectory(folder.resolve("shm")), "h1", "boot", 16);
     byte[] atFailure;
@@ -109,41 +106,44 @@ class TakeoversTest {
     assertThatThrownBy(() ->
             Chain.open(file, LayerFormat.QCOW2, ChainOptions.readWrite(OpenGate.anyPlainFile())))
         .hasMessageContaining("its redo log is on another host");
-    return Owners.of(second).of(DISK);
+    return Internals.of(second).owners().of(DISK);
   }
 
   @Test
   void aLayerWhoseRedoLogDiedWithItsHostOpensWithItsFlushedWrites() throws IOException {
     DiskOwner owner = loseFirstHost();
-    Takeovers takeovers = Takeovers.of(second);
+    Takeovers takeovers = Internals.of(second).takeovers();
     assertThat(takeovers.ownedBy(owner.pool(), owner.host().id())).containsExactly(owner);
 
     assertThat(takeovers.seize(owner, () -> {})).isTrue();
     takeovers.recover(DISK);
 
     assertThat(second.upkeep().doctor("main", new DoctorSpec(false, true)).ailments()).isEmpty();
-    try (HeldDisk held = DiskHost.of(second).open(DISK, CLIENT)) {
+    try (HeldDisk held = Internals.of(second).diskHost().open(DISK, CLIENT)) {
       ByteBuffer read = ByteBuffer.allocate(4096);
       held.chain().read(GuestOffset.of(0), read);
       assertThat(read.flip()).isEqualTo(block(1));
     }
-    assertThat(Attachments.of(first).local(null))
+    assertThat(Internals.of(first).diskHost().attachments().local(null))
         .singleElement()
         .matches(row -> row.isRevoked() && row.hasLostWrites());
-    Attachment taken = Attachments.of(first).local(null).getFirst();
-    Attachments.of(first).forget(taken, taken.clients());
-    assertThat(Attachments.of(first).local(null)).as("until its logs are deleted").hasSize(1);
-    Attachments.of(first).acknowledgeTakeover(taken);
-    Attachments.of(first).forget(taken, taken.clients());
-    assertThat(Attachments.of(first).local(null)).isEmpty();
-    assertThatThrownBy(() -> DiskHost.of(first).open(DISK, CLIENT)).hasMessageContaining("h2");
+    Attachment taken = Internals.of(first).diskHost().attachments().local(null).getFirst();
+    Internals.of(first).diskHost().attachments().forget(taken, taken.clients());
+    assertThat(Internals.of(first).diskHost().attachments().local(null))
+        .as("until its logs are deleted")
+        .hasSize(1);
+    Internals.of(first).diskHost().attachments().acknowledgeTakeover(taken);
+    Internals.of(first).diskHost().attachments().forget(taken, taken.clients());
+    assertThat(Internals.of(first).diskHost().attachments().local(null)).isEmpty();
+    assertThatThrownBy(() -> Internals.of(first).diskHost().open(DISK, CLIENT))
+        .hasMessageContaining("h2");
     assertThat(takeovers.seize(owner, () -> {})).isFalse();
-    assertThat(Attachments.of(second).isAttached(DISK)).isTrue();
+    assertThat(Internals.of(second).diskHost().attachments().isAttached(DISK)).isTrue();
   }
 
   @Test
   void aSnapshotThatWaitedForTheTakeoverFreezesNoLeaks() throws IOException {
-    Takeovers takeovers = Takeovers.of(second);
+    Takeovers takeovers = Internals.of(second).takeovers();
     assertThat(takeovers.seize(loseFirstHost(), () -> {})).isTrue();
     second.snapshots().create(DISK, "s", SnapshotKindChoice.AUTO);
     takeovers.recover(DISK);
@@ -158,11 +158,11 @@ class TakeoversTest {
         () -> {
           throw new IllegalStateException("interrupted");
         };
-    assertThatThrownBy(() -> Takeovers.of(second).seize(owner, interruption))
+    assertThatThrownBy(() -> Internals.of(second).takeovers().seize(owner, interruption))
         .hasMessageContaining("interrupted");
-    assertThat(Owners.of(second).of(DISK)).isEqualTo(owner);
+    assertThat(Internals.of(second).owners().of(DISK)).isEqualTo(owner);
 
-    assertThat(Takeovers.of(second).seize(owner, () -> {})).isTrue();
+    assertThat(Internals.of(second).takeovers().seize(owner, () -> {})).isTrue();
 
     assertThat(second.upkeep().doctor("main", new DoctorSpec(false, true)).ailments()).isEmpty();
   }
@@ -172,18 +172,22 @@ class TakeoversTest {
   void aLayerThatIsListedButDeletedDoesNotBlockTheTakeover() throws IOException {
     Path lower = first.disks().path(DISK);
     first.snapshots().create(DISK, "s", SnapshotKindChoice.AUTO);
-    DiskHost.of(first).open(DISK, CLIENT).close();
+    Internals.of(first).diskHost().open(DISK, CLIENT).close();
     Files.delete(lower);
 
-    assertThat(Takeovers.of(second).seize(Owners.of(second).of(DISK), () -> {})).isTrue();
+    assertThat(
+            Internals.of(second)
+                .takeovers()
+                .seize(Internals.of(second).owners().of(DISK), () -> {}))
+        .isTrue();
   }
 
   @Test
   void aHostThatCannotReadTheLogDoesNotReportWhatIsNewAsMissing() throws IOException {
     first.snapshots().create(DISK, "s", SnapshotKindChoice.AUTO);
     first.disks().create("main", "b", DiskSpec.of(1 << 20));
-    DiskHost.of(first).open(DISK, CLIENT).close();
-    DiskOwner owner = Owners.of(first).of(DISK);
+    Internals.of(first).diskHost().open(DISK, CLIENT).close();
+    DiskOwner owner = Internals.of(first).owners().of(DISK);
     Path log = folder.resolve("main").resolve(Rows.FILE_NAME);
     Path away = Files.move(log, folder.resolve("away"));
 
@@ -191,7 +195,8 @@ class TakeoversTest {
         .isInstanceOf(DamagedException.class);
     assertThatThrownBy(() -> second.disks().show(DiskAddress.parse("main/b")))
         .isInstanceOf(DamagedException.class);
-    assertThatThrownBy(() -> Takeovers.of(second).ownedBy(owner.pool(), owner.host().id()))
+    assertThatThrownBy(
+            () -> Internals.of(second).takeovers().ownedBy(owner.pool(), owner.host().id()))
         .isInstanceOf(DamagedException.class);
     assertThat(second.disks().show(DISK).name()).isEqualTo("a");
 
@@ -221,11 +226,11 @@ class TakeoversTest {
           }
         };
 
-    Varve view = EngineViews.of(second).view(listener, Set.of());
-    assertThat(Takeovers.of(view).seize(owner, () -> {})).isTrue();
+    Varve view = Internals.of(second).view(listener, Set.of());
+    assertThat(Internals.of(view).takeovers().seize(owner, () -> {})).isTrue();
 
     assertThat(warnings).anyMatch(text -> text.startsWith("cannot free the leaked clusters of"));
-    assertThat(Owners.of(second).of(DISK)).isNull();
+    assertThat(Internals.of(second).owners().of(DISK)).isNull();
   }
 
   @Test
@@ -233,7 +238,7 @@ class TakeoversTest {
     DiskOwner owner = loseFirstHost();
     Path file = second.disks().path(DISK);
     try (FileStorage _ = FileStorage.open(file, FileAccess.READ_ONLY, LockMode.SHARED_READER)) {
-      assertThat(Takeovers.of(second).seize(owner, () -> {})).isTrue();
+      assertThat(Internals.of(second).takeovers().seize(owner, () -> {})).isTrue();
     }
 
     assertThat(second.upkeep().doctor("main", new DoctorSpec(false, true)).ailments()).isEmpty();
@@ -242,33 +247,34 @@ class TakeoversTest {
   @Test
   void aForcedDetachLeavesNoLeaks() throws IOException {
     loseFirstHost();
-    Attachments.of(second).revoke(DISK);
+    Internals.of(second).diskHost().attachments().revoke(DISK);
 
     assertThat(second.upkeep().doctor("main", new DoctorSpec(false, true)).ailments()).isEmpty();
   }
 
   @Test
   void aLockIsNeverBroken() {
-    try (HeldDisk _ = DiskHost.of(first).open(DISK, CLIENT)) {
-      DiskOwner owner = Owners.of(second).of(DISK);
+    try (HeldDisk _ = Internals.of(first).diskHost().open(DISK, CLIENT)) {
+      DiskOwner owner = Internals.of(second).owners().of(DISK);
       AtomicBoolean announced = new AtomicBoolean();
-      assertThatThrownBy(() -> Takeovers.of(second).seize(owner, () -> announced.set(true)))
+      assertThatThrownBy(
+              () -> Internals.of(second).takeovers().seize(owner, () -> announced.set(true)))
           .isInstanceOf(BusyException.class)
           .hasMessageContaining("host 'h1' still has disk 'main/a' locked");
       assertThat(announced).isFalse();
-      assertThat(Owners.of(second).of(DISK)).isEqualTo(owner);
+      assertThat(Internals.of(second).owners().of(DISK)).isEqualTo(owner);
     }
   }
 
   @Test
   void onlyASharedPoolHasAPolicyAndAllHostsSeeIt() {
     TakeoverPolicy policy = new TakeoverPolicy(TakeoverPolicy.Mode.RESTART, Duration.ofSeconds(9));
-    assertThat(Takeovers.of(second).policy("main")).isEqualTo(TakeoverPolicy.DEFAULT);
-    Takeovers.of(first).setPolicy("main", policy);
-    assertThat(Takeovers.of(second).policy("main")).isEqualTo(policy);
+    assertThat(Internals.of(second).takeovers().policy("main")).isEqualTo(TakeoverPolicy.DEFAULT);
+    Internals.of(first).takeovers().setPolicy("main", policy);
+    assertThat(Internals.of(second).takeovers().policy("main")).isEqualTo(policy);
 
     first.pools().create(PoolSpec.virtual("own", folder.resolve("own")));
-    assertThatThrownBy(() -> Takeovers.of(first).setPolicy("own", policy))
+    assertThatThrownBy(() -> Internals.of(first).takeovers().setPolicy("own", policy))
         .hasMessageContaining("not shared");
   }
 }

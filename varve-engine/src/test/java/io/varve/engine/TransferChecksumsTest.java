@@ -6,12 +6,12 @@ import static io.varve.engine.TestBed.at;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
 
-import io.varve.engine.integrity.Integrity;
 import io.varve.engine.integrity.ScrubResult;
 import io.varve.engine.integrity.ScrubSpec;
 import io.varve.engine.internal.store.pool.LayerFiles;
 import io.varve.engine.model.SnapshotKindChoice;
 import io.varve.engine.replica.SnapshotContent;
+import io.varve.engine.view.Internals;
 import io.varve.image.storage.FileStorage;
 import io.varve.image.storage.LockMode;
 import java.io.IOException;
@@ -64,7 +64,7 @@ class TransferChecksumsTest {
     link.send("d");
 
     for (TestBed bed : List.of(here, there)) {
-      ScrubResult result = Integrity.of(bed.varve).scrub(ScrubSpec.of("p"));
+      ScrubResult result = Internals.of(bed.varve).integrity().scrub(ScrubSpec.of("p"));
       assertThat(result.verified()).isEqualTo(2);
       assertThat(result.damage()).isEmpty();
     }
@@ -73,14 +73,14 @@ class TransferChecksumsTest {
   @ParameterizedTest
   @ValueSource(booleans = {false, true})
   void damagedDataIsNotSent(boolean olderReceiver) throws IOException {
-    Integrity.of(here.varve).update(ScrubSpec.of("p"));
+    Internals.of(here.varve).integrity().update(ScrubSpec.of("p"));
     BitRot.inData(file(here, "d@one"), 300_000);
 
     assertFails(
         ProblemCode.CORRUPT_IMAGE, () -> (olderReceiver ? link.withoutTrees() : link).send("d"));
 
     assertThat(there.varve.disks().list("p")).isEmpty();
-    assertThat(Integrity.of(here.varve).status("p").damage()).hasSize(1);
+    assertThat(Internals.of(here.varve).integrity().status("p").damage()).hasSize(1);
   }
 
   @Test
@@ -88,7 +88,7 @@ class TransferChecksumsTest {
     link.send("d");
     here.write("d", 0, 2, 1 << 16);
     here.varve.snapshots().create(at("d"), "two", SnapshotKindChoice.AUTO);
-    Integrity.of(here.varve).update(ScrubSpec.of("p"));
+    Internals.of(here.varve).integrity().update(ScrubSpec.of("p"));
     Path layer = file(here, "d@two");
     try (FileStorage storage = LayerFiles.unfrozen(layer, LockMode.NONE)) {
       storage.write(BitRot.pointer(layer, 40), ByteBuffer.allocate(8));

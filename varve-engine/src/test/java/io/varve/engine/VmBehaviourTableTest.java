@@ -8,6 +8,7 @@ import io.varve.engine.model.VmRevertSpec;
 import io.varve.engine.model.VmSnapshotOutcome;
 import io.varve.engine.model.VmSnapshotSpec;
 import io.varve.engine.model.VmStatus;
+import io.varve.engine.view.Internals;
 import io.varve.engine.vm.VmRollbacks;
 import io.varve.testkit.MemoryFolder;
 import java.io.IOException;
@@ -148,6 +149,6 @@ class VmBehaviourTableTest {
   }
 
   private static void rollBack(Varve varve, VmRollbacks.Spec spec) {
-    VmRollbacks.of(varve).run("shop", "one", spec);
+    Internals.of(varve).rollbacks().run("shop", "one", spec);
   }
 }

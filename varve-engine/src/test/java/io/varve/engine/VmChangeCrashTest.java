@@ -8,7 +8,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.varve.engine.model.VmDeleteSpec;
 import io.varve.engine.model.VmSnapshotSpec;
 import io.varve.engine.model.VmView;
-import io.varve.engine.view.VmDirectory;
+import io.varve.engine.view.Internals;
 import io.varve.engine.vm.FakeVm;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -61,9 +61,9 @@ class VmChangeCrashTest {
     for (boolean died = true; died; cut++) {
       try (TestBed bed = new TestBed(root.resolve("cut-" + cut));
           FakeVm _ = addStoppedVm(bed)) {
-        died = bed.diesAt(cut, varve -> VmDirectory.of(varve).rename("shop", "store"));
+        died = bed.diesAt(cut, varve -> Internals.of(varve).vmDirectory().rename("shop", "store"));
         if (vms(bed).equals(List.of("shop"))) {
-          VmDirectory.of(bed.varve).rename("shop", "store");
+          Internals.of(bed.varve).vmDirectory().rename("shop", "store");
         }
 
         assertThat(vms(bed)).as("killed at step %d", cut).containsExactly("store");

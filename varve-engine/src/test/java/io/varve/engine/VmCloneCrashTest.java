@@ -14,6 +14,7 @@ import io.varve.engine.model.DoctorSpec;
 import io.varve.engine.model.VmDeleteSpec;
 import io.varve.engine.model.VmDiskView;
 import io.varve.engine.model.VmView;
+import io.varve.engine.view.Internals;
 import io.varve.engine.view.VmTemplates;
 import io.varve.engine.vm.FakeVm;
 import io.varve.engine.vm.FakeVmLink;
@@ -133,7 +134,9 @@ class VmCloneCrashTest {
       String name = clone + "-" + cut;
       died =
           bed.diesAt(
-              cut, varve -> VmTemplates.of(varve).clone("shop", null, List.of(name), false, setup));
+              cut,
+              varve ->
+                  Internals.of(varve).templates().clone("shop", null, List.of(name), false, setup));
       recover();
       bed.varve.jobs().runAll("p");
 
@@ -198,7 +201,8 @@ class VmCloneCrashTest {
     byte[] seed = new byte[BLOCK];
     Arrays.fill(seed, (byte) 5);
     VmTemplates.Setup setup = new VmTemplates.Setup(_ -> seed, new Marking(), true);
-    return varve -> VmTemplates.of(varve).clone("shop", null, List.of(names), full, setup);
+    return varve ->
+        Internals.of(varve).templates().clone("shop", null, List.of(names), full, setup);
   }
 
   @ParameterizedTest

@@ -15,8 +15,7 @@ import io.varve.engine.model.PoolSpec;
 import io.varve.engine.model.Schedule;
 import io.varve.engine.model.VmDiskView;
 import io.varve.engine.model.VmSnapshotSpec;
-import io.varve.engine.recovery.Verifications;
-import io.varve.engine.view.EngineViews;
+import io.varve.engine.view.Internals;
 import io.varve.engine.view.VmDirectory;
 import io.varve.engine.vm.FakeVm;
 import java.io.IOException;
@@ -46,7 +45,7 @@ class VmDirectoryTest {
     bed = new TestBed(root.resolve("bed")).withPool().withDisk("a", MIB).withDisk("b", MIB);
     varve = bed.varve;
     varve.pools().create(PoolSpec.virtual("other", root.resolve("other")));
-    vms = VmDirectory.of(varve);
+    vms = Internals.of(varve).vmDirectory();
     shop = addShop("a");
   }
 
@@ -97,7 +96,7 @@ class VmDirectoryTest {
           .containsExactly(
               new Copies.Followed("vm:store", "other", List.of("p/a")),
               new Copies.Followed("vm:store", "usb", List.of("p/a")));
-      assertThat(Verifications.of(varve).schedules())
+      assertThat(Internals.of(varve).verifications().schedules())
           .extracting(each -> each.spec().vm())
           .containsExactly("store");
       assertThatThrownBy(() -> vms.rename("store", "shop"))
@@ -155,7 +154,8 @@ class VmDirectoryTest {
     shop.close();
     UUID disk = varve.disks().show(at("a")).id();
     VmDirectory limited =
-        VmDirectory.of(EngineViews.of(varve).view(ProgressListener.NONE, Set.of("other")));
+        Internals.of(Internals.of(varve).view(ProgressListener.NONE, Set.of("other")))
+            .vmDirectory();
     assertThat(vms.vmsOf(disk)).containsExactly("shop");
     assertThat(limited.vmsOf(disk)).isEmpty();
 

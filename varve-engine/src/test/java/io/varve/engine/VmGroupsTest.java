@@ -15,7 +15,7 @@ import io.varve.engine.model.UpkeepEvent;
 import io.varve.engine.model.VmSnapshotSpec;
 import io.varve.engine.model.VmStatus;
 import io.varve.engine.model.VmView;
-import io.varve.engine.view.VmGroups;
+import io.varve.engine.view.Internals;
 import io.varve.engine.vm.FakeVm;
 import io.varve.engine.vm.VmRollbacks;
 import io.varve.testkit.Effort;
@@ -74,7 +74,7 @@ class VmGroupsTest {
   }
 
   private static void take(Varve varve, String name) {
-    VmGroups.of(varve).snapshot(VMS, name, VmSnapshotSpec.PLAIN, SnapshotRemark.NONE);
+    Internals.of(varve).groups().snapshot(VMS, name, VmSnapshotSpec.PLAIN, SnapshotRemark.NONE);
   }
 
   private List<String> disksWith(String name) {
@@ -151,7 +151,8 @@ class VmGroupsTest {
     try (FakeVm _ = addPlain()) {
       for (String victim : List.of("app", "plain")) {
         assertThatThrownBy(() ->
-                VmGroups.of(bed.varve)
+                Internals.of(bed.varve)
+                    .groups()
                     .whilePaused(
                         List.of(victim, "db"),
                         _ -> {
@@ -174,7 +175,9 @@ class VmGroupsTest {
   void aRevertThatIsKilledAtAnyStepLeavesNoGuestPaused() throws IOException {
     try (FakeVm plain = addPlain()) {
       List<String> vms = List.of("plain", "cold");
-      VmGroups.of(bed.varve).snapshot(vms, "s", VmSnapshotSpec.PLAIN, SnapshotRemark.NONE);
+      Internals.of(bed.varve)
+          .groups()
+          .snapshot(vms, "s", VmSnapshotSpec.PLAIN, SnapshotRemark.NONE);
       VmRollbacks.Spec restart = new VmRollbacks.Spec(null, false, true, false, false);
       boolean died = true;
       for (int cut = 0; died; cut++) {
@@ -182,8 +185,10 @@ class VmGroupsTest {
             bed.diesAt(
                 cut,
                 varve ->
-                    VmGroups.of(varve)
-                        .whilePaused(vms, vm -> VmRollbacks.of(varve).run(vm, "s", restart)));
+                    Internals.of(varve)
+                        .groups()
+                        .whilePaused(
+                            vms, vm -> Internals.of(varve).rollbacks().run(vm, "s", restart)));
 
         bed.varve.vms().recover();
 
@@ -197,7 +202,8 @@ class VmGroupsTest {
   void aFailedChangeResumesTheGuests() throws IOException {
     try (FakeVm _ = addPlain()) {
       assertThatThrownBy(() ->
-              VmGroups.of(bed.varve)
+              Internals.of(bed.varve)
+                  .groups()
                   .whilePaused(
                       List.of("plain", "db"),
                       vm -> bed.varve.vms().delete(vm, "none", Duration.ZERO)))

@@ -15,8 +15,8 @@ import io.varve.engine.replica.ReplicaInventory;
 import io.varve.engine.replica.ReplicaReader;
 import io.varve.engine.replica.ReplicaSnapshot;
 import io.varve.engine.replica.ReplicaState;
-import io.varve.engine.replica.Replicas;
 import io.varve.engine.replica.SnapshotContent;
+import io.varve.engine.view.Internals;
 import io.varve.engine.vm.FakeVm;
 import io.varve.engine.vm.VmFile;
 import io.varve.testkit.Effort;
@@ -91,7 +91,7 @@ final class VmReplicationModelTest {
       send();
       new ReplicaLink(restored, there)
           .fetch(Map.of(disks.get(0), disks.get(0), disks.get(1), disks.get(1)));
-      assertMatches(Replicas.of(restored.varve).open(TestBed.POOL));
+      assertMatches(Internals.of(restored.varve).replicas().open(TestBed.POOL));
     } catch (VarveException | AssertionError e) {
       throw new AssertionError(String.join("\n", log), e);
     }

@@ -14,6 +14,7 @@ import io.varve.engine.internal.store.tree.Resolver;
 import io.varve.engine.model.SnapshotKindChoice;
 import io.varve.engine.model.VmRevertSpec;
 import io.varve.engine.model.VmSnapshotSpec;
+import io.varve.engine.view.Internals;
 import io.varve.engine.vm.FakeExports;
 import io.varve.engine.vm.FakeVm;
 import io.varve.engine.vm.VmRollbacks;
@@ -49,10 +50,10 @@ class VmResolutionTest {
       String registered = Files.readString(record);
       Map<String, String> pool = PoolContents.ofFiles(bed.folder);
 
-      assertThat(VmRollbacks.of(bed.varve).preview("shop", "one", RESTART).effect())
+      assertThat(Internals.of(bed.varve).rollbacks().preview("shop", "one", RESTART).effect())
           .isEqualTo(Effect.RESTART);
       assertThat(bed.varve.vms().previewDelete("shop", "one")).containsOnlyKeys(at("p/a"));
-      assertThat(VmRollbacks.of(bed.varve).inspect("shop").disks()).hasSize(1);
+      assertThat(Internals.of(bed.varve).rollbacks().inspect("shop").disks()).hasSize(1);
 
       assertThat(record).hasContent(registered);
       assertThat(PoolContents.ofFiles(bed.folder)).isEqualTo(pool);
@@ -116,7 +117,7 @@ class VmResolutionTest {
       throws IOException {
     try (TestMachine machine = new TestMachine(root, writers, virtual)) {
       machine.bed.varve.vms().snapshot("shop", "one", new VmSnapshotSpec(false, true));
-      VmRollbacks reverts = VmRollbacks.of(machine.bed.varve);
+      VmRollbacks reverts = Internals.of(machine.bed.varve).rollbacks();
       VmRollbacks.Spec spec = new VmRollbacks.Spec(null, resume, restart, false, false);
 
       assertThat(reverts.preview("shop", "one", spec).effect()).isEqualTo(effect);

@@ -20,7 +20,7 @@ import io.varve.engine.model.VmDiskView;
 import io.varve.engine.model.VmSnapshotSpec;
 import io.varve.engine.model.VmStatus;
 import io.varve.engine.model.VmView;
-import io.varve.engine.view.EngineViews;
+import io.varve.engine.view.Internals;
 import io.varve.engine.vm.FakeVm;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -174,15 +174,15 @@ class VmRowsTest {
     shareBothPools();
 
     for (TestBed bed : List.of(first, second)) {
-      assertThat(EngineViews.of(bed.varve).poolsOfVm("shop")).containsExactly("fast", "p");
-      assertThat(EngineViews.of(bed.varve).poolsOfVm("none")).isEmpty();
+      assertThat(Internals.of(bed.varve).poolsOfVm("shop")).containsExactly("fast", "p");
+      assertThat(Internals.of(bed.varve).poolsOfVm("none")).isEmpty();
     }
   }
 
   @Test
   void aCallerWhoSeesOnePoolCannotChangeTheVm() {
     addToFirstHome();
-    Vms limited = EngineViews.of(first.varve).view(ProgressListener.NONE, Set.of("p")).vms();
+    Vms limited = Internals.of(first.varve).view(ProgressListener.NONE, Set.of("p")).vms();
 
     assertThat(limited.list()).extracting(VmView::name).containsExactly("shop");
     assertThatThrownBy(() -> limited.snapshot("shop", "s", VmSnapshotSpec.PLAIN))
@@ -199,7 +199,7 @@ class VmRowsTest {
     addToFirstHome();
     schedule(first.varve, "24h");
     first.varve.pools().create(PoolSpec.virtual("own", root.resolve("own")));
-    Varve limited = EngineViews.of(first.varve).view(ProgressListener.NONE, Set.of("own"));
+    Varve limited = Internals.of(first.varve).view(ProgressListener.NONE, Set.of("own"));
 
     assertThat(limited.vms().list()).isEmpty();
     assertThat(limited.schedules().list()).isEmpty();

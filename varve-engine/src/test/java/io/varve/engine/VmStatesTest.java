@@ -16,6 +16,7 @@ import io.varve.engine.model.VmRevertSpec;
 import io.varve.engine.model.VmSnapshotOutcome;
 import io.varve.engine.model.VmSnapshotSpec;
 import io.varve.engine.model.VmSnapshotView;
+import io.varve.engine.view.Internals;
 import io.varve.engine.vm.FakeVm;
 import io.varve.engine.vm.VmFile;
 import java.io.IOException;
@@ -79,7 +80,7 @@ class VmStatesTest {
   @Test
   void aScrubFindsDamageInSavedMemory() throws IOException {
     take("whole", WITH_MEMORY);
-    Integrity integrity = Integrity.of(bed.varve);
+    Integrity integrity = Internals.of(bed.varve).integrity();
     assertThat(integrity.scrub(ScrubSpec.of("p")).damage()).isEmpty();
     Path memory = kept().stream().filter(file -> file.endsWith("memory")).findFirst().orElseThrow();
     BitRot.flip(memory, 0, 1);
@@ -93,7 +94,7 @@ class VmStatesTest {
   void aDamagedStateFileIsNotRestored(String name) throws IOException {
     take("whole", WITH_MEMORY);
     vm.shutDown();
-    Integrity integrity = Integrity.of(bed.varve);
+    Integrity integrity = Internals.of(bed.varve).integrity();
     integrity.scrub(ScrubSpec.of("p"));
     BitRot.flip(
         kept().stream().filter(file -> file.toString().contains(name)).findFirst().orElseThrow(),
@@ -149,7 +150,7 @@ class VmStatesTest {
     Path layer = file("a");
     take("whole", WITH_MEMORY);
     vm.shutDown();
-    Integrity integrity = Integrity.of(bed.varve);
+    Integrity integrity = Internals.of(bed.varve).integrity();
     integrity.update(ScrubSpec.of("p"));
     assertThat(BitRot.inData(layer, 0) && BitRot.inData(layer, 1)).isTrue();
     Files.setLastModifiedTime(layer, FileTime.fromMillis(0));
@@ -177,7 +178,7 @@ class VmStatesTest {
     Files.setLastModifiedTime(layer, FileTime.fromMillis(0));
     bed.varve.snapshots().hold(at("a@whole"), "ann", "audit");
     if (upkeep) {
-      Integrity.of(bed.varve).update(ScrubSpec.of("p"));
+      Internals.of(bed.varve).integrity().update(ScrubSpec.of("p"));
     }
 
     assertThatExceptionOfType(RefusedException.class)
@@ -196,7 +197,7 @@ class VmStatesTest {
     bed.varve.snapshots().delete(List.of(at("a@older")));
     bed.runJobs();
     bed.varve.vms().revert("shop", "whole", VmRevertSpec.PLAIN);
-    Integrity.of(bed.varve).update(ScrubSpec.of("p"));
+    Internals.of(bed.varve).integrity().update(ScrubSpec.of("p"));
 
     bed.varve.vms().resume("shop");
   }
@@ -207,7 +208,7 @@ class VmStatesTest {
     Path layer = file("a");
     UUID base = take("base", VmSnapshotSpec.PLAIN).disks().getFirst().id();
     RepairSource replica = BitRot.source(Map.of(base, bed.readAll("a@base")));
-    Integrity integrity = Integrity.of(bed.varve);
+    Integrity integrity = Internals.of(bed.varve).integrity();
     integrity.update(ScrubSpec.of("p"));
     assertThat(BitRot.inData(layer, 0) && BitRot.inData(layer, 1)).isTrue();
     Files.setLastModifiedTime(layer, FileTime.fromMillis(0));

@@ -10,8 +10,8 @@ import io.varve.engine.replica.ReplicaDisk;
 import io.varve.engine.replica.ReplicaInventory;
 import io.varve.engine.replica.ReplicaReader;
 import io.varve.engine.replica.ReplicaState;
-import io.varve.engine.replica.Replicas;
 import io.varve.engine.replica.SnapshotContent;
+import io.varve.engine.view.Internals;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
 import java.io.FilterOutputStream;
@@ -107,12 +107,12 @@ final class ReplicationSamples {
   }
 
   static void serve(Varve varve, InputStream in, OutputStream out) {
-    Replicas.of(varve).serve(PoolFixture.POOL, null, in, out);
+    Internals.of(varve).replicas().serve(PoolFixture.POOL, null, in, out);
   }
 
   /// Sends each kind of request, and then restores the disk.
   static void read(Varve varve, InputStream in, OutputStream out) {
-    try (ReplicaReader reader = Replicas.of(varve).open(in, out, out)) {
+    try (ReplicaReader reader = Internals.of(varve).replicas().open(in, out, out)) {
       ReplicaInventory inventory = reader.list();
       for (ReplicaState state : inventory.states().stream().limit(MAX_ITEMS).toList()) {
         reader.checksum(state.id(), ReplicaState.DEFINITION);
@@ -124,7 +124,9 @@ final class ReplicationSamples {
           content.digest();
           content.verify();
         }
-        Replicas.of(varve).fetch(reader, Map.of(disk.name(), "restored"), PoolFixture.POOL, true);
+        Internals.of(varve)
+            .replicas()
+            .fetch(reader, Map.of(disk.name(), "restored"), PoolFixture.POOL, true);
       }
     }
   }

@@ -6,7 +6,7 @@ import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import io.varve.engine.Varve;
 import io.varve.engine.internal.disk.integrity.ChecksumsTarget;
 import io.varve.engine.replica.ReplicaReader;
-import io.varve.engine.replica.Replicas;
+import io.varve.engine.view.Internals;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
 import java.io.FilterOutputStream;
@@ -112,7 +112,7 @@ final class ReplicationTarget implements FuzzTarget {
   }
 
   private static void list(Varve varve) {
-    try (ReplicaReader replicas = Replicas.of(varve).open(PoolFixture.POOL)) {
+    try (ReplicaReader replicas = Internals.of(varve).replicas().open(PoolFixture.POOL)) {
       replicas.list();
     }
     varve.copies().list();

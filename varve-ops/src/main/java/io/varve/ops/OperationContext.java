@@ -5,6 +5,7 @@ import io.varve.api.Problem;
 import io.varve.engine.ProgressListener;
 import io.varve.engine.Varve;
 import io.varve.engine.model.VmView;
+import io.varve.engine.view.Internals;
 import io.varve.ops.auth.Caller;
 import io.varve.ops.cluster.Cluster;
 import java.io.InputStream;
@@ -29,6 +30,11 @@ public interface OperationContext {
   /// The engine as this request sees it: it has only the caller's pools, and reports progress and
   /// warnings to this request. It is opened on first use, and must not be closed.
   Varve varve();
+
+  /// The services of [#varve()] that are not public.
+  default Internals internals() {
+    return Internals.of(varve());
+  }
 
   /// The same engine with no other pools than these, for work that another caller has stored.
   ///

@@ -5,7 +5,7 @@ import io.varve.api.openapi.OpenApiOperations;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
 import io.varve.engine.Varve;
-import io.varve.engine.serve.DiskHost;
+import io.varve.engine.view.Internals;
 import io.varve.ops.cluster.Membership;
 import io.varve.ops.dispatch.Dispatcher;
 import io.varve.ops.openapi.OpenApiDocument;
@@ -124,7 +124,7 @@ final class ApiServer implements Closeable {
                 Objects.requireNonNull(
                     document.updateAndGet(built ->
                         built != null ? built : OpenApiDocument.of(dispatcher.operations()))));
-    MetricsPage metrics = new MetricsPage(dispatcher, disks, DiskHost.of(varve), tasks);
+    MetricsPage metrics = new MetricsPage(dispatcher, disks, Internals.of(varve).diskHost(), tasks);
     Function<Authenticator, HttpHandler> api = each -> new Api(each, dispatcher, requests, metrics);
     ConsoleService page =
         new ConsoleService(

@@ -2,7 +2,7 @@
 package io.varve.server;
 
 import io.varve.engine.Varve;
-import io.varve.engine.view.EngineViews;
+import io.varve.engine.view.Internals;
 import io.varve.ops.scrub.BackgroundChecksums;
 import io.varve.server.runtime.PeriodicTasks;
 import java.time.Duration;
@@ -14,7 +14,7 @@ final class ChecksumWorker {
   private ChecksumWorker() {}
 
   static void start(Varve engine, PeriodicTasks.Group tasks, Duration period) {
-    Varve varve = EngineViews.of(engine).view((_, _, _) -> requireRunning(tasks), Set.of());
+    Varve varve = Internals.of(engine).view((_, _, _) -> requireRunning(tasks), Set.of());
     tasks.startDelayed(
         "checksums",
         period,

@@ -9,6 +9,7 @@ import io.varve.api.recovery.RestoreOperations;
 import io.varve.api.recovery.RestoreRequest;
 import io.varve.engine.Varve;
 import io.varve.engine.recovery.Restores;
+import io.varve.engine.view.Internals;
 import io.varve.ops.auth.Caller;
 import io.varve.ops.dispatch.Dispatcher;
 import io.varve.server.runtime.PeriodicTasks;
@@ -48,7 +49,7 @@ final class LiveRestores implements Closeable {
   }
 
   private void resumeAll() {
-    for (Restores.Pending each : Restores.of(varve).interrupted()) {
+    for (Restores.Pending each : Internals.of(varve).restores().interrupted()) {
       RestoreRequest request = new RestoreRequest(each.name(), each.pool());
       if (each.live() && taken.add(request)) {
         threads.execute(() -> resume(request));

@@ -4,8 +4,8 @@ package io.varve.server;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.varve.engine.serve.DiskHost;
 import io.varve.engine.serve.ExportControl;
+import io.varve.engine.view.Internals;
 import io.varve.server.client.ServeLink;
 import java.io.IOException;
 import java.net.UnixDomainSocketAddress;
@@ -52,7 +52,7 @@ class ApiRequestTest {
   @Test
   void detachesWhatWasAttachedByAnyOfItsNames() throws IOException {
     try (ServerBed bed = new ServerBed(folder).withDisk("a", 1 << 20).withDisk("b", 1 << 20)) {
-      ExportControl running = DiskHost.of(bed.verbs).exports();
+      ExportControl running = Internals.of(bed.verbs).diskHost().exports();
       running.detach("a", false);
       running.detach("p/b", false);
       assertThat(running.list()).isEmpty();

@@ -22,6 +22,7 @@ import io.varve.engine.serve.AttachmentState;
 import io.varve.engine.serve.Attachments;
 import io.varve.engine.serve.ClientProcess;
 import io.varve.engine.serve.DiskHost;
+import io.varve.engine.view.Internals;
 import io.varve.nbd.NbdClient;
 import io.varve.ops.auth.Caller;
 import io.varve.ops.dispatch.Dispatcher;
@@ -92,7 +93,7 @@ class AttachmentIT {
   void aRowExistsExactlyWhileAClientIsConnected() throws IOException {
     assertThat(bed.states("a")).isEmpty();
     try (NbdClient _ = bed.connect("p/a")) {
-      Attachment row = Attachments.of(bed.verbs).list(at("a")).getFirst();
+      Attachment row = Internals.of(bed.verbs).diskHost().attachments().list(at("a")).getFirst();
       assertThat(row.state()).isEqualTo(AttachmentState.CONNECTED);
       assertThat(row.protocol()).isEqualTo("nbd");
       assertThat(row.clients()).containsExactly(ClientProcess.of(ProcessHandle.current().pid()));
@@ -119,7 +120,8 @@ class AttachmentIT {
         Varve remote = bed.otherHome("remote", "h2")) {
       stopUnderGuest();
       assertThat(bed.states("a")).containsExactly(AttachmentState.AWAITING_RECONNECT);
-      String host = Attachments.of(remote).list(at("a")).getFirst().owner().hostName();
+      String host =
+          Internals.of(remote).diskHost().attachments().list(at("a")).getFirst().owner().hostName();
       for (Varve engine : List.of(bed.verbs, second, remote)) {
         List<Runnable> changes =
             List.of(
@@ -215,7 +217,8 @@ class AttachmentIT {
   }
 
   private static void open(Varve engine, String server) {
-    DiskHost.of(engine)
+    Internals.of(engine)
+        .diskHost()
         .open(at("a"), new DiskHost.Claim(server, "nbd", ClientProcess.UNKNOWN))
         .close();
   }
@@ -225,7 +228,7 @@ class AttachmentIT {
     try (Varve remote = bed.otherHome("remote", "h2")) {
       NbdClient guest = bed.connect("p/a");
       write(guest, 1);
-      Attachment revoked = Attachments.of(remote).revoke(at("a"));
+      Attachment revoked = Internals.of(remote).diskHost().attachments().revoke(at("a"));
       assertThatThrownBy(() -> write(guest, 2)).isInstanceOf(IOException.class);
       assertThatThrownBy(guest::flush).isInstanceOf(IOException.class);
       ServerBed.abandon(guest);
@@ -235,7 +238,7 @@ class AttachmentIT {
       assertThat(bed.server.exports().attach("p/a").refused()).isEmpty();
       try (NbdClient again = bed.connect("p/a")) {
         assertThat(read(again)).isEqualTo(1);
-        assertThat(Attachments.of(remote).list(at("a")))
+        assertThat(Internals.of(remote).diskHost().attachments().list(at("a")))
             .singleElement()
             .satisfies(row -> assertThat(row.epoch()).isNotEqualTo(revoked.epoch()));
       }
@@ -285,7 +288,7 @@ class AttachmentIT {
   @Test
   void aLaterRevocationDoesNotVouchForAnEarlierOne() throws IOException {
     stopUnderGuest();
-    Attachments.of(bed.verbs).revoke(at("a"));
+    Internals.of(bed.verbs).diskHost().attachments().revoke(at("a"));
     try (DiskServer next = bed.serving();
         NbdShell other = new NbdShell(bed.uri("p/a"))) {
       other.run("write -P 9 0 4k");
@@ -299,7 +302,7 @@ class AttachmentIT {
   @Test
   void aTimeStampIsNoChange() throws IOException {
     stopUnderGuest();
-    Attachments.of(bed.verbs).revoke(at("a"));
+    Internals.of(bed.verbs).diskHost().attachments().revoke(at("a"));
     Files.setLastModifiedTime(bed.verbs.disks().path(at("a")), FileTime.fromMillis(0));
     try (DiskServer next = bed.serving()) {
       assertThat(next.exports().attach("p/a").refused()).isEmpty();
@@ -360,7 +363,7 @@ class AttachmentIT {
   @Test
   void aRowThatWasLostWithTheMetadataLogIsWrittenAgain() throws IOException {
     try (NbdClient guest = bed.connect("p/a")) {
-      Attachments rows = Attachments.of(bed.verbs);
+      Attachments rows = Internals.of(bed.verbs).diskHost().attachments();
       rows.release(rows.list(at("a")).getFirst());
       ServerBed.await(() -> rows.isAttached(at("a")));
       write(guest, 1);

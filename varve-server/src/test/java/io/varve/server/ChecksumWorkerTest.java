@@ -7,11 +7,11 @@ import io.varve.engine.DiskAddress;
 import io.varve.engine.EngineConfig;
 import io.varve.engine.Varve;
 import io.varve.engine.catalog.MemoryCatalog;
-import io.varve.engine.integrity.Integrity;
 import io.varve.engine.integrity.ScrubSpec;
 import io.varve.engine.model.DiskSpec;
 import io.varve.engine.model.PoolSpec;
 import io.varve.engine.model.SnapshotKindChoice;
+import io.varve.engine.view.Internals;
 import io.varve.server.runtime.PeriodicTasks;
 import io.varve.server.runtime.ServerLog;
 import java.io.ByteArrayInputStream;
@@ -39,16 +39,16 @@ class ChecksumWorkerTest {
       DiskAddress disk = DiskAddress.parse("p/d");
       varve.data().write(disk, 0, new ByteArrayInputStream(new byte[] {1}), 1);
       varve.snapshots().create(disk, "s", SnapshotKindChoice.AUTO);
-      assertThat(Integrity.of(varve).status("p").pending()).isEqualTo(1);
+      assertThat(Internals.of(varve).integrity().status("p").pending()).isEqualTo(1);
       PeriodicTasks.Group tasks =
           new PeriodicTasks(new ServerLog(log::add), InstantSource.system()).group();
       ChecksumWorker.start(varve, tasks, Duration.ofMillis(10));
       try {
-        ServerBed.await(() -> Integrity.of(varve).status("p").pending() == 0);
+        ServerBed.await(() -> Internals.of(varve).integrity().status("p").pending() == 0);
       } finally {
         tasks.stopAndWait();
       }
-      assertThat(Integrity.of(varve).scrub(ScrubSpec.of("p")).verified()).isEqualTo(1);
+      assertThat(Internals.of(varve).integrity().scrub(ScrubSpec.of("p")).verified()).isEqualTo(1);
       assertThat(log).isEmpty();
     }
   }

@@ -7,7 +7,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.varve.engine.model.DiskSpec;
 import io.varve.engine.model.SnapshotKindChoice;
-import io.varve.engine.serve.DiskHost;
+import io.varve.engine.view.Internals;
 import io.varve.nbd.ClientOptions;
 import io.varve.nbd.NbdAddress;
 import io.varve.nbd.NbdClient;
@@ -80,7 +80,7 @@ class ForcedDetachIT {
         bed.verbs.disks().create("p", "a", DiskSpec.of(SIZE));
       }
     }
-    assertThat(DiskHost.of(bed.verbs).exports().attach("p/a").refused())
+    assertThat(Internals.of(bed.verbs).diskHost().exports().attach("p/a").refused())
         .containsExactly(ProcessHandle.current().pid());
     assertRefused("p/a");
     bed.end();

@@ -5,10 +5,10 @@ import static io.varve.server.ServerBed.at;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.varve.engine.Varve;
-import io.varve.engine.integrity.Integrity;
 import io.varve.engine.integrity.ScrubSpec;
 import io.varve.engine.model.DiskSpec;
 import io.varve.engine.model.SnapshotKindChoice;
+import io.varve.engine.view.Internals;
 import io.varve.nbd.NbdClient;
 import io.varve.server.disk.DiskMeter;
 import io.varve.server.disk.Histogram;
@@ -114,7 +114,7 @@ class IoLimitsIT {
                     }))) {
       worker.jobs().run(worker.clones().flatten(at("clone")).toString());
       assertThat(pauses.getAndSet(0)).as("pauses of the job").isPositive();
-      Integrity.of(worker).scrub(ScrubSpec.of("p"));
+      Internals.of(worker).integrity().scrub(ScrubSpec.of("p"));
       assertThat(pauses.get()).as("pauses of the scrub").isPositive();
     }
   }

@@ -6,7 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeFalse;
 
 import io.varve.engine.model.SnapshotKindChoice;
-import io.varve.engine.serve.DiskHost;
+import io.varve.engine.view.Internals;
 import io.varve.image.storage.FileAccess;
 import io.varve.image.storage.FileStorage;
 import io.varve.image.storage.FileSystemKind;
@@ -42,7 +42,7 @@ class IoModeIT {
   }
 
   private static Path activeLayer(ServerBed bed) {
-    return DiskHost.of(bed.verbs).files(List.of(at("a"))).getFirst();
+    return Internals.of(bed.verbs).diskHost().files(List.of(at("a"))).getFirst();
   }
 
   /// Asks `mincore(2)`.

@@ -10,10 +10,10 @@ import io.varve.engine.StepHook;
 import io.varve.engine.Varve;
 import io.varve.engine.model.JobState;
 import io.varve.engine.model.SnapshotKindChoice;
-import io.varve.engine.serve.Attachments;
 import io.varve.engine.serve.ClientProcess;
 import io.varve.engine.serve.DiskHost;
 import io.varve.engine.serve.HeldDisk;
+import io.varve.engine.view.Internals;
 import io.varve.server.client.ServeLink;
 import io.varve.testkit.ToolRun;
 import java.io.ByteArrayInputStream;
@@ -139,7 +139,8 @@ class JobSafeguardsIT {
                 config().withClock(clock).withSteps(before("claim", () -> claimed.set(true))));
         Varve opener = Varve.open(config().withPause(_ -> release()))) {
       whileHeld(
-          () -> runner.jobs().run(job), () -> DiskHost.of(opener).open(at("c"), claim()).close());
+          () -> runner.jobs().run(job),
+          () -> Internals.of(opener).diskHost().open(at("c"), claim()).close());
     }
   }
 
@@ -150,11 +151,11 @@ class JobSafeguardsIT {
   @Test
   void aFamilyWithAnAwaitedClientIsLeftAlone() throws IOException {
     // The server cannot reopen the awaited disk while it is held here.
-    HeldDisk awaited = DiskHost.of(bed.verbs).open(at("a"), claim());
+    HeldDisk awaited = Internals.of(bed.verbs).diskHost().open(at("a"), claim());
     try (DiskServer server = bed.serving("p/c")) {
       runJobs(server);
       assertThat(bed.verbs.jobs().show(job).state()).isEqualTo(JobState.QUEUED);
-      Attachments.of(bed.verbs).release(awaited.attachment());
+      Internals.of(bed.verbs).diskHost().attachments().release(awaited.attachment());
       awaited.close();
       runJobs(server);
       assertThat(bed.verbs.jobs().show(job).state()).isEqualTo(JobState.DONE);
@@ -164,7 +165,7 @@ class JobSafeguardsIT {
   /// The server samples its disks before it runs their jobs, and so can miss a whole connection.
   @Test
   void aJobIsRetriedAsSoonAsTheClientThatBlockedItHasLeft() {
-    DiskHost host = DiskHost.of(bed.verbs);
+    DiskHost host = Internals.of(bed.verbs).diskHost();
     Runnable round = () -> host.runJobs(_ -> DiskHost.Use.RESTING, System.err::println);
     round.run();
     try (HeldDisk client = host.open(at("c"), claim())) {
@@ -172,7 +173,7 @@ class JobSafeguardsIT {
       round.run();
       round.run();
       assertThat(bed.verbs.jobs().show(job).state()).isEqualTo(JobState.WAITING);
-      Attachments.of(bed.verbs).release(client.attachment());
+      Internals.of(bed.verbs).diskHost().attachments().release(client.attachment());
     }
     round.run();
     round.run();

@@ -15,7 +15,7 @@ import io.varve.engine.model.DoctorReport;
 import io.varve.engine.model.DoctorSpec;
 import io.varve.engine.model.SnapshotKindChoice;
 import io.varve.engine.model.VmSnapshotSpec;
-import io.varve.engine.serve.Attachments;
+import io.varve.engine.view.Internals;
 import io.varve.testkit.QemuTools;
 import io.varve.testkit.ScratchFileSystem;
 import io.varve.testkit.ToolRun;
@@ -195,7 +195,7 @@ class KilledServerIT {
             .hasMessageContaining("is missing");
       }
       assertThat(bed.verbs.disks().list("p")).hasSize(1);
-      Attachments.of(bed.verbs).revoke(at("a"));
+      Internals.of(bed.verbs).diskHost().attachments().revoke(at("a"));
       assertThat(bed.read("a", 0)).isZero();
     }
   }

@@ -15,7 +15,7 @@ import io.varve.engine.StepHook;
 import io.varve.engine.Varve;
 import io.varve.engine.model.SnapshotKindChoice;
 import io.varve.engine.model.VmSnapshotSpec;
-import io.varve.engine.serve.Attachments;
+import io.varve.engine.view.Internals;
 import io.varve.image.ImageInUseException;
 import io.varve.image.storage.FileAccess;
 import io.varve.image.storage.FileStorage;
@@ -48,11 +48,12 @@ class ServedDiskIT {
       try (NbdShell client = new NbdShell(bed.uri("p/a"))) {
         client.run("write -P 7 64k 64k");
         client.run("read -P 7 64k 64k");
-        assertThat(Attachments.of(bed.verbs).isAttached(at("p/a"))).isTrue();
+        assertThat(Internals.of(bed.verbs).diskHost().attachments().isAttached(at("p/a"))).isTrue();
       }
       assertThat(bed.read("a", 65536)).isEqualTo(7);
       // The server deletes the attachment after it has closed the disk.
-      ServerBed.await(() -> !Attachments.of(bed.verbs).isAttached(at("p/a")));
+      ServerBed.await(
+          () -> !Internals.of(bed.verbs).diskHost().attachments().isAttached(at("p/a")));
       QemuTools.require().check(bed.verbs.disks().path(at("a")));
     }
   }

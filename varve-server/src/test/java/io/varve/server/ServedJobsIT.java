@@ -11,7 +11,7 @@ import io.varve.engine.model.JobState;
 import io.varve.engine.model.JobView;
 import io.varve.engine.model.JobWindow;
 import io.varve.engine.model.SnapshotKindChoice;
-import io.varve.engine.serve.DiskHost;
+import io.varve.engine.view.Internals;
 import java.io.ByteArrayInputStream;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -175,12 +175,12 @@ class ServedJobsIT {
       bed.verbs.jobs().setWindow(job, JobWindow.parse("%02d:00-%02d:30".formatted(hour, hour)));
       bed.verbs.jobs().resume(job);
       assertThat(reasonOfRun(job)).contains("varve serve", "runs this job itself");
-      assertThat(DiskHost.of(bed.verbs).waitsForServer(UUID.fromString(job))).isTrue();
+      assertThat(Internals.of(bed.verbs).diskHost().waitsForServer(UUID.fromString(job))).isTrue();
     }
     server.close();
     try (NbdShell _ = NbdShell.onFile(bed.verbs.disks().path(at("c")))) {
       assertThat(bed.verbs.jobs().run(job).state()).isEqualTo(JobState.WAITING);
-      assertThat(DiskHost.of(bed.verbs).waitsForServer(UUID.fromString(job))).isFalse();
+      assertThat(Internals.of(bed.verbs).diskHost().waitsForServer(UUID.fromString(job))).isFalse();
     }
   }
 

@@ -15,7 +15,7 @@ import io.varve.engine.model.JobState;
 import io.varve.engine.model.JobWindow;
 import io.varve.engine.model.SnapshotKindChoice;
 import io.varve.engine.model.StoreReserve;
-import io.varve.engine.serve.Attachments;
+import io.varve.engine.view.Internals;
 import io.varve.image.storage.StoreProbe;
 import io.varve.testkit.QemuTools;
 import io.varve.testkit.ToolRun;
@@ -272,7 +272,11 @@ class ServedMergeIT {
       bed.end();
     }
     // The client has left for good.
-    Attachments.of(bed.verbs).list(at("a")).forEach(Attachments.of(bed.verbs)::release);
+    Internals.of(bed.verbs)
+        .diskHost()
+        .attachments()
+        .list(at("a"))
+        .forEach(Internals.of(bed.verbs).diskHost().attachments()::release);
     bed.verbs.jobs().runAll("p");
     assertThat(depth("a")).isEqualTo(1);
   }

@@ -12,7 +12,7 @@ import io.varve.engine.model.DiskSpec;
 import io.varve.engine.model.PoolSpec;
 import io.varve.engine.serve.Attachment;
 import io.varve.engine.serve.AttachmentState;
-import io.varve.engine.serve.Attachments;
+import io.varve.engine.view.Internals;
 import io.varve.nbd.ClientOptions;
 import io.varve.nbd.NbdAddress;
 import io.varve.nbd.NbdClient;
@@ -145,7 +145,9 @@ final class ServerBed implements AutoCloseable {
   }
 
   List<AttachmentState> states(String disk) {
-    return Attachments.of(verbs).list(at(disk)).stream().map(Attachment::state).toList();
+    return Internals.of(verbs).diskHost().attachments().list(at(disk)).stream()
+        .map(Attachment::state)
+        .toList();
   }
 
   DiskServer logging(Consumer<String> log) throws IOException {

@@ -14,6 +14,7 @@ import io.varve.engine.serve.ClientProcess;
 import io.varve.engine.serve.DiskHost;
 import io.varve.engine.serve.ExportControl;
 import io.varve.engine.serve.VhostSockets;
+import io.varve.engine.view.Internals;
 import io.varve.testkit.vhost.BlockDriver;
 import io.varve.testkit.vhost.VhostFrontEnd;
 import java.io.IOException;
@@ -45,7 +46,8 @@ class VhostServerIT {
 
       try (VhostFrontEnd vm = VhostFrontEnd.start(socket)) {
         vm.disk().write(8, filled(5, 512)).data();
-        Attachment row = DiskHost.of(bed.verbs).attachments().list(at("p/a")).getFirst();
+        Attachment row =
+            Internals.of(bed.verbs).diskHost().attachments().list(at("p/a")).getFirst();
         assertThat(row.protocol()).isEqualTo(VhostSockets.PROTOCOL);
         assertThat(row.clients()).containsExactly(ClientProcess.of(ProcessHandle.current().pid()));
         assertThat(bed.server.exports().list().getFirst().clients()).isOne();

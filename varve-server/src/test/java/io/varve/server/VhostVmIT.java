@@ -6,8 +6,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.varve.engine.model.VmSnapshotSpec;
-import io.varve.engine.serve.DiskHost;
 import io.varve.engine.serve.GuestHost;
+import io.varve.engine.view.Internals;
 import io.varve.testkit.GuestSetup;
 import io.varve.testkit.QemuGuest;
 import io.varve.testkit.vhost.VhostFrontEnd;
@@ -47,7 +47,7 @@ class VhostVmIT {
       Path socket = bed.server.exports().attach("b").vhostSocket();
 
       assertThat(bed.verbs.vms().show("vm").problem()).contains("no shared memory");
-      assertThatThrownBy(() -> DiskHost.of(bed.verbs).give("vm", at("b"), socket))
+      assertThatThrownBy(() -> Internals.of(bed.verbs).diskHost().give("vm", at("b"), socket))
           .hasMessageContaining("without shared memory");
     }
   }
@@ -59,7 +59,7 @@ class VhostVmIT {
         QemuGuest qemu = start(bed.server.exports().attach("a").vhostSocket(), "on")) {
       String monitor = "qmp:" + qemu.monitor(0);
       assertThat(bed.verbs.vms().add("vm", monitor).problem()).isNull();
-      GuestHost.Guest guest = GuestHost.of(bed.verbs).reach(monitor);
+      GuestHost.Guest guest = Internals.of(bed.verbs).guestHost().reach(monitor);
       guest.resume();
       guest.pause();
 

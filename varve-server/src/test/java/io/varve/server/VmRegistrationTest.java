@@ -6,7 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.varve.engine.Varve;
 import io.varve.engine.model.SnapshotKindChoice;
 import io.varve.engine.shared.DiskOwner;
-import io.varve.engine.shared.Owners;
+import io.varve.engine.view.Internals;
 import io.varve.nbd.NbdClient;
 import io.varve.server.client.ServeLink;
 import java.io.IOException;
@@ -35,7 +35,7 @@ class VmRegistrationTest {
         other.snapshots().create(ServerBed.at("p/a"), "s", SnapshotKindChoice.AUTO);
       }
 
-      assertThat(Owners.of(bed.verbs).ofVm("vm"))
+      assertThat(Internals.of(bed.verbs).owners().ofVm("vm"))
           .extracting(DiskOwner::address)
           .containsExactly(ServerBed.at("p/a"));
     }

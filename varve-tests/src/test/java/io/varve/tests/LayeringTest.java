@@ -169,11 +169,23 @@ class LayeringTest {
   }
 
   @Test
-  void onlyTheEngineUsesItsComponents() {
-    assertThat(
-            product.get("io.varve.engine.internal.EngineComponents").getDirectDependenciesToSelf())
-        .extracting(use -> use.getOriginClass().getSimpleName())
-        .containsOnly("Engine");
+  void onlyTheWiringUsesTheComponents() {
+    check(
+        classes()
+            .that()
+            .haveNameMatching(INTERNAL + "[.]\\w+[.]\\w+Components")
+            .should()
+            .onlyHaveDependentClassesThat()
+            .haveNameMatching(INTERNAL + "[.](Engine|\\w+[.]\\w+Components(\\$.*)?)"));
+  }
+
+  /// Every other service is reached through `Internals`.
+  @Test
+  void theEngineHasOneInternalEntry() {
+    assertThat(product.get("io.varve.engine.Varve").getMethodsWithParameterTypeOfSelf())
+        .filteredOn(method -> method.getOwner().getPackageName().startsWith("io.varve.engine"))
+        .extracting(method -> method.getOwner().getSimpleName() + "." + method.getName())
+        .containsExactly("Internals.of");
   }
 
   /// The public packages are released, and cannot be split.

@@ -18,7 +18,7 @@ import io.varve.cli.ExitCode;
 import io.varve.cli.UsageException;
 import io.varve.cli.text.Table;
 import io.varve.cli.text.Table.Column;
-import io.varve.engine.replica.Replicas;
+import io.varve.engine.view.Internals;
 import io.varve.ops.CopyKind;
 import io.varve.ops.Problems;
 import io.varve.ops.copy.TransferResults;
@@ -209,7 +209,8 @@ final class CopyGroup {
       new CommandMembership(session.home())
           .cluster()
           .ifPresent(cluster -> Router.connect(session.varve(), cluster));
-      Replicas.of(session.varve())
+      Internals.of(session.varve())
+          .replicas()
           .receive(
               place.pool(),
               place.disk(),
@@ -259,10 +260,12 @@ final class CopyGroup {
             "put this command into authorized_keys: see varve help copy serve");
       }
       if (!originals) {
-        Replicas.of(session.varve())
+        Internals.of(session.varve())
+            .replicas()
             .serve(pool, sender, session.terminal().in(), session.terminal().out());
       } else if (sender == null) {
-        Replicas.of(session.varve())
+        Internals.of(session.varve())
+            .replicas()
             .serveOriginals(pool, session.terminal().in(), session.terminal().out());
       } else {
         throw new UsageException(

@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.varve.engine.DiskAddress;
 import io.varve.engine.Varve;
-import io.varve.engine.serve.DiskHost;
+import io.varve.engine.view.Internals;
 import io.varve.testkit.GuestConsole;
 import io.varve.testkit.GuestNumbers;
 import io.varve.testkit.LibvirtDaemon;
@@ -104,7 +104,8 @@ class AttachVmIT {
 
       assertThat(bed.virsh("dumpxml", "web")).contains("nbd.sock").doesNotContain(file.toString());
       bed.virsh("start", "web");
-      assertThat(DiskHost.of(bed.varve).exports().list().getFirst().clients()).isPositive();
+      assertThat(Internals.of(bed.varve).diskHost().exports().list().getFirst().clients())
+          .isPositive();
       bed.virsh("destroy", "web");
 
       assertThat(bed.run("detach", "shop", "--force", "--vm", "web"))

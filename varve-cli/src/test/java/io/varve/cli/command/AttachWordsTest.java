@@ -3,7 +3,7 @@ package io.varve.cli.command;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.varve.engine.serve.DiskHost;
+import io.varve.engine.view.Internals;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.Map;
@@ -39,7 +39,7 @@ class AttachWordsTest {
       bed.run("disk", "create", "p/" + name, "1M");
       bed.run("snapshot", "create", name + "@" + name);
       assertThat(bed.refused("attach", name + "@" + name, "--vhost")).contains("107 bytes");
-      assertThat(DiskHost.of(bed.varve).exports().list()).hasSize(1);
+      assertThat(Internals.of(bed.varve).diskHost().exports().list()).hasSize(1);
     }
   }
 

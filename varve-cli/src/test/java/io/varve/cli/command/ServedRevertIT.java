@@ -15,7 +15,7 @@ import io.varve.engine.model.PoolSpec;
 import io.varve.engine.model.VmRevertSpec;
 import io.varve.engine.model.VmSnapshotSpec;
 import io.varve.engine.model.VmStatus;
-import io.varve.engine.serve.Attachments;
+import io.varve.engine.view.Internals;
 import io.varve.testkit.GuestNumbers;
 import io.varve.testkit.GuestSetup;
 import io.varve.testkit.QemuGuest;
@@ -136,7 +136,7 @@ class ServedRevertIT {
 
   /// The guest is about to stand, or stands.
   private boolean isGuestTaken() {
-    return Attachments.of(varve).list(DiskAddress.parse("p/a")).stream()
+    return Internals.of(varve).diskHost().attachments().list(DiskAddress.parse("p/a")).stream()
         .anyMatch(row -> row.reset() != null);
   }
 

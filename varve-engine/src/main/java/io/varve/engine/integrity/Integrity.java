@@ -2,7 +2,6 @@
 package io.varve.engine.integrity;
 
 import io.varve.engine.DiskAddress;
-import io.varve.engine.Varve;
 import io.varve.engine.replica.SnapshotContent;
 import java.util.List;
 import java.util.UUID;
@@ -11,16 +10,6 @@ import org.jspecify.annotations.Nullable;
 /// Finds and repairs bit rot. Pools on external storage have no checksums. Every method may be
 /// called from any thread and throws [io.varve.engine.VarveException].
 public interface Integrity {
-  /// Implemented by the engine.
-  interface Provider {
-    Integrity integrity();
-  }
-
-  /// @param engine from [Varve#open], or a view
-  static Integrity of(Varve engine) {
-    return ((Provider) engine).integrity();
-  }
-
   /// Verifies the layers whose size or modification time has changed, and computes the checksums
   /// that are missing. It blocks no other operation, and reads nothing if there are neither.
   ScrubResult update(ScrubSpec spec);

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.recovery;
 
-import io.varve.engine.Varve;
 import io.varve.engine.model.VmView;
 import io.varve.engine.replica.ReplicaInventory;
 import io.varve.engine.replica.ReplicaReader;
@@ -18,10 +17,6 @@ import org.jspecify.annotations.Nullable;
 public interface Histories {
   /// How long a fetched snapshot stays on its VM.
   Duration FETCHED_FOR = Duration.ofDays(7);
-
-  static Histories of(Varve engine) {
-    return Restores.of(engine).histories();
-  }
 
   /// A snapshot of a whole VM in one place.
   ///

@@ -2,7 +2,6 @@
 package io.varve.engine.recovery;
 
 import io.varve.engine.DiskAddress;
-import io.varve.engine.Varve;
 import io.varve.engine.VarveException;
 import io.varve.engine.model.VmCloneChange;
 import io.varve.engine.replica.ReplicaReader;
@@ -18,16 +17,6 @@ import org.jspecify.annotations.Nullable;
 
 /// Restores VMs from replicas. Thread-safe; throws [io.varve.engine.VarveException].
 public interface Restores {
-  /// Implemented by the engine.
-  interface Provider {
-    Restores restores();
-  }
-
-  /// @param engine from [Varve#open], or a view
-  static Restores of(Varve engine) {
-    return ((Provider) engine).restores();
-  }
-
   /// Selects what is restored besides the disks.
   enum Mode {
     DISKS_ONLY,

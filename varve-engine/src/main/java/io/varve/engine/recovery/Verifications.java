@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.recovery;
 
-import io.varve.engine.Varve;
 import io.varve.engine.model.Cadence;
 import io.varve.engine.model.UpkeepEvent;
 import io.varve.engine.model.VmCloneChange;
@@ -16,16 +15,6 @@ import org.jspecify.annotations.Nullable;
 
 /// Boot tests of VM snapshots. Thread-safe; throws [io.varve.engine.VarveException].
 public interface Verifications {
-  /// Implemented by the engine.
-  interface Provider {
-    Verifications verifications();
-  }
-
-  /// @param engine from [Varve#open], or a view
-  static Verifications of(Varve engine) {
-    return ((Provider) engine).verifications();
-  }
-
   /// The VM to boot, and the sign of success to wait for.
   ///
   /// @param pool selects the snapshots in one pool, such as replicas; null for a registered VM, or

@@ -3,7 +3,6 @@ package io.varve.engine.replica;
 
 import io.varve.engine.Copies;
 import io.varve.engine.DiskAddress;
-import io.varve.engine.Varve;
 import io.varve.engine.model.VmView;
 import java.io.Closeable;
 import java.io.InputStream;
@@ -15,12 +14,7 @@ import org.jspecify.annotations.Nullable;
 
 /// The read side of replication. Every method may be called from any thread and throws
 /// [io.varve.engine.VarveException].
-public interface Replicas {
-  /// @param engine from [Varve#open], or a view
-  static Replicas of(Varve engine) {
-    return (Replicas) engine.copies();
-  }
-
+public interface Replicas extends Copies {
   /// Reads the replicas in a pool of this home.
   ReplicaReader open(String pool);
 

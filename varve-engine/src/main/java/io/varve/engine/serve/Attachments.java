@@ -2,7 +2,6 @@
 package io.varve.engine.serve;
 
 import io.varve.engine.DiskAddress;
-import io.varve.engine.Varve;
 import java.util.List;
 import java.util.Set;
 import java.util.UUID;
@@ -12,11 +11,6 @@ import org.jspecify.annotations.Nullable;
 /// Reads and changes the attachment rows of all pools. Thread-safe; throws
 /// [io.varve.engine.VarveException].
 public interface Attachments {
-  /// @param engine from [Varve#open]
-  static Attachments of(Varve engine) {
-    return DiskHost.of(engine).attachments();
-  }
-
   /// The attachments of a disk on all hosts, except those that ended with a reboot of this one.
   List<Attachment> list(DiskAddress disk);
 

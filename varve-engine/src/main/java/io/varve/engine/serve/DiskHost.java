@@ -2,7 +2,6 @@
 package io.varve.engine.serve;
 
 import io.varve.engine.DiskAddress;
-import io.varve.engine.Varve;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
@@ -16,16 +15,6 @@ import org.jspecify.annotations.Nullable;
 public interface DiskHost {
   /// The file name of the NBD socket, which is in the same directory as the API socket.
   String NBD_SOCKET = "nbd.sock";
-
-  /// @param engine from [Varve#open]
-  static DiskHost of(Varve engine) {
-    return ((Provider) engine).host();
-  }
-
-  /// Implemented by the engine.
-  interface Provider {
-    DiskHost host();
-  }
 
   /// Resolves a disk or snapshot to its full address and a key that survives a rename of the disk.
   ///

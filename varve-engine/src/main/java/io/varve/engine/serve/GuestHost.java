@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.serve;
 
-import io.varve.engine.Varve;
 import java.nio.file.Path;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
@@ -9,16 +8,6 @@ import org.jspecify.annotations.Nullable;
 /// The operations with which a server reverts the disks of a running guest. Thread-safe; throws
 /// [io.varve.engine.VarveException].
 public interface GuestHost {
-  /// @param engine from [Varve#open]
-  static GuestHost of(Varve engine) {
-    return ((Provider) engine).guests();
-  }
-
-  /// Implemented by the engine.
-  interface Provider {
-    GuestHost guests();
-  }
-
   /// Pauses, resumes and resets a VM.
   interface Guest {
     /// The address to pass to [#reach].

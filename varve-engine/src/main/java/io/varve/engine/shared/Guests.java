@@ -2,7 +2,6 @@
 package io.varve.engine.shared;
 
 import io.varve.engine.DiskAddress;
-import io.varve.engine.Varve;
 import io.varve.engine.vm.GuestPhase;
 import io.varve.engine.vm.RunningVm;
 import io.varve.engine.vm.StoredVm;
@@ -16,11 +15,6 @@ import org.jspecify.annotations.Nullable;
 /// The guests of this host, for moving VMs between hosts. Thread-safe; throws
 /// [io.varve.engine.VarveException].
 public interface Guests {
-  /// @param engine from [Varve#open], or a view
-  static Guests of(Varve engine) {
-    return ((Migrations.Provider) engine).migratingGuests();
-  }
-
   /// How this home reaches a VM.
   ///
   /// @param guest the address of its hypervisor; null if it is registered by its disks alone

@@ -2,7 +2,6 @@
 package io.varve.engine.shared;
 
 import io.varve.engine.DiskAddress;
-import io.varve.engine.Varve;
 import io.varve.engine.serve.Attachment;
 import io.varve.engine.serve.ClientProcess;
 import java.util.List;
@@ -16,18 +15,6 @@ import org.jspecify.annotations.Nullable;
 /// may be repeated after a crash. A migration ends for a disk as soon as its owner changes in any
 /// other way, such as a takeover.
 public interface Migrations {
-  /// @param engine from [Varve#open], or a view
-  static Migrations of(Varve engine) {
-    return ((Provider) engine).migrations();
-  }
-
-  /// Implemented by the engine.
-  interface Provider {
-    Migrations migrations();
-
-    Guests migratingGuests();
-  }
-
   /// The migrations of all hosts.
   List<Migration> list();
 

@@ -2,7 +2,6 @@
 package io.varve.engine.shared;
 
 import io.varve.engine.DiskAddress;
-import io.varve.engine.Varve;
 import java.util.List;
 import java.util.UUID;
 import java.util.function.Consumer;
@@ -13,12 +12,6 @@ import org.jspecify.annotations.Nullable;
 /// A disk's owner is the host of its owner row, or else the host of its attachment. Each change is
 /// one metadata transaction for each pool. [Migrations] and [Takeovers] move disks between hosts.
 public interface Owners {
-
-  /// @param engine from [Varve#open], or a view
-  static Owners of(Varve engine) {
-    return ((SharedPools.Provider) engine).owners();
-  }
-
   /// This host.
   Host self();
 

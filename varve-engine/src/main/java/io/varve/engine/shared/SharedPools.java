@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.shared;
 
-import io.varve.engine.Varve;
 import io.varve.engine.VarveException;
 import io.varve.engine.model.PoolSpec;
 import java.nio.file.Path;
@@ -13,21 +12,6 @@ import org.jspecify.annotations.Nullable;
 /// Marks pools as belonging to a cluster. Only its members may change such a pool. Thread-safe;
 /// throws [io.varve.engine.VarveException].
 public interface SharedPools {
-
-  /// @param engine from [Varve#open], or a view
-  static SharedPools of(Varve engine) {
-    return ((Provider) engine).sharedPools();
-  }
-
-  /// Implemented by the engine.
-  interface Provider {
-    SharedPools sharedPools();
-
-    Owners owners();
-
-    Takeovers takeovers();
-  }
-
   /// A shared pool in this home's catalog.
   ///
   /// @param path where this host has mounted it

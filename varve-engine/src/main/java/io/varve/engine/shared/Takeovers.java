@@ -2,7 +2,6 @@
 package io.varve.engine.shared;
 
 import io.varve.engine.DiskAddress;
-import io.varve.engine.Varve;
 import io.varve.engine.model.VmCloneChange;
 import io.varve.engine.vm.VmFile;
 import java.time.Duration;
@@ -14,11 +13,6 @@ import org.jspecify.annotations.Nullable;
 /// The steps by which this host takes disks and VMs from a failed one. Thread-safe; throws
 /// [io.varve.engine.VarveException].
 public interface Takeovers {
-  /// @param engine from [Varve#open], or a view
-  static Takeovers of(Varve engine) {
-    return ((SharedPools.Provider) engine).takeovers();
-  }
-
   TakeoverPolicy policy(String pool);
 
   /// @throws io.varve.engine.RefusedException if the pool is not shared

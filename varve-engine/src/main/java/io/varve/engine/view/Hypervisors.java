@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.view;
 
-import io.varve.engine.Varve;
 import io.varve.engine.vm.VmLink;
 import java.time.Duration;
 import java.util.List;
@@ -10,10 +9,6 @@ import java.util.Optional;
 /// Asks the hypervisors that store VM definitions, about VMs that need not be registered. Every
 /// method may be called from any thread and throws [io.varve.engine.VarveException].
 public interface Hypervisors {
-  static Hypervisors of(Varve engine) {
-    return EngineViews.of(engine).hypervisors();
-  }
-
   /// The addresses of the VMs that are not registered: those of the system's libvirt, and of every
   /// hypervisor that has a registered VM.
   List<String> unregistered();

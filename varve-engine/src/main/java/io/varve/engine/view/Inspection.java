@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.view;
 
-import io.varve.engine.Varve;
 import io.varve.engine.file.Presence;
 import io.varve.engine.model.DiskView;
 import io.varve.engine.model.VmView;
@@ -14,10 +13,6 @@ import org.jspecify.annotations.Nullable;
 /// Compares the metadata with the hypervisors, servers and files of this host. It takes no lock,
 /// reads no guest data and changes nothing. What a running operation explains is left out.
 public interface Inspection {
-  static Inspection of(Varve engine) {
-    return EngineViews.of(engine).inspection();
-  }
-
   /// @param cure the manual fix; may be empty
   /// @param target see each kind
   record VmFault(String vm, VmFault.Kind kind, String problem, String cure, String target) {

@@ -2,7 +2,6 @@
 package io.varve.engine.view;
 
 import io.varve.engine.DiskAddress;
-import io.varve.engine.Varve;
 import io.varve.engine.model.JobView;
 import java.util.List;
 import java.util.UUID;
@@ -10,11 +9,6 @@ import java.util.function.Supplier;
 
 /// Distinguishes the jobs of one operation from those of other callers. Thread-safe.
 public interface OwnJobs {
-  /// @param engine from [Varve#open], or a view
-  static OwnJobs of(Varve engine) {
-    return (OwnJobs) engine.jobs();
-  }
-
   /// @param jobs that the operation queued and that have not ended
   record Queued<T>(T result, List<UUID> jobs) {}
 

@@ -2,7 +2,6 @@
 package io.varve.engine.view;
 
 import io.varve.engine.DiskAddress;
-import io.varve.engine.Varve;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -11,10 +10,6 @@ import org.jspecify.annotations.Nullable;
 
 /// The ids, names and recorded disks of the VMs that the caller may see. Reading asks no VM.
 public interface VmDirectory {
-  static VmDirectory of(Varve engine) {
-    return EngineViews.of(engine).vmDirectory();
-  }
-
   /// @param disks the addresses of its disks
   /// @param lost the former addresses of its disks that no longer exist
   record Listing(String name, List<String> disks, List<String> lost) {

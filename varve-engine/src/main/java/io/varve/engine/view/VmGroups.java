@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.view;
 
-import io.varve.engine.Varve;
 import io.varve.engine.model.SnapshotRemark;
 import io.varve.engine.model.VmSnapshotOutcome;
 import io.varve.engine.model.VmSnapshotSpec;
@@ -13,15 +12,6 @@ import java.util.function.Consumer;
 /// [io.varve.engine.VarveException].
 public interface VmGroups {
   int MAX_MEMBERS = 64;
-
-  /// Implemented by the engine.
-  interface Provider {
-    VmGroups groups();
-  }
-
-  static VmGroups of(Varve engine) {
-    return ((Provider) engine).groups();
-  }
 
   /// @param members in the order of the request
   /// @param pause from the first request to pause a guest until the last one runs again

@@ -1,22 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.view;
 
-import io.varve.engine.Varve;
 import java.time.Instant;
 import java.util.List;
 
 /// Follows what other programs have done to the disks and the definition of a libvirt VM. Every
 /// method may be called from any thread and throws [io.varve.engine.VarveException].
 public interface VmIntakes {
-  /// Implemented by the engine.
-  interface Provider {
-    VmIntakes intakes();
-  }
-
-  static VmIntakes of(Varve engine) {
-    return ((Provider) engine).intakes();
-  }
-
   /// A snapshot that an intake creates.
   ///
   /// @param source its name in libvirt or inside an image; empty for the state that a displaced

@@ -2,7 +2,6 @@
 package io.varve.engine.view;
 
 import io.varve.engine.Schedules;
-import io.varve.engine.Varve;
 import io.varve.engine.model.FailureCause;
 import io.varve.engine.model.Keep;
 import io.varve.engine.model.Schedule;
@@ -17,11 +16,7 @@ import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /// The operations on schedules that depend on VMs.
-public interface VmSchedules {
-  static VmSchedules of(Varve engine) {
-    return (VmSchedules) engine.schedules();
-  }
-
+public interface VmSchedules extends Schedules {
   /// @param code see [FailureCause#problem]
   record Unreadable(String subject, String code, String text) {}
 

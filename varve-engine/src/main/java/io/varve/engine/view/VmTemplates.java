@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.view;
 
-import io.varve.engine.Varve;
 import io.varve.engine.model.VmCloneOutcome;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -11,15 +10,6 @@ import org.jspecify.annotations.Nullable;
 
 /// Creates VM clones whose guests get their own identity.
 public interface VmTemplates {
-  /// Implemented by the engine.
-  interface Provider {
-    VmTemplates templates();
-  }
-
-  static VmTemplates of(Varve engine) {
-    return ((Provider) engine).templates();
-  }
-
   /// Changes the guest once for all clones. Both methods get a qcow2 file for each disk.
   interface Preparation {
     /// Refuses a guest that cannot be prepared. It must not write to the files.

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// Views of an engine for single requests.
+/// [io.varve.engine.view.Internals], the entry for Varve's own modules, and those of its services
+/// that have no package of their own.
 package io.varve.engine.view;

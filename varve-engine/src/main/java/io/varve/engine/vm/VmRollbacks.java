@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.vm;
 
-import io.varve.engine.Varve;
 import io.varve.engine.VarveException;
 import io.varve.engine.model.ExcludedDisk;
 import io.varve.engine.model.VmCloneChange;
@@ -12,16 +11,6 @@ import org.jspecify.annotations.Nullable;
 /// Reverts a VM, optionally with its memory or its stored definition. Every method may be called
 /// from any thread and throws [io.varve.engine.VarveException].
 public interface VmRollbacks {
-  /// Implemented by the engine.
-  interface Provider {
-    VmRollbacks rollbacks();
-  }
-
-  /// @param engine from [Varve#open], or a view
-  static VmRollbacks of(Varve engine) {
-    return ((Provider) engine).rollbacks();
-  }
-
   /// @param keepAs first saves the current disks under this name
   /// @param resume starts the guest from the snapshot's memory
   /// @param restart boots the guest if it was running

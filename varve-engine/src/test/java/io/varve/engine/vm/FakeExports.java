@@ -7,6 +7,7 @@ import io.varve.engine.serve.ClientProcess;
 import io.varve.engine.serve.DiskHost;
 import io.varve.engine.serve.ExportControl;
 import io.varve.engine.serve.ServerEndpoint;
+import io.varve.engine.view.Internals;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -31,7 +32,7 @@ public final class FakeExports implements ServerEndpoint, ServingWriter {
     this.sockets = sockets;
     this.names = names;
     guest.exports = this;
-    DiskHost.of(varve).announce(address());
+    Internals.of(varve).diskHost().announce(address());
     registerWith(varve);
     open();
   }
@@ -42,7 +43,7 @@ public final class FakeExports implements ServerEndpoint, ServingWriter {
 
   /// Makes it reachable from another engine.
   public void registerWith(Varve engine) {
-    DiskHost.of(engine).register(address(), this);
+    Internals.of(engine).diskHost().register(address(), this);
   }
 
   /// Writes to the last disk.
@@ -67,7 +68,7 @@ public final class FakeExports implements ServerEndpoint, ServingWriter {
     List<Path> files = new ArrayList<>();
     for (String name : names) {
       DiskHost.Claim claim = new DiskHost.Claim(address(), "nbd", ClientProcess.UNKNOWN);
-      DiskHost.of(varve).open(DiskAddress.parse(name), claim).close();
+      Internals.of(varve).diskHost().open(DiskAddress.parse(name), claim).close();
       files.add(varve.disks().show(DiskAddress.parse(name)).file());
     }
     try {
@@ -83,7 +84,7 @@ public final class FakeExports implements ServerEndpoint, ServingWriter {
     if (writer != null) {
       writer.close();
       writer = null;
-      var attachments = DiskHost.of(varve).attachments();
+      var attachments = Internals.of(varve).diskHost().attachments();
       attachments.local(null).forEach(attachments::release);
     }
   }

@@ -19,7 +19,7 @@ import io.varve.engine.model.FlattenPreview;
 import io.varve.engine.model.InstantClone;
 import io.varve.engine.model.JobView;
 import io.varve.engine.model.PromoteOutcome;
-import io.varve.engine.view.OwnJobs;
+import io.varve.engine.view.Internals;
 import io.varve.ops.Addresses;
 import io.varve.ops.Handlers;
 import io.varve.ops.OperationContext;
@@ -102,7 +102,9 @@ public final class CloneHandlers {
     FlattenPreview preview = varve.clones().previewFlatten(disk);
     UUID id = varve.clones().flatten(disk);
     JobView job =
-        request.background() ? varve.jobs().show(id.toString()) : OwnJobs.of(varve).runNow(id);
+        request.background()
+            ? varve.jobs().show(id.toString())
+            : Internals.of(varve).ownJobs().runNow(id);
     return result(preview, JobResults.of(varve, job));
   }
 

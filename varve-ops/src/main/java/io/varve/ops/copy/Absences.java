@@ -7,9 +7,7 @@ import io.varve.engine.model.CopyView;
 import io.varve.engine.model.HistoryPolicy;
 import io.varve.engine.model.Schedule;
 import io.varve.engine.model.ScheduleSubject;
-import io.varve.engine.recovery.Histories;
 import io.varve.engine.view.VmDirectory;
-import io.varve.engine.view.VmSchedules;
 import io.varve.ops.Addresses;
 import io.varve.ops.OperationContext;
 import io.varve.ops.peer.Destination;
@@ -66,7 +64,7 @@ public record Absences(List<Absences.Entry> all) {
   }
 
   public static Absences read(OperationContext context) {
-    List<Schedule> schedules = VmSchedules.of(context.varve()).stored();
+    List<Schedule> schedules = context.internals().vmSchedules().stored();
     // Every caller reports a pool that cannot be read by itself.
     return permitsAny(schedules)
         ? of(context, schedules, context.varve().copies().list((_, _) -> {}))
@@ -92,7 +90,7 @@ public record Absences(List<Absences.Entry> all) {
         .forEach(each -> bySubject.put(each.subject(), each.history()));
     Map<String, HistoryPolicy> byDisk = new HashMap<>();
     if (!bySubject.isEmpty()) {
-      for (VmDirectory.Listing vm : VmDirectory.of(context.varve()).list()) {
+      for (VmDirectory.Listing vm : context.internals().vmDirectory().list()) {
         HistoryPolicy policy = bySubject.get(ScheduleSubject.vm(vm.name()));
         if (policy != null) {
           vm.disks().forEach(disk -> byDisk.putIfAbsent(disk, policy));
@@ -133,7 +131,7 @@ public record Absences(List<Absences.Entry> all) {
   /// A pool that VMs run from is more than a destination, and is never away.
   public static boolean hasVmDisks(OperationContext context, Destination place) {
     return place.host() == null
-        && VmDirectory.of(context.varve()).list().stream()
+        && context.internals().vmDirectory().list().stream()
             .flatMap(vm -> vm.disks().stream())
             .anyMatch(disk -> Addresses.pool(disk).equals(place.pool()));
   }
@@ -161,7 +159,8 @@ public record Absences(List<Absences.Entry> all) {
       }
       Instant since =
           Optional.ofNullable(copy.last())
-              .or(() -> Histories.of(context.varve()).firstFailure(copy.disk(), copy.to()))
+              .or(() ->
+                  context.internals().restores().histories().firstFailure(copy.disk(), copy.to()))
               .orElse(now);
       // A time in the future is no evidence of a recent update.
       Instant end = since.isAfter(now.plus(SKEW)) ? Instant.EPOCH : since.plus(allowed);

@@ -21,9 +21,7 @@ import io.varve.engine.Varve;
 import io.varve.engine.VarveException;
 import io.varve.engine.model.CopyOutcome;
 import io.varve.engine.model.ScheduleSubject;
-import io.varve.engine.replica.Replicas;
-import io.varve.engine.view.OwnJobs;
-import io.varve.engine.view.VmDirectory;
+import io.varve.engine.view.Internals;
 import io.varve.ops.Addresses;
 import io.varve.ops.Handlers;
 import io.varve.ops.NameFilter;
@@ -107,7 +105,8 @@ public final class CopyHandlers {
     Copies.Snapshotting policy =
         request.noSnapshot() ? Copies.Snapshotting.NEVER : Copies.Snapshotting.IF_CHANGED;
     ReplicationRound round =
-        new ReplicationRound(context, varve.copies(), disks, policy, !request.interactive());
+        new ReplicationRound(
+            context, context.internals().replicas(), disks, policy, !request.interactive());
     round.useHooks(context::warn);
     round.includeSettings(request.follow());
     Boolean memory = request.memory();
@@ -126,14 +125,16 @@ public final class CopyHandlers {
     if (results.sent().isEmpty()
         && failures.stream().map(VarveException::reason).distinct().count() == 1) {
       if (request.follow()
-          && !Replicas.of(varve)
+          && !Internals.of(varve)
+              .replicas()
               .isFollowed(new Copies.Followed(request.what(), to.toString(), List.of()))) {
         context.warn(
             "automatic replication was not set up; repeat the request when it can succeed");
       }
       throw failures.iterator().next();
     }
-    OwnJobs.of(varve)
+    Internals.of(varve)
+        .ownJobs()
         .runIncidental(results.sent().stream().flatMap(each -> each.jobs().stream()).toList());
 
     List<FailedTransfer> failed = new ArrayList<>();
@@ -188,7 +189,7 @@ public final class CopyHandlers {
     String to = destination(request.to(), context).toString();
     Copies copies = context.varve().copies();
     List<String> suspended =
-        VmDirectory.of(context.varve()).suspended().stream()
+        context.internals().vmDirectory().suspended().stream()
             .filter(vm -> request.what().equals(ScheduleSubject.vm(vm.name()).argument()))
             .flatMap(vm -> vm.disks().stream())
             .toList();
@@ -197,7 +198,7 @@ public final class CopyHandlers {
     Set<String> disks = new LinkedHashSet<>();
     try {
       ScheduleSubject subject = context.varve().schedules().subject(request.what());
-      VmDirectory.of(context.varve()).list().stream()
+      context.internals().vmDirectory().list().stream()
           .filter(vm -> subject.equals(ScheduleSubject.vm(vm.name())))
           .forEach(vm -> disks.addAll(vm.disks()));
       disks.addAll(copies.disks(request.what()));

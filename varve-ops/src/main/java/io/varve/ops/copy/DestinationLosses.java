@@ -39,7 +39,7 @@ public final class DestinationLosses {
   /// caller who is limited to pools sees only the replicas of those pools, and no repository.
   public static List<Loss> list(OperationContext context) {
     List<Loss> all = new ArrayList<>();
-    for (Replicas.Loss each : Replicas.of(context.varve()).losses()) {
+    for (Replicas.Loss each : context.internals().replicas().losses()) {
       all.add(new Loss(each.to(), List.of(each.disk()), each.description()));
     }
     Repositories home = RepositoryAccess.of(context);
@@ -84,7 +84,7 @@ public final class DestinationLosses {
           .accept()
           .forEach(each -> accepted.add(each.description()));
     } else {
-      Replicas replicas = Replicas.of(context.varve());
+      Replicas replicas = context.internals().replicas();
       for (Replicas.Loss each : replicas.losses()) {
         if (each.to().equals(to.toString())) {
           context.concerns(Addresses.pool(each.disk()));
@@ -98,7 +98,7 @@ public final class DestinationLosses {
 
   /// The snapshots that never reached a destination, which may have been removed since.
   private static List<String> acceptThinned(Destination to, OperationContext context) {
-    Histories histories = Histories.of(context.varve());
+    Histories histories = context.internals().restores().histories();
     List<String> accepted = new ArrayList<>();
     for (Histories.Thinned each : histories.thinned()) {
       if (each.to().equals(to.toString())) {

@@ -17,10 +17,9 @@ import io.varve.engine.model.UpkeepEvent;
 import io.varve.engine.model.UpkeepEvent.Kind;
 import io.varve.engine.model.VmView;
 import io.varve.engine.replica.Replicas;
+import io.varve.engine.view.Internals;
 import io.varve.engine.view.ReplicationLapse;
 import io.varve.engine.view.VmDirectory;
-import io.varve.engine.view.VmSchedules;
-import io.varve.engine.vm.VmRollbacks;
 import io.varve.image.words.ShellWord;
 import io.varve.ops.Addresses;
 import io.varve.ops.ByteSize;
@@ -96,7 +95,7 @@ public final class FollowedReplication {
   /// Lists the transfers, and reports what cannot be replicated. It contacts no destination.
   public List<Transfer> plan() {
     try {
-      Replicas.of(context.varve()).bindFollowed();
+      context.internals().replicas().bindFollowed();
     } catch (VarveException e) {
       context.warn("replication would not follow a rename: " + e.reason());
     }
@@ -120,15 +119,15 @@ public final class FollowedReplication {
     }
     Map<String, Map<String, List<Copies.Followed>>> planned = new HashMap<>();
     List<Transfer> transfers = new ArrayList<>();
-    byRights.forEach(
-        (pools, due) -> transfers.addAll(plan(context.varve(pools).copies(), due, planned)));
+    byRights.forEach((pools, due) ->
+        transfers.addAll(plan(Internals.of(context.varve(pools)).replicas(), due, planned)));
     return transfers;
   }
 
   /// @param copies limited to the pools of the caller who stored `due`
   /// @param planned [Route#follows] by destination; it is extended
   private List<Transfer> plan(
-      Copies copies,
+      Replicas copies,
       List<Copies.Followed> due,
       Map<String, Map<String, List<Copies.Followed>>> planned) {
     // Disks of a VM that are followed singly move together.
@@ -242,7 +241,7 @@ public final class FollowedReplication {
       Set<String> disks = new LinkedHashSet<>();
       for (String disk : group.disks()) {
         for (Copies.Followed each : route.follows.getOrDefault(disk, List.of())) {
-          if (!Replicas.of(context.varve()).isFollowed(each)) {
+          if (!context.internals().replicas().isFollowed(each)) {
             events.accept(
                 each.to(),
                 note(
@@ -281,7 +280,7 @@ public final class FollowedReplication {
       if (rule != null) {
         if (retention == null) {
           retention =
-              new ReplicaRetention(context.varve(), VmSchedules.of(context.varve()).stored());
+              new ReplicaRetention(context.varve(), context.internals().vmSchedules().stored());
         }
         if (retention.set(retention.address(disk, to), rule)) {
           changedRetention = true;
@@ -322,7 +321,7 @@ public final class FollowedReplication {
       VmView view =
           known != null && known.name().equals(vm)
               ? known
-              : VmRollbacks.of(context.varve()).inspect(vm);
+              : context.internals().rollbacks().inspect(vm);
       for (String device : UncoveredDisks.notExcluded(context, view)) {
         events.accept(
             followed.to(),
@@ -336,7 +335,7 @@ public final class FollowedReplication {
   }
 
   private UpkeepEvent lapse(CopyView copy) {
-    VmDirectory directory = VmDirectory.of(context.varve());
+    VmDirectory directory = context.internals().vmDirectory();
     for (VmDirectory.Listing vm : directory.list()) {
       if (directory.detachedDisks(vm.name()).containsValue(copy.disk())) {
         // The finding about the detached disk has the fixes.

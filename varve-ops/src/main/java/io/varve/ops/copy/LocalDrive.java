@@ -5,8 +5,6 @@ import io.varve.backup.Repositories;
 import io.varve.engine.NotFoundException;
 import io.varve.engine.RefusedException;
 import io.varve.engine.file.Presence;
-import io.varve.engine.view.EngineViews;
-import io.varve.engine.view.Inspection;
 import io.varve.image.words.ShellWord;
 import io.varve.ops.OperationContext;
 import io.varve.ops.peer.Destination;
@@ -26,11 +24,10 @@ public record LocalDrive(Destination place, Presence presence, String add) {
     if (place.isRepository()) {
       return repository(RepositoryAccess.of(context), place);
     }
-    if (place.host() != null
-        || !EngineViews.of(context.varve()).poolNames().contains(place.pool())) {
+    if (place.host() != null || !context.internals().poolNames().contains(place.pool())) {
       return Optional.empty();
     }
-    Presence presence = Inspection.of(context.varve()).presence(place.pool());
+    Presence presence = context.internals().inspection().presence(place.pool());
     String path = ShellWord.of(presence.path());
     return Optional.of(
         new LocalDrive(

@@ -7,7 +7,7 @@ import io.varve.engine.model.Cadence;
 import io.varve.engine.model.Keep;
 import io.varve.engine.model.Schedule;
 import io.varve.engine.model.ScheduleSubject;
-import io.varve.engine.recovery.Histories;
+import io.varve.engine.view.Internals;
 import io.varve.ops.Addresses;
 import io.varve.ops.peer.Destination;
 import java.util.List;
@@ -23,7 +23,9 @@ public record ReplicaRetention(Varve varve, List<Schedule> schedules) {
   public String address(String disk, Destination to) {
     return to.pool()
         + "/"
-        + Histories.of(varve)
+        + Internals.of(varve)
+            .restores()
+            .histories()
             .replicaName(disk, to.toString())
             .orElse(Objects.requireNonNullElse(to.disk(), DiskAddress.parseDisk(disk).disk()));
   }

@@ -8,7 +8,6 @@ import io.varve.engine.CancelledException;
 import io.varve.engine.Copies;
 import io.varve.engine.DiskAddress;
 import io.varve.engine.VarveException;
-import io.varve.engine.integrity.Integrity;
 import io.varve.engine.model.CopyView;
 import io.varve.engine.model.DiskView;
 import io.varve.engine.replica.DamagedReads;
@@ -17,7 +16,6 @@ import io.varve.engine.replica.ReplicaInventory;
 import io.varve.engine.replica.ReplicaReader;
 import io.varve.engine.replica.ReplicaSnapshot;
 import io.varve.engine.replica.ReplicaState;
-import io.varve.engine.replica.Replicas;
 import io.varve.engine.replica.SnapshotContent;
 import io.varve.ops.Addresses;
 import io.varve.ops.OperationContext;
@@ -83,7 +81,7 @@ final class ReplicaVerification {
 
   private void verify(Destination to, List<String> disks) throws IOException {
     List<DiskAddress> addresses = disks.stream().map(DiskAddress::parseDisk).toList();
-    try (ReplicaReader here = Replicas.of(context.varve()).openDisks(addresses);
+    try (ReplicaReader here = context.internals().replicas().openDisks(addresses);
         ReplicaReader there = ReplicaLinks.read(context, to, true)) {
       ReplicaInventory inventory = there.list();
       there.limitations().forEach(context::warn);
@@ -251,7 +249,7 @@ final class ReplicaVerification {
   }
 
   private RepairAdvice advice(String disk, Destination to) {
-    return new RepairAdvice(Integrity.of(context.varve()), Addresses.pool(disk), to, host);
+    return new RepairAdvice(context.internals().integrity(), Addresses.pool(disk), to, host);
   }
 
   private static String join(CompletableFuture<String> digest) {

@@ -11,7 +11,6 @@ import io.varve.engine.VarveException;
 import io.varve.engine.model.CopyOutcome;
 import io.varve.engine.model.HistoryPolicy;
 import io.varve.engine.replica.Replicas;
-import io.varve.engine.view.VmSchedules;
 import io.varve.ops.OperationContext;
 import io.varve.ops.peer.Destination;
 import io.varve.ops.peer.PeerLink;
@@ -29,7 +28,7 @@ import org.jspecify.annotations.Nullable;
 /// Opens a connection for each destination of a run, and records failures for `copy list`.
 final class ReplicationRound {
   private final OperationContext context;
-  private final Copies copies;
+  private final Replicas copies;
   private final Copies.Run run;
   private final boolean batch;
 
@@ -41,7 +40,7 @@ final class ReplicationRound {
   /// @param batch nobody can type a password
   ReplicationRound(
       OperationContext context,
-      Copies copies,
+      Replicas copies,
       List<String> disks,
       Copies.Snapshotting policy,
       boolean batch) {
@@ -53,7 +52,7 @@ final class ReplicationRound {
 
   /// @param followed upkeep replicates to the run's destinations, or is about to
   void includeSettings(boolean followed) {
-    ((Replicas) copies).includeSettings(run, (vm, to) -> context.hostSettings(vm, to, followed));
+    copies.includeSettings(run, (vm, to) -> context.hostSettings(vm, to, followed));
   }
 
   void takeOver() {
@@ -70,7 +69,7 @@ final class ReplicationRound {
   }
 
   List<Replicas.Group> groups(List<String> disks, Destination place, Copies.Listener listener) {
-    return ((Replicas) copies).groups(run, disks, place.toString(), recording(place, listener));
+    return copies.groups(run, disks, place.toString(), recording(place, listener));
   }
 
   /// A connection to one destination. For one thread.
@@ -94,8 +93,7 @@ final class ReplicationRound {
         RepositoryTarget target = new RepositoryTarget(context, place.repository(), backups);
         return new Session(
             (disks, listener) ->
-                ((Replicas) copies)
-                    .backUp(run, disks, to, target, excusing(place, false, listener)),
+                copies.backUp(run, disks, to, target, excusing(place, false, listener)),
             target::close);
       }
       PeerLink.Connected peer = PeerLink.toReceiver(context, copies, place, batch);
@@ -120,7 +118,7 @@ final class ReplicationRound {
   /// The policy of a disk's VM, if that lets this destination be away.
   synchronized Optional<HistoryPolicy> ifMayBeAway(String disk, Destination place) {
     if (histories == null) {
-      histories = Absences.histories(context, VmSchedules.of(context.varve()).stored());
+      histories = Absences.histories(context, context.internals().vmSchedules().stored());
     }
     return Optional.ofNullable(histories.get(disk))
         .filter(each -> each.away().of(place.toString()).isPresent());

@@ -20,7 +20,7 @@ import io.varve.engine.model.GuestIo;
 import io.varve.engine.model.HostIo;
 import io.varve.engine.model.IoProbeRow;
 import io.varve.engine.model.IoProbeSpec;
-import io.varve.engine.view.EngineViews;
+import io.varve.engine.view.Internals;
 import io.varve.ops.Addresses;
 import io.varve.ops.Enums;
 import io.varve.ops.OperationContext;
@@ -62,7 +62,7 @@ final class IoStatistics {
         request.extendedL2() != null
             ? request.extendedL2()
             : clusterSize >= MIN_EXTENDED_CLUSTER
-                && EngineViews.of(varve).poolsWithoutSpace().stream()
+                && Internals.of(varve).poolsWithoutSpace().stream()
                     .anyMatch(each -> each.name().equals(pool) && each.extendedL2());
     List<IoProbeRow> rows =
         varve

@@ -11,6 +11,7 @@ import io.varve.engine.model.ApplyOutcome;
 import io.varve.engine.model.ApplySpec;
 import io.varve.engine.model.DiskView;
 import io.varve.engine.model.PoolKind;
+import io.varve.engine.view.Internals;
 import io.varve.engine.view.OwnJobs;
 import io.varve.ops.BitmapWarnings;
 import io.varve.ops.OperationContext;
@@ -79,7 +80,9 @@ final class StreamApply {
                 "copy the stream to the server and give its path, or use varve replica send")) {
       InputStream buffered = new BufferedInputStream(in, BUFFER);
       queued =
-          OwnJobs.of(varve).collect(() -> varve.diffs().apply(target.address(), buffered, spec));
+          Internals.of(varve)
+              .ownJobs()
+              .collect(() -> varve.diffs().apply(target.address(), buffered, spec));
     }
     ApplyOutcome outcome = queued.result();
     if (outcome.moved()) {

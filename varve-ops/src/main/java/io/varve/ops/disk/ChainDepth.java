@@ -9,8 +9,7 @@ import io.varve.engine.Varve;
 import io.varve.engine.model.ChainSummary;
 import io.varve.engine.model.CompactionPolicy;
 import io.varve.engine.model.DiskView;
-import io.varve.engine.serve.Attachments;
-import io.varve.engine.view.OwnJobs;
+import io.varve.engine.view.Internals;
 import io.varve.ops.Addresses;
 import io.varve.ops.Enums;
 import io.varve.ops.OperationContext;
@@ -40,7 +39,7 @@ final class ChainDepth {
     int most = limit == 0 ? DEFAULT_LIMIT : limit;
     DiskAddress address = DiskAddress.disk(disk.pool(), disk.disk());
     if (disk.depth() <= most
-        || disk.depth() - OwnJobs.of(varve).postponedLayers(address) <= most
+        || disk.depth() - Internals.of(varve).ownJobs().postponedLayers(address) <= most
         || isServed(varve, disk)) {
       return null;
     }
@@ -62,7 +61,10 @@ final class ChainDepth {
   }
 
   private static boolean isServed(Varve varve, ChainSummary disk) {
-    return Attachments.of(varve).isAttached(DiskAddress.disk(disk.pool(), disk.disk()));
+    return Internals.of(varve)
+        .diskHost()
+        .attachments()
+        .isAttached(DiskAddress.disk(disk.pool(), disk.disk()));
   }
 
   /// Null if the disk is within its pool's limit.

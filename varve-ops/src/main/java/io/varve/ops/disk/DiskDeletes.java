@@ -19,7 +19,7 @@ import io.varve.engine.Varve;
 import io.varve.engine.model.DeleteOutcome;
 import io.varve.engine.model.DeletePreview;
 import io.varve.engine.model.DiskView;
-import io.varve.engine.view.VmDirectory;
+import io.varve.engine.view.Internals;
 import io.varve.ops.Addresses;
 import io.varve.ops.Glob;
 import io.varve.ops.NameFilter;
@@ -57,7 +57,9 @@ final class DiskDeletes {
   private static DiskDeletionPreview preview(Varve varve, DiskView disk, boolean withSnapshots) {
     DeletePreview preview = varve.disks().previewDelete(DiskResults.address(disk), withSnapshots);
     return new DiskDeletionPreview(
-        Deletions.preview(preview), disk.address(), VmDirectory.of(varve).vmsOf(disk.id()));
+        Deletions.preview(preview),
+        disk.address(),
+        Internals.of(varve).vmDirectory().vmsOf(disk.id()));
   }
 
   static DeletionReport deleteMany(DeleteDisks request, OperationContext context) {
@@ -71,7 +73,7 @@ final class DiskDeletes {
         context,
         disks,
         disk -> {
-          List<String> vms = VmDirectory.of(varve).vmsOf(disk.id());
+          List<String> vms = Internals.of(varve).vmDirectory().vmsOf(disk.id());
           DeleteOutcome outcome =
               varve.disks().delete(DiskResults.address(disk), request.withSnapshots(), grace);
           vms.forEach(

@@ -18,7 +18,7 @@ import io.varve.engine.model.DeletedDiskView;
 import io.varve.engine.model.DiskView;
 import io.varve.engine.serve.Attachments;
 import io.varve.engine.serve.ClientProcess;
-import io.varve.engine.view.EngineViews;
+import io.varve.engine.view.Internals;
 import io.varve.ops.Addresses;
 import io.varve.ops.Glob;
 import io.varve.ops.NameFilter;
@@ -85,7 +85,7 @@ public final class DiskQueries {
   }
 
   public static boolean isPool(Varve varve, String name) {
-    return EngineViews.of(varve).poolsWithoutSpace().stream()
+    return Internals.of(varve).poolsWithoutSpace().stream()
         .anyMatch(pool -> pool.name().equals(name));
   }
 
@@ -106,7 +106,7 @@ public final class DiskQueries {
         DiskResults.disk(disk),
         Accounts.of(context, DiskResults.address(disk)),
         ChainDepth.aboveLimit(context.varve(), disk),
-        attachments(Attachments.of(context.varve()), DiskResults.address(disk)),
+        attachments(context.internals().diskHost().attachments(), DiskResults.address(disk)),
         OwnerHosts.of(context).ofDisk(disk.address()),
         DiskSetting.show(context, DiskResults.address(disk)));
   }

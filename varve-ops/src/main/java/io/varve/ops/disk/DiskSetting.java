@@ -20,7 +20,7 @@ final class DiskSetting {
   private DiskSetting() {}
 
   static ServeSettings show(OperationContext context, DiskAddress disk) {
-    DiskHost host = DiskHost.of(context.varve());
+    DiskHost host = context.internals().diskHost();
     DiskHost.Known known = host.find(disk);
     DiskSettings settings = host.settings(known);
     String pool = Objects.requireNonNull(known.address().pool());
@@ -36,7 +36,7 @@ final class DiskSetting {
     }
     requireLimit("iops", iops, DiskSettings.MIN_IOPS, String.valueOf(DiskSettings.MIN_IOPS));
     requireLimit("bandwidth", bandwidth, DiskSettings.MIN_BYTES_PER_SECOND, "1M");
-    DiskHost host = DiskHost.of(context.varve());
+    DiskHost host = context.internals().diskHost();
     DiskAddress disk = host.find(Addresses.disk(request.pool(), request.disk())).address();
     String pool = Objects.requireNonNull(disk.pool());
     IoModes.requireSupported(context, pool, request.ioMode());

@@ -5,7 +5,7 @@ import io.varve.api.ApiException;
 import io.varve.engine.DiskAddress;
 import io.varve.engine.Varve;
 import io.varve.engine.model.DiskView;
-import io.varve.engine.view.EngineViews;
+import io.varve.engine.view.Internals;
 import io.varve.ops.Addresses;
 import io.varve.ops.OperationContext;
 import java.util.List;
@@ -18,7 +18,7 @@ public record Target(String pool, String name) {
     if (pool != null) {
       return new Target(pool, address.disk());
     }
-    List<String> pools = EngineViews.of(varve).poolNames();
+    List<String> pools = Internals.of(varve).poolNames();
     if (pools.size() == 1) {
       return new Target(pools.getFirst(), name);
     }

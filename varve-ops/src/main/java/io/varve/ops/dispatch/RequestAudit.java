@@ -6,7 +6,6 @@ import io.varve.api.Problem;
 import io.varve.api.Secret;
 import io.varve.api.audit.AuditRecord;
 import io.varve.api.recovery.RestoreVm;
-import io.varve.engine.view.EngineViews;
 import io.varve.ops.json.ApiJson;
 import io.varve.ops.json.RecordFields;
 import java.lang.reflect.RecordComponent;
@@ -57,7 +56,7 @@ final class RequestAudit {
     if (pool != null) {
       context.concerns(pool);
     } else if (disk != null) {
-      EngineViews.of(context.varve()).poolsWithDisk(disk).forEach(context::concerns);
+      context.internals().poolsWithDisk(disk).forEach(context::concerns);
     }
     started = true;
     write(AuditRecord.Outcome.STARTED, null);

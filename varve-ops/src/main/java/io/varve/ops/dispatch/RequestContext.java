@@ -9,7 +9,7 @@ import io.varve.api.audit.AuditRecord;
 import io.varve.engine.ProgressListener;
 import io.varve.engine.Varve;
 import io.varve.engine.model.VmView;
-import io.varve.engine.view.EngineViews;
+import io.varve.engine.view.Internals;
 import io.varve.ops.OperationContext;
 import io.varve.ops.Problems;
 import io.varve.ops.audit.AuditLog;
@@ -82,7 +82,7 @@ final class RequestContext implements OperationContext, ProgressListener {
   @Override
   public synchronized Varve varve() {
     if (view == null) {
-      view = EngineViews.of(host.engine().get()).forCommand(this, caller.pools());
+      view = Internals.of(host.engine().get()).forCommand(this, caller.pools());
       Cluster cluster = cluster().orElse(null);
       if (cluster != null) {
         Router.connect(view, cluster);
@@ -96,7 +96,7 @@ final class RequestContext implements OperationContext, ProgressListener {
     return only.isEmpty()
         ? varve()
         : restricted.computeIfAbsent(
-            Set.copyOf(only), _ -> EngineViews.of(varve()).forCommand(this, only));
+            Set.copyOf(only), _ -> Internals.of(varve()).forCommand(this, only));
   }
 
   @Override

@@ -14,7 +14,7 @@ import io.varve.engine.Varve;
 import io.varve.engine.model.DoctorReport;
 import io.varve.engine.model.DoctorSpec;
 import io.varve.engine.model.PoolView;
-import io.varve.engine.view.EngineViews;
+import io.varve.engine.view.Internals;
 import io.varve.ops.Enums;
 import io.varve.ops.Handlers;
 import io.varve.ops.OperationContext;
@@ -46,7 +46,7 @@ public final class DoctorHandlers {
   private static Examination examine(ExaminePools request, OperationContext context) {
     Varve varve = context.varve();
     List<String> names =
-        request.pools().isEmpty() ? EngineViews.of(varve).poolNames() : request.pools();
+        request.pools().isEmpty() ? Internals.of(varve).poolNames() : request.pools();
     OwnerHosts owners = OwnerHosts.of(context);
     List<PoolFindings> findings = new ArrayList<>();
     for (String name : names) {
@@ -86,7 +86,7 @@ public final class DoctorHandlers {
         findings,
         LibvirtWarnings.nearLimit(varve, names::contains),
         LowSpaceCheck.of(
-            EngineViews.of(varve).poolsWithoutSpace().stream()
+            Internals.of(varve).poolsWithoutSpace().stream()
                 .filter(pool -> names.contains(pool.name()))
                 .map(PoolView::path)),
         Checks.run(context).items(names));

@@ -11,8 +11,6 @@ import io.varve.engine.serve.DiskHost;
 import io.varve.engine.serve.ExportConfig;
 import io.varve.engine.serve.ExportControl;
 import io.varve.engine.shared.DiskOwner;
-import io.varve.engine.shared.Owners;
-import io.varve.engine.view.EngineViews;
 import io.varve.ops.OperationContext;
 import io.varve.ops.sharing.ForcedDetach;
 import java.io.IOException;
@@ -34,7 +32,7 @@ record Detach(OperationContext context, String word, boolean force) {
       List<String> servedBy, @Nullable NotFoundException absent, @Nullable String revokedOn) {}
 
   private DiskHost host() {
-    return DiskHost.of(context.varve());
+    return context.internals().diskHost();
   }
 
   DetachedDisk run(@Nullable String vm, boolean live) throws IOException {
@@ -127,12 +125,12 @@ record Detach(OperationContext context, String word, boolean force) {
   /// the file itself, or whose client has left, has an owner but no attachment.
   private @Nullable String prepareOwner() {
     DiskAddress disk = disk();
-    DiskOwner owner = disk == null ? null : Owners.of(context.varve()).of(disk);
+    DiskOwner owner = disk == null ? null : context.internals().owners().of(disk);
     if (owner == null || !owner.isExclusive()) {
       return null;
     }
     ForcedDetach.prepare(context, owner);
-    boolean local = owner.host().id().equals(Owners.of(context.varve()).self().id());
+    boolean local = owner.host().id().equals(context.internals().owners().self().id());
     return local && owner.served() ? null : owner.host().name();
   }
 
@@ -141,7 +139,7 @@ record Detach(OperationContext context, String word, boolean force) {
     if (ExportConfig.isPattern(word)
         || word.contains("@")
         || (!word.contains("/")
-            && EngineViews.of(context.varve()).poolsWithoutSpace().stream()
+            && context.internals().poolsWithoutSpace().stream()
                 .anyMatch(pool -> pool.name().equals(word)))) {
       return null;
     }

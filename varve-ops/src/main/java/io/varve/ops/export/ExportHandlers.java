@@ -16,7 +16,6 @@ import io.varve.engine.serve.DiskHost;
 import io.varve.engine.serve.ExportConfig;
 import io.varve.engine.serve.ExportControl;
 import io.varve.engine.serve.VhostSockets;
-import io.varve.engine.view.EngineViews;
 import io.varve.ops.Handler;
 import io.varve.ops.Handlers;
 import io.varve.ops.OperationContext;
@@ -72,15 +71,15 @@ public final class ExportHandlers {
     DiskAddress address = DiskAddress.parse(word);
     String pool = address.pool();
     if (pool == null) {
-      return DiskHost.of(context.varve()).find(address).address().toString();
+      return context.internals().diskHost().find(address).address().toString();
     }
     Authorization.requirePool(context.caller(), pool);
     return word;
   }
 
   private static List<DiskExport> list(OperationContext context) {
-    List<String> pools = EngineViews.of(context.varve()).poolNames();
-    return DiskHost.of(context.varve()).exports().list().stream()
+    List<String> pools = context.internals().poolNames();
+    return context.internals().diskHost().exports().list().stream()
         .filter(export -> pools.contains(DiskAddress.parse(export.disk()).pool()))
         .map(export ->
             new DiskExport(
@@ -110,7 +109,7 @@ public final class ExportHandlers {
     }
     requireVm(request.live(), vm);
 
-    DiskHost host = DiskHost.of(context.varve());
+    DiskHost host = context.internals().diskHost();
     ExportControl server = host.exports();
     // Resolved here, where only the caller's pools are visible.
     String disk =

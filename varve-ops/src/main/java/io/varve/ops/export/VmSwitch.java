@@ -11,7 +11,6 @@ import io.varve.engine.model.DiskView;
 import io.varve.engine.model.VmStatus;
 import io.varve.engine.model.VmView;
 import io.varve.engine.serve.DiskHost;
-import io.varve.engine.view.EngineViews;
 import io.varve.ops.Addresses;
 import io.varve.ops.BitmapWarnings;
 import io.varve.ops.OperationContext;
@@ -29,14 +28,13 @@ record VmSwitch(OperationContext context, DiskHost host, VmView vm, DiskHost.Nex
   static VmServing run(ServeVm request, OperationContext context) throws IOException {
     VmView vm = context.varve().vms().show(request.vm());
     VmResults.pools(vm).forEach(context::concerns);
-    DiskHost host = DiskHost.of(context.varve());
+    DiskHost host = context.internals().diskHost();
     VmSwitch change = new VmSwitch(context, host, vm, host.nextStart(vm.name()));
     return request.off() ? change.toFiles() : change.toServer();
   }
 
   private VmServing toServer() throws IOException {
-    List<String> external =
-        VmResults.externalPools(EngineViews.of(context.varve()).poolsWithoutSpace());
+    List<String> external = VmResults.externalPools(context.internals().poolsWithoutSpace());
     List<String> own = VmResults.disksInPools(vm);
     List<String> left =
         own.stream().filter(disk -> external.contains(Addresses.pool(disk))).toList();

@@ -3,7 +3,6 @@ package io.varve.ops.failover;
 
 import io.varve.api.Problem;
 import io.varve.api.cluster.ClusterVm;
-import io.varve.engine.shared.SharedPools;
 import io.varve.ops.OperationContext;
 import io.varve.ops.cluster.Cluster;
 import io.varve.ops.cluster.ClusterView;
@@ -25,7 +24,7 @@ public final class ClusterHealth {
     Cluster cluster = context.cluster().orElse(null);
     if (cluster == null
         || !cluster.recentView().hasQuorum()
-        || SharedPools.of(context.varve()).list().stream()
+        || context.internals().sharedPools().list().stream()
             .noneMatch(each -> each.name().equals(pool))) {
       return List.of();
     }

@@ -6,9 +6,6 @@ import io.varve.api.Problem;
 import io.varve.api.cluster.ClusterOperations;
 import io.varve.api.cluster.ClusterVm;
 import io.varve.api.cluster.SetVm;
-import io.varve.engine.shared.SharedPools;
-import io.varve.engine.shared.Takeovers;
-import io.varve.engine.view.EngineViews;
 import io.varve.ops.Handlers;
 import io.varve.ops.OperationContext;
 import io.varve.ops.cluster.Cluster;
@@ -117,10 +114,10 @@ public final class ClusterVms {
 
   /// The ID of a VM that has a disk in a shared pool; null for any other.
   static @Nullable UUID sharedId(OperationContext context, String vm) {
-    List<String> pools = EngineViews.of(context.varve()).poolsOfVm(vm);
-    return SharedPools.of(context.varve()).list().stream()
+    List<String> pools = context.internals().poolsOfVm(vm);
+    return context.internals().sharedPools().list().stream()
             .anyMatch(each -> pools.contains(each.name()))
-        ? Takeovers.of(context.varve()).idOf(vm)
+        ? context.internals().takeovers().idOf(vm)
         : null;
   }
 

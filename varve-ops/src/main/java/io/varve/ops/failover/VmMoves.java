@@ -6,8 +6,6 @@ import io.varve.api.Problem;
 import io.varve.api.migration.MigratedVm;
 import io.varve.engine.DiskAddress;
 import io.varve.engine.shared.DiskOwner;
-import io.varve.engine.shared.Guests;
-import io.varve.engine.shared.Owners;
 import io.varve.engine.shared.PortableVm;
 import io.varve.engine.shared.Takeovers;
 import io.varve.engine.shared.VmPower;
@@ -52,7 +50,7 @@ public final class VmMoves {
   static Optional<VmRecord> stranded(OperationContext context, String vm) {
     Cluster cluster = context.cluster().orElse(null);
     if (cluster == null
-        || Guests.of(context.varve()).find(vm) != null
+        || context.internals().migratingGuests().find(vm) != null
         || !cluster.recentView().hasQuorum()) {
       return Optional.empty();
     }
@@ -99,7 +97,7 @@ public final class VmMoves {
 
   /// Fails if somebody has started the VM on a host whose server is down.
   static void requireUnused(OperationContext context, VmRecord vm) {
-    Takeovers engine = Takeovers.of(context.varve());
+    Takeovers engine = context.internals().takeovers();
     context
         .cluster()
         .orElseThrow()
@@ -129,7 +127,7 @@ public final class VmMoves {
   public MigratedVm move(VmRecord vm, Member target) {
     long start = System.nanoTime();
     List<DiskOwner> owners =
-        Owners.of(context.varve()).list().stream()
+        context.internals().owners().list().stream()
             .filter(each -> vm.vm().disks().contains(each.disk()))
             .toList();
     requireMovable(vm, target, owners);
@@ -162,7 +160,7 @@ public final class VmMoves {
         vm.name(),
         cluster.recentView().find(vm.host()).map(Member::name).orElse("a removed host"),
         target.name(),
-        Guests.of(context.varve()).recordedDisks(vm.name()).stream()
+        context.internals().migratingGuests().recordedDisks(vm.name()).stream()
             .map(DiskAddress::toString)
             .toList(),
         (System.nanoTime() - start) / 1000,
@@ -193,7 +191,7 @@ public final class VmMoves {
     if (!vm.host().equals(from)) {
       throw refusal("conflict", "VM '" + vm.name() + "' has moved meanwhile", "Try again.");
     }
-    Takeovers engine = Takeovers.of(context.varve());
+    Takeovers engine = context.internals().takeovers();
     String name =
         from.equals(cluster.hostId()) && !vm.isArriving() ? engine.registered().get(vm.id()) : null;
     PortableVm current = name == null ? null : engine.describe(name);

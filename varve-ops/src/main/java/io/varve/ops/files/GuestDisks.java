@@ -12,7 +12,7 @@ import io.varve.engine.NotFoundException;
 import io.varve.engine.Varve;
 import io.varve.engine.VarveException;
 import io.varve.engine.replica.ReplicaReader;
-import io.varve.engine.serve.DiskHost;
+import io.varve.engine.view.Internals;
 import io.varve.engine.view.VmDirectory;
 import io.varve.ops.Addresses;
 import io.varve.ops.OperationContext;
@@ -76,7 +76,7 @@ final class GuestDisks implements Closeable {
   private void openSnapshot(DiskAddress address, String snapshot) throws IOException {
     name = address.toString();
     Varve varve = context.varve();
-    List<VmDirectory.Listing> vms = VmDirectory.of(varve).list();
+    List<VmDirectory.Listing> vms = Internals.of(varve).vmDirectory().list();
     List<String> ofNamesake =
         vms.stream()
             .filter(vm -> vm.name().equals(address.disk()))
@@ -88,7 +88,7 @@ final class GuestDisks implements Closeable {
             .orElse(List.of());
     String first;
     try {
-      first = DiskHost.of(varve).find(address.diskOnly()).address().toString();
+      first = Internals.of(varve).diskHost().find(address.diskOnly()).address().toString();
     } catch (NotFoundException e) {
       first =
           having(ofNamesake, snapshot)

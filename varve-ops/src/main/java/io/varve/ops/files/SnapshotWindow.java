@@ -3,8 +3,8 @@ package io.varve.ops.files;
 
 import io.varve.engine.DiskAddress;
 import io.varve.engine.Varve;
-import io.varve.engine.serve.DiskHost;
 import io.varve.engine.serve.HeldDisk;
+import io.varve.engine.view.Internals;
 import io.varve.nbd.ChainExport;
 import io.varve.nbd.Export;
 import io.varve.nbd.Exports;
@@ -37,7 +37,7 @@ public final class SnapshotWindow implements Closeable {
 
   public static SnapshotWindow open(Varve varve, DiskAddress snapshot) throws IOException {
     SnapshotDamage damage = new SnapshotDamage(varve, snapshot);
-    HeldDisk held = DiskHost.of(varve).open(snapshot);
+    HeldDisk held = Internals.of(varve).diskHost().open(snapshot);
     return new SnapshotWindow(
         new IntactExport(ChainExport.shared(held.chain(), true), damage),
         held.chain().size(),

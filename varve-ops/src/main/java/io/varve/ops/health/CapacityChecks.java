@@ -20,7 +20,6 @@ import io.varve.engine.model.PoolView;
 import io.varve.engine.model.ScheduleSubject;
 import io.varve.engine.model.SnapshotView;
 import io.varve.engine.model.VmLayerCount;
-import io.varve.engine.serve.DiskHost;
 import io.varve.engine.view.OwnJobs;
 import io.varve.ops.ByteSize;
 import io.varve.ops.OperationContext;
@@ -68,7 +67,7 @@ record CapacityChecks(OperationContext context, Inventory inventory, Findings fo
   }
 
   private boolean hasPostponedMerges(PoolView pool) {
-    OwnJobs jobs = OwnJobs.of(context.varve());
+    OwnJobs jobs = context.internals().ownJobs();
     return inventory.disks().values().stream()
         .filter(disk -> disk.pool().equals(pool.name()))
         .anyMatch(disk -> jobs.postponedLayers(DiskAddress.parseDisk(disk.address())) > 0);
@@ -90,7 +89,7 @@ record CapacityChecks(OperationContext context, Inventory inventory, Findings fo
         old.merge(view.pool(), 1L, Long::sum);
       }
     }
-    Map<String, Long> bytes = old.isEmpty() ? Map.of() : DiskHost.of(context.varve()).backlog();
+    Map<String, Long> bytes = old.isEmpty() ? Map.of() : context.internals().diskHost().backlog();
     old.forEach((pool, count) ->
         found
             .add(

@@ -7,7 +7,6 @@ import io.varve.api.system.SubjectKind;
 import io.varve.engine.model.FailureCause;
 import io.varve.engine.model.FailureCause.Step;
 import io.varve.engine.model.ScheduleSubject;
-import io.varve.engine.view.EngineViews;
 import io.varve.ops.OperationContext;
 import io.varve.ops.hook.Failure;
 import java.io.IOException;
@@ -118,7 +117,7 @@ public final class Checks {
   }
 
   private static Inventory inventory(OperationContext context) {
-    return Inventory.read(context, EngineViews.of(context.varve()).poolsWithoutSpace());
+    return Inventory.read(context, context.internals().poolsWithoutSpace());
   }
 
   private static boolean runAction(Action action) {

@@ -12,7 +12,6 @@ import io.varve.api.system.SubjectKind;
 import io.varve.engine.DiskAddress;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.integrity.Damage;
-import io.varve.engine.integrity.Integrity;
 import io.varve.engine.integrity.IntegrityStatus;
 import io.varve.engine.model.CopyView;
 import io.varve.engine.model.DiskView;
@@ -112,7 +111,7 @@ record DamageChecks(OperationContext context, Inventory inventory, Findings foun
   }
 
   void restores() {
-    for (Restores.Pending each : Restores.of(context.varve()).pending()) {
+    for (Restores.Pending each : context.internals().restores().pending()) {
       found
           .add(
               FindingCode.RESTORE_UNFINISHED,
@@ -226,7 +225,8 @@ record DamageChecks(OperationContext context, Inventory inventory, Findings foun
         inventory.disks().values().stream().filter(disk -> disk.pool().equals(pool)).toList();
     return inventory
         .gaps()
-        .attempt("disks", pool, () -> Inspection.of(context.varve()).disks(pool, disks), List.of());
+        .attempt(
+            "disks", pool, () -> context.internals().inspection().disks(pool, disks), List.of());
   }
 
   /// @param owner the VM of the disks, or the only disk
@@ -356,7 +356,7 @@ record DamageChecks(OperationContext context, Inventory inventory, Findings foun
     for (PoolView pool : inventory.pools()) {
       IntegrityStatus status = inventory.promises().checksums().get(pool.name());
       if (status != null) {
-        Integrity.of(context.varve()).earlyWrites(pool.name()).stream()
+        context.internals().integrity().earlyWrites(pool.name()).stream()
             .filter(write ->
                 status.damage().stream()
                     .noneMatch(each -> Objects.equals(each.disk(), write.disk())))

@@ -13,7 +13,6 @@ import io.varve.engine.model.Schedule;
 import io.varve.engine.model.ScheduleSubject;
 import io.varve.engine.model.ScheduleView;
 import io.varve.engine.recovery.Histories;
-import io.varve.engine.replica.Replicas;
 import io.varve.ops.OperationContext;
 import io.varve.ops.copy.ReplicaRetention;
 import io.varve.ops.peer.Destination;
@@ -42,7 +41,7 @@ record HistoryChecks(OperationContext context, Inventory inventory, Findings fou
 
   void thinned() {
     Map<Source, SortedSet<String>> lost = new LinkedHashMap<>();
-    for (Histories.Thinned each : Histories.of(context.varve()).thinned()) {
+    for (Histories.Thinned each : context.internals().restores().histories().thinned()) {
       String vm = inventory.vmsByDisk().get(each.disk());
       ScheduleSubject subject =
           vm == null ? ScheduleSubject.disk(each.disk()) : ScheduleSubject.vm(vm);
@@ -115,7 +114,9 @@ record HistoryChecks(OperationContext context, Inventory inventory, Findings fou
                 && !copy.to().startsWith(RepositoryAccess.PREFIX)
                 && Destination.parse(copy.to()).host() == null
                 && !found.isUnreadable(Inventory.localReplica(copy))
-                && Replicas.of(context.varve())
+                && context
+                    .internals()
+                    .replicas()
                     .isFollowed(new Copies.Followed(vm.argument(), copy.to(), List.of())))
         .toList();
   }

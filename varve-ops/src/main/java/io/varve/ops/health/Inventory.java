@@ -10,6 +10,7 @@ import io.varve.engine.model.Schedule;
 import io.varve.engine.model.ScheduleSubject;
 import io.varve.engine.model.ScheduleView;
 import io.varve.engine.model.VmView;
+import io.varve.engine.view.Internals;
 import io.varve.engine.view.VmDirectory;
 import io.varve.ops.OperationContext;
 import io.varve.ops.copy.Absences;
@@ -56,7 +57,7 @@ public record Inventory(
     List<VmView> vms = gaps.list("VMs", varve.vms()::list);
     Map<String, VmDirectory.Listing> recorded = new TreeMap<>();
     Map<String, String> vmsByDisk = new HashMap<>();
-    for (VmDirectory.Listing vm : gaps.list("VMs", VmDirectory.of(varve)::list)) {
+    for (VmDirectory.Listing vm : gaps.list("VMs", Internals.of(varve).vmDirectory()::list)) {
       recorded.put(vm.name(), vm);
       vm.disks().forEach(disk -> vmsByDisk.putIfAbsent(disk, vm.name()));
     }

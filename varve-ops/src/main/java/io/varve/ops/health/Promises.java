@@ -4,7 +4,6 @@ package io.varve.ops.health;
 import io.varve.api.recovery.Verification;
 import io.varve.api.recovery.VerificationSchedule;
 import io.varve.engine.Varve;
-import io.varve.engine.integrity.Integrity;
 import io.varve.engine.integrity.IntegrityStatus;
 import io.varve.engine.model.CopyView;
 import io.varve.engine.model.PoolKind;
@@ -12,6 +11,7 @@ import io.varve.engine.model.PoolView;
 import io.varve.engine.model.ScheduleSubject;
 import io.varve.engine.model.ScheduleView;
 import io.varve.engine.model.VmView;
+import io.varve.engine.view.Internals;
 import io.varve.engine.view.VmDirectory;
 import io.varve.engine.view.VmSchedules;
 import io.varve.ops.Addresses;
@@ -49,12 +49,18 @@ public record Promises(
         String name = pool.name();
         checksums.putAll(
             gaps.attempt(
-                "checksums", name, () -> Map.of(name, Integrity.of(varve).status(name)), Map.of()));
+                "checksums",
+                name,
+                () -> Map.of(name, Internals.of(varve).integrity().status(name)),
+                Map.of()));
       }
     }
     VmSchedules.Survey survey =
         gaps.attempt(
-            "schedules", null, () -> VmSchedules.of(varve).survey(vms), VmSchedules.Survey.NONE);
+            "schedules",
+            null,
+            () -> Internals.of(varve).vmSchedules().survey(vms),
+            VmSchedules.Survey.NONE);
     List<Gaps.Gap> unlisted = new ArrayList<>();
     List<CopyView> replicas =
         gaps.list(
@@ -77,7 +83,7 @@ public record Promises(
         .filter(why -> !absent.contains(why.subject()))
         .forEach(why -> gaps.add("schedules", null, why.code(), why.text(), ""));
     List<VmDirectory.Suspended> suspended =
-        gaps.list("schedules", VmDirectory.of(varve)::suspended);
+        gaps.list("schedules", Internals.of(varve).vmDirectory()::suspended);
     return new Promises(
         activeSchedules(survey.schedules(), suspended),
         replicas,

@@ -10,7 +10,6 @@ import io.varve.engine.model.Keep;
 import io.varve.engine.model.Schedule;
 import io.varve.engine.model.ScheduleSubject;
 import io.varve.engine.model.ScheduleView;
-import io.varve.engine.view.VmSchedules;
 import io.varve.ops.Addresses;
 import io.varve.ops.OperationContext;
 import io.varve.ops.recovery.VerificationHandlers;
@@ -68,7 +67,7 @@ public final class ProtectionIndex {
   /// Reads only the settings, and asks no VM.
   public static ProtectionIndex ofSettings(OperationContext context) {
     return new ProtectionIndex(
-        VmSchedules.of(context.varve()).stored(),
+        context.internals().vmSchedules().stored(),
         context.varve().copies().list((_, _) -> {}).stream()
             .collect(Collectors.groupingBy(CopyView::disk)),
         VerificationHandlers.schedules(context),

@@ -228,7 +228,7 @@ record ScheduleChecks(OperationContext context, Inventory inventory, Findings fo
             .field("repository", repository)
             .option("pool", repository == null ? null : pool);
     Optional<Verifications.Spec> scheduled =
-        Verifications.of(context.varve()).schedules().stream()
+        context.internals().verifications().schedules().stream()
             .map(Verifications.Schedule::spec)
             .filter(spec ->
                 spec.vm().equals(vm)

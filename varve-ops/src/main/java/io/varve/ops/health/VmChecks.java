@@ -16,12 +16,9 @@ import io.varve.engine.model.FailureCause.Step;
 import io.varve.engine.model.PoolView;
 import io.varve.engine.model.ScheduleSubject;
 import io.varve.engine.model.VmView;
-import io.varve.engine.view.EngineViews;
-import io.varve.engine.view.Inspection;
 import io.varve.engine.view.Inspection.VmFault;
 import io.varve.engine.view.Mirrors;
 import io.varve.engine.view.VmDirectory;
-import io.varve.engine.vm.VmRollbacks;
 import io.varve.image.words.ShellWord;
 import io.varve.ops.Addresses;
 import io.varve.ops.OperationContext;
@@ -110,7 +107,7 @@ final class VmChecks {
     RestoreSource.of(found, inventory.disksOf(vm))
         .ifPresent(source -> all.add(source.destination()));
     if (!context.caller().isLimitedToPools()) {
-      all.addAll(VmDirectory.of(context.varve()).destinations(vm));
+      all.addAll(context.internals().vmDirectory().destinations(vm));
     }
     for (PoolView pool : inventory.pools()) {
       String namesake = pool.name() + disk.substring(disk.indexOf('/'));
@@ -127,7 +124,7 @@ final class VmChecks {
   void definitions() {
     Map<List<Object>, Finding> shared = new HashMap<>();
     for (VmFault fault :
-        Inspection.of(context.varve()).vms(local()).stream()
+        context.internals().inspection().vms(local()).stream()
             .sorted(Comparator.comparing(VmFault::kind))
             .filter(this::matters)
             .toList()) {
@@ -345,7 +342,7 @@ final class VmChecks {
 
   /// Empty if it would not help.
   private Optional<FixCommand> define(String vm) {
-    return !found.isBlocked(ScheduleSubject.vm(vm)) && VmRollbacks.of(context.varve()).canDefine(vm)
+    return !found.isBlocked(ScheduleSubject.vm(vm)) && context.internals().rollbacks().canDefine(vm)
         ? Optional.of(FixCommand.of(VmOperations.DEFINE, "vm define").operand("vm", vm))
         : Optional.empty();
   }
@@ -399,8 +396,7 @@ final class VmChecks {
 
   /// Also true for a medium, which has no writes to lose.
   private boolean isImageDeleted(String mirror) {
-    Mirrors.Contents pool =
-        EngineViews.of(context.varve()).mirrors().contents(Addresses.pool(mirror));
+    Mirrors.Contents pool = context.internals().mirrors().contents(Addresses.pool(mirror));
     String image = pool.sources().getOrDefault(mirror, "");
     return pool.media().contains(mirror)
         || (image.startsWith("/") && !image.startsWith("/dev/") && Files.notExists(Path.of(image)));
@@ -431,7 +427,7 @@ final class VmChecks {
 
   private void missing(VmFault fault) {
     String vm = fault.vm();
-    if (EngineViews.of(context.varve()).mirrors().settings(vm).isPresent()) {
+    if (context.internals().mirrors().settings(vm).isPresent()) {
       missingWithMirrors(fault);
       return;
     }
@@ -514,7 +510,7 @@ final class VmChecks {
       String pool =
           inventory.disksOf(vm.name()).stream().findFirst().map(Addresses::pool).orElse(null);
       String purpose =
-          EngineViews.of(context.varve()).mirrors().settings(vm.name()).isPresent()
+          context.internals().mirrors().settings(vm.name()).isPresent()
               ? "Mirror %s"
               : "Move %s into the pool";
       fixes.add(protect(vm.name()).option("pool", pool).to(purpose.formatted(one ? "it" : "them")));

@@ -6,7 +6,6 @@ import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
 import io.varve.engine.VarveException;
 import io.varve.engine.model.ScheduleSubject;
-import io.varve.engine.view.EngineViews;
 import io.varve.engine.view.VmDirectory;
 import io.varve.ops.Glob;
 import io.varve.ops.OperationContext;
@@ -54,7 +53,7 @@ public final class HookCoverage {
     if (limited.isEmpty()) {
       return limited;
     }
-    VmDirectory directory = VmDirectory.of(context.varve());
+    VmDirectory directory = context.internals().vmDirectory();
     List<String> vms = new ArrayList<>();
     directory.list().forEach(vm -> vms.add(vm.name()));
     directory.suspended().forEach(vm -> vms.add(vm.name()));
@@ -69,7 +68,7 @@ public final class HookCoverage {
   }
 
   private List<String> storage() {
-    List<String> all = new ArrayList<>(EngineViews.of(context.varve()).poolNames());
+    List<String> all = new ArrayList<>(context.internals().poolNames());
     context.varve().disks().list(null).forEach(disk -> all.add(disk.address()));
     return all;
   }
@@ -85,7 +84,7 @@ public final class HookCoverage {
     HookPattern pattern = HookPattern.parse(match);
     List<String> matched =
         Stream.concat(
-                VmDirectory.of(context.varve()).list().stream()
+                context.internals().vmDirectory().list().stream()
                     .filter(vm -> pattern.matchesVm(vm.name()))
                     .flatMap(vm -> vm.disks().stream()),
                 storage().stream().filter(pattern::matchesStorage))
@@ -145,7 +144,7 @@ public final class HookCoverage {
   ///
   /// @throws RefusedException before any change, if another hook would stop running for it
   public void renameVm(String vm, String newName) throws IOException {
-    VmDirectory vms = VmDirectory.of(context.varve());
+    VmDirectory vms = context.internals().vmDirectory();
     List<String> disks =
         vms.list().stream()
             .filter(each -> each.name().equals(vm))

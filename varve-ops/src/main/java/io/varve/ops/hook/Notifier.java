@@ -121,7 +121,7 @@ public final class Notifier {
   /// A damaged pool must not prevent the notification about it.
   private static List<VmDirectory.Listing> vms(OperationContext context, List<String> problems) {
     try {
-      return VmDirectory.of(context.varve()).list();
+      return context.internals().vmDirectory().list();
     } catch (VarveException e) {
       problems.add("hooks were matched without the disks of VMs: " + e.reason());
       return List.of();

@@ -72,7 +72,9 @@ public final class HostDrill {
     List<Drill.Vm> vms =
         plan.entries().stream().map(entry -> vm(plan.source(), entry, timeout)).toList();
     Drill.Report report =
-        Verifications.of(context.varve())
+        context
+            .internals()
+            .verifications()
             .drill(
                 new Drill(
                     plan.source().name(),

@@ -23,7 +23,6 @@ import io.varve.engine.CancelledException;
 import io.varve.engine.ProgressListener;
 import io.varve.engine.recovery.PlannedRestores;
 import io.varve.engine.recovery.Restores;
-import io.varve.engine.view.EngineViews;
 import io.varve.engine.view.Hypervisors;
 import io.varve.engine.view.VmDirectory;
 import io.varve.engine.vm.VmLink;
@@ -79,7 +78,7 @@ public final class HostRestore {
     this.plan = plan;
     this.settings = new SettingsRestore(context, request, plan.source().name());
     this.pending = new PendingSettings(context.home(), plan.source().name());
-    this.hypervisors = Hypervisors.of(context.varve());
+    this.hypervisors = context.internals().hypervisors();
   }
 
   public static RestoredHost run(RestoreHost request, OperationContext context) throws IOException {
@@ -186,7 +185,7 @@ public final class HostRestore {
       if (old != null && !entry.own() && !request.takeOver()) {
         List<String> to = new ArrayList<>(settings.destinations(old));
         if (entry.present() != null) {
-          to.removeAll(VmDirectory.of(context.varve()).destinations(entry.name()));
+          to.removeAll(context.internals().vmDirectory().destinations(entry.name()));
         }
         withheld.addAll(to);
       }
@@ -299,7 +298,7 @@ public final class HostRestore {
     }
     synchronized (this) {
       // Another view of the engine may have registered the VM.
-      EngineViews.of(context.varve()).renewHostView();
+      context.internals().renewHostView();
       HostRestoreVm result = complete(entry, restored, problem);
       if (!request.dryRun()) {
         context.event(result);
@@ -448,7 +447,7 @@ public final class HostRestore {
     if (id == null || request.dryRun() || result.state() == HostRestoreState.FAILED) {
       return;
     }
-    VmDirectory directory = VmDirectory.of(context.varve());
+    VmDirectory directory = context.internals().vmDirectory();
     for (VmDirectory.Listing vm : directory.list()) {
       if (HostRestorePlan.isOnlyMirrors(vm, plan.source(), context)
           && directory.id(vm.name()).filter(id::equals).isPresent()) {

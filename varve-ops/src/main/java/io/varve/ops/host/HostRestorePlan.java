@@ -9,8 +9,6 @@ import io.varve.engine.DiskAddress;
 import io.varve.engine.NotFoundException;
 import io.varve.engine.VarveException;
 import io.varve.engine.recovery.Restores;
-import io.varve.engine.view.EngineViews;
-import io.varve.engine.view.Hypervisors;
 import io.varve.engine.view.VmDirectory;
 import io.varve.image.words.ShellWord;
 import io.varve.ops.Addresses;
@@ -64,12 +62,12 @@ record HostRestorePlan(HostSource source, List<Entry> entries, List<String> skip
     context.varve().pools().show(request.pool());
     HostSource source = HostSource.read(request, context);
     Set<String> unfinished =
-        Restores.of(context.varve()).pending().stream()
+        context.internals().restores().pending().stream()
             .map(Restores.Pending::name)
             .collect(Collectors.toSet());
     Map<HostSource.Vm, String> present = new IdentityHashMap<>();
     List<VmDirectory.Listing> registered =
-        VmDirectory.of(context.varve()).list().stream()
+        context.internals().vmDirectory().list().stream()
             .filter(vm -> !isOnlyMirrors(vm, source, context))
             .toList();
     PendingSettings pending = new PendingSettings(context.home(), source.name());
@@ -162,7 +160,7 @@ record HostRestorePlan(HostSource source, List<Entry> entries, List<String> skip
   }
 
   private static boolean isOfThisHost(HostSource.Vm vm, OperationContext context) {
-    return host(vm).filter(Hypervisors.of(context.varve()).hostName()::equals).isPresent();
+    return host(vm).filter(context.internals().hypervisors().hostName()::equals).isPresent();
   }
 
   /// The lost host may have had the name of this one.
@@ -170,7 +168,7 @@ record HostRestorePlan(HostSource source, List<Entry> entries, List<String> skip
       HostSource.Vm vm, String name, HostSource source, OperationContext context)
       throws IOException {
     return isOfThisHost(vm, context)
-        && VmDirectory.of(context.varve()).destinations(name).contains(source.name())
+        && context.internals().vmDirectory().destinations(name).contains(source.name())
         && new PendingSettings(context.home(), source.name()).read(vm).isEmpty();
   }
 
@@ -179,11 +177,9 @@ record HostRestorePlan(HostSource source, List<Entry> entries, List<String> skip
       VmDirectory.Listing vm, HostSource source, OperationContext context) {
     return !vm.disks().isEmpty()
         && vm.disks().stream().map(Addresses::pool).allMatch(source.name()::equals)
-        && VmDirectory.of(context.varve()).guest(vm.name()).isEmpty()
+        && context.internals().vmDirectory().guest(vm.name()).isEmpty()
         && vm.disks().stream()
-            .anyMatch(
-                EngineViews.of(context.varve()).mirrors().contents(source.name()).sources()
-                    ::containsKey);
+            .anyMatch(context.internals().mirrors().contents(source.name()).sources()::containsKey);
   }
 
   /// The VMs of another host may still be running there.
@@ -206,7 +202,7 @@ record HostRestorePlan(HostSource source, List<Entry> entries, List<String> skip
       }
       return source.vms();
     }
-    String self = Hypervisors.of(context.varve()).hostName();
+    String self = context.internals().hypervisors().hostName();
     List<HostSource.Vm> selected = new ArrayList<>();
     for (HostSource.Vm vm : source.vms()) {
       String host = host(vm).orElse(null);
@@ -238,7 +234,7 @@ record HostRestorePlan(HostSource source, List<Entry> entries, List<String> skip
       List<VmDirectory.Listing> registered,
       String pool,
       OperationContext context) {
-    VmDirectory directory = VmDirectory.of(context.varve());
+    VmDirectory directory = context.internals().vmDirectory();
     UUID id = vm.stored().id();
     HostSettings settings = vm.settings();
     for (VmDirectory.Listing each : registered) {

@@ -135,7 +135,7 @@ record HostSource(String name, List<Vm> vms, List<String> skipped, List<String> 
       throws IOException {
     try (ReplicaReader reader = ReplicaLinks.read(context, place, !request.interactive())) {
       for (Restores.Stored each :
-          Restores.of(context.varve()).survey(reader, name, request.before())) {
+          context.internals().restores().survey(reader, name, request.before())) {
         boolean tooNew = each.point() == null && each.problem() == null;
         vms.add(tooNew ? Vm.tooNew(each) : Vm.of(each, each.selector(), each.cloneDepth()));
       }
@@ -179,6 +179,6 @@ record HostSource(String name, List<Vm> vms, List<String> skipped, List<String> 
   private List<Restores.Stored> survey(
       Repository repository, Backup backup, OperationContext context) throws IOException {
     // Closing this reader would close the repository.
-    return Restores.of(context.varve()).survey(repository.reader(List.of(backup)), name, null);
+    return context.internals().restores().survey(repository.reader(List.of(backup)), name, null);
   }
 }

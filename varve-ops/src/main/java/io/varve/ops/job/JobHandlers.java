@@ -16,7 +16,7 @@ import io.varve.engine.Jobs;
 import io.varve.engine.Varve;
 import io.varve.engine.model.JobView;
 import io.varve.engine.model.JobWindow;
-import io.varve.engine.view.EngineViews;
+import io.varve.engine.view.Internals;
 import io.varve.ops.Enums;
 import io.varve.ops.Fields;
 import io.varve.ops.Handler;
@@ -52,7 +52,7 @@ public final class JobHandlers {
     // The name of a pool does not also select a disk of that name.
     boolean pool =
         match != null
-            && EngineViews.of(varve).poolsWithoutSpace().stream()
+            && Internals.of(varve).poolsWithoutSpace().stream()
                 .anyMatch(each -> each.name().equals(match));
     NameFilter filter = new NameFilter(pool ? null : match);
     List<JobView> jobs =

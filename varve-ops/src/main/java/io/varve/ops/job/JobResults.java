@@ -7,7 +7,7 @@ import io.varve.api.job.JobState;
 import io.varve.engine.Varve;
 import io.varve.engine.model.HeldOpen;
 import io.varve.engine.model.JobView;
-import io.varve.engine.serve.DiskHost;
+import io.varve.engine.view.Internals;
 import io.varve.ops.Enums;
 import java.util.List;
 import java.util.Locale;
@@ -55,7 +55,7 @@ public final class JobResults {
         job.created(),
         job.started(),
         job.ended(),
-        state == JobState.WAITING && DiskHost.of(varve).waitsForServer(job.id()),
+        state == JobState.WAITING && Internals.of(varve).diskHost().waitsForServer(job.id()),
         space.held());
   }
 

@@ -6,7 +6,7 @@ import io.varve.api.job.JobState;
 import io.varve.engine.Varve;
 import io.varve.engine.model.DeleteOutcome;
 import io.varve.engine.model.JobView;
-import io.varve.engine.view.OwnJobs;
+import io.varve.engine.view.Internals;
 import java.util.HashSet;
 import java.util.LinkedHashSet;
 import java.util.List;
@@ -33,7 +33,7 @@ public final class QueuedJobs {
         varve,
         background
             ? jobs.stream().map(job -> varve.jobs().show(job.toString())).toList()
-            : OwnJobs.of(varve).runOnly(jobs));
+            : Internals.of(varve).ownJobs().runOnly(jobs));
   }
 
   /// Adds to a delete what its finished jobs have moved and freed.

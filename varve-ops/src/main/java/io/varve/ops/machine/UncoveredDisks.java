@@ -5,10 +5,7 @@ import io.varve.engine.file.AtomicFile;
 import io.varve.engine.model.ExcludedDisk;
 import io.varve.engine.model.VmDiskView;
 import io.varve.engine.model.VmView;
-import io.varve.engine.view.EngineViews;
 import io.varve.engine.view.Mirrors;
-import io.varve.engine.view.VmDirectory;
-import io.varve.engine.vm.VmRollbacks;
 import io.varve.ops.OperationContext;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -27,7 +24,9 @@ public final class UncoveredDisks {
   private UncoveredDisks() {}
 
   private static Optional<Path> file(OperationContext context, String vm) {
-    return VmDirectory.of(context.varve())
+    return context
+        .internals()
+        .vmDirectory()
         .id(vm)
         .map(id -> context.home().resolve("excluded").resolve(id.toString()));
   }
@@ -62,7 +61,8 @@ public final class UncoveredDisks {
 
   /// The exclusions of a VM, including those of disks that it does not have now.
   public static List<Mirrors.Exclusion> exclusions(OperationContext context, String vm) {
-    return EngineViews.of(context.varve())
+    return context
+        .internals()
         .mirrors()
         .settings(vm)
         .map(Mirrors.Settings::exclude)
@@ -83,7 +83,7 @@ public final class UncoveredDisks {
     if (!replace) {
       read(context, vm).forEach(each -> lines.add(each.device() + " " + each.source() + "\n"));
     }
-    VmView view = VmRollbacks.of(context.varve()).inspect(vm);
+    VmView view = context.internals().rollbacks().inspect(vm);
     view.excluded().stream()
         .filter(disk -> devices.contains(disk.device()))
         .forEach(disk -> lines.add(disk.device() + " " + source(view, disk) + "\n"));
@@ -124,7 +124,7 @@ public final class UncoveredDisks {
       return disks;
     }
     List<Mirrors.Exclusion> exclusions = read(context, vm.name());
-    boolean mirrored = EngineViews.of(context.varve()).mirrors().settings(vm.name()).isPresent();
+    boolean mirrored = context.internals().mirrors().settings(vm.name()).isPresent();
     Predicate<ExcludedDisk> isExcluded =
         disk ->
             mirrored

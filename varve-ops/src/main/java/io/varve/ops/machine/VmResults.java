@@ -19,8 +19,7 @@ import io.varve.engine.model.VmSnapshotView;
 import io.varve.engine.model.VmView;
 import io.varve.engine.policy.Verb;
 import io.varve.engine.policy.Verdict;
-import io.varve.engine.view.EngineViews;
-import io.varve.engine.view.VmDirectory;
+import io.varve.engine.view.Internals;
 import io.varve.ops.Addresses;
 import io.varve.ops.Enums;
 import io.varve.ops.sharing.OwnerHosts;
@@ -41,8 +40,8 @@ public final class VmResults {
   public static Vm of(VmView vm, Varve varve) {
     return withId(
         vm,
-        VmDirectory.of(varve).id(vm.name()).orElse(null),
-        EngineViews.of(varve).mirrors().settings(vm.name()).isPresent());
+        Internals.of(varve).vmDirectory().id(vm.name()).orElse(null),
+        Internals.of(varve).mirrors().settings(vm.name()).isPresent());
   }
 
   private static Vm withId(VmView vm, @Nullable UUID id, boolean mirrored) {
@@ -151,7 +150,7 @@ public final class VmResults {
 
   /// A note for each VM that has this disk.
   public static List<String> membership(Varve varve, DiskView disk) {
-    return VmDirectory.of(varve).vmsOf(disk.id()).stream()
+    return Internals.of(varve).vmDirectory().vmsOf(disk.id()).stream()
         .map(vm -> "disk %s belongs to VM '%s'".formatted(disk.address(), vm))
         .toList();
   }

@@ -27,7 +27,7 @@ import io.varve.engine.recovery.Restores;
 import io.varve.engine.recovery.Verifications;
 import io.varve.engine.shared.DiskOwner;
 import io.varve.engine.shared.Migration;
-import io.varve.engine.shared.Migrations;
+import io.varve.engine.view.Internals;
 import io.varve.ops.Addresses;
 import io.varve.ops.Enums;
 import io.varve.ops.Handlers;
@@ -102,7 +102,7 @@ public final class MetricsCollector {
     }
     context.cluster().ifPresent(cluster -> cluster(cluster.recentView()));
     attempt("disks", this::owners);
-    attempt("disks", () -> Migrations.of(varve).list().forEach(this::migration));
+    attempt("disks", () -> Internals.of(varve).migrations().list().forEach(this::migration));
     attempt("schedules", this::schedules);
     attempt("replicas", this::replicas);
     attempt("recovery", this::recovery);
@@ -335,7 +335,7 @@ public final class MetricsCollector {
   private void recovery() {
     Map<Map<String, String>, Boolean> failing = new LinkedHashMap<>();
     Map<Map<String, String>, Instant> passed = new LinkedHashMap<>();
-    for (Verifications.Result result : Verifications.of(varve).results()) {
+    for (Verifications.Result result : Internals.of(varve).verifications().results()) {
       Map<String, String> labels = Map.of("pool", result.pool(), "vm", result.vm());
       failing.put(labels, !result.passed());
       if (result.passed()) {
@@ -344,7 +344,7 @@ public final class MetricsCollector {
     }
     failing.forEach((labels, yes) -> add(Metric.VM_VERIFY_FAILED, labels, yes));
     passed.forEach((labels, time) -> add(Metric.VM_VERIFIED_TIMESTAMP_SECONDS, labels, time));
-    for (Restores.Pending each : Restores.of(varve).pending()) {
+    for (Restores.Pending each : Internals.of(varve).restores().pending()) {
       add(
           Metric.VM_RESTORE_INTERRUPTED,
           Map.of("pool", each.pool(), "vm", each.name()),

@@ -5,6 +5,7 @@ import io.varve.api.Permission;
 import io.varve.engine.Varve;
 import io.varve.engine.replica.ReplicaReader;
 import io.varve.engine.replica.Replicas;
+import io.varve.engine.view.Internals;
 import io.varve.ops.OperationContext;
 import io.varve.ops.auth.Authorization;
 import io.varve.ops.repository.RepositoryAccess;
@@ -32,7 +33,7 @@ public final class ReplicaLinks {
   public static ReplicaReader read(
       Varve varve, Map<String, String> environment, Destination place, boolean batch)
       throws IOException {
-    Replicas replicas = Replicas.of(varve);
+    Replicas replicas = Internals.of(varve).replicas();
     return place.host() == null
         ? replicas.openWithMirrors(place.pool())
         : PeerLink.toReader(replicas, environment, place, false, batch);
@@ -54,7 +55,7 @@ public final class ReplicaLinks {
   /// Like [#read], for the pool that replicas were sent from.
   public static ReplicaReader readOriginals(OperationContext context, Destination place)
       throws IOException {
-    Replicas replicas = Replicas.of(context.varve());
+    Replicas replicas = context.internals().replicas();
     return authorized(place, context).host() == null
         ? replicas.openOriginals(place.pool())
         : PeerLink.toReader(replicas, context.environment(), place, true, true);

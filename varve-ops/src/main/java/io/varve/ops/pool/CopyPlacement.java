@@ -9,7 +9,6 @@ import io.varve.engine.NotFoundException;
 import io.varve.engine.StoreException;
 import io.varve.engine.VarveException;
 import io.varve.engine.model.PoolView;
-import io.varve.engine.view.EngineViews;
 import io.varve.engine.view.Mirrors;
 import io.varve.ops.Addresses;
 import io.varve.ops.OperationContext;
@@ -45,7 +44,7 @@ public final class CopyPlacement {
   private @Nullable Set<String> followedPools;
 
   public CopyPlacement(OperationContext context) {
-    this(context, EngineViews.of(context.varve()).poolsWithoutSpace());
+    this(context, context.internals().poolsWithoutSpace());
   }
 
   public CopyPlacement(OperationContext context, List<PoolView> all) {
@@ -127,7 +126,7 @@ public final class CopyPlacement {
         _ -> {
           try {
             return pools.containsKey(pool)
-                ? EngineViews.of(context.varve()).mirrors().contents(pool)
+                ? context.internals().mirrors().contents(pool)
                 : Mirrors.Contents.NONE;
           } catch (StoreException | DamagedException | NotFoundException _) {
             // The checks report that too.

@@ -5,7 +5,6 @@ import io.varve.api.ApiException;
 import io.varve.api.pool.IoMode;
 import io.varve.api.pool.IoModeSetting;
 import io.varve.engine.model.StoreView;
-import io.varve.engine.serve.DiskHost;
 import io.varve.ops.Enums;
 import io.varve.ops.OperationContext;
 import org.jspecify.annotations.Nullable;
@@ -16,7 +15,7 @@ public final class IoModes {
 
   /// @param disk null for the pool
   public static IoModeSetting show(OperationContext context, String pool, @Nullable String disk) {
-    var setting = DiskHost.of(context.varve()).ioMode(pool, disk);
+    var setting = context.internals().diskHost().ioMode(pool, disk);
     return new IoModeSetting(
         Enums.convert(setting.configured(), IoMode.class),
         Enums.convert(setting.effective(), IoMode.class));
@@ -39,7 +38,9 @@ public final class IoModes {
   public static void set(
       OperationContext context, String pool, @Nullable String disk, @Nullable IoMode mode) {
     if (mode != null) {
-      DiskHost.of(context.varve())
+      context
+          .internals()
+          .diskHost()
           .setIoMode(pool, disk, Enums.convert(mode, io.varve.engine.serve.IoMode.class));
     }
   }

@@ -26,7 +26,6 @@ import io.varve.engine.model.PoolSpec;
 import io.varve.engine.model.PoolView;
 import io.varve.engine.model.QuorumProfile;
 import io.varve.engine.model.StoreReserve;
-import io.varve.engine.shared.SharedPools;
 import io.varve.ops.Enums;
 import io.varve.ops.Handler;
 import io.varve.ops.Handlers;
@@ -160,7 +159,7 @@ public final class PoolHandlers {
   private static ForgottenPool forget(ForgetPool request, OperationContext context) {
     UUID cluster = context.cluster().map(Cluster::id).orElse(null);
     if (cluster != null
-        && SharedPools.of(context.varve()).list().stream()
+        && context.internals().sharedPools().list().stream()
             .anyMatch(
                 pool -> pool.name().equals(request.pool()) && pool.cluster().equals(cluster))) {
       throw new RefusedException(

@@ -17,7 +17,7 @@ import io.varve.engine.model.CompactionPlan;
 import io.varve.engine.model.JobView;
 import io.varve.engine.model.RescanReport;
 import io.varve.engine.model.RescanSpec;
-import io.varve.engine.view.OwnJobs;
+import io.varve.engine.view.Internals;
 import io.varve.ops.OperationContext;
 import io.varve.ops.job.JobResults;
 import io.varve.ops.job.QueuedJobs;
@@ -81,7 +81,7 @@ final class PoolMaintenance {
               step.freedBytes(),
               step.job()));
       if (step.job() != null && !request.background()) {
-        jobs.add(OwnJobs.of(varve).runNow(step.job()));
+        jobs.add(Internals.of(varve).ownJobs().runNow(step.job()));
       }
     }
     return new Compaction(

@@ -37,7 +37,7 @@ final class PoolSettings {
     StoreReserve reserve = request.reserve() == null ? null : reserve(request.reserve());
     CompactionPolicy policy = policy(request, pools.compaction(pool));
     IoModes.requireSupported(context, pool, request.ioMode());
-    PoolTakeover takeover = takeover(request, Takeovers.of(context.varve()));
+    PoolTakeover takeover = takeover(request, context.internals().takeovers());
     if (request.extendedL2() != null) {
       pools.setExtendedL2(pool, request.extendedL2() == Switch.ON);
     }

@@ -7,7 +7,6 @@ import io.varve.backup.RepositoryDrive;
 import io.varve.engine.VarveException;
 import io.varve.engine.file.AtomicFile;
 import io.varve.engine.model.PoolView;
-import io.varve.engine.view.EngineViews;
 import io.varve.ops.OperationContext;
 import java.io.File;
 import java.io.IOException;
@@ -50,7 +49,7 @@ public final class SpaceHistory {
   /// The samples of the pools that the caller sees, oldest first.
   public static List<SpaceSample> list(OperationContext context) throws IOException {
     Map<String, String> names = new HashMap<>();
-    for (PoolView pool : EngineViews.of(context.varve()).poolsWithoutSpace()) {
+    for (PoolView pool : context.internals().poolsWithoutSpace()) {
       names.put(pool.id().toString(), pool.name());
     }
     List<SpaceSample> visible = new ArrayList<>();

@@ -8,7 +8,6 @@ import io.varve.engine.model.VmSnapshotSpec;
 import io.varve.engine.model.VmSnapshotView;
 import io.varve.engine.model.VmView;
 import io.varve.engine.view.VmDirectory;
-import io.varve.engine.vm.VmRollbacks;
 import io.varve.ops.Addresses;
 import io.varve.ops.OperationContext;
 import io.varve.ops.machine.VmResults;
@@ -33,8 +32,8 @@ final class DiskRemoval {
         ProtectVm.of(vm).forgetDisk(request.forgetDisk()).dryRun(request.dryRun()).build())) {
       throw ApiException.usage("`forgetDisk` takes no other setting", "change those separately");
     }
-    VmView view = VmRollbacks.of(context.varve()).inspect(vm);
-    VmDirectory directory = VmDirectory.of(context.varve());
+    VmView view = context.internals().rollbacks().inspect(vm);
+    VmDirectory directory = context.internals().vmDirectory();
     // A VM that is off stays recorded with them until its next snapshot.
     Set<String> gone = new TreeSet<>(directory.detachedDisks(vm).values());
     ProtectionRecords records = ProtectionRecords.of(context.varve(), vm);
@@ -82,7 +81,7 @@ final class DiskRemoval {
         ProtectionPart.SNAPSHOT,
         "take a snapshot of the remaining disks, which expires in " + EXPIRY,
         () ->
-            takeSnapshot(context, VmRollbacks.of(context.varve()).inspect(plan.vm()), "detached"));
+            takeSnapshot(context, context.internals().rollbacks().inspect(plan.vm()), "detached"));
   }
 
   /// A backup needs a snapshot of exactly the disks that the VM has. It is not a scheduled one,

@@ -12,7 +12,7 @@ import io.varve.engine.Varve;
 import io.varve.engine.VarveException;
 import io.varve.engine.model.Schedule;
 import io.varve.engine.shared.SharedPools;
-import io.varve.engine.view.EngineViews;
+import io.varve.engine.view.Internals;
 import io.varve.ops.OperationContext;
 import io.varve.ops.Problems;
 import io.varve.ops.vm.VmLists;
@@ -139,8 +139,8 @@ final class GroupPolicy {
           "VM '%s' cannot be part of a group: its disks are left in place".formatted(vm),
           "Leave it out, or move its disks into a pool: see varve vm adopt --help");
     }
-    List<String> pools = EngineViews.of(varve).poolsOfVm(vm);
-    for (SharedPools.SharedPool shared : SharedPools.of(varve).list()) {
+    List<String> pools = Internals.of(varve).poolsOfVm(vm);
+    for (SharedPools.SharedPool shared : Internals.of(varve).sharedPools().list()) {
       if (pools.isEmpty() || pools.contains(shared.name())) {
         throw ProtectionPlan.failure(
             "VM '%s' cannot have scheduled group snapshots: in the shared pool '%s', it may move to another host"

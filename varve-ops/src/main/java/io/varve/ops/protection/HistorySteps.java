@@ -11,9 +11,6 @@ import io.varve.engine.model.AwayLimits;
 import io.varve.engine.model.HistoryPolicy;
 import io.varve.engine.model.Keep;
 import io.varve.engine.model.ScheduleSubject;
-import io.varve.engine.recovery.Histories;
-import io.varve.engine.view.VmDirectory;
-import io.varve.engine.view.VmSchedules;
 import io.varve.ops.OperationContext;
 import io.varve.ops.copy.LocalDrive;
 import io.varve.ops.copy.ReplicaRetention;
@@ -104,7 +101,7 @@ record HistorySteps(
   }
 
   private ReplicaRetention replicas() {
-    return new ReplicaRetention(context.varve(), VmSchedules.of(context.varve()).stored());
+    return new ReplicaRetention(context.varve(), context.internals().vmSchedules().stored());
   }
 
   /// The rules that a destination applies to this VM now. Those of another host are not known.
@@ -127,7 +124,7 @@ record HistorySteps(
   /// The backups of a VM in a repository, oldest first.
   static List<Backup> backups(OperationContext context, String vm, Destination to)
       throws IOException {
-    UUID id = VmDirectory.of(context.varve()).id(vm).orElse(null);
+    UUID id = context.internals().vmDirectory().id(vm).orElse(null);
     if (id == null) {
       return List.of();
     }
@@ -201,7 +198,7 @@ record HistorySteps(
     List<String> commands = new ArrayList<>();
     for (String disk : disks) {
       // Until then, a disk of that name may be somebody else's.
-      if (Histories.of(context.varve()).replicaName(disk, to.toString()).isEmpty()) {
+      if (context.internals().restores().histories().replicaName(disk, to.toString()).isEmpty()) {
         throw ProtectionPlan.failure("%s has no replica in %s yet".formatted(disk, to), "");
       }
       String replica = replicas.address(disk, to);

@@ -21,10 +21,7 @@ import io.varve.engine.VarveException;
 import io.varve.engine.model.FailureCause;
 import io.varve.engine.model.ScheduleSubject;
 import io.varve.engine.model.UpkeepEvent;
-import io.varve.engine.view.EngineViews;
 import io.varve.engine.view.Mirrors;
-import io.varve.engine.view.VmDirectory;
-import io.varve.engine.view.VmSchedules;
 import io.varve.ops.Enums;
 import io.varve.ops.OperationContext;
 import io.varve.ops.Problems;
@@ -63,7 +60,7 @@ public final class HostRuleRun {
   private HostRuleRun(
       OperationContext context, ProtectHost rule, boolean dryRun, boolean inUpkeep) {
     this.context = context;
-    this.mirrors = EngineViews.of(context.varve()).mirrors();
+    this.mirrors = context.internals().mirrors();
     this.resolver = new PolicyResolver(context);
     this.store = new HostRules(context.home(), rule.libvirt());
     this.rule = rule;
@@ -274,9 +271,9 @@ public final class HostRuleRun {
   }
 
   private Set<UUID> scheduledVms() {
-    return VmSchedules.of(context.varve()).stored().stream()
+    return context.internals().vmSchedules().stored().stream()
         .filter(each -> each.subject().kind() == ScheduleSubject.Kind.VM)
-        .flatMap(each -> VmDirectory.of(context.varve()).id(each.subject().name()).stream())
+        .flatMap(each -> context.internals().vmDirectory().id(each.subject().name()).stream())
         .collect(Collectors.toCollection(HashSet::new));
   }
 
@@ -358,7 +355,7 @@ public final class HostRuleRun {
             ? store.member(domain.uuid()).map(HostRules.Member::vm).orElse(null)
             : null;
     if (former != null
-        && VmDirectory.of(context.varve()).suspended().stream()
+        && context.internals().vmDirectory().suspended().stream()
             .anyMatch(each -> former.equals(each.id()))) {
       return "its protection is suspended";
     }
@@ -371,7 +368,7 @@ public final class HostRuleRun {
     if (!dryRun) {
       UUID vm =
           now.vm() != null
-              ? VmDirectory.of(context.varve()).id(now.vm()).orElse(null)
+              ? context.internals().vmDirectory().id(now.vm()).orElse(null)
               : member == null ? null : member.vm();
       Objects.requireNonNull(now.membership()).finish(vm, now.policy(), true);
     }

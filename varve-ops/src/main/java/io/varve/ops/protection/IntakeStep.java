@@ -4,7 +4,6 @@ package io.varve.ops.protection;
 import io.varve.api.ApiException;
 import io.varve.api.protection.ProtectionPart;
 import io.varve.engine.model.VmView;
-import io.varve.engine.view.Inspection;
 import io.varve.engine.view.Inspection.VmFault;
 import io.varve.engine.view.VmIntakes;
 import io.varve.ops.OperationContext;
@@ -46,7 +45,7 @@ final class IntakeStep {
         ProtectionPart.DISKS,
         text,
         () -> {
-          VmIntakes.of(context.varve()).setAutomatic(plan.vm(), automatic);
+          context.internals().intakes().setAutomatic(plan.vm(), automatic);
           return text;
         });
   }
@@ -58,7 +57,7 @@ final class IntakeStep {
           ProtectionPart.DISKS,
           "check what another program has done to its disks",
           () -> {
-            VmIntakes intakes = VmIntakes.of(context.varve());
+            VmIntakes intakes = context.internals().intakes();
             List<VmIntakes.Snapshot> taken =
                 intakes.isAutomatic(vm.name())
                     ? intakes.takeIn(vm.name(), VmIntakes.Mode.AUTOMATIC).snapshots()
@@ -76,7 +75,7 @@ final class IntakeStep {
   private static Optional<VmFault> drift(OperationContext context, VmView vm) {
     Set<VmFault.Kind> kinds =
         Set.of(VmFault.Kind.FOREIGN_SNAPSHOT, VmFault.Kind.DISPLACED, VmFault.Kind.CHAIN_CHANGED);
-    return Inspection.of(context.varve()).vms(List.of(vm)).stream()
+    return context.internals().inspection().vms(List.of(vm)).stream()
         .filter(each -> kinds.contains(each.kind()))
         .findFirst();
   }

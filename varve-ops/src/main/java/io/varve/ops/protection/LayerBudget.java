@@ -9,7 +9,7 @@ import io.varve.engine.Varve;
 import io.varve.engine.model.HistoryPolicy;
 import io.varve.engine.model.Keep;
 import io.varve.engine.model.VmView;
-import io.varve.engine.view.Hypervisors;
+import io.varve.engine.view.Internals;
 import io.varve.ops.machine.VmResults;
 import io.varve.ops.vm.LibvirtWarnings;
 import io.varve.ops.vm.VmAddresses;
@@ -27,7 +27,8 @@ record LayerBudget(String vm, boolean registered, int limit, long others, boolea
 
   static LayerBudget ofMirrors(Varve varve, String vm, String address) {
     // The active layer, or the overlay of a clone.
-    return new LayerBudget(vm, true, Hypervisors.of(varve).safeLayers(address), 1, true);
+    return new LayerBudget(
+        vm, true, Internals.of(varve).hypervisors().safeLayers(address), 1, true);
   }
 
   /// @param known null if the VM is not registered yet
@@ -51,7 +52,8 @@ record LayerBudget(String vm, boolean registered, int limit, long others, boolea
       int depth = varve.disks().show(DiskAddress.parseDisk(disk)).depth();
       others = Math.max(others, LibvirtWarnings.unscheduledLayers(varve, disk, depth));
     }
-    return new LayerBudget(vm, known != null, Hypervisors.of(varve).safeLayers(address), others);
+    return new LayerBudget(
+        vm, known != null, Internals.of(varve).hypervisors().safeLayers(address), others);
   }
 
   /// A schedule takes its snapshot before it deletes one.

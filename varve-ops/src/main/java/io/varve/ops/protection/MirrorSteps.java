@@ -8,9 +8,7 @@ import io.varve.api.protection.ProtectionSetting;
 import io.varve.engine.InvalidRequestException;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.model.VmView;
-import io.varve.engine.view.EngineViews;
 import io.varve.engine.view.Mirrors;
-import io.varve.engine.view.VmDirectory;
 import io.varve.engine.vm.VmBackup;
 import io.varve.ops.Addresses;
 import io.varve.ops.ByteSize;
@@ -43,12 +41,12 @@ record MirrorSteps(
   /// Null unless the request asks for mirrors, or the VM has them.
   static @Nullable MirrorSteps of(
       ProtectVm request, ProtectVm typed, @Nullable VmView known, OperationContext context) {
-    Mirrors mirrors = EngineViews.of(context.varve()).mirrors();
+    Mirrors mirrors = context.internals().mirrors();
     String address = known == null ? VmAddresses.LIBVIRT + request.vm() : known.address();
     String vm = known == null ? null : known.name();
     // An unreachable libvirt must not hide a usage error where no VM has mirrors.
     if (vm == null
-        && VmDirectory.of(context.varve()).list().stream()
+        && context.internals().vmDirectory().list().stream()
             .anyMatch(each -> mirrors.settings(each.name()).isPresent())) {
       vm = mirrors.domain(address).map(Mirrors.Domain::vm).orElse(null);
     }
@@ -203,7 +201,8 @@ record MirrorSteps(
 
   /// For a domain that is about to be adopted.
   static void recommend(ProtectionPlan plan, String domain, OperationContext context) {
-    EngineViews.of(context.varve())
+    context
+        .internals()
         .mirrors()
         .domain(VmAddresses.LIBVIRT + domain)
         .map(Mirrors.Domain::manager)
@@ -237,7 +236,7 @@ record MirrorSteps(
         ProtectionPart.DISKS,
         text,
         () -> {
-          EngineViews.of(context.varve()).mirrors().enable(address, successorOf, settings, false);
+          context.internals().mirrors().enable(address, successorOf, settings, false);
 
           return text;
         });

@@ -207,7 +207,7 @@ final class PolicyChange {
       return plan.run(request.dryRun());
     }
 
-    VmDirectory directory = VmDirectory.of(context.varve());
+    VmDirectory directory = context.internals().vmDirectory();
     membership.begin(directory.id(plan.vm()).orElse(null));
     ProtectionReport report = plan.run(false);
     Policy actual = resolver.stored(plan.vm());

@@ -9,12 +9,8 @@ import io.varve.api.protection.SettingOrigin;
 import io.varve.api.protection.VmPolicy;
 import io.varve.engine.model.Schedule;
 import io.varve.engine.model.ScheduleSubject;
-import io.varve.engine.view.EngineViews;
 import io.varve.engine.view.Mirrors;
 import io.varve.engine.view.VmDirectory;
-import io.varve.engine.view.VmIntakes;
-import io.varve.engine.view.VmSchedules;
-import io.varve.engine.vm.VmRollbacks;
 import io.varve.ops.OperationContext;
 import io.varve.ops.machine.UncoveredDisks;
 import io.varve.ops.machine.VmResults;
@@ -55,11 +51,11 @@ record PolicyResolver(OperationContext context) {
   }
 
   private Mirrors mirrors() {
-    return EngineViews.of(context.varve()).mirrors();
+    return context.internals().mirrors();
   }
 
   private VmDirectory directory() {
-    return VmDirectory.of(context.varve());
+    return context.internals().vmDirectory();
   }
 
   boolean isRegistered(String vm) {
@@ -144,7 +140,7 @@ record PolicyResolver(OperationContext context) {
       values.put(
           ProtectionSetting.EXCLUDE,
           UncoveredDisks.exclusions(context, vm).stream().map(PolicyResolver::label).toList());
-      if (VmIntakes.of(context.varve()).isAutomatic(vm)) {
+      if (context.internals().intakes().isAutomatic(vm)) {
         values.put(ProtectionSetting.TAKE_IN, List.of("auto"));
       }
     }
@@ -184,7 +180,7 @@ record PolicyResolver(OperationContext context) {
     boolean owned =
         vm != null
             && mirrors().settings(vm).isEmpty()
-            && !VmResults.disksInPools(VmRollbacks.of(context.varve()).inspect(vm)).isEmpty();
+            && !VmResults.disksInPools(context.internals().rollbacks().inspect(vm)).isEmpty();
     return owned == domain.inPools()
         ? null
         : "its disks need a decision; see varve vm protect --help";
@@ -215,7 +211,7 @@ record PolicyResolver(OperationContext context) {
     if (own != null && own.group() != null) {
       // The label still names the VMs that have left the group, or were renamed.
       List<String> members =
-          VmSchedules.of(context.varve()).stored().stream()
+          context.internals().vmSchedules().stored().stream()
               .filter(each -> Objects.equals(own.group(), each.group()))
               .map(each -> each.subject().name())
               .distinct()

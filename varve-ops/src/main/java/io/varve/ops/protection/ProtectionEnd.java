@@ -10,13 +10,9 @@ import io.varve.engine.Varve;
 import io.varve.engine.model.Schedule;
 import io.varve.engine.model.ScheduleSubject;
 import io.varve.engine.model.VmView;
-import io.varve.engine.recovery.Verifications;
-import io.varve.engine.view.EngineViews;
+import io.varve.engine.view.Internals;
 import io.varve.engine.view.Mirrors;
 import io.varve.engine.view.VmDirectory;
-import io.varve.engine.view.VmIntakes;
-import io.varve.engine.view.VmSchedules;
-import io.varve.engine.vm.VmRollbacks;
 import io.varve.ops.Addresses;
 import io.varve.ops.CopyKind;
 import io.varve.ops.OperationContext;
@@ -37,7 +33,7 @@ final class ProtectionEnd {
     String vm = request.vm();
     ProtectionPlan plan = plan(vm, context);
     if (!request.dryRun()) {
-      VmDirectory directory = VmDirectory.of(context.varve());
+      VmDirectory directory = context.internals().vmDirectory();
       UUID id =
           directory.suspended().stream()
               .filter(each -> each.name().equals(vm))
@@ -52,12 +48,12 @@ final class ProtectionEnd {
 
   static ProtectionPlan plan(String vm, OperationContext context) {
     Varve varve = context.varve();
-    for (VmDirectory.Suspended each : VmDirectory.of(varve).suspended()) {
+    for (VmDirectory.Suspended each : Internals.of(varve).vmDirectory().suspended()) {
       if (each.name().equals(vm)) {
         return ofRemoved(each, context);
       }
     }
-    VmView view = VmRollbacks.of(varve).inspect(vm);
+    VmView view = Internals.of(varve).rollbacks().inspect(vm);
     VmResults.pools(view).forEach(context::concerns);
     ProtectionRecords current = ProtectionRecords.of(varve, vm);
     ProtectionPlan plan = new ProtectionPlan(vm);
@@ -78,10 +74,10 @@ final class ProtectionEnd {
             return "removed; its snapshots stay until you delete them";
           });
     }
-    if (VmIntakes.of(varve).isAutomatic(vm)) {
+    if (Internals.of(varve).intakes().isAutomatic(vm)) {
       IntakeStep.add(context, plan, "manual", true, false);
     }
-    Mirrors mirrors = EngineViews.of(varve).mirrors();
+    Mirrors mirrors = Internals.of(varve).mirrors();
     if (mirrors.settings(vm).isPresent()) {
       plan.attempt(
           ProtectionPart.DISKS,
@@ -105,7 +101,7 @@ final class ProtectionEnd {
         ProtectionPart.SCHEDULE,
         "end what is suspended: " + parts,
         () -> {
-          VmDirectory.of(varve).endSuspended(vm.name());
+          Internals.of(varve).vmDirectory().endSuspended(vm.name());
           return "ended " + parts;
         });
     return plan;
@@ -116,7 +112,7 @@ final class ProtectionEnd {
         ProtectionPart.BOOT_TEST,
         "stop the boot tests",
         () -> {
-          Verifications.of(context.varve()).unschedule(plan.vm());
+          context.internals().verifications().unschedule(plan.vm());
           return "stopped";
         });
   }
@@ -133,7 +129,7 @@ final class ProtectionEnd {
 
   private static void noteWhatRemains(ProtectionPlan plan, Varve varve, VmView vm) {
     List<String> disks = VmResults.disksInPools(vm);
-    for (Schedule schedule : VmSchedules.of(varve).stored()) {
+    for (Schedule schedule : Internals.of(varve).vmSchedules().stored()) {
       ScheduleSubject subject = schedule.subject();
       boolean applies =
           switch (subject.kind()) {

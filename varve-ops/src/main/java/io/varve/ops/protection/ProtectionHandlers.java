@@ -4,7 +4,6 @@ package io.varve.ops.protection;
 import io.varve.api.Permission;
 import io.varve.api.protection.Domain;
 import io.varve.api.protection.ProtectionOperations;
-import io.varve.engine.view.Hypervisors;
 import io.varve.ops.Handlers;
 import io.varve.ops.OperationContext;
 import io.varve.ops.system.Overviews;
@@ -35,7 +34,7 @@ public final class ProtectionHandlers {
   }
 
   private static List<Domain> domains(OperationContext context) {
-    return Hypervisors.of(context.varve()).unregistered().stream()
+    return context.internals().hypervisors().unregistered().stream()
         .map(address -> new Domain(address.substring(VmAddresses.LIBVIRT.length())))
         .toList();
   }

@@ -12,7 +12,6 @@ import io.varve.api.schedule.SetSchedule;
 import io.varve.api.scrub.SetScrubSchedule;
 import io.varve.api.vm.ExcludedDisk;
 import io.varve.engine.Varve;
-import io.varve.engine.integrity.Integrity;
 import io.varve.engine.model.AwayLimits;
 import io.varve.engine.model.FailureCause;
 import io.varve.engine.model.HistoryPolicy;
@@ -24,11 +23,7 @@ import io.varve.engine.model.ScheduleSubject;
 import io.varve.engine.model.UpkeepEvent;
 import io.varve.engine.model.VmSnapshotView;
 import io.varve.engine.model.VmView;
-import io.varve.engine.view.EngineViews;
-import io.varve.engine.view.Hypervisors;
-import io.varve.engine.view.VmDirectory;
-import io.varve.engine.view.VmSchedules;
-import io.varve.engine.vm.VmRollbacks;
+import io.varve.engine.view.Internals;
 import io.varve.ops.Addresses;
 import io.varve.ops.ByteSize;
 import io.varve.ops.Enums;
@@ -237,7 +232,7 @@ final class ProtectionPlanner {
       return request.pool();
     }
     List<String> others =
-        EngineViews.of(varve).poolNames().stream()
+        Internals.of(varve).poolNames().stream()
             .filter(name -> !request.to().contains(name))
             .toList();
     return others.size() == 1 && !new CopyPlacement(context).isBackupPool(others.getFirst())
@@ -266,15 +261,15 @@ final class ProtectionPlanner {
     List<ScheduleSubject> pools = pools().stream().map(ScheduleSubject::pool).toList();
     return (own == null || own.keep().isNone())
         && (!current.to().isEmpty()
-            || VmSchedules.of(varve).stored().stream()
+            || Internals.of(varve).vmSchedules().stored().stream()
                 .anyMatch(each -> pools.contains(each.subject()) && !each.keep().isNone())
             || varve.copies().list((_, why) -> context.warn(why.reason())).stream()
                 .anyMatch(each -> each.following() && disks.contains(each.disk())));
   }
 
   private @Nullable VmView registered(String name) {
-    return VmDirectory.of(varve).list().stream().anyMatch(vm -> vm.name().equals(name))
-        ? VmRollbacks.of(varve).inspect(name)
+    return Internals.of(varve).vmDirectory().list().stream().anyMatch(vm -> vm.name().equals(name))
+        ? Internals.of(varve).rollbacks().inspect(name)
         : null;
   }
 
@@ -318,7 +313,7 @@ final class ProtectionPlanner {
   /// A domain may have been renamed in libvirt, and another one created under its name.
   private void requireUnambiguous(VmView vm) {
     if (VmAddresses.isLibvirt(vm.address()) && vm.problem() == null) {
-      for (String other : Hypervisors.of(varve).unregistered()) {
+      for (String other : Internals.of(varve).hypervisors().unregistered()) {
         if (other.equals(VmAddresses.LIBVIRT + vm.name()) || other.endsWith("#" + vm.name())) {
           throw ProtectionPlan.failure(
               "'%s' is the name of a registered VM, and of a different libvirt domain"
@@ -424,14 +419,14 @@ final class ProtectionPlanner {
   /// Covers the destinations on this host too. A backup host has its own scrub.
   private void scrub(ProtectionPlan plan, ProtectionRecords current) {
     List<String> destinations = request.to().isEmpty() ? current.to() : request.to();
-    for (PoolView view : EngineViews.of(varve).poolsWithoutSpace()) {
+    for (PoolView view : Internals.of(varve).poolsWithoutSpace()) {
       String pool = view.name();
       if (view.kind() != PoolKind.VIRTUAL
           || view.problem() != null
           || !(pools().contains(pool) || destinations.contains(pool))) {
         continue;
       }
-      if (Integrity.of(varve).status(pool).schedule() == null) {
+      if (Internals.of(varve).integrity().status(pool).schedule() == null) {
         String text = "verify the checksums of pool %s every %s".formatted(pool, SCRUB_INTERVAL);
         plan.attempt(
             ProtectionPart.SCRUB,
@@ -465,7 +460,8 @@ final class ProtectionPlanner {
 
   private String snapshot(ProtectionPlan plan) {
     List<UpkeepEvent> events = new ArrayList<>();
-    VmSchedules.of(varve)
+    Internals.of(varve)
+        .vmSchedules()
         .runFor(plan.vm(), events::add, SharedUpkeep.snapshotHooks(context, context::warn));
     List<Failure> failures =
         events.stream()
@@ -484,9 +480,9 @@ final class ProtectionPlanner {
     if (!failures.isEmpty()) {
       throw ProtectionPlan.failure(failures.getFirst().message(), failures.getFirst().cure());
     }
-    if (EngineViews.of(varve).mirrors().settings(plan.vm()).isPresent()) {
+    if (Internals.of(varve).mirrors().settings(plan.vm()).isPresent()) {
       // Excluding a disk, or including it again, makes no scheduled snapshot due.
-      VmView vm = VmRollbacks.of(varve).inspect(plan.vm());
+      VmView vm = Internals.of(varve).rollbacks().inspect(plan.vm());
       VmSnapshotView newest = vm.snapshots().isEmpty() ? null : vm.snapshots().getLast();
       if (newest != null && !(newest.excluded().isEmpty() && newest.detached().isEmpty())) {
         return DiskRemoval.takeSnapshot(context, vm, "disks");

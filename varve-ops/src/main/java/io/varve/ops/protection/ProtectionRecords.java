@@ -8,10 +8,9 @@ import io.varve.engine.model.HistoryPolicy;
 import io.varve.engine.model.Schedule;
 import io.varve.engine.model.ScheduleSubject;
 import io.varve.engine.recovery.Verifications;
-import io.varve.engine.view.EngineViews;
+import io.varve.engine.view.Internals;
 import io.varve.engine.view.Mirrors;
 import io.varve.engine.view.VmDirectory;
-import io.varve.engine.view.VmSchedules;
 import java.util.EnumMap;
 import java.util.List;
 import java.util.Map;
@@ -35,22 +34,26 @@ record ProtectionRecords(
   static final String EVERY = "every ";
 
   static ProtectionRecords of(Varve varve, String vm) {
-    List<Schedule> schedules = VmSchedules.of(varve).stored(vm);
+    List<Schedule> schedules = Internals.of(varve).vmSchedules().stored(vm);
     List<String> disks =
-        VmDirectory.of(varve).find(vm).map(VmDirectory.Listing::disks).orElse(List.of());
+        Internals.of(varve)
+            .vmDirectory()
+            .find(vm)
+            .map(VmDirectory.Listing::disks)
+            .orElse(List.of());
     return new ProtectionRecords(
         schedules.stream()
             .filter(each -> each.subject().equals(ScheduleSubject.vm(vm)))
             .findFirst()
             .orElse(null),
-        VmDirectory.of(varve).destinations(vm),
-        Verifications.of(varve).schedules().stream()
+        Internals.of(varve).vmDirectory().destinations(vm),
+        Internals.of(varve).verifications().schedules().stream()
             .filter(each -> each.spec().subject().equals(vm))
             .findFirst()
             .orElse(null),
         disks,
         schedules.stream().filter(each -> concerns(each.subject(), disks)).toList(),
-        EngineViews.of(varve).mirrors().settings(vm).orElse(null));
+        Internals.of(varve).mirrors().settings(vm).orElse(null));
   }
 
   private static boolean concerns(ScheduleSubject subject, List<String> disks) {
@@ -73,7 +76,7 @@ record ProtectionRecords(
   /// The schedules of single disks, which take precedence over that of their VM.
   static List<Schedule> ofDisks(Varve varve, List<String> disks) {
     return ofDisks(
-        VmSchedules.of(varve).stored().stream()
+        Internals.of(varve).vmSchedules().stored().stream()
             .filter(each -> concerns(each.subject(), disks))
             .toList());
   }

@@ -16,7 +16,6 @@ import io.varve.engine.StoreException;
 import io.varve.engine.VarveException;
 import io.varve.engine.model.AwayLimits;
 import io.varve.engine.model.TimeSpan;
-import io.varve.engine.view.EngineViews;
 import io.varve.ops.ByteSize;
 import io.varve.ops.CopyKind;
 import io.varve.ops.OperationContext;
@@ -193,7 +192,7 @@ record ReplicaSteps(
     Copies copies = context.varve().copies();
     boolean added = copies.follow(what, to, true);
     // The transfer would repeat a read that has just failed.
-    if (EngineViews.of(context.varve()).mirrors().settings(plan.vm()).isPresent()
+    if (context.internals().mirrors().settings(plan.vm()).isPresent()
         && context.varve().vms().show(plan.vm()).snapshots().isEmpty()) {
       throw ProtectionPlan.failure(
           "there is no snapshot to send to " + to, "Upkeep sends the first one.");

@@ -11,7 +11,6 @@ import io.varve.engine.model.Cadence;
 import io.varve.engine.model.Count;
 import io.varve.engine.model.HistoryPolicy;
 import io.varve.engine.model.Keep;
-import io.varve.engine.view.VmDirectory;
 import io.varve.engine.view.VmSchedules;
 import io.varve.ops.OperationContext;
 import io.varve.ops.Problems;
@@ -42,7 +41,7 @@ record RetentionEffects(
     boolean newKeep = before.schedule() == null || !before.schedule().keep().equals(keep);
     // Without offloading, the snapshots that still wait for a destination expire.
     if (newKeep || (before.history().offload() && !history.offload())) {
-      VmSchedules.Expiry own = VmSchedules.of(context.varve()).expiry(disks, keep);
+      VmSchedules.Expiry own = context.internals().vmSchedules().expiry(disks, keep);
       if (newKeep ? own.stored() > 0 : own.deleted() > 0) {
         report(null, keep, own);
       }
@@ -83,7 +82,7 @@ record RetentionEffects(
 
   private void replica(Destination to, Keep keep, @Nullable Keep destKeep) {
     ReplicaRetention retention =
-        new ReplicaRetention(context.varve(), VmSchedules.of(context.varve()).stored());
+        new ReplicaRetention(context.varve(), context.internals().vmSchedules().stored());
     List<String> replicas = disks.stream().map(disk -> retention.address(disk, to)).toList();
     if (destKeep == null) {
       replicas.stream()
@@ -97,7 +96,7 @@ record RetentionEffects(
                       .formatted(each.subject().argument(), each.keep().union(keep))));
     } else if (!destKeep.isNone()
         && !replicas.stream().map(retention::rule).allMatch(destKeep::equals)) {
-      report(to, destKeep, VmSchedules.of(context.varve()).expiry(replicas, destKeep));
+      report(to, destKeep, context.internals().vmSchedules().expiry(replicas, destKeep));
     }
   }
 
@@ -121,7 +120,7 @@ record RetentionEffects(
       return;
     }
     if (destKeep != null) {
-      Set<UUID> detached = VmDirectory.of(context.varve()).detachedDisks(plan.vm()).keySet();
+      Set<UUID> detached = context.internals().vmDirectory().detachedDisks(plan.vm()).keySet();
       List<Backup> expired =
           new BackupExpiry(destKeep, detached, ZoneId.systemDefault())
               .expired(history, context.clock().instant());

@@ -13,7 +13,6 @@ import io.varve.engine.model.Schedule;
 import io.varve.engine.model.VmStatus;
 import io.varve.engine.model.VmView;
 import io.varve.engine.replica.Replicas;
-import io.varve.engine.view.Hypervisors;
 import io.varve.engine.view.VmDirectory;
 import io.varve.engine.vm.VmLink;
 import io.varve.ops.ByteSize;
@@ -42,7 +41,7 @@ public record SettingsCapture(OperationContext context) {
       return null;
     }
     try {
-      VmDirectory.Guest guest = VmDirectory.of(context.varve()).guest(vm.name()).orElse(null);
+      VmDirectory.Guest guest = context.internals().vmDirectory().guest(vm.name()).orElse(null);
       String text = guest == null ? null : ApiJson.compact(read(vm, guest.address(), to, followed));
       if (text == null
           || text.getBytes(StandardCharsets.UTF_8).length <= Replicas.Settings.MAX_BYTES) {
@@ -64,7 +63,7 @@ public record SettingsCapture(OperationContext context) {
 
   private HostSettings read(VmView vm, String address, String to, boolean followed)
       throws IOException {
-    VmLink.Surroundings domain = Hypervisors.of(context.varve()).surroundings(vm.name());
+    VmLink.Surroundings domain = context.internals().hypervisors().surroundings(vm.name());
     PolicyResolver.Resolved now = new PolicyResolver(context).of(vm.name(), false);
     Policy policy = withIndirect(now, followed ? List.of(to) : List.of());
     Map<String, List<String>> values = new TreeMap<>();
@@ -85,7 +84,7 @@ public record SettingsCapture(OperationContext context) {
     Schedule schedule = now.records().schedule();
     return new HostSettings(
         HostSettings.FORMAT,
-        Hypervisors.of(context.varve()).hostName(),
+        context.internals().hypervisors().hostName(),
         to,
         domain.uuid(),
         vm.status() != VmStatus.OFF,

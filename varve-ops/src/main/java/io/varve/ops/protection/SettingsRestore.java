@@ -20,7 +20,6 @@ import io.varve.engine.CancelledException;
 import io.varve.engine.VarveException;
 import io.varve.engine.model.AwayLimits;
 import io.varve.engine.model.Schedule;
-import io.varve.engine.shared.SharedPools;
 import io.varve.engine.view.VmDirectory;
 import io.varve.ops.Enums;
 import io.varve.ops.OperationContext;
@@ -118,7 +117,7 @@ public final class SettingsRestore {
     }
     // The source can claim the UUID of a VM that this host protects.
     UUID owner = store.member(old.domain()).map(HostRules.Member::vm).orElse(null);
-    VmDirectory vms = VmDirectory.of(context.varve());
+    VmDirectory vms = context.internals().vmDirectory();
     if (owner == null
         || vms.list().stream().noneMatch(each -> vms.id(each.name()).equals(Optional.of(owner)))) {
       store.record(old.domain(), RESERVED);
@@ -129,7 +128,7 @@ public final class SettingsRestore {
   /// write to the source.
   public void reserve(String vm) throws IOException {
     String domain =
-        VmDirectory.of(context.varve()).guest(vm).map(VmDirectory.Guest::uuid).orElse(null);
+        context.internals().vmDirectory().guest(vm).map(VmDirectory.Guest::uuid).orElse(null);
     if (!request.dryRun() && domain != null && store.rule().isPresent() && isUnprotected(vm)) {
       store.record(domain, RESERVED);
     }
@@ -248,7 +247,7 @@ public final class SettingsRestore {
     if (group == null || schedule == null || schedule.group() != null) {
       return;
     }
-    if (SharedPools.of(context.varve()).list().stream()
+    if (context.internals().sharedPools().list().stream()
         .anyMatch(pool -> pool.name().equals(request.pool()))) {
       context.warn(
           "VM '%s' leaves the group %s: a shared pool has no scheduled group snapshots"

@@ -7,7 +7,7 @@ import io.varve.engine.model.PoolView;
 import io.varve.engine.model.QuorumProfile;
 import io.varve.engine.policy.Verb;
 import io.varve.engine.policy.Verdict;
-import io.varve.engine.view.EngineViews;
+import io.varve.engine.view.Internals;
 import io.varve.image.words.ShellWord;
 import io.varve.ops.OperationContext;
 import io.varve.ops.machine.VmResults;
@@ -25,7 +25,7 @@ final class StorageAdvice {
   /// @param names the pools that have the VM's disks, or are to get them
   /// @param libvirt the VM is a libvirt domain, so its disks can be mirrored
   static void require(OperationContext context, String vm, List<String> names, boolean libvirt) {
-    List<PoolView> all = EngineViews.of(context.varve()).poolsWithoutSpace();
+    List<PoolView> all = context.internals().poolsWithoutSpace();
     for (PoolView pool : all) {
       Verdict storage = pool.verbs().get(Verb.STORAGE_SNAPSHOT);
       if (!names.contains(pool.name()) || storage == null || storage.allowed()) {
@@ -62,7 +62,7 @@ final class StorageAdvice {
   ///
   /// @param domain null unless it is a libvirt domain
   static String withoutDisks(OperationContext context, String vm, @Nullable String domain) {
-    EngineViews views = EngineViews.of(context.varve());
+    Internals views = context.internals();
     return domain != null
             && views
                 .mirrors()

@@ -5,7 +5,6 @@ import io.varve.api.vm.ListVms;
 import io.varve.api.vm.Vm;
 import io.varve.api.vm.VmList;
 import io.varve.api.vm.VmOperations;
-import io.varve.engine.view.VmDirectory;
 import io.varve.ops.Handlers;
 import io.varve.ops.NameFilter;
 import io.varve.ops.OperationContext;
@@ -49,7 +48,7 @@ public final class VmListing {
   private static List<Vm> withProtection(List<Vm> vms, OperationContext context) {
     ProtectionIndex index = ProtectionIndex.ofSettings(context);
     Map<String, List<String>> disks = new HashMap<>();
-    VmDirectory.of(context.varve()).list().forEach(vm -> disks.put(vm.name(), vm.disks()));
+    context.internals().vmDirectory().list().forEach(vm -> disks.put(vm.name(), vm.disks()));
     return vms.stream()
         .map(vm -> vm.withProtection(index.of(vm.name(), disks.getOrDefault(vm.name(), List.of()))))
         .toList();

@@ -10,7 +10,6 @@ import io.varve.engine.replica.ReplicaDisk;
 import io.varve.engine.replica.ReplicaInventory;
 import io.varve.engine.replica.ReplicaReader;
 import io.varve.engine.replica.ReplicaSnapshot;
-import io.varve.engine.view.EngineViews;
 import io.varve.ops.OperationContext;
 import io.varve.ops.peer.Destination;
 import io.varve.ops.peer.ReplicaLinks;
@@ -33,7 +32,7 @@ final class RestorableVms {
     List<String> sources =
         request.source() != null
             ? List.of(request.source())
-            : EngineViews.of(context.varve()).poolsWithoutSpace().stream()
+            : context.internals().poolsWithoutSpace().stream()
                 .filter(pool -> pool.kind() == PoolKind.VIRTUAL && pool.problem() == null)
                 .map(PoolView::name)
                 .toList();

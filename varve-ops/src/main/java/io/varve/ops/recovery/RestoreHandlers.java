@@ -16,7 +16,6 @@ import io.varve.engine.ProblemCode;
 import io.varve.engine.recovery.Restores;
 import io.varve.engine.recovery.Restores.Mode;
 import io.varve.engine.replica.ReplicaReader;
-import io.varve.engine.view.EngineViews;
 import io.varve.ops.Handlers;
 import io.varve.ops.OperationContext;
 import io.varve.ops.machine.VmResults;
@@ -43,7 +42,7 @@ public final class RestoreHandlers {
     handlers.add(
         RestoreOperations.LIST,
         (_, context) ->
-            Restores.of(context.varve()).pending().stream().map(RestoreHandlers::of).toList());
+            context.internals().restores().pending().stream().map(RestoreHandlers::of).toList());
     handlers.add(RestoreOperations.LIST_VMS, RestorableVms::list);
     handlers.add(RestoreOperations.RESUME, RestoreHandlers::resume);
     handlers.add(RestoreOperations.ABORT, RestoreHandlers::abort);
@@ -104,7 +103,7 @@ public final class RestoreHandlers {
             .target(target(request))
             .build();
     Restores.Spec spec = amend.apply(requested);
-    Restores restores = Restores.of(context.varve());
+    Restores restores = context.internals().restores();
     Links links = new Links(context, spec, request.interactive());
     if (request.failback() && (request.live() || request.as() != null)) {
       throw ApiException.usage(
@@ -133,7 +132,7 @@ public final class RestoreHandlers {
             "VM '%s' is not registered, so its mirrors need a pool".formatted(vm),
             "name one with `pool`");
       }
-      Restores.Place own = Restores.of(context.varve()).placeOf(vm);
+      Restores.Place own = context.internals().restores().placeOf(vm);
       context.concerns(own.pool());
       return new Restores.Place(
           own.pool(), request.libvirt() == null ? own.libvirt() : request.libvirt());
@@ -150,7 +149,7 @@ public final class RestoreHandlers {
           "`replace` excludes `failback`, `disksOnly` and `as`",
           "omit them, or restore into new disks");
     }
-    Restores.Place own = Restores.of(context.varve()).placeOf(vm);
+    Restores.Place own = context.internals().restores().placeOf(vm);
     if (given != null && !given.equals(own.pool())) {
       throw ApiException.usage(
           "`replace` restores VM '%s' in its own pool '%s'".formatted(vm, own.pool()),
@@ -169,7 +168,7 @@ public final class RestoreHandlers {
   private static SelectedBackup backup(
       RestoreVm request, String repository, String vm, String pool, OperationContext context)
       throws IOException {
-    for (Restores.Pending pending : Restores.of(context.varve()).interrupted()) {
+    for (Restores.Pending pending : context.internals().restores().interrupted()) {
       Restores.Spec spec = Objects.requireNonNull(pending.spec());
       SelectedBackup begun = SelectedBackup.parse(spec.source());
       if (begun != null
@@ -235,12 +234,12 @@ public final class RestoreHandlers {
           "Repeat its varve vm restore command, which continues it.");
     }
     return of(
-        spec, Restores.of(context.varve()).restore(spec, new Links(context, spec, false), false));
+        spec, context.internals().restores().restore(spec, new Links(context, spec, false), false));
   }
 
   private static PendingRestore abort(RestoreRequest request, OperationContext context) {
     Restores.Pending pending = find(request, context);
-    Restores restores = Restores.of(context.varve());
+    Restores restores = context.internals().restores();
     Restores.Spec spec = pending.spec();
     if (spec == null) {
       restores.abort(pending);
@@ -252,7 +251,7 @@ public final class RestoreHandlers {
 
   private static Restores.Pending find(RestoreRequest request, OperationContext context) {
     List<Restores.Pending> matches =
-        Restores.of(context.varve()).pending().stream()
+        context.internals().restores().pending().stream()
             .filter(each -> each.name().equals(request.name()))
             .filter(each -> request.pool() == null || each.pool().equals(request.pool()))
             .toList();
@@ -290,7 +289,7 @@ public final class RestoreHandlers {
       }
       if (spec.target() == Restores.Target.ORIGINAL_IMAGES
           && spec.source().equals(spec.pool())
-          && EngineViews.of(context.varve()).mirrors().settings(spec.name()).isPresent()) {
+          && context.internals().mirrors().settings(spec.name()).isPresent()) {
         return ReplicaLinks.readOriginals(context, Destination.parse(spec.source()));
       }
       // A live restore reconnects while nobody watches.

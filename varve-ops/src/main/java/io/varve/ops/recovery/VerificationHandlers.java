@@ -61,7 +61,9 @@ public final class VerificationHandlers {
             RestoreHandlers.devices(request.exclude()),
             repository(request.repository(), request.pool()));
     Verifications.Outcome outcome =
-        Verifications.of(context.varve())
+        context
+            .internals()
+            .verifications()
             .verify(spec, request.snapshot(), new BackupVerification(context));
     Verifications.Result result = outcome.result();
     context.concerns(result.pool());
@@ -95,7 +97,7 @@ public final class VerificationHandlers {
   private static VerificationList list(ListVerifications request, OperationContext context) {
     NameFilter filter = new NameFilter(request.match());
     return new VerificationList(
-        Verifications.of(context.varve()).results().stream()
+        context.internals().verifications().results().stream()
             .filter(result -> filter.matches(result.vm()))
             .map(each -> of(each, context))
             .toList(),
@@ -106,7 +108,7 @@ public final class VerificationHandlers {
   /// name one of them.
   public static List<VerificationSchedule> schedules(OperationContext context) {
     Collection<String> pools = context.caller().pools();
-    return Verifications.of(context.varve()).schedules().stream()
+    return context.internals().verifications().schedules().stream()
         .map(each -> of(each, context))
         .filter(each -> pools.isEmpty() || (each.pool() != null && pools.contains(each.pool())))
         .toList();
@@ -117,7 +119,12 @@ public final class VerificationHandlers {
   public static @Nullable DrillSummary lastDrill(OperationContext context) {
     return context.caller().isLimitedToPools()
         ? null
-        : Verifications.of(context.varve()).lastDrill().map(VerificationHandlers::of).orElse(null);
+        : context
+            .internals()
+            .verifications()
+            .lastDrill()
+            .map(VerificationHandlers::of)
+            .orElse(null);
   }
 
   public static DrillSummary of(Drill.Summary drill) {
@@ -139,7 +146,7 @@ public final class VerificationHandlers {
   public static List<Verification> latest(OperationContext context) {
     Instant limit = context.clock().instant().plus(CLOCK_SKEW);
     Map<List<String>, Verification> latest = new LinkedHashMap<>();
-    for (Verifications.Result result : Verifications.of(context.varve()).results()) {
+    for (Verifications.Result result : context.internals().verifications().results()) {
       latest.merge(
           List.of(result.pool(), result.vm()),
           of(result, context),
@@ -151,7 +158,7 @@ public final class VerificationHandlers {
 
   /// The results for snapshots of these disks.
   public static List<Verification> ofDisks(OperationContext context, List<String> disks) {
-    return Verifications.of(context.varve()).results().stream()
+    return context.internals().verifications().results().stream()
         .filter(result -> disks.contains(result.disk()))
         .map(each -> of(each, context))
         .toList();
@@ -175,7 +182,7 @@ public final class VerificationHandlers {
             RestoreHandlers.devices(request.exclude()),
             repository(request.repository(), request.pool()));
     return of(
-        Verifications.of(context.varve()).schedule(spec, every, new BackupVerification(context)),
+        context.internals().verifications().schedule(spec, every, new BackupVerification(context)),
         context);
   }
 
@@ -191,7 +198,7 @@ public final class VerificationHandlers {
                     ProblemCode.VM_NOT_FOUND,
                     "no boot test of '" + subject + "' is scheduled",
                     "List the schedules: varve vm verify --list"));
-    Verifications.of(context.varve()).unschedule(subject);
+    context.internals().verifications().unschedule(subject);
     return schedule;
   }
 

@@ -5,7 +5,6 @@ import io.varve.api.relocate.IntakeReport;
 import io.varve.api.relocate.IntakeSnapshot;
 import io.varve.api.relocate.RelocateOperations;
 import io.varve.api.relocate.TakeInVm;
-import io.varve.engine.view.EngineViews;
 import io.varve.engine.view.VmIntakes;
 import io.varve.engine.view.VmIntakes.Mode;
 import io.varve.ops.OperationContext;
@@ -17,11 +16,11 @@ final class IntakeHandler {
 
   static IntakeReport takeIn(TakeInVm request, OperationContext context) {
     String vm = request.vm();
-    List<String> pools = EngineViews.of(context.varve()).poolsOfVm(vm);
+    List<String> pools = context.internals().poolsOfVm(vm);
     pools.forEach(context::concerns);
     Mode mode =
         request.dryRun() ? Mode.DRY_RUN : request.allowLoss() ? Mode.ALLOW_LOSS : Mode.LOSSLESS;
-    VmIntakes.Result result = VmIntakes.of(context.varve()).takeIn(vm, mode);
+    VmIntakes.Result result = context.internals().intakes().takeIn(vm, mode);
     if (!request.dryRun()) {
       result
           .snapshots()

@@ -15,8 +15,6 @@ import io.varve.engine.Relocations;
 import io.varve.engine.model.DiskView;
 import io.varve.engine.model.Relocation;
 import io.varve.engine.model.VmAdoptSpec;
-import io.varve.engine.view.EngineViews;
-import io.varve.engine.view.Hypervisors;
 import io.varve.engine.view.Mirrors;
 import io.varve.image.words.ShellWord;
 import io.varve.ops.Addresses;
@@ -71,12 +69,14 @@ public final class RelocateHandlers {
 
   private static String pool(AdoptVm request, OperationContext context) {
     String pool = request.pool();
-    List<String> all = EngineViews.of(context.varve()).poolNames();
+    List<String> all = context.internals().poolNames();
     boolean onlyBackups =
         pool == null && all.size() == 1 && new CopyPlacement(context).isBackupPool(all.getFirst());
     if (pool == null && (all.size() > 1 || onlyBackups)) {
       pool =
-          Hypervisors.of(context.varve())
+          context
+              .internals()
+              .hypervisors()
               .poolOf(VmAddresses.LIBVIRT + request.domain())
               .orElse(null);
     }
@@ -92,7 +92,7 @@ public final class RelocateHandlers {
   public static String poolOrOnly(@Nullable String requested, OperationContext context) {
     String pool = requested;
     if (pool == null) {
-      List<String> pools = EngineViews.of(context.varve()).poolNames();
+      List<String> pools = context.internals().poolNames();
       if (pools.size() != 1) {
         throw ApiException.usage(
             "`pool` is missing",

@@ -13,9 +13,6 @@ import io.varve.engine.model.Keep;
 import io.varve.engine.model.Schedule;
 import io.varve.engine.model.ScheduleSubject;
 import io.varve.engine.replica.BackupTarget;
-import io.varve.engine.replica.Replicas;
-import io.varve.engine.view.VmDirectory;
-import io.varve.engine.view.VmSchedules;
 import io.varve.ops.OperationContext;
 import java.io.IOException;
 import java.time.ZoneId;
@@ -113,7 +110,7 @@ public final class RepositoryTarget implements BackupTarget, AutoCloseable {
       public Set<UUID> detachedDisks() {
         return source.state() == null
             ? Set.of()
-            : VmDirectory.of(context.varve()).detachedDisks(source.name()).keySet();
+            : context.internals().vmDirectory().detachedDisks(source.name()).keySet();
       }
     };
   }
@@ -157,13 +154,15 @@ public final class RepositoryTarget implements BackupTarget, AutoCloseable {
   }
 
   private boolean isFollowed(Schedule schedule) {
-    return Replicas.of(context.varve())
+    return context
+        .internals()
+        .replicas()
         .isFollowed(new Copies.Followed(schedule.subject().argument(), label, List.of()));
   }
 
   private @Nullable Schedule scheduleOf(String vm) {
     if (schedules == null) {
-      schedules = VmSchedules.of(context.varve()).stored();
+      schedules = context.internals().vmSchedules().stored();
     }
     return schedules.stream()
         .filter(each -> each.subject().equals(ScheduleSubject.vm(vm)))

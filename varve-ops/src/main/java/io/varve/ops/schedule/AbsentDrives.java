@@ -5,7 +5,6 @@ import io.varve.engine.Names;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.model.FailureCause;
 import io.varve.engine.model.UpkeepEvent;
-import io.varve.engine.view.EngineViews;
 import io.varve.ops.OperationContext;
 import io.varve.ops.copy.Absences;
 import io.varve.ops.copy.LocalDrive;
@@ -59,7 +58,7 @@ final class AbsentDrives {
       return Optional.empty();
     }
     Destination place =
-        EngineViews.of(context.varve()).poolNames().contains(name)
+        context.internals().poolNames().contains(name)
             ? Destination.parse(name)
             : Destination.ofRepository(repository);
     return LocalDrive.absent(context, place).flatMap(_ -> judge(place));

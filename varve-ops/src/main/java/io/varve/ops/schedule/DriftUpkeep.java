@@ -18,7 +18,7 @@ import org.jspecify.annotations.Nullable;
 /// @param pool null for all
 record DriftUpkeep(OperationContext context, @Nullable String pool, UpkeepLog log) {
   void run() throws IOException {
-    for (VmDirectory.Listing vm : VmDirectory.of(context.varve()).list()) {
+    for (VmDirectory.Listing vm : context.internals().vmDirectory().list()) {
       List<String> pools =
           vm.disks().stream()
               .filter(disk -> disk.contains("/"))
@@ -32,7 +32,7 @@ record DriftUpkeep(OperationContext context, @Nullable String pool, UpkeepLog lo
   }
 
   private void run(String vm, List<String> pools) {
-    VmIntakes intakes = VmIntakes.of(context.varve());
+    VmIntakes intakes = context.internals().intakes();
     if (intakes.isAutomatic(vm)) {
       VmIntakes.Result result = intakes.takeIn(vm, VmIntakes.Mode.AUTOMATIC);
       for (VmIntakes.Snapshot each : result.snapshots()) {

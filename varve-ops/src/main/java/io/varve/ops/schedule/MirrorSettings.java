@@ -4,7 +4,6 @@ package io.varve.ops.schedule;
 import io.varve.engine.CancelledException;
 import io.varve.engine.VarveException;
 import io.varve.engine.model.VmView;
-import io.varve.engine.view.EngineViews;
 import io.varve.engine.view.Mirrors;
 import io.varve.engine.view.VmDirectory;
 import io.varve.ops.Addresses;
@@ -19,9 +18,9 @@ public final class MirrorSettings {
   private MirrorSettings() {}
 
   public static void update(OperationContext context, Predicate<VmDirectory.Listing> selected) {
-    Mirrors mirrors = EngineViews.of(context.varve()).mirrors();
+    Mirrors mirrors = context.internals().mirrors();
     List<VmDirectory.Listing> mirrored =
-        VmDirectory.of(context.varve()).list().stream()
+        context.internals().vmDirectory().list().stream()
             .filter(vm -> selected.test(vm) && mirrors.settings(vm.name()).isPresent())
             .toList();
     if (mirrored.isEmpty()) {

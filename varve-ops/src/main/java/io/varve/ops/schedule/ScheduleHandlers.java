@@ -23,8 +23,6 @@ import io.varve.engine.model.Keep;
 import io.varve.engine.model.PoolView;
 import io.varve.engine.model.Schedule;
 import io.varve.engine.model.ScheduleSubject;
-import io.varve.engine.view.EngineViews;
-import io.varve.engine.view.VmSchedules;
 import io.varve.ops.Enums;
 import io.varve.ops.Handlers;
 import io.varve.ops.NameFilter;
@@ -80,7 +78,7 @@ public final class ScheduleHandlers {
     Schedules schedules = context.varve().schedules();
     ScheduleSubject subject = subject(request.what(), context);
     Schedule before =
-        VmSchedules.of(context.varve()).stored().stream()
+        context.internals().vmSchedules().stored().stream()
             .filter(each -> each.subject().equals(subject))
             .findFirst()
             .orElse(null);
@@ -197,9 +195,7 @@ public final class ScheduleHandlers {
     }
     int failed = 0;
     for (PoolView pool :
-        request.pool() == null
-            ? EngineViews.of(context.varve()).poolsWithoutSpace()
-            : List.<PoolView>of()) {
+        request.pool() == null ? context.internals().poolsWithoutSpace() : List.<PoolView>of()) {
       if (!blocked.pools().contains(pool.name())) {
         failed +=
             new UpkeepTask(new RunUpkeep(pool.name(), false), context).run().exitCode() == 0

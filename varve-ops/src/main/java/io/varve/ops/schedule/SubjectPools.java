@@ -3,7 +3,7 @@ package io.varve.ops.schedule;
 
 import io.varve.engine.Varve;
 import io.varve.engine.model.ScheduleSubject;
-import io.varve.engine.view.VmDirectory;
+import io.varve.engine.view.Internals;
 import io.varve.ops.Addresses;
 import io.varve.ops.machine.VmResults;
 import java.util.List;
@@ -16,7 +16,7 @@ final class SubjectPools {
     return switch (subject.kind()) {
       case POOL, DISK -> List.of(Addresses.pool(subject.name()));
       case VM ->
-          VmDirectory.of(varve).list().stream()
+          Internals.of(varve).vmDirectory().list().stream()
               .filter(vm -> vm.name().equals(subject.name()))
               .flatMap(vm -> VmResults.pools(varve.vms().show(vm.name())).stream())
               .toList();

@@ -13,7 +13,7 @@ import io.varve.engine.model.FailureCause;
 import io.varve.engine.model.JobState;
 import io.varve.engine.model.JobView;
 import io.varve.engine.model.UpkeepEvent;
-import io.varve.engine.view.EngineViews;
+import io.varve.engine.view.Internals;
 import io.varve.engine.view.VmDirectory;
 import io.varve.engine.view.VmSchedules;
 import io.varve.ops.Addresses;
@@ -79,7 +79,7 @@ final class UpkeepTask {
   }
 
   UpkeepReport run(UpkeepPreparation preparation) throws IOException {
-    if (pool != null && !EngineViews.of(varve).poolNames().contains(pool)) {
+    if (pool != null && !Internals.of(varve).poolNames().contains(pool)) {
       // Throws. A mistyped name is no failure to record.
       varve.pools().show(pool);
     }
@@ -149,13 +149,14 @@ final class UpkeepTask {
 
   private List<UpkeepEvent> runSchedules() throws IOException {
     // A long upkeep runs the schedules repeatedly.
-    EngineViews.of(varve).renewHostView();
+    Internals.of(varve).renewHostView();
     if (!dryRun) {
       log.attempt("VMs", new DriftUpkeep(context, pool, log)::run);
     }
     List<UpkeepEvent> events = new ArrayList<>();
     pulls =
-        VmSchedules.of(varve)
+        Internals.of(varve)
+            .vmSchedules()
             .runWithoutPulls(
                 pool,
                 dryRun,
@@ -183,7 +184,7 @@ final class UpkeepTask {
   }
 
   private void reportSuspendedVms() {
-    for (VmDirectory.Suspended vm : VmDirectory.of(context.varve()).suspended()) {
+    for (VmDirectory.Suspended vm : context.internals().vmDirectory().suspended()) {
       String text = vm.describe() + ". " + vm.cure();
       log.report(
           new UpkeepEvent(

@@ -13,8 +13,7 @@ import io.varve.engine.model.UpkeepEvent;
 import io.varve.engine.model.VmView;
 import io.varve.engine.recovery.Verifications;
 import io.varve.engine.replica.Replicas;
-import io.varve.engine.view.EngineViews;
-import io.varve.engine.view.VmDirectory;
+import io.varve.engine.view.Internals;
 import io.varve.engine.view.VmSchedules;
 import io.varve.ops.ByteSize;
 import io.varve.ops.OperationContext;
@@ -237,7 +236,8 @@ final class UpkeepWork implements AutoCloseable {
       log.attempt(
           "VM " + vm,
           () ->
-              VmSchedules.of(varve)
+              Internals.of(varve)
+                  .vmSchedules()
                   .pull(
                       pull,
                       listener.andThen(events::add),
@@ -377,7 +377,7 @@ final class UpkeepWork implements AutoCloseable {
     Stream<String> pools =
         pool != null
             ? Stream.of(pool)
-            : EngineViews.of(varve).poolsWithoutSpace().stream().map(PoolView::name);
+            : Internals.of(varve).poolsWithoutSpace().stream().map(PoolView::name);
     return pools
         .map(name -> maintenance("jobs", name, WorkQueue.SLOW, () -> runJobs(name)))
         .toList();
@@ -420,7 +420,8 @@ final class UpkeepWork implements AutoCloseable {
         "boot tests",
         CHECK_PATIENCE,
         () ->
-            Verifications.of(varve)
+            Internals.of(varve)
+                .verifications()
                 .runDue(pool, this::isReady, new BackupVerification(context), log::scheduled));
   }
 
@@ -433,7 +434,7 @@ final class UpkeepWork implements AutoCloseable {
     Predicate<Task> initial = task -> task.kind() == Kind.INITIAL_TRANSFER;
     if (queue.has(initial)) {
       List<String> disks =
-          VmDirectory.of(varve).list().stream()
+          Internals.of(varve).vmDirectory().list().stream()
               .filter(vm -> vm.name().equals(test.vm()))
               .flatMap(vm -> vm.disks().stream())
               .toList();

@@ -10,7 +10,7 @@ import io.varve.engine.model.Count;
 import io.varve.engine.model.PoolKind;
 import io.varve.engine.model.PoolView;
 import io.varve.engine.model.UpkeepEvent;
-import io.varve.engine.view.EngineViews;
+import io.varve.engine.view.Internals;
 import io.varve.ops.OperationContext;
 import io.varve.ops.hook.Failure;
 import java.time.Duration;
@@ -28,7 +28,7 @@ public final class BackgroundChecksums {
 
   /// The usable pools that have checksums.
   public static List<String> pools(Varve varve) {
-    return EngineViews.of(varve).poolsWithoutSpace().stream()
+    return Internals.of(varve).poolsWithoutSpace().stream()
         .filter(pool -> pool.kind() == PoolKind.VIRTUAL && pool.problem() == null)
         .map(PoolView::name)
         .toList();
@@ -37,7 +37,7 @@ public final class BackgroundChecksums {
   /// Verifies a pool's changed files and computes its missing checksums, at the rate of its scrub
   /// schedule. Returns the failures.
   public static List<String> update(Varve varve, String pool) {
-    Integrity integrity = Integrity.of(varve);
+    Integrity integrity = Internals.of(varve).integrity();
     return integrity.update(spec(pool, integrity.status(pool).schedule())).failed();
   }
 
@@ -49,9 +49,9 @@ public final class BackgroundChecksums {
 
   /// The step of upkeep for one pool.
   public static void upkeep(OperationContext context, String pool, Consumer<UpkeepEvent> events) {
-    ScrubSchedule schedule = Integrity.of(context.varve()).status(pool).schedule();
+    ScrubSchedule schedule = context.internals().integrity().status(pool).schedule();
     if (schedule == null) {
-      ScrubResult result = Integrity.of(context.varve()).update(spec(pool, null));
+      ScrubResult result = context.internals().integrity().update(spec(pool, null));
       result.failed().forEach(text -> events.accept(event(PoolScrubber.failure(pool, text))));
       result.damage().forEach(damage -> events.accept(event(PoolScrubber.failure(pool, damage))));
       return;

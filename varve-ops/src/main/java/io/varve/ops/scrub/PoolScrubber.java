@@ -29,7 +29,7 @@ final class PoolScrubber {
   PoolScrubber(OperationContext context, ScrubSpec spec) {
     this.context = context;
     this.spec = spec;
-    this.integrity = Integrity.of(context.varve());
+    this.integrity = context.internals().integrity();
   }
 
   /// @param failures without the files that were only busy

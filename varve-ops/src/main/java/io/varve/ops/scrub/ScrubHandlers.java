@@ -12,7 +12,6 @@ import io.varve.api.scrub.ScrubStatus;
 import io.varve.api.scrub.SetScrubSchedule;
 import io.varve.engine.CancelledException;
 import io.varve.engine.VarveException;
-import io.varve.engine.integrity.Integrity;
 import io.varve.engine.integrity.IntegrityStatus;
 import io.varve.engine.integrity.RepairResult;
 import io.varve.engine.integrity.ScrubSchedule;
@@ -21,7 +20,6 @@ import io.varve.engine.model.FailureCause;
 import io.varve.engine.model.PoolKind;
 import io.varve.engine.model.PoolView;
 import io.varve.engine.model.TimeSpan;
-import io.varve.engine.view.EngineViews;
 import io.varve.ops.ByteSize;
 import io.varve.ops.Handlers;
 import io.varve.ops.OperationContext;
@@ -55,7 +53,7 @@ public final class ScrubHandlers {
   }
 
   private static List<String> poolsOfKind(PoolKind kind, OperationContext context) {
-    return EngineViews.of(context.varve()).poolsWithoutSpace().stream()
+    return context.internals().poolsWithoutSpace().stream()
         .filter(pool -> pool.kind() == kind)
         .map(PoolView::name)
         .toList();
@@ -123,7 +121,7 @@ public final class ScrubHandlers {
   }
 
   private static ScrubStatus status(String pool, OperationContext context) {
-    IntegrityStatus status = Integrity.of(context.varve()).status(pool);
+    IntegrityStatus status = context.internals().integrity().status(pool);
     ScrubSchedule schedule = status.schedule();
     return new ScrubStatus(
         pool,
@@ -138,7 +136,10 @@ public final class ScrubHandlers {
 
   private static AcceptedDamage accept(AcceptDamage request, OperationContext context) {
     RepairResult result =
-        Integrity.of(context.varve()).accept(ScrubSpec.of(request.pool()).withDisk(request.disk()));
+        context
+            .internals()
+            .integrity()
+            .accept(ScrubSpec.of(request.pool()).withDisk(request.disk()));
     result.obstacles().forEach(context::warn);
     return new AcceptedDamage(
         PoolScrubber.files(request.pool(), result.repaired()),
@@ -156,7 +157,7 @@ public final class ScrubHandlers {
         throw ApiException.usage("`every`: " + e.getMessage(), "give a time such as 30d, or never");
       }
     }
-    Integrity.of(context.varve()).schedule(request.pool(), schedule);
+    context.internals().integrity().schedule(request.pool(), schedule);
     return status(request.pool(), context);
   }
 }

@@ -6,9 +6,9 @@ import io.varve.engine.DiskAddress;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.Varve;
 import io.varve.engine.integrity.Damage;
-import io.varve.engine.integrity.Integrity;
 import io.varve.engine.model.SnapshotKind;
 import io.varve.engine.model.SnapshotView;
+import io.varve.engine.view.Internals;
 import io.varve.ops.Addresses;
 import java.util.ArrayList;
 import java.util.List;
@@ -29,7 +29,7 @@ public final class SnapshotDamage {
     if (view.kind() != SnapshotKind.STORAGE) {
       return;
     }
-    for (Damage damage : Integrity.of(varve).status(pool).damage()) {
+    for (Damage damage : Internals.of(varve).integrity().status(pool).damage()) {
       damage.affected().stream()
           .filter(each -> each.subject().equals(address))
           .flatMap(each -> each.ranges().stream())

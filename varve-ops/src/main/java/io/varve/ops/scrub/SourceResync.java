@@ -13,7 +13,6 @@ import io.varve.engine.replica.ReplicaInventory;
 import io.varve.engine.replica.ReplicaReader;
 import io.varve.engine.replica.ReplicaSnapshot;
 import io.varve.engine.replica.ReplicaState;
-import io.varve.engine.replica.Replicas;
 import io.varve.engine.replica.SnapshotContent;
 import io.varve.ops.OperationContext;
 import io.varve.ops.peer.Destination;
@@ -37,13 +36,13 @@ final class SourceResync {
     this.context = context;
     this.spec = spec;
     this.from = from;
-    this.integrity = Integrity.of(context.varve());
+    this.integrity = context.internals().integrity();
   }
 
   /// @param earlier the outcome of the ordinary repair, which comes first
   RepairResult run(RepairResult earlier) {
     List<Damage> repaired = new ArrayList<>(earlier.repaired());
-    try (ReplicaReader here = Replicas.of(context.varve()).open(spec.pool());
+    try (ReplicaReader here = context.internals().replicas().open(spec.pool());
         ReplicaReader there = ReplicaLinks.readOriginals(context, from);
         ReplicaBlocks blocks =
             new ReplicaBlocks(context, List.of(new ReplicaBlocks.Place(from, true)))) {

@@ -2,7 +2,6 @@
 package io.varve.ops.sharing;
 
 import io.varve.api.Problem;
-import io.varve.engine.shared.SharedPools;
 import io.varve.engine.shared.Takeovers;
 import io.varve.ops.OperationContext;
 import java.io.IOException;
@@ -24,9 +23,9 @@ public final class CephChecks {
   public static List<Problem> problems(OperationContext context, String pool) {
     boolean shared =
         context.cluster().isPresent()
-            && SharedPools.of(context.varve()).list().stream()
+            && context.internals().sharedPools().list().stream()
                 .anyMatch(each -> each.name().equals(pool));
-    String server = shared ? Takeovers.of(context.varve()).metadataServer(pool) : null;
+    String server = shared ? context.internals().takeovers().metadataServer(pool) : null;
     return server == null
         ? List.of()
         : problems(

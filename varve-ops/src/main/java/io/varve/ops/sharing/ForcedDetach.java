@@ -5,7 +5,6 @@ import io.varve.api.ApiException;
 import io.varve.api.export.DetachDisk;
 import io.varve.api.export.ExportOperations;
 import io.varve.engine.shared.DiskOwner;
-import io.varve.engine.shared.SharedPools;
 import io.varve.ops.OperationContext;
 import io.varve.ops.cluster.Cluster;
 import io.varve.ops.cluster.ClusterView;
@@ -24,7 +23,7 @@ public final class ForcedDetach {
     Cluster cluster = context.cluster().orElse(null);
     if (cluster == null
         || owner.host().id().equals(cluster.hostId())
-        || SharedPools.of(context.varve()).list().stream()
+        || context.internals().sharedPools().list().stream()
             .noneMatch(pool -> pool.id().equals(owner.pool()))) {
       return;
     }

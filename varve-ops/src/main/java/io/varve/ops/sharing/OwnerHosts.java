@@ -9,8 +9,8 @@ import io.varve.engine.model.VmDiskView;
 import io.varve.engine.model.VmStatus;
 import io.varve.engine.model.VmView;
 import io.varve.engine.shared.DiskOwner;
-import io.varve.engine.shared.Owners;
 import io.varve.engine.shared.SharedPools;
+import io.varve.engine.view.Internals;
 import io.varve.ops.Enums;
 import io.varve.ops.OperationContext;
 import io.varve.ops.cluster.ClusterView;
@@ -55,14 +55,14 @@ public final class OwnerHosts {
 
   private static OwnerHosts of(Varve varve, ClusterView view) {
     Set<String> shared =
-        SharedPools.of(varve).list().stream()
+        Internals.of(varve).sharedPools().list().stream()
             .map(SharedPools.SharedPool::name)
             .collect(Collectors.toSet());
     Map<String, DiskOwner> owners = new TreeMap<>();
-    Owners.of(varve).list().stream()
+    Internals.of(varve).owners().list().stream()
         .filter(owner -> shared.contains(owner.address().pool()))
         .forEach(owner -> owners.put(owner.address().toString(), owner));
-    return new OwnerHosts(shared, owners, view, Owners.of(varve).self().id());
+    return new OwnerHosts(shared, owners, view, Internals.of(varve).owners().self().id());
   }
 
   public boolean isShared(String pool) {

@@ -11,10 +11,10 @@ import io.varve.api.sharing.SharingOperations;
 import io.varve.engine.Varve;
 import io.varve.engine.VarveException;
 import io.varve.engine.model.PoolSpec;
-import io.varve.engine.shared.Owners;
 import io.varve.engine.shared.SharedPools;
 import io.varve.engine.shared.SharedPools.SharedPool;
 import io.varve.engine.shared.StoreContract;
+import io.varve.engine.view.Internals;
 import io.varve.image.words.ShellWord;
 import io.varve.ops.OperationContext;
 import io.varve.ops.cluster.Cluster;
@@ -61,7 +61,7 @@ public final class PoolDirectory {
   public PoolDirectory(Cluster cluster, Varve varve) {
     this.cluster = cluster;
     this.varve = varve;
-    this.pools = SharedPools.of(varve);
+    this.pools = Internals.of(varve).sharedPools();
     this.peers = new PeerCalls(cluster);
   }
 
@@ -188,7 +188,7 @@ public final class PoolDirectory {
       join(pool, listed.trusted(), view);
     }
     return new PoolHost(
-        Owners.of(varve).self().name(), own(id).orElseThrow().path().toString(), null);
+        Internals.of(varve).owners().self().name(), own(id).orElseThrow().path().toString(), null);
   }
 
   private void join(SharedPool pool, boolean trusted, ClusterView view) throws IOException {
@@ -204,7 +204,7 @@ public final class PoolDirectory {
 
   /// Probes the file system with the first live host that has the pool.
   private void probe(SharedPool pool, ClusterView view) throws IOException {
-    String self = Owners.of(varve).self().name();
+    String self = Internals.of(varve).owners().self().name();
     for (Member host : peers.others(view)) {
       List<String> broken;
       try {
@@ -291,7 +291,8 @@ public final class PoolDirectory {
             .collect(
                 Collectors.partitioningBy(
                     Member::witness, Collectors.mapping(Member::name, Collectors.toSet())));
-    SharedPools.of(varve)
+    Internals.of(varve)
+        .sharedPools()
         .setMembers(
             pool, byWitness.getOrDefault(false, Set.of()), byWitness.getOrDefault(true, Set.of()));
   }

@@ -11,12 +11,10 @@ import io.varve.engine.InvalidRequestException;
 import io.varve.engine.NotFoundException;
 import io.varve.engine.Varve;
 import io.varve.engine.model.ScheduleSubject;
-import io.varve.engine.recovery.Restores;
 import io.varve.engine.shared.DiskOwner;
 import io.varve.engine.shared.Owners;
-import io.varve.engine.shared.SharedPools;
 import io.varve.engine.shared.SharedPools.SharedPool;
-import io.varve.engine.view.EngineViews;
+import io.varve.engine.view.Internals;
 import io.varve.ops.Addresses;
 import io.varve.ops.json.RecordFields;
 import java.io.IOException;
@@ -40,7 +38,7 @@ import org.jspecify.annotations.Nullable;
 record RequestScope(List<SharedPool> pools, List<DiskOwner> owners) {
 
   static RequestScope of(Varve varve, Placement placement, Record request) throws IOException {
-    List<SharedPool> shared = SharedPools.of(varve).list();
+    List<SharedPool> shared = Internals.of(varve).sharedPools().list();
     if (shared.isEmpty()) {
       return new RequestScope(shared, List.of());
     }
@@ -63,7 +61,7 @@ record RequestScope(List<SharedPool> pools, List<DiskOwner> owners) {
             && !hasHostPath(request);
 
     values(request, List.of("vm", "vms"))
-        .forEach(vm -> pools.addAll(EngineViews.of(varve).poolsOfVm(vm)));
+        .forEach(vm -> pools.addAll(Internals.of(varve).poolsOfVm(vm)));
     pools.addAll(pools.isEmpty() ? names : destinations);
     return new RequestScope(
         shared.stream().filter(each -> pools.contains(each.name())).toList(),
@@ -93,7 +91,7 @@ record RequestScope(List<SharedPool> pools, List<DiskOwner> owners) {
     }
     values(request, List.of("what")).forEach(what -> pools.addAll(poolsOfSubject(varve, what)));
     if (pools.isEmpty() && request instanceof RestoreRequest restore) {
-      Restores.of(varve).pending().stream()
+      Internals.of(varve).restores().pending().stream()
           .filter(each -> each.name().equals(restore.name()))
           .forEach(each -> pools.add(each.pool()));
     }
@@ -111,12 +109,12 @@ record RequestScope(List<SharedPool> pools, List<DiskOwner> owners) {
   private static List<String> poolsOfDisk(Varve varve, String address) {
     return address.contains("/")
         ? List.of(Addresses.pool(address))
-        : EngineViews.of(varve).poolsWithDisk(withoutSnapshot(address));
+        : Internals.of(varve).poolsWithDisk(withoutSnapshot(address));
   }
 
   /// A subject without a prefix such as `vm:` may be a pool, a disk or a VM.
   private static List<String> poolsOfSubject(Varve varve, String subject) {
-    EngineViews engine = EngineViews.of(varve);
+    Internals engine = Internals.of(varve);
     ScheduleSubject named = ScheduleSubject.parse(subject).orElse(null);
     if (named == null) {
       return Stream.of(
@@ -134,7 +132,7 @@ record RequestScope(List<SharedPool> pools, List<DiskOwner> owners) {
   }
 
   private static List<DiskOwner> owners(Varve varve, Record request) {
-    Owners owners = Owners.of(varve);
+    Owners owners = Internals.of(varve).owners();
     List<String> vms = values(request, List.of("vm", "vms"));
     try {
       return !vms.isEmpty()

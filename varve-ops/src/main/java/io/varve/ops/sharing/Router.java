@@ -12,7 +12,7 @@ import io.varve.api.Problem;
 import io.varve.engine.Varve;
 import io.varve.engine.VarveException;
 import io.varve.engine.shared.DiskOwner;
-import io.varve.engine.shared.Owners;
+import io.varve.engine.view.Internals;
 import io.varve.ops.Handler;
 import io.varve.ops.OperationContext;
 import io.varve.ops.cluster.Cluster;
@@ -44,7 +44,7 @@ public final class Router {
 
   /// Lets an engine reach the other hosts, and check the quorum for work that is not a request.
   public static void connect(Varve varve, Cluster cluster) {
-    Owners.of(varve).connect(new PeerCalls(cluster));
+    Internals.of(varve).owners().connect(new PeerCalls(cluster));
   }
 
   /// Runs the request here with `own`, or on the owner.
@@ -119,7 +119,7 @@ public final class Router {
   /// The server would notice a new VM within seconds, but the next command may come sooner.
   private void recordVms() {
     try {
-      Owners.of(context.varve()).recordVms();
+      context.internals().owners().recordVms();
     } catch (VarveException e) {
       context.warn("other hosts do not know yet where this host's VMs run: " + e.reason());
     }

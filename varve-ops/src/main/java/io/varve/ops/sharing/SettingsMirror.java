@@ -162,7 +162,7 @@ public final class SettingsMirror {
                   SharedUpkeep.sharedPools(context))
               .orElse(!base.isEmpty());
     }
-    SharedPools.Subject subject = SharedPools.of(context.varve()).subjectOf(folder, name, text);
+    SharedPools.Subject subject = context.internals().sharedPools().subjectOf(folder, name, text);
     if (subject.pools().isEmpty() || (unchanged && !subject.byId())) {
       return !base.isEmpty();
     }

@@ -11,7 +11,6 @@ import io.varve.engine.recovery.Verifications;
 import io.varve.engine.shared.DiskOwner;
 import io.varve.engine.shared.Owners;
 import io.varve.engine.shared.SharedPools;
-import io.varve.engine.view.EngineViews;
 import io.varve.ops.Addresses;
 import io.varve.ops.OperationContext;
 import io.varve.ops.cluster.Cluster;
@@ -43,7 +42,7 @@ public final class SharedUpkeep {
   }
 
   public static Set<String> sharedPools(OperationContext context) {
-    return SharedPools.of(context.varve()).list().stream()
+    return context.internals().sharedPools().list().stream()
         .map(SharedPools.SharedPool::name)
         .collect(Collectors.toSet());
   }
@@ -67,7 +66,7 @@ public final class SharedUpkeep {
   }
 
   private static List<DiskOwner> owners(OperationContext context, List<String> disks) {
-    Owners owners = Owners.of(context.varve());
+    Owners owners = context.internals().owners();
     return disks.stream()
         .flatMap(disk -> Stream.ofNullable(owners.of(DiskAddress.parseDisk(disk))))
         .toList();
@@ -92,14 +91,14 @@ public final class SharedUpkeep {
     if (cluster == null) {
       return true;
     }
-    List<String> own = EngineViews.of(context.varve()).poolsOfVm(test.vm());
+    List<String> own = context.internals().poolsOfVm(test.vm());
     List<String> pools = test.pool() == null ? own : List.of(test.pool());
     return pools.isEmpty()
         || !sharedPools(context).containsAll(pools)
         || (cluster.view().hasQuorum()
             && isResponsible(
                 cluster,
-                own.containsAll(pools) ? Owners.of(context.varve()).ofVm(test.vm()) : List.of()));
+                own.containsAll(pools) ? context.internals().owners().ofVm(test.vm()) : List.of()));
   }
 
   /// @param unreadable receives the reason for each hook that cannot be run

@@ -19,7 +19,6 @@ import io.varve.engine.VarveException;
 import io.varve.engine.model.VmSnapshotSpec;
 import io.varve.engine.shared.OtherHosts;
 import io.varve.engine.shared.OtherHosts.Readers;
-import io.varve.engine.shared.Owners;
 import io.varve.engine.shared.SharedPools;
 import io.varve.engine.shared.StoreContract;
 import io.varve.ops.Enums;
@@ -57,7 +56,7 @@ public final class SharingHandlers {
   }
 
   public static List<OwnedDisk> owners(OperationContext context) {
-    for (VarveException why : SharedPools.of(context.varve()).unavailable()) {
+    for (VarveException why : context.internals().sharedPools().unavailable()) {
       context.warn("the owners may be outdated: %s. %s".formatted(why.reason(), why.cure()));
     }
     OwnerHosts owners = OwnerHosts.of(context);
@@ -76,7 +75,7 @@ public final class SharingHandlers {
   }
 
   private static UnsharedPool unshare(UnsharePool request, OperationContext context) {
-    SharedPools pools = SharedPools.of(context.varve());
+    SharedPools pools = context.internals().sharedPools();
     Optional<SharedPools.SharedPool> own =
         pools.list().stream()
             .filter(pool -> pool.name().equals(request.pool()))
@@ -93,7 +92,7 @@ public final class SharingHandlers {
       throws IOException {
     UUID id = id(request.id());
     Path pool =
-        SharedPools.of(context.varve()).list().stream()
+        context.internals().sharedPools().list().stream()
             .filter(each -> each.id().equals(id))
             .findFirst()
             .orElseThrow(() ->
@@ -107,7 +106,9 @@ public final class SharingHandlers {
   private static SnapshotOfOwner snapshot(SnapshotAtOwner request, OperationContext context) {
     Long freeze = request.freezeMillis();
     OtherHosts.Taken taken =
-        Owners.of(context.varve())
+        context
+            .internals()
+            .owners()
             .take(
                 new OtherHosts.Order(
                     DiskAddress.parseDisk(request.disk()),
@@ -130,7 +131,8 @@ public final class SharingHandlers {
   }
 
   private static FoundReaders readers(FindReaders request, OperationContext context) {
-    Readers readers = Owners.of(context.varve()).readers(id(request.layer()), id(request.above()));
+    Readers readers =
+        context.internals().owners().readers(id(request.layer()), id(request.above()));
     return new FoundReaders(readers == Readers.KNOWN, readers == Readers.FOREIGN);
   }
 }

@@ -10,8 +10,8 @@ import io.varve.engine.Varve;
 import io.varve.engine.model.DiskView;
 import io.varve.engine.model.SnapshotKind;
 import io.varve.engine.model.SnapshotView;
+import io.varve.engine.view.Internals;
 import io.varve.engine.view.OwnJobs;
-import io.varve.engine.view.VmDirectory;
 import io.varve.ops.Addresses;
 import io.varve.ops.BitmapWarnings;
 import io.varve.ops.OperationContext;
@@ -75,13 +75,15 @@ final class DiskReverts {
         before.parent(),
         changed,
         target.kind() == SnapshotKind.STORAGE ? state.recoverableFor().toSeconds() : 0,
-        VmDirectory.of(varve).vmsOf(before.id()));
+        Internals.of(varve).vmDirectory().vmsOf(before.id()));
   }
 
   private RevertedDisk run() {
     Stopwatch time = Stopwatch.start();
     OwnJobs.Queued<DiskView> queued =
-        OwnJobs.of(varve).collect(() -> varve.snapshots().revert(address, request.keepAs()));
+        Internals.of(varve)
+            .ownJobs()
+            .collect(() -> varve.snapshots().revert(address, request.keepAs()));
     DiskView after = queued.result();
     long micros = time.micros();
     Instant written = SnapshotQueries.written(target);

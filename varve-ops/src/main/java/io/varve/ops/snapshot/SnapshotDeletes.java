@@ -15,9 +15,7 @@ import io.varve.engine.Names;
 import io.varve.engine.Snapshots;
 import io.varve.engine.Varve;
 import io.varve.engine.model.VmSnapshotView;
-import io.varve.engine.view.EngineViews;
-import io.varve.engine.view.VmDirectory;
-import io.varve.engine.vm.VmRollbacks;
+import io.varve.engine.view.Internals;
 import io.varve.ops.Addresses;
 import io.varve.ops.Glob;
 import io.varve.ops.OperationContext;
@@ -70,20 +68,20 @@ final class SnapshotDeletes {
   /// The memory of a VM snapshot is deleted with any of its disks. That of a compute snapshot is
   /// inside an image, and is counted there.
   private static long savedMemory(Varve varve, List<DiskAddress> selection) {
-    List<String> external = VmResults.externalPools(EngineViews.of(varve).poolsWithoutSpace());
+    List<String> external = VmResults.externalPools(Internals.of(varve).poolsWithoutSpace());
     Map<String, Set<String>> namesByVm = new HashMap<>();
     selection.stream()
         .filter(each -> !external.contains(each.pool()))
         .collect(Collectors.groupingBy(DiskAddress::diskOnly))
         .forEach((disk, snapshots) -> {
-          for (String vm : VmDirectory.of(varve).vmsOf(varve.disks().show(disk).id())) {
+          for (String vm : Internals.of(varve).vmDirectory().vmsOf(varve.disks().show(disk).id())) {
             snapshots.forEach(
                 each -> namesByVm.computeIfAbsent(vm, _ -> new HashSet<>()).add(each.snapshot()));
           }
         });
     return namesByVm.entrySet().stream()
         .flatMap(vm ->
-            VmRollbacks.of(varve).inspect(vm.getKey()).snapshots().stream()
+            Internals.of(varve).rollbacks().inspect(vm.getKey()).snapshots().stream()
                 .filter(each -> vm.getValue().contains(each.name())))
         .mapToLong(VmSnapshotView::memoryBytes)
         .sum();

@@ -9,7 +9,7 @@ import io.varve.engine.DiskAddress;
 import io.varve.engine.Varve;
 import io.varve.engine.model.DeletedView;
 import io.varve.engine.model.SnapshotView;
-import io.varve.engine.serve.DiskHost;
+import io.varve.engine.view.Internals;
 import io.varve.ops.Enums;
 import io.varve.ops.disk.DiskResults;
 import java.nio.file.Path;
@@ -43,7 +43,8 @@ public final class SnapshotResults {
   /// Adds to each snapshot the file that its disk writes to now. Reads no layer.
   public static List<TakenSnapshot> taken(Varve varve, List<SnapshotView> views) {
     List<Path> files =
-        DiskHost.of(varve)
+        Internals.of(varve)
+            .diskHost()
             .files(views.stream().map(view -> DiskAddress.parseDisk(view.disk())).toList());
     return IntStream.range(0, views.size())
         .mapToObj(i -> new TakenSnapshot(snapshot(views.get(i)), files.get(i).toString(), null))

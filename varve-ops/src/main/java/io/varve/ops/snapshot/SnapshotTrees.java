@@ -19,7 +19,7 @@ import io.varve.engine.model.NodeRole;
 import io.varve.engine.model.SnapshotKind;
 import io.varve.engine.model.SnapshotTree;
 import io.varve.engine.model.TreeNode;
-import io.varve.engine.serve.DiskHost;
+import io.varve.engine.view.Internals;
 import io.varve.ops.Addresses;
 import io.varve.ops.Enums;
 import io.varve.ops.Glob;
@@ -79,7 +79,7 @@ final class SnapshotTrees {
   private static List<DiskAddress> disks(Varve varve, @Nullable String match) {
     if (match != null && !Glob.isOne(match)) {
       try {
-        return List.of(DiskHost.of(varve).find(DiskAddress.parseDisk(match)).address());
+        return List.of(Internals.of(varve).diskHost().find(DiskAddress.parseDisk(match)).address());
       } catch (VarveException e) {
         if (!DiskQueries.isPool(varve, match)) {
           throw e;

@@ -22,7 +22,6 @@ import io.varve.engine.model.PoolView;
 import io.varve.engine.model.SnapshotView;
 import io.varve.engine.model.VmSnapshotView;
 import io.varve.engine.model.VmView;
-import io.varve.engine.serve.DiskHost;
 import io.varve.ops.Addresses;
 import io.varve.ops.Enums;
 import io.varve.ops.NameFilter;
@@ -148,7 +147,7 @@ public final class Overviews {
   }
 
   private List<PoolSummary> pools() {
-    Map<String, Long> backlog = DiskHost.of(context.varve()).backlog();
+    Map<String, Long> backlog = context.internals().diskHost().backlog();
     Map<String, List<String>> disks =
         inventory.disks().keySet().stream().collect(Collectors.groupingBy(Addresses::pool));
     List<PoolSummary> summaries = new ArrayList<>();

@@ -6,7 +6,6 @@ import io.varve.api.system.HealthStatus;
 import io.varve.api.system.PoolHealth;
 import io.varve.api.system.SystemOperations;
 import io.varve.api.system.Version;
-import io.varve.engine.view.EngineViews;
 import io.varve.ops.Handlers;
 import io.varve.ops.OperationContext;
 import io.varve.ops.health.Checks;
@@ -37,7 +36,7 @@ public final class SystemHandlers {
 
   private static Health health(OperationContext context) {
     List<PoolHealth> pools =
-        EngineViews.of(context.varve()).poolsWithoutSpace().stream()
+        context.internals().poolsWithoutSpace().stream()
             .map(pool -> new PoolHealth(pool.name(), pool.problem()))
             .toList();
     boolean usable = pools.stream().allMatch(pool -> pool.problem() == null);

@@ -40,7 +40,7 @@ record CloneSeries(List<String> all, List<String> added) {
   static int highest(String stem, OperationContext context) {
     Pattern numbered = Pattern.compile(Pattern.quote(stem) + "-([0-9]{3,5})(-.*)?");
     return Stream.concat(
-            VmDirectory.of(context.varve()).list().stream().map(VmDirectory.Listing::name),
+            context.internals().vmDirectory().list().stream().map(VmDirectory.Listing::name),
             context.varve().disks().list(null).stream().map(DiskView::name))
         .map(numbered::matcher)
         .filter(Matcher::matches)

@@ -17,9 +17,7 @@ import io.varve.engine.VarveException;
 import io.varve.engine.model.SnapshotRemark;
 import io.varve.engine.model.VmSnapshotSpec;
 import io.varve.engine.model.VmView;
-import io.varve.engine.view.VmDirectory;
-import io.varve.engine.view.VmGroups;
-import io.varve.engine.vm.VmRollbacks;
+import io.varve.engine.view.Internals;
 import io.varve.ops.OperationContext;
 import io.varve.ops.Problems;
 import io.varve.ops.auth.Authorization;
@@ -65,7 +63,9 @@ record GroupCloning(CloneVmGroup request, OperationContext context) {
             members.stream().flatMap(each -> CloneSeries.of(each, highest).all().stream()).toList(),
             context);
     if (request.snapshot() == null) {
-      VmGroups.of(context.varve())
+      context
+          .internals()
+          .groups()
           .snapshot(request.vms(), snapshot, VmSnapshotSpec.PLAIN, SnapshotRemark.NONE);
     } else {
       VmLists.warnUnlessTogether(request.vms(), snapshot, context);
@@ -116,9 +116,9 @@ record GroupCloning(CloneVmGroup request, OperationContext context) {
   private void check(List<CloneVm> members, int highest) {
     Varve varve = context.varve();
     Set<String> taken = new HashSet<>();
-    VmDirectory.of(varve).list().forEach(vm -> taken.add(vm.name()));
+    Internals.of(varve).vmDirectory().list().forEach(vm -> taken.add(vm.name()));
     for (CloneVm member : members) {
-      VmView vm = VmHandlers.audited(VmRollbacks.of(varve).inspect(member.vm()), context);
+      VmView vm = VmHandlers.audited(Internals.of(varve).rollbacks().inspect(member.vm()), context);
       String snapshot = request.snapshot();
       if (snapshot != null
           && vm.snapshots().stream()
@@ -128,7 +128,7 @@ record GroupCloning(CloneVmGroup request, OperationContext context) {
             "VM '%s' has no complete snapshot '%s'".formatted(vm.name(), snapshot),
             "List its snapshots: varve vm show " + vm.name());
       }
-      if (request.start() && VmDirectory.of(varve).guest(vm.name()).isEmpty()) {
+      if (request.start() && Internals.of(varve).vmDirectory().guest(vm.name()).isEmpty()) {
         throw new RefusedException(
             ProblemCode.VM_REFUSED,
             "VM '%s' is not a libvirt domain, so Varve cannot start its clones"

@@ -26,8 +26,8 @@ import io.varve.engine.VarveException;
 import io.varve.engine.model.SnapshotRemark;
 import io.varve.engine.model.VmSnapshotSpec;
 import io.varve.engine.model.VmView;
+import io.varve.engine.view.Internals;
 import io.varve.engine.view.VmGroups;
-import io.varve.engine.vm.VmRollbacks;
 import io.varve.ops.BitmapWarnings;
 import io.varve.ops.Enums;
 import io.varve.ops.Handlers;
@@ -63,7 +63,7 @@ public final class GroupHandlers {
     Duration timeout = FreezeTimeouts.parse(request.freezeTimeout(), request.quiesce());
     VmSnapshotSpec spec = new VmSnapshotSpec(request.quiesce(), false, timeout, request.force());
     VmGroups.Outcome taken =
-        VmGroups.of(context.varve()).snapshot(request.vms(), request.name(), spec, remark);
+        context.internals().groups().snapshot(request.vms(), request.name(), spec, remark);
     return new TakenGroupSnapshot(
         request.name(),
         taken.pause().toNanos() / 1000,
@@ -117,7 +117,9 @@ public final class GroupHandlers {
       reverts.put(vm, revert);
     }
     Map<String, RevertedVm> done = new LinkedHashMap<>();
-    VmGroups.of(context.varve())
+    context
+        .internals()
+        .groups()
         .whilePaused(
             request.vms(),
             vm -> {
@@ -138,7 +140,7 @@ public final class GroupHandlers {
   private static RevertedVm resumed(
       RevertedVm paused, boolean background, OperationContext context) {
     Varve varve = context.varve();
-    VmView now = VmRollbacks.of(varve).inspect(paused.vm().name());
+    VmView now = Internals.of(varve).rollbacks().inspect(paused.vm().name());
     return new RevertedVm(
         paused.vm().withStatus(Enums.convert(now.status(), VmStatus.class)),
         paused.jobs(),

@@ -8,9 +8,7 @@ import io.varve.engine.model.ScheduleSubject;
 import io.varve.engine.model.SnapshotRemark;
 import io.varve.engine.model.VmLayerCount;
 import io.varve.engine.model.VmView;
-import io.varve.engine.view.EngineViews;
-import io.varve.engine.view.OwnJobs;
-import io.varve.engine.view.VmSchedules;
+import io.varve.engine.view.Internals;
 import io.varve.image.words.ShellWord;
 import io.varve.ops.Addresses;
 import io.varve.ops.machine.VmResults;
@@ -38,14 +36,15 @@ public final class LibvirtWarnings {
                 each.counted() - postponed(varve, each.disk()) >= each.safe() / 2
                     || each.counted() >= each.safe())
             .toList();
-    Set<String> offloading = deep.isEmpty() ? Set.of() : VmSchedules.of(varve).offloading();
+    Set<String> offloading =
+        deep.isEmpty() ? Set.of() : Internals.of(varve).vmSchedules().offloading();
     return deep.stream()
         .filter(each -> !offloading.contains(each.vm()) || each.counted() >= each.safe())
         .toList();
   }
 
   private static int postponed(Varve varve, String disk) {
-    return OwnJobs.of(varve).postponedLayers(DiskAddress.parseDisk(disk));
+    return Internals.of(varve).ownJobs().postponedLayers(DiskAddress.parseDisk(disk));
   }
 
   /// For upkeep and doctor: the VMs with a disk in these pools that is near the limit.
@@ -98,7 +97,7 @@ public final class LibvirtWarnings {
             each ->
                 covers(subject, each.vm(), each.disk()) && peak(varve, keep, each) > each.safe())
         .forEach(each -> warnings.add(ofRetention(varve, keep, each)));
-    List<String> external = VmResults.externalPools(EngineViews.of(varve).poolsWithoutSpace());
+    List<String> external = VmResults.externalPools(Internals.of(varve).poolsWithoutSpace());
     for (VmView vm : external.isEmpty() ? List.<VmView>of() : varve.vms().list()) {
       if (VmAddresses.isLibvirt(vm.address())
           && VmResults.disksInPools(vm).stream()

@@ -4,7 +4,7 @@ package io.varve.ops.vm;
 import io.varve.engine.Varve;
 import io.varve.engine.model.ScheduleSubject;
 import io.varve.engine.model.VmView;
-import io.varve.engine.shared.SharedPools;
+import io.varve.engine.view.Internals;
 import io.varve.engine.view.VmDirectory;
 import io.varve.ops.Addresses;
 import io.varve.ops.OperationContext;
@@ -24,7 +24,7 @@ public final class MigrationWarnings {
       return;
     }
     VmResults.pools(vm).stream()
-        .filter(SharedPools.of(context.varve())::hasUncoordinatedHosts)
+        .filter(context.internals().sharedPools()::hasUncoordinatedHosts)
         .findFirst()
         .ifPresent(pool ->
             context.warn(
@@ -38,11 +38,11 @@ public final class MigrationWarnings {
   /// For the VMs that a new schedule applies to.
   public static void warn(OperationContext context, ScheduleSubject subject) {
     Varve varve = context.varve();
-    for (VmDirectory.Listing vm : VmDirectory.of(varve).list()) {
+    for (VmDirectory.Listing vm : Internals.of(varve).vmDirectory().list()) {
       if (vm.disks().stream()
           .filter(disk -> LibvirtWarnings.covers(subject, vm.name(), disk))
           .map(Addresses::pool)
-          .anyMatch(SharedPools.of(varve)::hasUncoordinatedHosts)) {
+          .anyMatch(Internals.of(varve).sharedPools()::hasUncoordinatedHosts)) {
         warn(context, varve.vms().show(vm.name()));
       }
     }

@@ -13,9 +13,6 @@ import io.varve.engine.DiskAddress;
 import io.varve.engine.NotFoundException;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.model.VmView;
-import io.varve.engine.recovery.Restores;
-import io.varve.engine.view.EngineViews;
-import io.varve.engine.vm.VmRollbacks;
 import io.varve.ops.OperationContext;
 import io.varve.ops.Stopwatch;
 import io.varve.ops.machine.VmResults;
@@ -44,12 +41,12 @@ final class OriginalRevert {
     }
     this.request = request;
     this.context = context;
-    this.vm = VmHandlers.audited(VmRollbacks.of(context.varve()).inspect(request.vm()), context);
-    if (EngineViews.of(context.varve()).mirrors().settings(vm.name()).isEmpty()) {
+    this.vm = VmHandlers.audited(context.internals().rollbacks().inspect(request.vm()), context);
+    if (context.internals().mirrors().settings(vm.name()).isEmpty()) {
       throw ApiException.usage(
           "the disks of VM '%s' were not left in place".formatted(vm.name()), "omit `toOriginal`");
     }
-    this.pool = Restores.of(context.varve()).placeOf(vm.name()).pool();
+    this.pool = context.internals().restores().placeOf(vm.name()).pool();
     boolean local =
         request.fetchFrom() == null
             && VmResults.disksInPools(vm).stream()

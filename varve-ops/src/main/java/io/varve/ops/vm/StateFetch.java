@@ -15,7 +15,6 @@ import io.varve.engine.model.VmView;
 import io.varve.engine.recovery.Histories;
 import io.varve.engine.replica.ReplicaReader;
 import io.varve.engine.replica.ReplicaState;
-import io.varve.engine.view.EngineViews;
 import io.varve.ops.OperationContext;
 import io.varve.ops.Problems;
 import io.varve.ops.machine.VmResults;
@@ -36,8 +35,8 @@ record StateFetch(OperationContext context, RevertVm request, VmView vm, Timelin
   static @Nullable StateFetch of(OperationContext context, RevertVm request, VmView vm)
       throws IOException {
     if (VmResults.disksInPools(vm).isEmpty()
-        || EngineViews.of(context.varve()).mirrors().settings(vm.name()).isPresent()
-        || Histories.of(context.varve()).isLocal(vm, request.snapshot())) {
+        || context.internals().mirrors().settings(vm.name()).isPresent()
+        || context.internals().restores().histories().isLocal(vm, request.snapshot())) {
       return null;
     }
     Timeline.Copy copy = new Timeline(context, vm, request.fetchFrom()).find(request.snapshot());
@@ -97,7 +96,7 @@ record StateFetch(OperationContext context, RevertVm request, VmView vm, Timelin
   /// @param changed a disk has changed since its last snapshot
   VmRevertPreview preview(boolean changed, Duration recoverable) {
     List<String> disks =
-        Histories.of(context.varve()).previewFetch(vm, copy.inventory(), copy.state());
+        context.internals().restores().histories().previewFetch(vm, copy.inventory(), copy.state());
     List<ExcludedDisk> excluded = new ArrayList<>(vm.excluded());
     excluded.removeIf(disk -> !disk.writable());
     VmResults.disksInPools(vm).stream()
@@ -152,7 +151,12 @@ record StateFetch(OperationContext context, RevertVm request, VmView vm, Timelin
         from.isRepository()
             ? RepositoryAccess.readState(context, from.pool(), copy.state().id())
             : ReplicaLinks.read(context, from, true)) {
-      name = Histories.of(context.varve()).fetch(vm, reader, copy.state(), request.resume());
+      name =
+          context
+              .internals()
+              .restores()
+              .histories()
+              .fetch(vm, reader, copy.state(), request.resume());
     }
     context.warn(
         "@%s was fetched from %s; the local snapshot expires in %d days"

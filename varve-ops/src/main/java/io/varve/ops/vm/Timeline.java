@@ -64,7 +64,7 @@ final class Timeline {
   Timeline(OperationContext context, VmView vm, @Nullable String only) throws IOException {
     this.context = context;
     this.vm = vm;
-    this.histories = Histories.of(context.varve());
+    this.histories = context.internals().restores().histories();
     histories.local(vm).forEach(this::entry);
     if (only != null) {
       read(place(only));

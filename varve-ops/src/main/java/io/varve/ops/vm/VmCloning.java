@@ -61,7 +61,9 @@ final class VmCloning {
             .withStorage(request.targetPool(), request.instant());
     List<ClonedVm> clones = new ArrayList<>();
     for (VmCloneOutcome clone :
-        VmTemplates.of(context.varve())
+        context
+            .internals()
+            .templates()
             .clone(
                 request.vm(),
                 request.snapshot(),

@@ -16,9 +16,6 @@ import io.varve.engine.model.SnapshotKind;
 import io.varve.engine.model.VmDeleteSpec;
 import io.varve.engine.model.VmSnapshotView;
 import io.varve.engine.model.VmView;
-import io.varve.engine.view.EngineViews;
-import io.varve.engine.view.VmDirectory;
-import io.varve.engine.vm.VmRollbacks;
 import io.varve.ops.Addresses;
 import io.varve.ops.OperationContext;
 import io.varve.ops.disk.Deletions;
@@ -77,7 +74,7 @@ record VmDeleting(
     previews.forEach((disk, each) ->
         disks.add(new DiskDeletionPreview(Deletions.preview(each), disk.toString(), List.of())));
     List<String> pools = disks.stream().map(disk -> Addresses.pool(disk.disk())).toList();
-    VmView view = VmRollbacks.of(context.varve()).inspect(vm);
+    VmView view = context.internals().rollbacks().inspect(vm);
     return new VmDeletionPreview(
         vm,
         snapshot,
@@ -85,7 +82,7 @@ record VmDeleting(
         kept(view),
         snapshots(view).mapToLong(VmSnapshotView::memoryBytes).sum(),
         (snapshot == null || snapshots(view).noneMatch(each -> each.kind() == SnapshotKind.COMPUTE))
-            && EngineViews.of(context.varve()).poolsWithoutSpace().stream()
+            && context.internals().poolsWithoutSpace().stream()
                 .filter(pool -> pools.contains(pool.name()) && pool.kind() == PoolKind.VIRTUAL)
                 .anyMatch(pool -> Objects.requireNonNullElse(grace, pool.undeleteFor()).isZero()),
         protection(previews.keySet()),
@@ -131,12 +128,12 @@ record VmDeleting(
   }
 
   private boolean isMirrored() {
-    return EngineViews.of(context.varve()).mirrors().settings(vm).isPresent();
+    return context.internals().mirrors().settings(vm).isPresent();
   }
 
   private List<String> protection(Collection<DiskAddress> disks) {
     return snapshot == null
-        ? VmDirectory.of(context.varve()).protection(vm, List.copyOf(disks))
+        ? context.internals().vmDirectory().protection(vm, List.copyOf(disks))
         : List.of();
   }
 

@@ -12,8 +12,7 @@ import io.varve.engine.model.FlattenPreview;
 import io.varve.engine.model.JobView;
 import io.varve.engine.model.PoolKind;
 import io.varve.engine.model.VmView;
-import io.varve.engine.view.OwnJobs;
-import io.varve.engine.vm.VmRollbacks;
+import io.varve.engine.view.Internals;
 import io.varve.ops.OperationContext;
 import io.varve.ops.clone.CloneHandlers;
 import io.varve.ops.job.JobResults;
@@ -47,7 +46,9 @@ final class VmFlattenings {
     List<Flattening> disks = new ArrayList<>();
     jobs.forEach((clone, id) -> {
       JobView job =
-          request.background() ? varve.jobs().show(id.toString()) : OwnJobs.of(varve).runNow(id);
+          request.background()
+              ? varve.jobs().show(id.toString())
+              : Internals.of(varve).ownJobs().runNow(id);
       disks.add(CloneHandlers.result(clone, JobResults.of(varve, job)));
     });
     return new VmFlattening(request.vm(), disks);
@@ -55,7 +56,7 @@ final class VmFlattenings {
 
   private static List<FlattenPreview> clones(String name, OperationContext context) {
     Varve varve = context.varve();
-    VmView vm = VmHandlers.audited(VmRollbacks.of(varve).inspect(name), context);
+    VmView vm = VmHandlers.audited(Internals.of(varve).rollbacks().inspect(name), context);
     if (vm.problem() != null) {
       throw new RefusedException(
           ProblemCode.VM_REFUSED,

@@ -28,10 +28,9 @@ import io.varve.engine.model.VmDiskView;
 import io.varve.engine.model.VmSnapshotOutcome;
 import io.varve.engine.model.VmSnapshotSpec;
 import io.varve.engine.model.VmView;
-import io.varve.engine.view.EngineViews;
 import io.varve.engine.view.Hypervisors;
+import io.varve.engine.view.Internals;
 import io.varve.engine.view.VmDirectory;
-import io.varve.engine.vm.VmRollbacks;
 import io.varve.ops.BitmapWarnings;
 import io.varve.ops.Enums;
 import io.varve.ops.Fields;
@@ -65,7 +64,7 @@ public final class VmHandlers {
     handlers.add(
         VmOperations.TIMELINE,
         (q, context) ->
-            new Timeline(context, VmRollbacks.of(context.varve()).inspect(q.vm()), null).result());
+            new Timeline(context, context.internals().rollbacks().inspect(q.vm()), null).result());
     handlers.add(VmOperations.RENAME, VmHandlers::rename);
     handlers.add(VmOperations.REMOVE, VmHandlers::remove);
     handlers.add(VmOperations.SNAPSHOT, VmHandlers::snapshot);
@@ -75,7 +74,7 @@ public final class VmHandlers {
             new VmDefinition(
                 q.vm(),
                 q.snapshot(),
-                VmRollbacks.of(context.varve()).definition(q.vm(), q.snapshot())));
+                context.internals().rollbacks().definition(q.vm(), q.snapshot())));
     handlers.add(VmOperations.START, VmHandlers::start);
     handlers.add(VmOperations.STOP, VmHandlers::stop);
     handlers.add(VmOperations.RESUME, VmHandlers::resume);
@@ -101,7 +100,7 @@ public final class VmHandlers {
 
   private static Vm add(AddVm request, OperationContext context) {
     String address = VmAddresses.parse(request.address());
-    VmDirectory directory = VmDirectory.of(context.varve());
+    VmDirectory directory = context.internals().vmDirectory();
     List<VmDirectory.Suspended> suspended = directory.suspended();
     VmView vm = audited(context.varve().vms().add(request.name(), address), context);
     for (VmDirectory.Suspended each : suspended) {
@@ -122,7 +121,7 @@ public final class VmHandlers {
   }
 
   private static RemovedVm remove(VmRequest request, OperationContext context) {
-    List<String> suspended = VmDirectory.of(context.varve()).protection(request.vm(), List.of());
+    List<String> suspended = context.internals().vmDirectory().protection(request.vm(), List.of());
     context.varve().vms().remove(request.vm());
     new HookCoverage(context).warnOfUnmatched();
     return new RemovedVm(request.vm(), suspended);
@@ -131,7 +130,7 @@ public final class VmHandlers {
   private static VmDetails show(VmRequest request, OperationContext context) {
     Varve varve = context.varve();
     VmView vm = varve.vms().show(request.vm());
-    List<PoolView> pools = EngineViews.of(varve).poolsWithoutSpace();
+    List<PoolView> pools = Internals.of(varve).poolsWithoutSpace();
     boolean external = !Collections.disjoint(VmResults.pools(vm), VmResults.externalPools(pools));
     List<Path> folders =
         pools.stream().filter(pool -> pool.kind() == PoolKind.VIRTUAL).map(PoolView::path).toList();
@@ -206,21 +205,21 @@ public final class VmHandlers {
   }
 
   static Vm start(VmRequest request, OperationContext context) {
-    EngineViews.of(context.varve()).poolsOfVm(request.vm()).forEach(context::concerns);
+    context.internals().poolsOfVm(request.vm()).forEach(context::concerns);
     VmMoves.fetch(context, request.vm(), true);
-    Hypervisors.of(context.varve()).start(request.vm());
+    context.internals().hypervisors().start(request.vm());
     ClusterVms.recordPower(context, request.vm(), true);
     return VmResults.of(context.varve().vms().show(request.vm()), context.varve());
   }
 
   private static Vm stop(StopVm request, OperationContext context) {
     Duration timeout = Fields.duration("timeout", request.timeout());
-    EngineViews.of(context.varve()).poolsOfVm(request.vm()).forEach(context::concerns);
+    context.internals().poolsOfVm(request.vm()).forEach(context::concerns);
     if (ClusterVms.stopStranded(context, request.vm())) {
       return VmResults.of(
           context.varve().vms().show(request.vm()), context.varve(), OwnerHosts.of(context));
     }
-    Hypervisors hypervisors = Hypervisors.of(context.varve());
+    Hypervisors hypervisors = context.internals().hypervisors();
     if (request.force()) {
       hypervisors.powerOff(request.vm());
     } else {
@@ -231,11 +230,11 @@ public final class VmHandlers {
   }
 
   private static DefinedVm define(DefineVm request, OperationContext context) {
-    EngineViews.of(context.varve()).poolsOfVm(request.vm()).forEach(context::concerns);
+    context.internals().poolsOfVm(request.vm()).forEach(context::concerns);
     return new DefinedVm(
         request.vm(),
         VmResults.changes(
-            VmRollbacks.of(context.varve()).define(request.vm(), request.trustDefinition())));
+            context.internals().rollbacks().define(request.vm(), request.trustDefinition())));
   }
 
   private static Vm resume(VmRequest request, OperationContext context) {

@@ -9,8 +9,6 @@ import io.varve.api.vm.VmNames;
 import io.varve.engine.NotFoundException;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
-import io.varve.engine.view.EngineViews;
-import io.varve.engine.view.Hypervisors;
 import io.varve.engine.view.VmDirectory;
 import io.varve.engine.view.VmGroups;
 import io.varve.ops.OperationContext;
@@ -43,7 +41,7 @@ public final class VmLists {
   static VmNames resolve(ResolveVmList request, OperationContext context) {
     String text = request.list();
     if (!text.contains(",")) {
-      boolean isVm = VmDirectory.of(context.varve()).find(text).isPresent();
+      boolean isVm = context.internals().vmDirectory().find(text).isPresent();
       return new VmNames(List.of(isVm ? text : registeredAs(text, context).orElse(text)));
     }
     Optional<String> registered = registeredAs(text, context);
@@ -65,7 +63,7 @@ public final class VmLists {
 
   /// The name in Varve of the domain with this name.
   private static Optional<String> registeredAs(String domain, OperationContext context) {
-    VmDirectory directory = VmDirectory.of(context.varve());
+    VmDirectory directory = context.internals().vmDirectory();
     List<String> vms =
         directory.list().stream()
             .map(VmDirectory.Listing::name)
@@ -86,8 +84,8 @@ public final class VmLists {
       return false;
     }
     return domain.contains("#")
-        ? EngineViews.of(context.varve()).mirrors().domain(VmAddresses.LIBVIRT + domain).isPresent()
-        : Hypervisors.of(context.varve()).unregistered().stream()
+        ? context.internals().mirrors().domain(VmAddresses.LIBVIRT + domain).isPresent()
+        : context.internals().hypervisors().unregistered().stream()
             .anyMatch(address -> isAt(address, domain));
   }
 
@@ -98,7 +96,7 @@ public final class VmLists {
 
   /// Warns if the snapshots of one name were taken separately.
   static void warnUnlessTogether(List<String> vms, String snapshot, OperationContext context) {
-    if (vms.size() > 1 && !VmGroups.of(context.varve()).isGroupSnapshot(vms, snapshot)) {
+    if (vms.size() > 1 && !context.internals().groups().isGroupSnapshot(vms, snapshot)) {
       context.warn(
           "@%s is not recorded as one snapshot of %s, so their states may not match"
               .formatted(snapshot, String.join(",", vms)));

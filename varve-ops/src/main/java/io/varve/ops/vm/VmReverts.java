@@ -16,6 +16,7 @@ import io.varve.engine.model.SnapshotKind;
 import io.varve.engine.model.VmSnapshotView;
 import io.varve.engine.model.VmStatus;
 import io.varve.engine.model.VmView;
+import io.varve.engine.view.Internals;
 import io.varve.engine.view.OwnJobs;
 import io.varve.engine.vm.VmRollbacks;
 import io.varve.ops.BitmapWarnings;
@@ -58,7 +59,8 @@ final class VmReverts {
     this.request = request;
     this.context = context;
     this.varve = context.varve();
-    this.before = VmHandlers.audited(VmRollbacks.of(varve).inspect(request.vm()), context);
+    this.before =
+        VmHandlers.audited(Internals.of(varve).rollbacks().inspect(request.vm()), context);
     this.disks = disks(before);
     this.state = new PreRevertState(varve, disks);
     boolean mayResume =
@@ -115,7 +117,7 @@ final class VmReverts {
       return fetch.preview(disks.stream().anyMatch(DiskView::changedSince), state.recoverableFor());
     }
     VmRollbacks.Preview plan =
-        VmRollbacks.of(varve).preview(request.vm(), request.snapshot(), spec());
+        Internals.of(varve).rollbacks().preview(request.vm(), request.snapshot(), spec());
     VmRevertEffect effect = VmRevertEffect.valueOf(plan.effect().name());
     boolean discards = request.keepAs() == null && disks.stream().anyMatch(DiskView::changedSince);
     boolean confirm =
@@ -140,7 +142,8 @@ final class VmReverts {
 
   RevertedVm run() {
     Stopwatch time = Stopwatch.start();
-    OwnJobs.Queued<VmRollbacks.Outcome> queued = OwnJobs.of(varve).collect(this::revert);
+    OwnJobs.Queued<VmRollbacks.Outcome> queued =
+        Internals.of(varve).ownJobs().collect(this::revert);
     VmRollbacks.Outcome outcome = queued.result();
     VmView after = outcome.vm();
     long micros = time.micros();
@@ -165,6 +168,6 @@ final class VmReverts {
   }
 
   private VmRollbacks.Outcome revert() {
-    return VmRollbacks.of(varve).run(request.vm(), request.snapshot(), spec());
+    return Internals.of(varve).rollbacks().run(request.vm(), request.snapshot(), spec());
   }
 }

@@ -5,7 +5,6 @@ import io.varve.api.vm.Consistency;
 import io.varve.api.vm.TakenVmSnapshot;
 import io.varve.engine.model.VmSnapshotOutcome;
 import io.varve.engine.model.VmSnapshotSpec;
-import io.varve.engine.view.EngineViews;
 import io.varve.ops.Addresses;
 import io.varve.ops.Enums;
 import io.varve.ops.OperationContext;
@@ -29,6 +28,6 @@ final class VmSnapshotResults {
         taken.left(),
         VmResults.excluded(taken.excluded()),
         taken.troubles(),
-        EngineViews.of(context.varve()).mirrors().settings(taken.vm()).isPresent() ? true : null);
+        context.internals().mirrors().settings(taken.vm()).isPresent() ? true : null);
   }
 }

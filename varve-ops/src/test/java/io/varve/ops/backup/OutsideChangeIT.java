@@ -16,9 +16,9 @@ import io.varve.api.scrub.ScrubOperations;
 import io.varve.api.scrub.ScrubReport;
 import io.varve.api.scrub.SetScrubSchedule;
 import io.varve.engine.DiskAddress;
-import io.varve.engine.integrity.Integrity;
 import io.varve.engine.integrity.ScrubSpec;
 import io.varve.engine.model.DoctorSpec;
+import io.varve.engine.view.Internals;
 import io.varve.testkit.QemuTools;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -58,7 +58,8 @@ class OutsideChangeIT {
     bed.ops.call(CopyOperations.SEND, new SendDisks("main/shop", "usb", true, false, null, false));
     bed.backUp("shop", null, null, true);
     for (String pool : List.of("main", "usb")) {
-      assertThat(Integrity.of(bed.ops.varve()).update(ScrubSpec.of(pool)).readBytes()).isZero();
+      assertThat(Internals.of(bed.ops.varve()).integrity().update(ScrubSpec.of(pool)).readBytes())
+          .isZero();
     }
   }
 
@@ -160,7 +161,8 @@ class OutsideChangeIT {
     String layer = monday.getFileName().toString().replace(".qcow2", "");
     Files.writeString(monday.getParent().resolveSibling("checksums").resolve(layer), "damaged");
     String guest = read("main/shop");
-    assertThat(Integrity.of(bed.ops.varve()).scrub(ScrubSpec.of("main")).damage()).hasSize(1);
+    assertThat(Internals.of(bed.ops.varve()).integrity().scrub(ScrubSpec.of("main")).damage())
+        .hasSize(1);
 
     bed.ops.call(ScrubOperations.ACCEPT, new AcceptDamage("main", "shop"));
 

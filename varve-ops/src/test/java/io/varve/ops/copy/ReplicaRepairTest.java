@@ -16,6 +16,7 @@ import io.varve.engine.integrity.Integrity;
 import io.varve.engine.integrity.ScrubSpec;
 import io.varve.engine.model.DiskSpec;
 import io.varve.engine.model.SnapshotKindChoice;
+import io.varve.engine.view.Internals;
 import io.varve.ops.OpsBed;
 import java.io.ByteArrayInputStream;
 import java.io.IOException;
@@ -122,7 +123,7 @@ class ReplicaRepairTest {
     bed.varve().snapshots().delete(List.of(DiskAddress.parse("usb/shop@first")));
 
     bed.call(ScrubOperations.SCRUB, new Scrub("usb", null, "0", false, true, "main"));
-    assertThat(Integrity.of(bed.varve()).scrub(ScrubSpec.of("usb")).damage()).isEmpty();
+    assertThat(Internals.of(bed.varve()).integrity().scrub(ScrubSpec.of("usb")).damage()).isEmpty();
     assertThat(verify().comparisons()).allMatch(ReplicaComparison::equal);
   }
 
@@ -161,7 +162,7 @@ class ReplicaRepairTest {
     assertRepairedBy("usb", "main", false);
     assertThat(folder.resolve("usb/set-aside/" + file.getFileName() + ".damaged"))
         .hasBinaryContent(damaged);
-    Integrity integrity = Integrity.of(bed.varve());
+    Integrity integrity = Internals.of(bed.varve()).integrity();
     assertThat(integrity.scrub(ScrubSpec.of("usb")).damage())
         .flatMap(Damage::affected)
         .extracting(Damage.Affected::subject)
@@ -174,8 +175,8 @@ class ReplicaRepairTest {
   void aReplicaWithChecksumsOfWrongDataNeedsTrustInTheSource(boolean sourceLacksIt)
       throws IOException {
     damage("usb", DATA);
-    Integrity.of(bed.varve()).scrub(ScrubSpec.of("usb"));
-    Integrity.of(bed.varve()).accept(ScrubSpec.of("usb"));
+    Internals.of(bed.varve()).integrity().scrub(ScrubSpec.of("usb"));
+    Internals.of(bed.varve()).integrity().accept(ScrubSpec.of("usb"));
     if (sourceLacksIt) {
       bed.varve().snapshots().delete(List.of(DiskAddress.parse("main/shop@first")));
     }

@@ -16,6 +16,7 @@ import io.varve.api.job.SetJob;
 import io.varve.engine.DiskAddress;
 import io.varve.engine.DiskSession;
 import io.varve.engine.model.SnapshotKindChoice;
+import io.varve.engine.view.Internals;
 import io.varve.engine.view.OwnJobs;
 import io.varve.ops.OpsBed;
 import java.io.IOException;
@@ -110,7 +111,8 @@ class JobHandlersTest {
     bed.varve().jobs().runAll(null);
 
     OwnJobs.Queued<List<UUID>> queued =
-        OwnJobs.of(bed.varve())
+        Internals.of(bed.varve())
+            .ownJobs()
             .collect(() -> {
               assertThat(CompletableFuture.supplyAsync(() -> queueMerge("main/b")).join())
                   .hasSize(1);

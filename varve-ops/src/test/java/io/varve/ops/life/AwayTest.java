@@ -23,7 +23,7 @@ import io.varve.api.system.DriveState;
 import io.varve.api.system.FindingCode;
 import io.varve.engine.AlreadyExistsException;
 import io.varve.engine.model.PoolSpec;
-import io.varve.engine.view.VmSchedules;
+import io.varve.engine.view.Internals;
 import io.varve.ops.OpsBed;
 import io.varve.ops.io.Folders;
 import io.varve.testkit.Restic;
@@ -199,7 +199,7 @@ class AwayTest {
       assertThat(bed.findings()).singleElement().matches(item -> !item.urgent());
     }
     if (kind.isEmpty()) {
-      assertThat(VmSchedules.of(host.varve).stored())
+      assertThat(Internals.of(host.varve).vmSchedules().stored())
           .as("the retention of the drive that was away at first")
           .anyMatch(each -> each.subject().name().equals("a/root"));
     }

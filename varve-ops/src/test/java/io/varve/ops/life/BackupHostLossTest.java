@@ -8,6 +8,7 @@ import io.varve.api.protection.ProtectionOperations;
 import io.varve.engine.DiskAddress;
 import io.varve.engine.model.CopyView;
 import io.varve.engine.replica.Replicas;
+import io.varve.engine.view.Internals;
 import io.varve.testkit.MemoryFolder;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -40,7 +41,7 @@ final class BackupHostLossTest {
       site.nas.varve.disks().delete(DiskAddress.disk("vault", disk.disk()), true);
 
       site.upkeep(guest.host);
-      assertThat(Replicas.of(guest.host.varve).losses())
+      assertThat(Internals.of(guest.host.varve).replicas().losses())
           .extracting(Replicas.Loss::disk)
           .containsExactly(disk.toString());
       assertThat(guest.host.varve.copies().list())

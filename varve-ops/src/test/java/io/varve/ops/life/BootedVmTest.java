@@ -24,6 +24,7 @@ import io.varve.engine.recovery.Drill;
 import io.varve.engine.recovery.Restores;
 import io.varve.engine.recovery.Verifications;
 import io.varve.engine.replica.ReplicaReader;
+import io.varve.engine.view.Internals;
 import io.varve.testkit.MemoryFolder;
 import java.io.Closeable;
 import java.io.IOException;
@@ -228,7 +229,7 @@ final class BootedVmTest {
     Drill drill =
         new Drill(Site.VAULT, "main", uri, null, List.of(new Drill.Vm(test, true, source)), true);
 
-    Drill.Report report = Verifications.of(site.kvm2.varve).drill(drill, _ -> {});
+    Drill.Report report = Internals.of(site.kvm2.varve).verifications().drill(drill, _ -> {});
 
     assertThat(report.vms()).extracting(Drill.Result::detail).containsExactly("web [1, 0]");
     assertThat(site.kvm2.varve.disks().list("main")).isEmpty();

@@ -15,7 +15,7 @@ import io.varve.engine.model.DiskSpec;
 import io.varve.engine.model.VmDeleteSpec;
 import io.varve.engine.model.VmRevertSpec;
 import io.varve.engine.model.VmSnapshotSpec;
-import io.varve.engine.view.VmDirectory;
+import io.varve.engine.view.Internals;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.time.Duration;
@@ -92,7 +92,7 @@ final class Guest {
   }
 
   UUID id() {
-    return VmDirectory.of(host.varve).id(name).orElseThrow();
+    return Internals.of(host.varve).vmDirectory().id(name).orElseThrow();
   }
 
   DiskAddress address(String device) {

@@ -34,6 +34,7 @@ import io.varve.engine.model.PoolSpec;
 import io.varve.engine.recovery.Drill;
 import io.varve.engine.recovery.Restores;
 import io.varve.engine.recovery.Verifications;
+import io.varve.engine.view.Internals;
 import io.varve.ops.auth.Caller;
 import io.varve.ops.json.ApiJson;
 import io.varve.testkit.MemoryFolder;
@@ -410,7 +411,8 @@ final class HostRestoreTest {
               }
             });
 
-    Verifications.of(site.kvm1.varve)
+    Internals.of(site.kvm1.varve)
+        .verifications()
         .drill(
             new Drill(Site.VAULT, "main", site.kvm1.libvirt.uri(), null, List.of(web), true),
             _ -> replicated.add(site.kvm1.varve.copies().disks("pool:main")));

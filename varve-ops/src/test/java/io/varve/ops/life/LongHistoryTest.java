@@ -32,8 +32,7 @@ import io.varve.engine.model.VmView;
 import io.varve.engine.recovery.Histories;
 import io.varve.engine.replica.ReplicaReader;
 import io.varve.engine.replica.ReplicaState;
-import io.varve.engine.replica.Replicas;
-import io.varve.engine.view.VmSchedules;
+import io.varve.engine.view.Internals;
 import io.varve.ops.OpsBed;
 import io.varve.ops.auth.Caller;
 import io.varve.ops.json.ApiJson;
@@ -174,7 +173,7 @@ class LongHistoryTest {
     site.upkeep(host);
 
     assertThat(storedIn("fast")).isEqualTo(storedIn(REPOSITORY)).isEqualTo(newest(3));
-    assertThat(VmSchedules.of(host.varve).stored())
+    assertThat(Internals.of(host.varve).vmSchedules().stored())
         .extracting(each -> each.subject().argument())
         .containsExactlyInAnyOrder("vm:shop", "disk:fast/root", "disk:fast/data");
     CreateBackups shorter =
@@ -318,7 +317,7 @@ class LongHistoryTest {
     protect("24h,4w", "24h,30d", "fast");
     assertThat(OpsBed.refusal(() -> protect(null, null, "none"))).isEqualTo("vm-refused");
     assertThat(protect("3h", null, "none").notes().toString()).contains("--fetch-from fast");
-    assertThat(VmSchedules.of(host.varve).offloading()).isEmpty();
+    assertThat(Internals.of(host.varve).vmSchedules().offloading()).isEmpty();
   }
 
   @Test
@@ -351,9 +350,9 @@ class LongHistoryTest {
   @Test
   void aRevertCompletesAnInterruptedFetch() throws IOException {
     GuestState good = replicateAndDelete();
-    Histories histories = Histories.of(host.varve);
+    Histories histories = Internals.of(host.varve).restores().histories();
     VmView vm = host.varve.vms().show("shop");
-    try (ReplicaReader reader = Replicas.of(host.varve).open("fast")) {
+    try (ReplicaReader reader = Internals.of(host.varve).replicas().open("fast")) {
       ReplicaState state = histories.stored(vm, reader.list()).getFirst().stored();
       for (int requests = 0; requests < 2; requests++) {
         assertThatThrownBy(() -> histories.fetch(vm, breakingAfterOneDisk(reader), state, false))

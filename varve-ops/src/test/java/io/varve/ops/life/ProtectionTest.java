@@ -28,8 +28,8 @@ import io.varve.api.system.AttentionItem;
 import io.varve.api.system.Protection;
 import io.varve.api.system.SystemRequest;
 import io.varve.engine.DiskAddress;
-import io.varve.engine.integrity.Integrity;
 import io.varve.engine.model.DiskSpec;
+import io.varve.engine.view.Internals;
 import io.varve.ops.OpsBed;
 import io.varve.ops.json.ApiJson;
 import io.varve.ops.vm.LibvirtWarnings;
@@ -155,7 +155,7 @@ class ProtectionTest {
     assertThat(List.of("main/a", "main/b", "usb/a", "usb/b"))
         .allMatch(disk -> snapshots(disk) == 1);
     assertThat(snapshots("main/other")).isZero();
-    assertThat(Integrity.of(bed.varve()).status("main").schedule()).isNotNull();
+    assertThat(Internals.of(bed.varve()).integrity().status("main").schedule()).isNotNull();
     assertThat(protection()).isEqualTo(new Protection("7d", List.of("usb"), null));
     assertThat(status().ok()).isTrue();
     assertThat(bed.call(RestoreOperations.LIST_VMS, new ListRestorableVms(null)))

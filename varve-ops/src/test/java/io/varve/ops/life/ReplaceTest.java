@@ -33,7 +33,7 @@ import io.varve.engine.model.PoolSpec;
 import io.varve.engine.model.SnapshotView;
 import io.varve.engine.model.VmDeleteSpec;
 import io.varve.engine.model.VmSnapshotSpec;
-import io.varve.engine.view.VmDirectory;
+import io.varve.engine.view.Internals;
 import io.varve.ops.OpsBed;
 import io.varve.ops.cluster.Membership;
 import io.varve.ops.dispatch.Dispatcher;
@@ -251,7 +251,7 @@ class ReplaceTest {
 
   private void recovers(Loss loss, String from) throws IOException {
     protectTo(from);
-    UUID id = VmDirectory.of(varve).id("web").orElseThrow();
+    UUID id = Internals.of(varve).vmDirectory().id("web").orElseThrow();
     List<String> before = stored(from);
     suffer(loss);
     if (loss == Loss.ONE_DISK || loss == Loss.ALL) {
@@ -262,7 +262,7 @@ class ReplaceTest {
     replace(from, null);
 
     assertThat(web.read()).isEqualTo(saved);
-    assertThat(VmDirectory.of(varve).id("web")).contains(id);
+    assertThat(Internals.of(varve).vmDirectory().id("web")).contains(id);
     if (loss != Loss.ALL && loss != Loss.DOMAIN) {
       assertThat(cell(B.at("before-restore"), 0)).isEqualTo(4);
     }

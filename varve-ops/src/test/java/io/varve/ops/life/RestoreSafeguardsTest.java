@@ -20,7 +20,7 @@ import io.varve.engine.model.VmRevertSpec;
 import io.varve.engine.model.VmSnapshotSpec;
 import io.varve.engine.recovery.Restores;
 import io.varve.engine.replica.ReplicaReader;
-import io.varve.engine.replica.Replicas;
+import io.varve.engine.view.Internals;
 import io.varve.engine.vm.FirmwareStore;
 import io.varve.engine.vm.ManagedSave;
 import io.varve.image.LayerFormat;
@@ -155,7 +155,7 @@ class RestoreSafeguardsTest {
   private final class Vault implements Restores.Transport {
     @Override
     public ReplicaReader connect() {
-      return Replicas.of(varve).open("vault");
+      return Internals.of(varve).replicas().open("vault");
     }
 
     @Override
@@ -181,15 +181,15 @@ class RestoreSafeguardsTest {
   }
 
   private void replace() {
-    Restores.of(varve).restore(spec("web", true), new Vault(), false);
+    Internals.of(varve).restores().restore(spec("web", true), new Vault(), false);
   }
 
   private void preview(Restores.Spec spec) {
-    Restores.of(varve).preview(spec, new Vault());
+    Internals.of(varve).restores().preview(spec, new Vault());
   }
 
   private void assertRefused(Restores.Spec spec, String reason) {
-    assertThatThrownBy(() -> Restores.of(varve).restore(spec, new Vault(), false))
+    assertThatThrownBy(() -> Internals.of(varve).restores().restore(spec, new Vault(), false))
         .hasMessageContaining(reason);
     assertThat(steps).isEmpty();
   }
@@ -231,7 +231,7 @@ class RestoreSafeguardsTest {
     work(2);
     beforeStep = step -> assertThat(step).isNotEqualTo("installed");
     assertThatThrownBy(this::replace).isInstanceOf(AssertionError.class);
-    Restores.of(varve).pending().forEach(Restores.of(varve)::abort);
+    Internals.of(varve).restores().pending().forEach(Internals.of(varve).restores()::abort);
     assertThat(web.variables).hasContent("variables 2");
   }
 
@@ -301,7 +301,12 @@ class RestoreSafeguardsTest {
     send("a", "b");
     assertRefused(spec("web", false), "VM 'web' already exists");
     String disk =
-        Restores.of(varve).preview(spec("copy", false), new Vault()).disks().getLast().name();
+        Internals.of(varve)
+            .restores()
+            .preview(spec("copy", false), new Vault())
+            .disks()
+            .getLast()
+            .name();
     varve.disks().create("main", disk, DiskSpec.of(1 << 19));
     assertRefused(spec("copy", false), disk + "' already exists");
   }

@@ -6,6 +6,7 @@ import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import io.varve.engine.Varve;
 import io.varve.engine.VarveException;
 import io.varve.engine.replica.Replicas;
+import io.varve.engine.view.Internals;
 import java.io.FileInputStream;
 import java.io.FileOutputStream;
 import java.io.FilterInputStream;
@@ -117,7 +118,7 @@ final class SimulatedSsh implements AutoCloseable {
       Files.delete(requests);
       Files.delete(answers);
       InputStream in = where == null ? whole : new Breaking(whole, where);
-      Replicas replicas = Replicas.of(hosts.get(call.get(1)));
+      Replicas replicas = Internals.of(hosts.get(call.get(1))).replicas();
       String pool = call.get(5);
       if (call.get(4).equals("receive")) {
         replicas.receive(pool, null, null, in, out);

@@ -10,7 +10,7 @@ import io.varve.api.schedule.UpkeepReport;
 import io.varve.engine.model.VmDeleteSpec;
 import io.varve.engine.recovery.Restores;
 import io.varve.engine.replica.ReplicaReader;
-import io.varve.engine.replica.Replicas;
+import io.varve.engine.view.Internals;
 import java.io.Closeable;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -108,7 +108,7 @@ final class Site implements AutoCloseable {
   /// Restores a VM on the spare host, and deletes it again. If a dry run selects the snapshots of
   /// an earlier trial, that result counts.
   GuestState trial(String vm, @Nullable UUID id) throws IOException {
-    Restores restores = Restores.of(spare.varve);
+    Restores restores = Internals.of(spare.varve).restores();
     Restores.Spec spec =
         Restores.Spec.of(VAULT, vm, "main").libvirt(spare.libvirt.uri()).vmId(id).build();
     List<Restores.Disk> selected = restores.preview(spec, direct()).disks();
@@ -135,7 +135,7 @@ final class Site implements AutoCloseable {
   }
 
   ReplicaReader replicas() {
-    return Replicas.of(nas.varve).open("vault");
+    return Internals.of(nas.varve).replicas().open("vault");
   }
 
   Restores.Transport direct() {

@@ -18,11 +18,11 @@ import io.varve.api.system.AttentionItem;
 import io.varve.engine.DiskAddress;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.VarveException;
-import io.varve.engine.integrity.Integrity;
 import io.varve.engine.integrity.ScrubSpec;
 import io.varve.engine.recovery.Restores;
 import io.varve.engine.replica.ReplicaDisk;
 import io.varve.engine.replica.ReplicaReader;
+import io.varve.engine.view.Internals;
 import io.varve.ops.life.ProtectedVm.Damage;
 import io.varve.ops.life.SimulatedSsh.Cut;
 import java.io.IOException;
@@ -379,7 +379,7 @@ final class VmLife {
         throw e;
       }
       log.add("  refused: " + e.getMessage());
-      Restores restores = Restores.of(host.varve);
+      Restores restores = Internals.of(host.varve).restores();
       restores.pending().forEach(restores::abort);
       return null;
     }
@@ -474,7 +474,7 @@ final class VmLife {
   /// Damage before the first checksum looks like a guest's write, so the checksums come first.
   /// Headers stay intact, because the guest must be able to open its disks.
   private void flipInSource(Guest guest) throws IOException {
-    Integrity.of(guest.host.varve).update(ScrubSpec.of(guest.pool));
+    Internals.of(guest.host.varve).integrity().update(ScrubSpec.of(guest.pool));
     List<Rot> places = Rot.inStates(guest.host, guest.pool, guest.domain.uuid);
     for (String device : guest.disks.keySet()) {
       places.addAll(Rot.inSnapshots(guest.host, guest.address(device)));
@@ -502,7 +502,8 @@ final class VmLife {
     vaultUsed = true;
     boolean intact = vms.stream().allMatch(each -> each.damage == Damage.NONE);
     UpkeepReport report = site.upkeep(site.nas);
-    boolean clean = Integrity.of(site.nas.varve).scrub(ScrubSpec.of("vault")).damage().isEmpty();
+    boolean clean =
+        Internals.of(site.nas.varve).integrity().scrub(ScrubSpec.of("vault")).damage().isEmpty();
     if (intact) {
       assertThat(report.exitCode()).as("%s", report).isZero();
       assertThat(clean).as("the scrub of an intact pool").isTrue();

@@ -25,8 +25,8 @@ import io.varve.engine.DamagedException;
 import io.varve.engine.DiskAddress;
 import io.varve.engine.model.SnapshotKindChoice;
 import io.varve.engine.replica.ReplicaReader;
-import io.varve.engine.replica.Replicas;
 import io.varve.engine.replica.SnapshotContent;
+import io.varve.engine.view.Internals;
 import io.varve.ops.OpsBed;
 import io.varve.ops.files.SnapshotWindow;
 import io.varve.ops.json.ApiJson;
@@ -138,7 +138,7 @@ class ScrubHandlersTest {
     assertThat(
             bed.call(ScrubOperations.SCRUB, new Scrub("usb", null, "0", false, false, null)).ok())
         .isFalse();
-    try (ReplicaReader reader = Replicas.of(bed.varve()).open("usb");
+    try (ReplicaReader reader = Internals.of(bed.varve()).replicas().open("usb");
         SnapshotContent content =
             reader.open("shop", reader.list().disks().getFirst().snapshots().getFirst().id())) {
       content.read(1 << 16, ByteBuffer.allocate(512));

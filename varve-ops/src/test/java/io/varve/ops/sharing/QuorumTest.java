@@ -18,7 +18,7 @@ import io.varve.api.relocate.MoveVm;
 import io.varve.api.relocate.RelocateOperations;
 import io.varve.api.schedule.RunUpkeep;
 import io.varve.api.schedule.ScheduleOperations;
-import io.varve.engine.shared.SharedPools;
+import io.varve.engine.view.Internals;
 import io.varve.ops.OperationContext;
 import io.varve.ops.OpsBed;
 import io.varve.ops.cluster.Cluster;
@@ -99,7 +99,7 @@ class QuorumTest {
     bed = new OpsBed(folder, InstantSource.system(), () -> Optional.of(cluster));
     bed.pool("shared", "a");
     bed.pool("own", "b", "shared");
-    SharedPools.of(bed.varve()).share("shared", true);
+    Internals.of(bed.varve()).sharedPools().share("shared", true);
 
     // Only a server has a handler for this operation.
     bed.dispatcher()

@@ -9,6 +9,7 @@ import io.varve.api.cluster.JoinToken;
 import io.varve.api.cluster.RebuildCluster;
 import io.varve.engine.internal.store.host.LocalHost;
 import io.varve.engine.shared.SharedPools;
+import io.varve.engine.view.Internals;
 import io.varve.ops.OperationContext;
 import io.varve.ops.failover.VmRecords;
 import io.varve.ops.json.ApiJson;
@@ -48,7 +49,7 @@ final class Founding {
     if (membership.files().isMember()) {
       throw SetupSteps.alreadyMember();
     }
-    List<SharedPools.SharedPool> pools = SharedPools.of(context.varve()).list();
+    List<SharedPools.SharedPool> pools = Internals.of(context.varve()).sharedPools().list();
     if (!pools.isEmpty()) {
       String pool = pools.getFirst().name();
       throw refused(
@@ -103,7 +104,7 @@ final class Founding {
 
   private UUID clusterOfPools() {
     Set<UUID> clusters =
-        SharedPools.of(context.varve()).list().stream()
+        Internals.of(context.varve()).sharedPools().list().stream()
             .map(SharedPools.SharedPool::cluster)
             .collect(Collectors.toSet());
     if (clusters.size() != 1) {

@@ -8,6 +8,7 @@ import io.varve.api.cluster.ClusterStatus;
 import io.varve.api.cluster.JoinCluster;
 import io.varve.engine.internal.store.host.LocalHost;
 import io.varve.engine.shared.SharedPools;
+import io.varve.engine.view.Internals;
 import io.varve.ops.OperationContext;
 import io.varve.ops.sharing.ClusterResults;
 import io.varve.ops.system.SystemHandlers;
@@ -95,7 +96,7 @@ final class Joining {
   }
 
   private void requirePoolsFit(UUID cluster, boolean witness) {
-    for (SharedPools.SharedPool pool : SharedPools.of(context.varve()).list()) {
+    for (SharedPools.SharedPool pool : Internals.of(context.varve()).sharedPools().list()) {
       if (witness || !pool.cluster().equals(cluster)) {
         throw refused(
             "pool-shared",

@@ -10,7 +10,7 @@ import io.varve.api.cluster.RemoveMember;
 import io.varve.engine.internal.store.host.LocalHost;
 import io.varve.engine.shared.DiskOwner;
 import io.varve.engine.shared.SharedPools;
-import io.varve.engine.shared.Takeovers;
+import io.varve.engine.view.Internals;
 import io.varve.ops.OperationContext;
 import io.varve.ops.cluster.ClusterStore;
 import io.varve.ops.failover.ClusterVms;
@@ -149,8 +149,9 @@ final class Leaving {
   }
 
   private void requireNoDisks(HostRecord host, String cure) {
-    for (SharedPools.SharedPool pool : SharedPools.of(context.varve()).list()) {
-      for (DiskOwner owner : Takeovers.of(context.varve()).ownedBy(pool.id(), host.id())) {
+    for (SharedPools.SharedPool pool : Internals.of(context.varve()).sharedPools().list()) {
+      for (DiskOwner owner :
+          Internals.of(context.varve()).takeovers().ownedBy(pool.id(), host.id())) {
         if (owner.isExclusive()) {
           throw refused(
               "host-has-disks",

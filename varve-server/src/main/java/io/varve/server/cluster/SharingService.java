@@ -2,7 +2,7 @@
 package io.varve.server.cluster;
 
 import io.varve.engine.Varve;
-import io.varve.engine.shared.Owners;
+import io.varve.engine.view.Internals;
 import io.varve.ops.cluster.Cluster;
 import io.varve.ops.sharing.PoolDirectory;
 import io.varve.ops.sharing.Router;
@@ -25,7 +25,7 @@ public final class SharingService {
         PERIOD,
         round -> directory.synchronize(cluster.view().requireQuorum(), round::fail));
     // Also without a quorum: the rows describe guests, which continue.
-    Consumer<Consumer<String>> owners = Owners.of(varve).monitor();
+    Consumer<Consumer<String>> owners = Internals.of(varve).owners().monitor();
     tasks.start("owners", PERIOD, round -> owners.accept(round::fail));
     // A hung pool must not keep the server from stopping.
     return () -> tasks.stopAndWait(PERIOD);

@@ -12,6 +12,7 @@ import io.varve.engine.serve.ClientProcess;
 import io.varve.engine.serve.DiskHost;
 import io.varve.engine.serve.ExportConfig;
 import io.varve.engine.shared.Migration;
+import io.varve.engine.view.Internals;
 import io.varve.image.device.DeviceClient;
 import java.io.IOException;
 import java.util.List;
@@ -45,7 +46,7 @@ final class ClientAdmission {
 
   ClientAdmission(Varve varve, ExportConfig config, OpenDiskTable table, IncomingDisks incoming) {
     this.varve = varve;
-    this.host = DiskHost.of(varve);
+    this.host = Internals.of(varve).diskHost();
     this.attachments = host.attachments();
     this.config = config;
     this.table = table;

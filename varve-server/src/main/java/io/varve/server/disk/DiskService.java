@@ -11,8 +11,7 @@ import io.varve.engine.serve.DiskHost;
 import io.varve.engine.serve.ExportConfig;
 import io.varve.engine.serve.GuestHost;
 import io.varve.engine.serve.ServerEndpoint;
-import io.varve.engine.shared.Migrations;
-import io.varve.engine.view.EngineViews;
+import io.varve.engine.view.Internals;
 import io.varve.engine.vm.ServingWriter;
 import io.varve.image.device.DeviceClient;
 import io.varve.image.threads.Together;
@@ -89,14 +88,15 @@ public final class DiskService implements ServerEndpoint {
   public DiskService(Varve engine, Settings settings) throws IOException {
     this.listener = new Listener(settings.log);
     // One view for all: it remembers waiting jobs between runs, and which one a client must await.
-    this.varve = EngineViews.of(engine).view(listener, Set.of());
-    GuestHost guests = GuestHost.of(varve);
+    this.varve = Internals.of(engine).view(listener, Set.of());
+    GuestHost guests = Internals.of(varve).guestHost();
     PausedGuests paused = new PausedGuests(guests, settings.socket, this::use);
     this.log = settings.log;
-    this.host = DiskHost.of(varve);
+    this.host = Internals.of(varve).diskHost();
     this.config = ExportConfig.read(settings.home);
     this.table =
-        new OpenDiskTable(host, Migrations.of(varve), settings.address, settings.clock, log);
+        new OpenDiskTable(
+            host, Internals.of(varve).migrations(), settings.address, settings.clock, log);
     this.incoming = new IncomingDisks(varve, table, log);
     this.outgoing = new OutgoingDisks(varve, table, log);
     this.admission = new ClientAdmission(varve, config, table, incoming);

@@ -16,6 +16,7 @@ import io.varve.engine.serve.DiskHost;
 import io.varve.engine.serve.ExportConfig;
 import io.varve.engine.serve.ExportControl;
 import io.varve.engine.serve.VhostSockets;
+import io.varve.engine.view.Internals;
 import io.varve.image.threads.Together;
 import io.varve.image.words.ShellWord;
 import io.varve.nbd.Export;
@@ -50,7 +51,7 @@ public final class ExportManager implements ExportControl {
       SocketTable sockets,
       Runnable onEvicted) {
     this.varve = varve;
-    this.host = DiskHost.of(varve);
+    this.host = Internals.of(varve).diskHost();
     this.attachments = host.attachments();
     this.config = config;
     this.table = table;

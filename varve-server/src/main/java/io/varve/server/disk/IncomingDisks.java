@@ -12,6 +12,7 @@ import io.varve.engine.shared.Host;
 import io.varve.engine.shared.Migration;
 import io.varve.engine.shared.Migrations;
 import io.varve.engine.shared.Owners;
+import io.varve.engine.view.Internals;
 import io.varve.image.device.DeviceClient;
 import io.varve.image.threads.Together;
 import io.varve.ops.cluster.PeerStream;
@@ -57,9 +58,9 @@ public final class IncomingDisks {
   private volatile @Nullable Sources sources;
 
   IncomingDisks(Varve varve, OpenDiskTable table, ServerLog log) {
-    this.migrations = Migrations.of(varve);
-    this.owners = Owners.of(varve);
-    this.attachments = Attachments.of(varve);
+    this.migrations = Internals.of(varve).migrations();
+    this.owners = Internals.of(varve).owners();
+    this.attachments = Internals.of(varve).diskHost().attachments();
     this.table = table;
     this.log = log;
   }

@@ -13,6 +13,7 @@ import io.varve.engine.serve.DiskHost;
 import io.varve.engine.shared.Guests;
 import io.varve.engine.shared.Migration;
 import io.varve.engine.shared.Migrations;
+import io.varve.engine.view.Internals;
 import io.varve.engine.vm.VmState;
 import io.varve.image.device.DeviceClient;
 import io.varve.image.threads.Together;
@@ -58,9 +59,9 @@ public final class OutgoingDisks {
   private volatile boolean stopping;
 
   OutgoingDisks(Varve varve, OpenDiskTable table, ServerLog log) {
-    this.host = DiskHost.of(varve);
-    this.migrations = Migrations.of(varve);
-    this.guests = Guests.of(varve);
+    this.host = Internals.of(varve).diskHost();
+    this.migrations = Internals.of(varve).migrations();
+    this.guests = Internals.of(varve).migratingGuests();
     this.table = table;
     this.log = log;
   }

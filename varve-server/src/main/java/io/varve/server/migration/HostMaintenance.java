@@ -15,7 +15,7 @@ import io.varve.engine.shared.DiskOwner;
 import io.varve.engine.shared.Guests;
 import io.varve.engine.shared.Host;
 import io.varve.engine.shared.SharedPools;
-import io.varve.engine.shared.Takeovers;
+import io.varve.engine.view.Internals;
 import io.varve.engine.vm.GuestPhase;
 import io.varve.ops.OperationContext;
 import io.varve.ops.Problems;
@@ -119,11 +119,13 @@ final class HostMaintenance {
     Cluster cluster = parts.peers().cluster();
     LocalLibvirt libvirt = LocalLibvirt.ofServer(parts.environment());
     if (Files.isWritable(libvirt.socket(parts.environment()))
-        && !SharedPools.of(parts.varve()).list().isEmpty()) {
+        && !Internals.of(parts.varve()).sharedPools().list().isEmpty()) {
       UnregisteredDomains.report(
           cluster.store(),
           cluster.hostId(),
-          Takeovers.of(parts.varve()).unregistered(libvirt.address(new UUID(0, 0).toString())));
+          Internals.of(parts.varve())
+              .takeovers()
+              .unregistered(libvirt.address(new UUID(0, 0).toString())));
     }
   }
 
@@ -154,8 +156,9 @@ final class HostMaintenance {
     for (String domain : UnregisteredDomains.of(parts.peers().cluster().store(), host.id())) {
       left.add("domain '" + domain + "' uses a shared disk, and is not registered");
     }
-    for (SharedPools.SharedPool pool : SharedPools.of(parts.varve()).list()) {
-      for (DiskOwner owner : Takeovers.of(parts.varve()).ownedBy(pool.id(), host.id())) {
+    for (SharedPools.SharedPool pool : Internals.of(parts.varve()).sharedPools().list()) {
+      for (DiskOwner owner :
+          Internals.of(parts.varve()).takeovers().ownedBy(pool.id(), host.id())) {
         String vm = owner.vm();
         boolean reported = vm != null && (failures.containsKey(vm) || stopped.contains(vm));
         if (owner.isExclusive() && !reported) {

@@ -7,10 +7,10 @@ import io.varve.api.migration.MigratedVm;
 import io.varve.engine.DiskAddress;
 import io.varve.engine.Pause;
 import io.varve.engine.VarveException;
-import io.varve.engine.serve.DiskHost;
 import io.varve.engine.shared.Guests;
 import io.varve.engine.shared.Host;
 import io.varve.engine.shared.Migration;
+import io.varve.engine.view.Internals;
 import io.varve.engine.vm.GuestMigration;
 import io.varve.engine.vm.GuestPhase;
 import io.varve.image.storage.ImageUse;
@@ -311,7 +311,7 @@ final class MigrationDriver {
             .filter(disk -> !disk.served())
             .map(Migration.Disk::address)
             .toList();
-    for (Path file : DiskHost.of(parts.varve()).files(files)) {
+    for (Path file : Internals.of(parts.varve()).diskHost().files(files)) {
       if (ImageUse.of(file).written()) {
         return true;
       }

@@ -3,11 +3,11 @@ package io.varve.server.migration;
 
 import io.varve.api.ApiException;
 import io.varve.api.migration.PeerMigrationOperations.GuestQuery;
-import io.varve.engine.serve.DiskHost;
 import io.varve.engine.shared.DiskOwner;
 import io.varve.engine.shared.Guests;
 import io.varve.engine.shared.Host;
 import io.varve.engine.shared.Migration;
+import io.varve.engine.view.Internals;
 import io.varve.engine.vm.GuestPhase;
 import io.varve.image.storage.ImageUse;
 import io.varve.ops.cluster.Member;
@@ -104,7 +104,8 @@ final class MigrationMonitor {
 
   private boolean isWritten(String vm) {
     try {
-      for (Path file : DiskHost.of(parts.varve()).files(parts.guests().recordedDisks(vm))) {
+      for (Path file :
+          Internals.of(parts.varve()).diskHost().files(parts.guests().recordedDisks(vm))) {
         if (ImageUse.of(file).written()) {
           return true;
         }

@@ -5,6 +5,7 @@ import io.varve.engine.Varve;
 import io.varve.engine.shared.Guests;
 import io.varve.engine.shared.Migrations;
 import io.varve.engine.shared.Owners;
+import io.varve.engine.view.Internals;
 import io.varve.server.disk.DiskService;
 import io.varve.server.runtime.ServerLog;
 import java.nio.file.Path;
@@ -24,15 +25,15 @@ record MigrationParts(
     ServerLog log) {
 
   Migrations migrations() {
-    return Migrations.of(varve);
+    return Internals.of(varve).migrations();
   }
 
   Guests guests() {
-    return Guests.of(varve);
+    return Internals.of(varve).migratingGuests();
   }
 
   Owners owners() {
-    return Owners.of(varve);
+    return Internals.of(varve).owners();
   }
 
   Path socketFolder() {

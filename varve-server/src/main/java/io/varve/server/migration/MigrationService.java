@@ -18,10 +18,9 @@ import io.varve.engine.DiskAddress;
 import io.varve.engine.Varve;
 import io.varve.engine.serve.DiskHost;
 import io.varve.engine.shared.DiskOwner;
-import io.varve.engine.shared.Guests;
 import io.varve.engine.shared.Host;
 import io.varve.engine.shared.Migration;
-import io.varve.engine.shared.Migrations;
+import io.varve.engine.view.Internals;
 import io.varve.ops.Handlers;
 import io.varve.ops.OperationContext;
 import io.varve.ops.cluster.Cluster;
@@ -142,13 +141,15 @@ public final class MigrationService {
   }
 
   private static List<VmMigration> list(OperationContext context) {
-    return Migrations.of(context.varve()).list().stream().map(MigrationResults::of).toList();
+    return Internals.of(context.varve()).migrations().list().stream()
+        .map(MigrationResults::of)
+        .toList();
   }
 
   /// Checks the quorum, and that the caller sees all pools of the VM.
   private ClusterView admit(String vm, OperationContext context) {
     ClusterView view = peers.cluster().view().requireQuorum();
-    Guests.of(context.varve()).recordedDisks(vm);
+    Internals.of(context.varve()).migratingGuests().recordedDisks(vm);
     for (DiskAddress disk : parts.guests().recordedDisks(vm)) {
       String pool = Objects.requireNonNull(disk.pool());
       if (!context.caller().sees(pool)) {

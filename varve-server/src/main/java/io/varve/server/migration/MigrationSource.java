@@ -15,13 +15,13 @@ import io.varve.api.migration.PeerMigrationOperations.SourceRegistration;
 import io.varve.engine.DiskAddress;
 import io.varve.engine.VarveException;
 import io.varve.engine.serve.Attachment;
-import io.varve.engine.serve.Attachments;
 import io.varve.engine.serve.ClientProcess;
 import io.varve.engine.serve.VhostSockets;
 import io.varve.engine.shared.DiskOwner;
 import io.varve.engine.shared.Guests;
 import io.varve.engine.shared.Host;
 import io.varve.engine.shared.Migration;
+import io.varve.engine.view.Internals;
 import io.varve.engine.vm.GuestPhase;
 import io.varve.server.disk.OutgoingDisks;
 import java.io.IOException;
@@ -117,7 +117,7 @@ final class MigrationSource {
     Path nbd = Path.of(begun.target().socket());
     Map<String, String> sockets = new TreeMap<>();
     for (Migration.Disk disk : begun.migration().servedDisks()) {
-      if (Attachments.of(parts.varve()).list(disk.address()).stream()
+      if (Internals.of(parts.varve()).diskHost().attachments().list(disk.address()).stream()
           .anyMatch(row -> !row.isRevoked() && row.protocol().equals(VhostSockets.PROTOCOL))) {
         sockets.put(disk.address().toString(), VhostSockets.path(nbd, disk.address()).toString());
       }
@@ -159,7 +159,7 @@ final class MigrationSource {
       return;
     }
     ClientProcess process = Peers.decode(announcement.process());
-    String vm = Attachments.of(parts.varve()).vmOf(disk);
+    String vm = Internals.of(parts.varve()).diskHost().attachments().vmOf(disk);
     if (vm == null) {
       parts.migrations().begin(null, List.of(disk), target, Migration.Mode.OBSERVED, process);
     } else {

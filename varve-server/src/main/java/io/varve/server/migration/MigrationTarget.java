@@ -13,10 +13,9 @@ import io.varve.api.migration.PeerMigrationOperations.SourceRegistration;
 import io.varve.engine.DiskAddress;
 import io.varve.engine.VarveException;
 import io.varve.engine.serve.Attachment;
-import io.varve.engine.serve.DiskHost;
 import io.varve.engine.shared.Host;
 import io.varve.engine.shared.Migration;
-import io.varve.engine.shared.SharedPools;
+import io.varve.engine.view.Internals;
 import io.varve.engine.vm.GuestPhase;
 import io.varve.ops.cluster.PeerStream;
 import io.varve.server.disk.IncomingDisks;
@@ -52,7 +51,7 @@ final class MigrationTarget {
     List<DiskAddress> disks =
         Stream.concat(files.stream(), exports.stream().map(DiskAddress::diskOnly)).toList();
     disks.stream().map(DiskAddress::pool).distinct().forEach(this::requireReadable);
-    List<Path> paths = DiskHost.of(parts.varve()).files(disks);
+    List<Path> paths = Internals.of(parts.varve()).diskHost().files(disks);
     String name = offer.name();
     if (name != null) {
       parts.guests().requireNameFree(name, disks);
@@ -77,7 +76,8 @@ final class MigrationTarget {
 
   /// An evicted host is still a live member, and still knows its pools' last rows.
   private void requireReadable(@Nullable String pool) {
-    VarveException why = SharedPools.of(parts.varve()).unavailable(Objects.requireNonNull(pool));
+    VarveException why =
+        Internals.of(parts.varve()).sharedPools().unavailable(Objects.requireNonNull(pool));
     if (why != null) {
       throw why;
     }

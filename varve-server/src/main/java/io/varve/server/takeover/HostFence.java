@@ -3,8 +3,7 @@ package io.varve.server.takeover;
 
 import io.varve.api.ApiException;
 import io.varve.api.Problem;
-import io.varve.engine.shared.SharedPools;
-import io.varve.engine.shared.Takeovers;
+import io.varve.engine.view.Internals;
 import io.varve.ops.OperationContext;
 import io.varve.ops.cluster.Member;
 import io.varve.ops.io.Tool;
@@ -44,9 +43,9 @@ final class HostFence {
     this.host = host;
     this.ceph = ceph;
     this.lease =
-        SharedPools.of(context.varve()).list().stream()
-            .flatMap(
-                pool -> Stream.ofNullable(Takeovers.of(context.varve()).lockLease(pool.name())))
+        Internals.of(context.varve()).sharedPools().list().stream()
+            .flatMap(pool ->
+                Stream.ofNullable(Internals.of(context.varve()).takeovers().lockLease(pool.name())))
             .reduce(Duration.ZERO, (a, b) -> a.compareTo(b) > 0 ? a : b);
   }
 

@@ -9,6 +9,7 @@ import io.varve.engine.shared.LockMonitor;
 import io.varve.engine.shared.SharedPools;
 import io.varve.engine.shared.TakeoverPolicy;
 import io.varve.engine.shared.Takeovers;
+import io.varve.engine.view.Internals;
 import io.varve.ops.cluster.Cluster;
 import io.varve.ops.failover.HostStatus;
 import io.varve.server.takeover.TakeoverRecords.HostReport;
@@ -45,9 +46,9 @@ final class HostReporter {
 
   /// The shared pools of this host.
   static List<PoolReport> pools(Varve varve) {
-    Takeovers engine = Takeovers.of(varve);
+    Takeovers engine = Internals.of(varve).takeovers();
     List<PoolReport> pools = new ArrayList<>();
-    for (SharedPools.SharedPool pool : SharedPools.of(varve).list()) {
+    for (SharedPools.SharedPool pool : Internals.of(varve).sharedPools().list()) {
       TakeoverPolicy policy = engine.policy(pool.name());
       pools.add(
           new PoolReport(
@@ -102,7 +103,7 @@ final class HostReporter {
   ///
   /// @param failedDisks see [LockMonitor#failedDisks]
   void reportStatus(List<DiskAddress> failedDisks) throws IOException {
-    SharedPools shared = SharedPools.of(varve);
+    SharedPools shared = Internals.of(varve).sharedPools();
     List<String> pools = new ArrayList<>();
     Map<String, String> unavailable = new HashMap<>();
     for (SharedPools.SharedPool pool : shared.list()) {

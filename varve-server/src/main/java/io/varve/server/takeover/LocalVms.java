@@ -2,14 +2,13 @@
 package io.varve.server.takeover;
 
 import io.varve.engine.Varve;
-import io.varve.engine.serve.DiskHost;
 import io.varve.engine.shared.DiskOwner;
 import io.varve.engine.shared.Guests;
-import io.varve.engine.shared.Owners;
 import io.varve.engine.shared.PortableVm;
 import io.varve.engine.shared.SharedPools;
 import io.varve.engine.shared.TakeoverPolicy;
 import io.varve.engine.shared.Takeovers;
+import io.varve.engine.view.Internals;
 import io.varve.engine.vm.VmState;
 import io.varve.ops.failover.VmRecord;
 import io.varve.ops.io.Tool;
@@ -26,7 +25,7 @@ record LocalVms(Varve varve, Map<String, String> environment, ServerLog log) {
   private static final Duration SYSTEMD_TIMEOUT = Duration.ofSeconds(10);
 
   Takeovers engine() {
-    return Takeovers.of(varve);
+    return Internals.of(varve).takeovers();
   }
 
   /// Defines and registers a VM. It may be repeated.
@@ -34,7 +33,8 @@ record LocalVms(Varve varve, Map<String, String> environment, ServerLog log) {
     PortableVm vm = record.vm().withAddress(address(record));
     // A domain that has only lost its registration may have newer files than the copy.
     boolean current =
-        Guests.of(varve)
+        Internals.of(varve)
+            .migratingGuests()
             .call(
                 vm.address(), false, guest -> !record.isArriving() || guest.state() != VmState.OFF);
     engine()
@@ -45,7 +45,7 @@ record LocalVms(Varve varve, Map<String, String> environment, ServerLog log) {
       engine().restoreFirmware(record.id(), vm, record.firmware());
     }
     for (String disk : vm.exports()) {
-      DiskHost.of(varve).exports().attach(disk);
+      Internals.of(varve).diskHost().exports().attach(disk);
     }
     engine().register(vm);
   }
@@ -53,7 +53,8 @@ record LocalVms(Varve varve, Map<String, String> environment, ServerLog log) {
   /// A VM that returns before this host has given it up keeps its address.
   private String address(VmRecord record) {
     String name = engine().registered().get(record.id());
-    Guests.Registration known = name == null ? null : Guests.of(varve).find(name);
+    Guests.Registration known =
+        name == null ? null : Internals.of(varve).migratingGuests().find(name);
     String own = known == null ? null : known.guest();
     if (own != null) {
       return own;
@@ -83,7 +84,7 @@ record LocalVms(Varve varve, Map<String, String> environment, ServerLog log) {
 
   /// True if this host has all these pools, and can read them now.
   boolean hasPools(List<String> names) {
-    SharedPools shared = SharedPools.of(varve);
+    SharedPools shared = Internals.of(varve).sharedPools();
     return shared.list().stream().map(SharedPools.SharedPool::name).toList().containsAll(names)
         && names.stream().allMatch(pool -> shared.unavailable(pool) == null);
   }
@@ -95,7 +96,7 @@ record LocalVms(Varve varve, Map<String, String> environment, ServerLog log) {
 
   /// The current owners of a VM's disks.
   List<DiskOwner> owners(PortableVm vm) {
-    return Owners.of(varve).list().stream()
+    return Internals.of(varve).owners().list().stream()
         .filter(each -> vm.disks().contains(each.disk()))
         .toList();
   }

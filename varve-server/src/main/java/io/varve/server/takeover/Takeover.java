@@ -9,11 +9,10 @@ import io.varve.engine.NotFoundException;
 import io.varve.engine.Pause;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.VarveException;
-import io.varve.engine.serve.DiskHost;
 import io.varve.engine.shared.DiskOwner;
-import io.varve.engine.shared.SharedPools;
 import io.varve.engine.shared.SharedPools.SharedPool;
 import io.varve.engine.shared.Takeovers;
+import io.varve.engine.view.Internals;
 import io.varve.ops.OperationContext;
 import io.varve.ops.cluster.Member;
 import java.io.IOException;
@@ -42,7 +41,7 @@ final class Takeover {
   Takeover(OperationContext context, VmTakeover vms, Member host, Duration patience) {
     this.context = context;
     this.vms = vms;
-    this.engine = Takeovers.of(context.varve());
+    this.engine = Internals.of(context.varve()).takeovers();
     this.host = host;
     this.deadline = System.nanoTime() + patience.toNanos();
   }
@@ -74,7 +73,7 @@ final class Takeover {
   }
 
   private void export(String disk) throws IOException {
-    DiskHost.of(context.varve()).exports().attach(disk);
+    Internals.of(context.varve()).diskHost().exports().attach(disk);
   }
 
   /// Returns false if something is worth another attempt.
@@ -83,7 +82,7 @@ final class Takeover {
     attempt(
         "its pools",
         () -> {
-          List<SharedPool> shared = SharedPools.of(context.varve()).list();
+          List<SharedPool> shared = Internals.of(context.varve()).sharedPools().list();
           for (SharedPool pool : shared) {
             if (pools.contains(pool.name())) {
               attempt("pool " + pool.name(), () -> seizeAll(pool));

@@ -11,7 +11,7 @@ import io.varve.api.host.TakeOverHost;
 import io.varve.api.host.TakeoverPlan;
 import io.varve.engine.VarveException;
 import io.varve.engine.model.ScheduleSubject;
-import io.varve.engine.shared.SharedPools;
+import io.varve.engine.view.Internals;
 import io.varve.ops.Enums;
 import io.varve.ops.OperationContext;
 import io.varve.ops.Problems;
@@ -90,7 +90,7 @@ final class TakeoverHandlers {
     }
     HostReport assumed = report.withPools(HostReporter.pools(context.varve()));
     if (!covers(assumed, wanted)) {
-      List<VarveException> unreadable = SharedPools.of(context.varve()).unavailable();
+      List<VarveException> unreadable = Internals.of(context.varve()).sharedPools().unavailable();
       if (!unreadable.isEmpty()) {
         throw unreadable.getFirst();
       }

@@ -13,8 +13,7 @@ import io.varve.engine.DiskAddress;
 import io.varve.engine.Varve;
 import io.varve.engine.model.ScheduleSubject;
 import io.varve.engine.shared.LockMonitor;
-import io.varve.engine.shared.Owners;
-import io.varve.engine.shared.Takeovers;
+import io.varve.engine.view.Internals;
 import io.varve.ops.Handlers;
 import io.varve.ops.OperationContext;
 import io.varve.ops.auth.Caller;
@@ -90,7 +89,7 @@ public final class TakeoverService {
   }
 
   private StopNotices notices() {
-    return new StopNotices(Takeovers.of(varve), log);
+    return new StopNotices(Internals.of(varve).takeovers(), log);
   }
 
   private TakeoverHandlers handlers() {
@@ -111,7 +110,7 @@ public final class TakeoverService {
 
     ReturningHost returning =
         new ReturningHost(
-            Takeovers.of(varve),
+            Internals.of(varve).takeovers(),
             records,
             locks,
             cluster.hostId(),
@@ -125,7 +124,7 @@ public final class TakeoverService {
     tasks.start("takeover-arming", DETECT, _ -> reporter.reportOnceLeased());
     tasks.start("host-report", REPORT, _ -> reporter.reportHost());
     List<DiskAddress> unannounced = new ArrayList<>();
-    LockMonitor nfs = Takeovers.of(varve).monitorLocks();
+    LockMonitor nfs = Internals.of(varve).takeovers().monitorLocks();
     tasks.start("host-status", STATUS, _ -> reporter.reportStatus(nfs.failedDisks()));
     tasks.start("nfs-locks", RETURN, _ -> announce(nfs, unannounced, events));
     tasks.start(
@@ -161,7 +160,7 @@ public final class TakeoverService {
     }
     if (!lost.isEmpty()) {
       events.hostFailed(
-          Owners.of(varve).self().name(),
+          Internals.of(varve).owners().self().name(),
           lost.stream().map(DiskAddress::pool).distinct().toList(),
           lost.stream().map(disk -> ScheduleSubject.disk(disk.toString())).toList(),
           HostReporter.lostLocks(lost));

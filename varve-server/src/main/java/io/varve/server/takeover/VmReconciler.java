@@ -5,10 +5,9 @@ import io.varve.engine.ProblemCode;
 import io.varve.engine.VarveException;
 import io.varve.engine.shared.DiskOwner;
 import io.varve.engine.shared.PortableVm;
-import io.varve.engine.shared.SharedPools;
 import io.varve.engine.shared.Takeovers;
 import io.varve.engine.shared.VmPower;
-import io.varve.engine.view.EngineViews;
+import io.varve.engine.view.Internals;
 import io.varve.ops.Problems;
 import io.varve.ops.cluster.Cluster;
 import io.varve.ops.cluster.ClusterView;
@@ -319,10 +318,10 @@ final class VmReconciler {
 
   /// True if its disks were moved to other pools, or their pool is no longer shared.
   private boolean hasNoSharedDisk(String name) {
-    List<String> pools = EngineViews.of(local.varve()).poolsOfVm(name);
+    List<String> pools = Internals.of(local.varve()).poolsOfVm(name);
     return !pools.isEmpty()
-        && SharedPools.of(local.varve()).unavailable().isEmpty()
-        && SharedPools.of(local.varve()).list().stream()
+        && Internals.of(local.varve()).sharedPools().unavailable().isEmpty()
+        && Internals.of(local.varve()).sharedPools().list().stream()
             .noneMatch(each -> pools.contains(each.name()));
   }
 

@@ -7,8 +7,8 @@ import io.varve.engine.EngineConfig;
 import io.varve.engine.NotFoundException;
 import io.varve.engine.Varve;
 import io.varve.engine.catalog.MemoryCatalog;
-import io.varve.engine.serve.DiskHost;
 import io.varve.engine.serve.ExportControl;
+import io.varve.engine.view.Internals;
 import java.nio.file.Path;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -19,8 +19,8 @@ class RemoteExportsTest {
   @Test
   void aServerThatWasKilledIsCalledOff() {
     try (Varve varve = Varve.open(EngineConfig.of(folder, new MemoryCatalog()))) {
-      DiskHost.of(varve).announce("serve:" + folder.resolve("varve-api.sock"));
-      ExportControl server = DiskHost.of(varve).exports();
+      Internals.of(varve).diskHost().announce("serve:" + folder.resolve("varve-api.sock"));
+      ExportControl server = Internals.of(varve).diskHost().exports();
       assertThatExceptionOfType(NotFoundException.class)
           .isThrownBy(() -> server.attach("shop"))
           .withMessageContaining("no server is running")

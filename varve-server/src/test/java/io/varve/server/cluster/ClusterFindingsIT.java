@@ -15,7 +15,7 @@ import io.varve.api.system.AttentionItem;
 import io.varve.api.system.FindingCode;
 import io.varve.engine.model.DiskSpec;
 import io.varve.engine.model.PoolSpec;
-import io.varve.engine.shared.SharedPools;
+import io.varve.engine.view.Internals;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -51,7 +51,7 @@ class ClusterFindingsIT {
       h1.varve().pools().create(PoolSpec.virtual(pool, folder.resolve(pool)));
       h1.varve().disks().create(pool, "a", DiskSpec.of(1 << 20));
     }
-    SharedPools.of(h1.varve()).share("shared", true);
+    Internals.of(h1.varve()).sharedPools().share("shared", true);
     hookLog = folder.resolve("hook.log");
     h1.call(
         HookOperations.SET,

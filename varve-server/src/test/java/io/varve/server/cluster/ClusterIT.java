@@ -35,7 +35,7 @@ import io.varve.api.token.ListTokens;
 import io.varve.api.token.RevokeToken;
 import io.varve.api.token.Token;
 import io.varve.api.token.TokenOperations;
-import io.varve.engine.shared.Owners;
+import io.varve.engine.view.Internals;
 import io.varve.ops.auth.Caller;
 import io.varve.ops.cluster.ClusterStore;
 import io.varve.ops.cluster.ClusterStore.Lifetime;
@@ -171,7 +171,7 @@ class ClusterIT {
     assertThat(status.members()).allMatch(ClusterMember::alive);
     assertThat(status.members().stream().map(ClusterMember::role))
         .containsExactly(MemberRole.HOST, MemberRole.HOST, MemberRole.WITNESS);
-    assertThat(h1.cluster().hostId()).isEqualTo(Owners.of(h1.varve()).self().id());
+    assertThat(h1.cluster().hostId()).isEqualTo(Internals.of(h1.varve()).owners().self().id());
   }
 
   @Test

@@ -11,7 +11,7 @@ import io.varve.api.cluster.CreateCluster;
 import io.varve.api.cluster.LeaveCluster;
 import io.varve.api.cluster.RebuildCluster;
 import io.varve.engine.model.PoolSpec;
-import io.varve.engine.shared.SharedPools;
+import io.varve.engine.view.Internals;
 import io.varve.server.cluster.ClusterBed.Node;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -65,7 +65,7 @@ class ClusterRecoveryIT {
       Node lost = bed.host(1);
       UUID id = lost.cluster().id();
       lost.varve().pools().create(PoolSpec.virtual("main", root.resolve("pool")));
-      SharedPools.of(lost.varve()).share("main");
+      Internals.of(lost.varve()).sharedPools().share("main");
       lost.kill();
 
       Node fresh = bed.add();
@@ -76,7 +76,7 @@ class ClusterRecoveryIT {
       assertThatThrownBy(fresh::create).hasMessageContaining("belongs to an existing cluster");
 
       assertThat(fresh.call(ClusterOperations.REBUILD, rebuild).cluster()).isEqualTo(id);
-      assertThat(SharedPools.of(fresh.varve()).share("main").cluster()).isEqualTo(id);
+      assertThat(Internals.of(fresh.varve()).sharedPools().share("main").cluster()).isEqualTo(id);
     }
   }
 

@@ -55,7 +55,7 @@ import io.varve.engine.model.DiskSpec;
 import io.varve.engine.model.PoolSpec;
 import io.varve.engine.model.SnapshotKindChoice;
 import io.varve.engine.model.SnapshotView;
-import io.varve.engine.shared.SharedPools;
+import io.varve.engine.view.Internals;
 import io.varve.nbd.ClientOptions;
 import io.varve.nbd.NbdAddress;
 import io.varve.nbd.NbdClient;
@@ -202,7 +202,8 @@ class SharedPoolsIT {
     h3.join(h1, false);
 
     h2.command(SnapshotOperations.CREATE, snapshot("a", "rest"));
-    ClusterBed.await("h3 adds the pool", () -> !SharedPools.of(h3.varve()).list().isEmpty());
+    ClusterBed.await(
+        "h3 adds the pool", () -> !Internals.of(h3.varve()).sharedPools().list().isEmpty());
 
     h3.varve().pools().create(PoolSpec.virtual("old", folder.resolve("old")));
     h3.command(SharingOperations.SHARE, new SharePool("old", false));

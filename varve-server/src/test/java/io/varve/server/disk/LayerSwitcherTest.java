@@ -10,8 +10,7 @@ import io.varve.engine.catalog.MemoryCatalog;
 import io.varve.engine.model.DiskSpec;
 import io.varve.engine.model.PoolSpec;
 import io.varve.engine.serve.ClientProcess;
-import io.varve.engine.serve.DiskHost;
-import io.varve.engine.shared.Migrations;
+import io.varve.engine.view.Internals;
 import io.varve.engine.vm.NewLayer;
 import io.varve.engine.vm.VmDisk;
 import io.varve.image.BackingReference;
@@ -45,8 +44,8 @@ class LayerSwitcherTest {
       varve.pools().create(PoolSpec.virtual("p", folder.resolve("p")));
       OpenDiskTable disks =
           new OpenDiskTable(
-              DiskHost.of(varve),
-              Migrations.of(varve),
+              Internals.of(varve).diskHost(),
+              Internals.of(varve).migrations(),
               "serve:test",
               InstantSource.system(),
               new ServerLog(_ -> {}));
@@ -95,7 +94,9 @@ class LayerSwitcherTest {
     Path file = varve.disks().create("p", name, DiskSpec.of(SIZE)).file();
     OpenDisk disk =
         disks.pin(
-            DiskHost.of(varve).find(DiskAddress.disk("p", name)), "nbd", ClientProcess.UNKNOWN);
+            Internals.of(varve).diskHost().find(DiskAddress.disk("p", name)),
+            "nbd",
+            ClientProcess.UNKNOWN);
     BackingReference backing = new BackingReference(file.getFileName().toString(), "qcow2");
     try (FileStorage overlay = FileStorage.create(file.resolveSibling(name), LockMode.NONE)) {
       Qcow2Create.create(overlay, Qcow2CreateOptions.ofSize(SIZE).withBacking(backing));

@@ -17,11 +17,10 @@ import io.varve.engine.model.Schedule;
 import io.varve.engine.model.SnapshotKindChoice;
 import io.varve.engine.model.VmRevertSpec;
 import io.varve.engine.model.VmSnapshotSpec;
-import io.varve.engine.serve.Attachments;
-import io.varve.engine.serve.DiskHost;
 import io.varve.engine.shared.Guests;
 import io.varve.engine.shared.PortableVm;
 import io.varve.engine.shared.Takeovers;
+import io.varve.engine.view.Internals;
 import io.varve.engine.vm.GuestPhase;
 import io.varve.server.cluster.ClusterBed;
 import io.varve.server.cluster.ClusterBed.Node;
@@ -85,7 +84,8 @@ class LibvirtMigrationIT {
         String snapshot = requireProgress(bed.h2, vm);
         second.virsh("destroy", vm).ok();
         ClusterBed.await(
-            "its disk is free", () -> !Attachments.of(bed.h2.varve()).isAttached(at(vm)));
+            "its disk is free",
+            () -> !Internals.of(bed.h2.varve()).diskHost().attachments().isAttached(at(vm)));
         bed.h2.varve().vms().revert(vm, snapshot, VmRevertSpec.PLAIN);
         second.virsh("start", "--paused", vm).ok();
       }
@@ -123,7 +123,9 @@ class LibvirtMigrationIT {
     }
     aCachedFileIsRefused();
     bed.h1.server().exports().attach("p/served");
-    DiskHost.of(bed.h1.varve()).define("served", at("served"), bed.h1.server().socket(), true);
+    Internals.of(bed.h1.varve())
+        .diskHost()
+        .define("served", at("served"), bed.h1.server().socket(), true);
     for (String vm : GUESTS) {
       first.virsh("start", vm).ok();
     }
@@ -185,7 +187,8 @@ class LibvirtMigrationIT {
     assertThat(bed.owner(vm)).isEqualTo(host.name + " OPEN");
     assertThat(here.virsh("list", "--persistent", "--name").out().lines()).contains(vm);
     assertThat(other.virsh("list", "--all", "--name").out().lines()).doesNotContain(vm);
-    assertThat(Guests.of((host == bed.h1 ? bed.h2 : bed.h1).varve()).find(vm)).isNull();
+    assertThat(Internals.of((host == bed.h1 ? bed.h2 : bed.h1).varve()).migratingGuests().find(vm))
+        .isNull();
   }
 
   private void aFailureLeavesTheGuestWhereItWas() throws IOException {
@@ -222,7 +225,7 @@ class LibvirtMigrationIT {
     bed.h1.varve().vms().add("vhost", "libvirt:" + first.uri() + "#vhost");
     Path socket = bed.h1.server().exports().attach("p/vhost").vhostSocket();
     LibvirtDaemon.give(socket);
-    DiskHost.of(bed.h1.varve()).define("vhost", at("vhost"), socket, true);
+    Internals.of(bed.h1.varve()).diskHost().define("vhost", at("vhost"), socket, true);
     first.virsh("start", "vhost").ok();
     // Created in advance, because the test's servers do not run with QEMU's group.
     LibvirtDaemon.give(bed.h2.server().exports().attach("p/vhost").vhostSocket());
@@ -238,7 +241,7 @@ class LibvirtMigrationIT {
   }
 
   private void aTakeoverUsesTheSocketOfItsHost() throws IOException {
-    Takeovers takeovers = Takeovers.of(bed.h2.varve());
+    Takeovers takeovers = Internals.of(bed.h2.varve()).takeovers();
     PortableVm vm = takeovers.describe("vhost");
     String elsewhere = vm.definition().replace(bed.h2.sockets.toString(), "/run/elsewhere");
 
@@ -329,7 +332,7 @@ class LibvirtMigrationIT {
       first.hang(true);
       CompletableFuture<ToolRun> virsh = CompletableFuture.supplyAsync(() -> virsh(command));
       try {
-        Guests guests = Guests.of(bed.h2.varve());
+        Guests guests = Internals.of(bed.h2.varve()).migratingGuests();
         ClusterBed.await(
             "the migration begins",
             () -> virsh.isDone() || guests.phase(guests.find(vm).guest()) == GuestPhase.MIGRATING);

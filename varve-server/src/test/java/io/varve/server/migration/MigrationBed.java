@@ -5,8 +5,8 @@ import io.varve.engine.DiskAddress;
 import io.varve.engine.model.DiskSpec;
 import io.varve.engine.model.PoolSpec;
 import io.varve.engine.shared.DiskOwner;
-import io.varve.engine.shared.Owners;
 import io.varve.engine.shared.SharedPools;
+import io.varve.engine.view.Internals;
 import io.varve.server.cluster.ClusterBed;
 import io.varve.server.cluster.ClusterBed.Node;
 import java.io.IOException;
@@ -39,7 +39,7 @@ final class MigrationBed implements AutoCloseable {
       h2 = cluster.host(2);
       h3 = cluster.host(3);
       h1.varve().pools().create(PoolSpec.virtual("p", pool));
-      SharedPools shared = SharedPools.of(h1.varve());
+      SharedPools shared = Internals.of(h1.varve()).sharedPools();
       shared.setMembers(shared.share("p").id(), Set.of("h1", "h2", "h3"), Set.of());
       for (Node other : List.of(h2, h3)) {
         if (other.varve().pools().list().isEmpty()) {
@@ -64,7 +64,7 @@ final class MigrationBed implements AutoCloseable {
 
   /// The owner's name and state, as a third host reads them.
   String owner(String disk) {
-    DiskOwner owner = Owners.of(h3.varve()).of(at(disk));
+    DiskOwner owner = Internals.of(h3.varve()).owners().of(at(disk));
     return owner == null ? "nobody" : owner.host().name() + " " + owner.state();
   }
 

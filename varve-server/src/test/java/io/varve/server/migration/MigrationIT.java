@@ -26,12 +26,9 @@ import io.varve.engine.VarveException;
 import io.varve.engine.model.SnapshotKindChoice;
 import io.varve.engine.model.VmSnapshotSpec;
 import io.varve.engine.serve.Attachment;
-import io.varve.engine.serve.Attachments;
-import io.varve.engine.serve.DiskHost;
 import io.varve.engine.serve.ExportControl;
 import io.varve.engine.serve.VhostSockets;
-import io.varve.engine.shared.Guests;
-import io.varve.engine.shared.Migrations;
+import io.varve.engine.view.Internals;
 import io.varve.engine.vm.GuestPhase;
 import io.varve.image.storage.ImageUse;
 import io.varve.nbd.ClientOptions;
@@ -252,7 +249,7 @@ class MigrationIT {
 
     assertThat(bed.owner("a")).isEqualTo("h2 OPEN");
     assertThat(bed.owner("a-data")).isEqualTo("h2 OPEN");
-    assertThat(Guests.of(h1.varve()).find("a")).isNull();
+    assertThat(Internals.of(h1.varve()).migratingGuests().find("a")).isNull();
     h2.varve().vms().snapshot("a", "after", VmSnapshotSpec.PLAIN);
     assertThat(stored("a@during", 0)).isEqualTo(2);
     assertThat(stored("a@after", 0)).isEqualTo(3);
@@ -266,7 +263,7 @@ class MigrationIT {
   void relayedRequestsOverlap() throws IOException {
     servedVm("o");
     // Keeps the requests waiting on the source.
-    DiskHost.of(h1.varve()).changeSettings(at("o"), settings -> settings.withIops(20));
+    Internals.of(h1.varve()).diskHost().changeSettings(at("o"), settings -> settings.withIops(20));
     prepare("o");
     IntSupplier streams =
         () ->
@@ -342,11 +339,14 @@ class MigrationIT {
       }
       if (steps >= 2) {
         h2.server().exports().ensure(at(vm));
-        Guests.of(h2.varve()).connect(vm, ServeLink.address(h2.sockets) + "#p/" + vm);
+        Internals.of(h2.varve())
+            .migratingGuests()
+            .connect(vm, ServeLink.address(h2.sockets) + "#p/" + vm);
         step(PeerMigrationOperations.UNREGISTER, migration);
       }
       if (steps >= 3) {
-        Attachment.Owner self = Migrations.of(h2.varve()).self(ServeLink.address(h2.sockets));
+        Attachment.Owner self =
+            Internals.of(h2.varve()).migrations().self(ServeLink.address(h2.sockets));
         step(
             PeerMigrationOperations.HAND_OVER,
             new Handover(migration.migration(), self.boot(), self.server(), List.of()));
@@ -381,7 +381,7 @@ class MigrationIT {
     NbdClient target = connect(h2, "d");
     write(target, 0, 1);
 
-    Attachments.of(h3.varve()).revoke(at("d"));
+    Internals.of(h3.varve()).diskHost().attachments().revoke(at("d"));
 
     assertThatThrownBy(() -> write(target, 0, 2)).isInstanceOf(IOException.class);
     assertThat(h3.call(MigrationOperations.LIST, new ListMigrations()))
@@ -412,7 +412,7 @@ class MigrationIT {
   }
 
   private static GuestPhase phase(String name) {
-    return Guests.of(h3.varve()).phase("qmp:" + monitor(name));
+    return Internals.of(h3.varve()).migratingGuests().phase("qmp:" + monitor(name));
   }
 
   private static void type(Process qemu, String command) throws IOException {

@@ -20,9 +20,9 @@ import io.varve.engine.model.DiskSpec;
 import io.varve.engine.model.VmRevertSpec;
 import io.varve.engine.model.VmSnapshotOutcome;
 import io.varve.engine.model.VmSnapshotSpec;
-import io.varve.engine.serve.Attachments;
 import io.varve.engine.serve.DiskHost;
 import io.varve.engine.serve.VhostSockets;
+import io.varve.engine.view.Internals;
 import io.varve.ops.json.ApiJson;
 import io.varve.server.ServerProcess;
 import io.varve.server.client.ServeLink;
@@ -88,7 +88,8 @@ class VhostGuestIT {
         guest.close();
       }
       ClusterBed.await(
-          "the disk is closed", () -> Attachments.of(bed.h2.varve()).list(at("a")).isEmpty());
+          "the disk is closed",
+          () -> Internals.of(bed.h2.varve()).diskHost().attachments().list(at("a")).isEmpty());
       assertThat(QemuTools.require().check(bed.h2.varve().disks().path(at("a"))).corruptions())
           .isZero();
     }
@@ -220,7 +221,9 @@ class VhostGuestIT {
     snapshot(varve, "memory", new VmSnapshotSpec(false, true));
     awaitChecks();
     guest.close();
-    ClusterBed.await("it is detached", () -> Attachments.of(varve).list(at("a")).isEmpty());
+    ClusterBed.await(
+        "it is detached",
+        () -> Internals.of(varve).diskHost().attachments().list(at("a")).isEmpty());
 
     varve.vms().revert("vm", "memory", new VmRevertSpec(null, false));
     guest = QemuGuest.start(setup(host).withArguments("-incoming", "defer"));
@@ -250,7 +253,7 @@ class VhostGuestIT {
   private void hotPlug(Node host) throws IOException {
     host.varve().disks().create("p", "b", DiskSpec.of(SIZE));
     Path socket = host.server().exports().attach("p/b").vhostSocket();
-    DiskHost disks = DiskHost.of(host.varve());
+    DiskHost disks = Internals.of(host.varve()).diskHost();
 
     String device = disks.give("vm", at("b"), socket).device();
     assertThat(host.varve().vms().snapshot("vm", "both", VmSnapshotSpec.PLAIN).disks()).hasSize(2);

@@ -36,7 +36,7 @@ import io.varve.api.vm.VmRequest;
 import io.varve.engine.Copies;
 import io.varve.engine.DiskAddress;
 import io.varve.engine.model.PoolSpec;
-import io.varve.engine.shared.Owners;
+import io.varve.engine.view.Internals;
 import io.varve.ops.cluster.ClusterStore;
 import io.varve.ops.failover.VmRecord;
 import io.varve.server.cluster.ClusterBed;
@@ -219,7 +219,7 @@ class ClusterSettingsIT {
     ClusterBed.await(
         "h2 is the VM's host",
         () ->
-            Owners.of(bed.host(3).varve()).ofVm("web").stream()
+            Internals.of(bed.host(3).varve()).owners().ofVm("web").stream()
                 .anyMatch(owner -> owner.host().name().equals("h2")));
 
     assertThat(upkeep(3))

@@ -7,7 +7,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import io.varve.api.ApiException;
 import io.varve.api.host.TakeOverHost;
 import io.varve.engine.shared.TakeoverPolicy.Mode;
-import io.varve.engine.shared.Takeovers;
+import io.varve.engine.view.Internals;
 import io.varve.ops.cluster.ClusterStore.Lifetime;
 import io.varve.server.runtime.ServerLog;
 import io.varve.server.takeover.MemoryCluster.State;
@@ -48,7 +48,7 @@ class FailureDetectorTest {
             cluster,
             bed.records,
             bed.locks,
-            new StopNotices(Takeovers.of(bed.self), new ServerLog(log::add)),
+            new StopNotices(Internals.of(bed.self).takeovers(), new ServerLog(log::add)),
             requests::add,
             () -> Duration.ofSeconds(seconds).toNanos());
   }
@@ -154,7 +154,7 @@ class FailureDetectorTest {
 
   @Test
   void anOrderlyStopDisarmsTheHost() {
-    Takeovers.of(bed.failed).recordStop("main", DecisionBed.RUN);
+    Internals.of(bed.failed).takeovers().recordStop("main", DecisionBed.RUN);
     checkAfter(0);
     checkAfter(DELAY);
 
@@ -164,7 +164,7 @@ class FailureDetectorTest {
 
   @Test
   void theStopOfAnEarlierRunDoesNotExcuseACrash() {
-    Takeovers.of(bed.failed).recordStop("main", new UUID(9, 9));
+    Internals.of(bed.failed).takeovers().recordStop("main", new UUID(9, 9));
 
     assertActsAfterExactly(DELAY);
   }

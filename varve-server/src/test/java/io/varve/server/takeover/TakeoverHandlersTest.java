@@ -17,10 +17,10 @@ import io.varve.engine.ProblemCode;
 import io.varve.engine.VarveException;
 import io.varve.engine.model.DiskSpec;
 import io.varve.engine.model.PoolSpec;
-import io.varve.engine.shared.Owners;
 import io.varve.engine.shared.PortableVm;
 import io.varve.engine.shared.TakeoverPolicy.Mode;
 import io.varve.engine.shared.Takeovers;
+import io.varve.engine.view.Internals;
 import io.varve.image.storage.FileAccess;
 import io.varve.image.storage.FileStorage;
 import io.varve.image.storage.LockMode;
@@ -73,7 +73,7 @@ class TakeoverHandlersTest {
     bed = new DecisionBed(folder);
     cluster = bed.cluster;
     bed.failed.disks().create("main", "a", DiskSpec.of(1 << 20));
-    Owners.of(bed.failed).claim(List.of(DISK), "shop");
+    Internals.of(bed.failed).owners().claim(List.of(DISK), "shop");
     bed.report(new PoolReport("main", Mode.MANUAL, 0, null));
     ceph = new FakeCeph(folder.resolve("ceph"));
     InstantSource clock = InstantSource.fixed(Instant.parse("2030-01-01T00:00:00Z"));
@@ -82,7 +82,7 @@ class TakeoverHandlersTest {
                 new Dispatcher.Environment(
                     () -> bed.self, folder.resolve("h2"), clock, ceph.environment()))
             .context(Caller.trusted("ann", Channel.SOCKET), Observer.NONE);
-    handlers = handlers(Takeovers.of(bed.self));
+    handlers = handlers(Internals.of(bed.self).takeovers());
   }
 
   private TakeoverHandlers handlers(Takeovers engine) {
@@ -106,7 +106,7 @@ class TakeoverHandlersTest {
     assertThatThrownBy(call)
         .isInstanceOfSatisfying(
             ApiException.class, e -> assertThat(e.problem().code()).isEqualTo(code));
-    assertThat(Owners.of(bed.self).of(DISK).host().id()).isEqualTo(bed.failedId);
+    assertThat(Internals.of(bed.self).owners().of(DISK).host().id()).isEqualTo(bed.failedId);
   }
 
   private void fenceWith(String script) throws IOException {
@@ -126,7 +126,7 @@ class TakeoverHandlersTest {
   void theDiskIsFreedAndItsOldGuestIsMarked() throws IOException {
     assertThat(takeOver(0).disks()).containsExactly(new HostTakenOver.Disk("main/a", false));
 
-    assertThat(Owners.of(bed.self).of(DISK)).isNull();
+    assertThat(Internals.of(bed.self).owners().of(DISK)).isNull();
     assertThat(bed.records.vms(bed.failedId))
         .extracting(each -> each.value().state())
         .containsExactly(VmState.TAKEN);
@@ -158,7 +158,7 @@ class TakeoverHandlersTest {
   @Test
   void aVmDefinitionOfAnEarlierReleaseGetsARecord() throws IOException {
     UUID id = new UUID(4, 4);
-    List<UUID> disks = List.of(Owners.of(bed.self).of(DISK).disk());
+    List<UUID> disks = List.of(Internals.of(bed.self).owners().of(DISK).disk());
     // The obstacle keeps the takeover from waiting for a host to define the VM.
     PortableVm vm =
         new PortableVm("shop", "", "<domain/>", Map.of(), List.of(), disks, false, false, "local");
@@ -176,7 +176,9 @@ class TakeoverHandlersTest {
   private Takeovers listing(UUID id) {
     InvocationHandler calls =
         (_, method, arguments) ->
-            method.getName().equals("idOf") ? id : method.invoke(Takeovers.of(bed.self), arguments);
+            method.getName().equals("idOf")
+                ? id
+                : method.invoke(Internals.of(bed.self).takeovers(), arguments);
     return (Takeovers)
         Proxy.newProxyInstance(
             getClass().getClassLoader(), new Class<?>[] {Takeovers.class}, calls);

@@ -19,10 +19,8 @@ import io.varve.engine.model.DiskSpec;
 import io.varve.engine.model.PoolSpec;
 import io.varve.engine.serve.ClientProcess;
 import io.varve.engine.serve.DiskHost;
-import io.varve.engine.shared.Owners;
-import io.varve.engine.shared.SharedPools;
 import io.varve.engine.shared.TakeoverPolicy;
-import io.varve.engine.shared.Takeovers;
+import io.varve.engine.view.Internals;
 import io.varve.image.storage.FileAccess;
 import io.varve.image.storage.FileStorage;
 import io.varve.image.storage.LockMode;
@@ -88,8 +86,9 @@ class TakeoverIT {
     h3.join(h1, false);
     h1.varve().pools().create(PoolSpec.virtual("main", folder.resolve("main")));
     h1.varve().disks().create("main", "a", DiskSpec.of(1 << 20));
-    SharedPools.of(h1.varve()).share("main");
-    ClusterBed.await("h2 has the pool", () -> !SharedPools.of(h2.varve()).list().isEmpty());
+    Internals.of(h1.varve()).sharedPools().share("main");
+    ClusterBed.await(
+        "h2 has the pool", () -> !Internals.of(h2.varve()).sharedPools().list().isEmpty());
     stopFirst();
   }
 
@@ -110,7 +109,8 @@ class TakeoverIT {
   }
 
   private static StopNotices notices(Node node) {
-    return new StopNotices(Takeovers.of(node.varve()), new ServerLog(System.err::println));
+    return new StopNotices(
+        Internals.of(node.varve()).takeovers(), new ServerLog(System.err::println));
   }
 
   private void fenceWith(String script) throws IOException {
@@ -152,7 +152,7 @@ class TakeoverIT {
         assertThatThrownBy(() -> takeOver("h1"))
             .hasMessageContaining("still has disk 'main/a' locked");
       }
-      assertThat(Owners.of(h2.varve()).of(DISK).host().name()).isEqualTo("h1");
+      assertThat(Internals.of(h2.varve()).owners().of(DISK).host().name()).isEqualTo("h1");
 
       assertThat(takeOver("h1").disks()).containsExactly(new HostTakenOver.Disk("main/a", true));
       assertThat(h2.home.resolve("fence.arguments")).hasContent("h1 127.0.0.1");
@@ -291,7 +291,8 @@ class TakeoverIT {
 
   @Test
   void aStopWithoutAQuorumIsNotAFailureButALaterCrashIs() throws IOException {
-    Takeovers.of(h2.varve())
+    Internals.of(h2.varve())
+        .takeovers()
         .setPolicy(
             "main", new TakeoverPolicy(TakeoverPolicy.Mode.RESTART, Duration.ofSeconds(DELAY)));
     h1.start();
@@ -333,7 +334,8 @@ class TakeoverIT {
   }
 
   private static DiskAddress newDisk(Node node, String name) {
-    ClusterBed.await("it has the pool", () -> !SharedPools.of(node.varve()).list().isEmpty());
+    ClusterBed.await(
+        "it has the pool", () -> !Internals.of(node.varve()).sharedPools().list().isEmpty());
     node.varve().disks().create("main", name, DiskSpec.of(1 << 20));
     return DiskAddress.disk("main", name);
   }
@@ -348,13 +350,14 @@ class TakeoverIT {
     h2.awaitSeeing(h3, true);
     DiskAddress disk = newDisk(h3, "live");
     h3.server().exports().attach(disk.toString());
-    DiskHost.of(h3.varve())
+    Internals.of(h3.varve())
+        .diskHost()
         .open(disk, new DiskHost.Claim("serve:/s", "nbd", ClientProcess.UNKNOWN))
         .close();
 
     assertThat(detach(disk).revokedOn()).isEqualTo("h3");
 
-    assertThat(Owners.of(h2.varve()).of(disk)).isNull();
+    assertThat(Internals.of(h2.varve()).owners().of(disk)).isNull();
     assertThat(h3.server().exports().list()).isEmpty();
   }
 
@@ -362,7 +365,7 @@ class TakeoverIT {
   void aForcedDetachDoesNotReplaceATakeover() throws IOException {
     DiskAddress disk = newDisk(h2, "down");
     try (Varve stopped = Varve.open(EngineConfig.of(h1.home, SqliteCatalog.ofHome(h1.home)))) {
-      Owners.of(stopped).claim(List.of(disk), null);
+      Internals.of(stopped).owners().claim(List.of(disk), null);
     }
 
     assertThatThrownBy(() -> detach(disk))

@@ -12,8 +12,7 @@ import io.varve.engine.EngineConfig;
 import io.varve.engine.Varve;
 import io.varve.engine.model.DiskSpec;
 import io.varve.engine.model.PoolSpec;
-import io.varve.engine.shared.Owners;
-import io.varve.engine.shared.SharedPools;
+import io.varve.engine.view.Internals;
 import io.varve.server.cluster.ClusterBed;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -34,12 +33,13 @@ class TwoHostsIT {
       DiskAddress disk = DiskAddress.parse("main/a");
       h1.varve().pools().create(PoolSpec.virtual("main", folder.resolve("main")));
       h1.varve().disks().create("main", "a", DiskSpec.of(1 << 20));
-      SharedPools.of(h1.varve()).share("main");
-      ClusterBed.await("h2 has the pool", () -> !SharedPools.of(h2.varve()).list().isEmpty());
+      Internals.of(h1.varve()).sharedPools().share("main");
+      ClusterBed.await(
+          "h2 has the pool", () -> !Internals.of(h2.varve()).sharedPools().list().isEmpty());
       h2.stop();
       try (Varve stopped = Varve.open(EngineConfig.of(h2.home, SqliteCatalog.ofHome(h2.home)))) {
         // The owner row that a migration leaves.
-        Owners.of(stopped).claim(List.of(disk), "vm");
+        Internals.of(stopped).owners().claim(List.of(disk), "vm");
       }
       h1.awaitSeeing(h2, false);
 
@@ -47,7 +47,7 @@ class TwoHostsIT {
           h1.command(ExportOperations.DETACH, new DetachDisk("main", "a", true, null, false));
 
       assertThat(result.revokedOn()).isEqualTo("h2");
-      assertThat(Owners.of(h1.varve()).of(disk)).isNull();
+      assertThat(Internals.of(h1.varve()).owners().of(disk)).isNull();
     }
   }
 }

@@ -5,8 +5,7 @@ import io.varve.engine.DiskAddress;
 import io.varve.engine.file.AtomicFile;
 import io.varve.engine.model.DiskSpec;
 import io.varve.engine.model.PoolSpec;
-import io.varve.engine.shared.Owners;
-import io.varve.engine.shared.SharedPools;
+import io.varve.engine.view.Internals;
 import io.varve.ops.failover.HostStatus;
 import io.varve.ops.failover.VmRecord;
 import io.varve.ops.failover.VmRecords;
@@ -55,7 +54,7 @@ final class VmBed implements AutoCloseable {
       }
     }
     host(1).varve().pools().create(PoolSpec.virtual("p", pool()));
-    SharedPools.of(host(1).varve()).share("p");
+    Internals.of(host(1).varve()).sharedPools().share("p");
     ClusterBed.await(
         "all hosts report the pool",
         () ->
@@ -96,7 +95,7 @@ final class VmBed implements AutoCloseable {
   void register(int host, String vm) {
     host(host).varve().vms().add(vm, "libvirt:" + libvirt(host).uri() + "#" + vm);
     // As the operation does. Until then, other hosts cannot route a request to this one.
-    Owners.of(host(host).varve()).recordVms();
+    Internals.of(host(host).varve()).owners().recordVms();
   }
 
   /// The records, as `h3` reads them.

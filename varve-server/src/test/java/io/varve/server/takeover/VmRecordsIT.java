@@ -45,9 +45,8 @@ import io.varve.engine.Varve;
 import io.varve.engine.file.AtomicFile;
 import io.varve.engine.shared.DiskOwner;
 import io.varve.engine.shared.FirmwareCopy;
-import io.varve.engine.shared.Owners;
 import io.varve.engine.shared.TakeoverPolicy;
-import io.varve.engine.shared.Takeovers;
+import io.varve.engine.view.Internals;
 import io.varve.ops.cluster.ClusterStore;
 import io.varve.ops.cluster.ClusterView;
 import io.varve.ops.failover.VmRecord;
@@ -185,7 +184,8 @@ class VmRecordsIT {
   @Test
   @Order(2)
   void theVmsThatAHostsShutdownHasStoppedComeBackInOrder() throws IOException {
-    Takeovers.of(bed.host(1).varve())
+    Internals.of(bed.host(1).varve())
+        .takeovers()
         .setPolicy("p", new TakeoverPolicy(TakeoverPolicy.Mode.RESTART, Duration.ofHours(1)));
     bed.setSystemState("stopping");
     for (String vm : List.of("web", "db")) {
@@ -216,7 +216,9 @@ class VmRecordsIT {
   void aSecondFailureDuringATakeoverLosesNoDefinition() throws IOException {
     ClusterBed.await(
         "h1 has claimed the disks",
-        () -> Owners.of(bed.host(3).varve()).list().stream().allMatch(DiskOwner::isExclusive));
+        () ->
+            Internals.of(bed.host(3).varve()).owners().list().stream()
+                .allMatch(DiskOwner::isExclusive));
     bed.stop(1);
     bed.crash(1, "web");
     bed.crash(1, "db");
@@ -304,7 +306,7 @@ class VmRecordsIT {
     // A returning server may point its copy at the new layer before it gives the copy up.
     Path home = bed.host(2).home;
     try (Varve returning = Varve.open(EngineConfig.of(home, SqliteCatalog.ofHome(home)))) {
-      Owners.of(returning).monitor().accept(Assertions::fail);
+      Internals.of(returning).owners().monitor().accept(Assertions::fail);
     }
     assertThat(bed.query(2, "domblklist", "idle")).isEqualTo(bed.query(3, "domblklist", "idle"));
     bed.resume(2);
@@ -334,7 +336,7 @@ class VmRecordsIT {
     Path after = bed.host(3).varve().disks().path(disk);
     assertThat(after).isNotEqualTo(before);
     assertThat(bed.query(3, "dumpxml", "idle")).contains(after.toString());
-    assertThat(Owners.of(bed.host(1).varve()).of(disk).host().name()).isEqualTo("h3");
+    assertThat(Internals.of(bed.host(1).varve()).owners().of(disk).host().name()).isEqualTo("h3");
     bed.resume(2);
     ClusterBed.await("h2 removes its copy", () -> !bed.domains(2, "--all").contains("idle"));
     try (Stream<Path> kept = Files.list(bed.host(2).home.resolve("moved"))) {
@@ -380,7 +382,7 @@ class VmRecordsIT {
     bed.resume(2);
 
     bed.await("unseen", "is seen saved", vm -> vm.run().saved());
-    assertThat(Owners.of(bed.host(3).varve()).of(disk).isExclusive()).isTrue();
+    assertThat(Internals.of(bed.host(3).varve()).owners().of(disk).isExclusive()).isTrue();
     bed.libvirt(2).virsh("undefine", "unseen", "--managed-save").ok();
     bed.host(2).call(VmOperations.REMOVE, new VmRequest("unseen"));
     ClusterBed.await("the record is deleted", () -> bed.record("unseen").isEmpty());
@@ -510,7 +512,9 @@ class VmRecordsIT {
 
     Files.writeString(copy, contents(copy).replace("second", "forged"));
     assertThatThrownBy(() ->
-            Takeovers.of(bed.host(3).varve()).restoreFirmware(vm.id(), vm.vm(), vm.firmware()))
+            Internals.of(bed.host(3).varve())
+                .takeovers()
+                .restoreFirmware(vm.id(), vm.vm(), vm.firmware()))
         .hasMessageContaining("does not match its digest");
 
     bed.host(3).call(VmOperations.REMOVE, new VmRequest("uefi"));

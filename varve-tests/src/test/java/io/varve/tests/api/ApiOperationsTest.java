@@ -9,8 +9,8 @@ import io.varve.engine.NotFoundException;
 import io.varve.engine.Varve;
 import io.varve.engine.model.DiffSpec;
 import io.varve.engine.model.JobWindow;
-import io.varve.engine.serve.DiskHost;
 import io.varve.engine.serve.ExportControl;
+import io.varve.engine.view.Internals;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.nio.file.Files;
@@ -124,7 +124,7 @@ class ApiOperationsTest extends ApiTest {
 
   @Test
   void aWordThatWasAttachedIsDetachedAsItIsTyped() throws IOException {
-    ExportControl running = DiskHost.of(varve).exports();
+    ExportControl running = Internals.of(varve).diskHost().exports();
     running.attach("a");
     bed.server.exports().add("p");
     bed.server.exports().add("p/a?*");

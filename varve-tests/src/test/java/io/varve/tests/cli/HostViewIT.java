@@ -10,7 +10,7 @@ import io.varve.engine.Varve;
 import io.varve.engine.Vms;
 import io.varve.engine.model.VmDiskView;
 import io.varve.engine.model.VmStatus;
-import io.varve.engine.view.EngineViews;
+import io.varve.engine.view.Internals;
 import io.varve.testkit.LibvirtDaemon;
 import io.varve.testkit.VirtInstall;
 import java.io.IOException;
@@ -178,7 +178,7 @@ class HostViewIT {
     Path home = bed.folder.resolve("home");
     try (Varve engine =
         Varve.open(EngineConfig.of(home, SqliteCatalog.open(home.resolve("catalog.db"))))) {
-      Vms vms = EngineViews.of(engine).forCommand(ProgressListener.NONE, Set.of()).vms();
+      Vms vms = Internals.of(engine).forCommand(ProgressListener.NONE, Set.of()).vms();
       assertThat(vms.list()).hasSize(1);
       cli.ok("vm", "snapshot", "web@first");
       Path active = bed.file("web");

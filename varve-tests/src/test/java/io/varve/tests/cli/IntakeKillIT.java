@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatCode;
 
 import io.varve.engine.StepHook;
 import io.varve.engine.Varve;
+import io.varve.engine.view.Internals;
 import io.varve.engine.view.VmIntakes;
 import io.varve.testkit.LibvirtDaemon;
 import io.varve.testkit.Shards;
@@ -86,7 +87,7 @@ class IntakeKillIT {
           }
         };
     try (Varve varve = Varve.open(bed.host.config().withSteps(hook))) {
-      VmIntakes.of(varve).takeIn("web", VmIntakes.Mode.LOSSLESS);
+      Internals.of(varve).intakes().takeIn("web", VmIntakes.Mode.LOSSLESS);
       return false;
     } catch (Killed _) {
       return true;

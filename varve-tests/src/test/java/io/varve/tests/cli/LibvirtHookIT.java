@@ -9,7 +9,7 @@ import io.varve.engine.Varve;
 import io.varve.engine.internal.store.host.LocalHost;
 import io.varve.engine.model.DoctorReport;
 import io.varve.engine.model.DoctorSpec;
-import io.varve.engine.shared.SharedPools;
+import io.varve.engine.view.Internals;
 import io.varve.testkit.LibvirtDaemon;
 import io.varve.testkit.ToolRun;
 import io.varve.testkit.VirtInstall;
@@ -233,7 +233,7 @@ class LibvirtHookIT {
     Files.writeString(home.resolve(LocalHost.CLUSTER_FILE), UUID.randomUUID().toString());
     try (Varve varve =
         Varve.open(EngineConfig.of(home, SqliteCatalog.open(home.resolve("catalog.db"))))) {
-      SharedPools.of(varve).share("p", true);
+      Internals.of(varve).sharedPools().share("p", true);
       List<DoctorReport.Ailment> found = varve.upkeep().doctor("p", DoctorSpec.LOOK).ailments();
       assertThat(found)
           .extracting(DoctorReport.Ailment::kind)

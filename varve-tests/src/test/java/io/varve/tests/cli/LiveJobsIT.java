@@ -16,8 +16,7 @@ import io.varve.engine.shared.DiskOwner;
 import io.varve.engine.shared.OtherHosts;
 import io.varve.engine.shared.OtherHosts.Readers;
 import io.varve.engine.shared.OtherHosts.Taken;
-import io.varve.engine.shared.Owners;
-import io.varve.engine.shared.SharedPools;
+import io.varve.engine.view.Internals;
 import io.varve.testkit.LibvirtDaemon;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -234,7 +233,7 @@ class LiveJobsIT {
     Path cluster = bed.host.folder.resolve("home").resolve(LocalHost.CLUSTER_FILE);
     Files.createDirectories(cluster.getParent());
     Files.writeString(cluster, UUID.randomUUID() + "\n");
-    bed.run(varve -> SharedPools.of(varve).share("own"), _ -> false);
+    bed.run(varve -> Internals.of(varve).sharedPools().share("own"), _ -> false);
   }
 
   private void claimOnAnotherHost(String disk) throws IOException {
@@ -245,8 +244,8 @@ class LiveJobsIT {
     Files.writeString(home.resolve(LocalHost.NAME_FILE), "other");
     try (Varve other =
         Varve.open(EngineConfig.of(home, SqliteCatalog.open(home.resolve("catalog.db"))))) {
-      SharedPools.of(other).add(bed.store.root().resolve("own"), false);
-      Owners.of(other).claim(List.of(DiskAddress.parse(disk)), null);
+      Internals.of(other).sharedPools().add(bed.store.root().resolve("own"), false);
+      Internals.of(other).owners().claim(List.of(DiskAddress.parse(disk)), null);
     }
   }
 
@@ -255,9 +254,9 @@ class LiveJobsIT {
     bed.run(
         varve -> {
           String job = varve.jobs().list("own", false).getFirst().id().toString();
-          Owners.of(varve).connect(new Peers(Readers.KNOWN, true));
+          Internals.of(varve).owners().connect(new Peers(Readers.KNOWN, true));
           assertThat(varve.jobs().run(job)).matches(view -> view.state() == JobState.WAITING);
-          Owners.of(varve).connect(new Peers(Readers.NONE, true));
+          Internals.of(varve).owners().connect(new Peers(Readers.NONE, true));
           assertThat(varve.jobs().run(job)).matches(view -> view.state() == JobState.DONE);
         },
         _ -> false);
@@ -283,7 +282,7 @@ class LiveJobsIT {
     claimOnAnotherHost("own/web");
     bed.run(
         varve -> {
-          Owners.of(varve).connect(new Peers(Readers.NONE, false));
+          Internals.of(varve).owners().connect(new Peers(Readers.NONE, false));
           assertThat(varve.jobs().runAll("own"))
               .extracting(JobView::state)
               .containsExactly(JobState.WAITING);
@@ -305,7 +304,8 @@ class LiveJobsIT {
     UUID web = PoolDirectory.layerOf(bed.file("web")).orElseThrow();
 
     bed.run(
-        varve -> assertThat(Owners.of(varve).readers(gold, web)).isEqualTo(Readers.FOREIGN),
+        varve ->
+            assertThat(Internals.of(varve).owners().readers(gold, web)).isEqualTo(Readers.FOREIGN),
         _ -> false);
   }
 }

@@ -10,7 +10,7 @@ import io.varve.engine.StepHook;
 import io.varve.engine.Varve;
 import io.varve.engine.recovery.Restores;
 import io.varve.engine.replica.ReplicaReader;
-import io.varve.engine.replica.Replicas;
+import io.varve.engine.view.Internals;
 import io.varve.testkit.LibvirtDaemon;
 import io.varve.testkit.LoopDevice;
 import io.varve.testkit.VirtInstall;
@@ -199,13 +199,14 @@ class OriginalImagesIT {
           }
         };
     try (Varve varve = Varve.open(host.host.config().withSteps(hook))) {
-      Restores.of(varve)
+      Internals.of(varve)
+          .restores()
           .restore(
               spec,
               new Restores.Transport() {
                 @Override
                 public ReplicaReader connect() {
-                  return Replicas.of(varve).open(spec.source());
+                  return Internals.of(varve).replicas().open(spec.source());
                 }
 
                 @Override

@@ -14,6 +14,7 @@ import io.varve.engine.model.VmSnapshotOutcome;
 import io.varve.engine.model.VmSnapshotSpec;
 import io.varve.engine.model.VmStatus;
 import io.varve.engine.model.VmView;
+import io.varve.engine.view.Internals;
 import io.varve.engine.view.VmGroups;
 import io.varve.engine.vm.RunningVm;
 import io.varve.testkit.Effort;
@@ -108,7 +109,8 @@ class GroupSnapshotIT {
   }
 
   private static VmGroups.Outcome take(Varve varve, String name, boolean quiesce) {
-    return VmGroups.of(varve)
+    return Internals.of(varve)
+        .groups()
         .snapshot(VMS, name, new VmSnapshotSpec(quiesce, false), SnapshotRemark.NONE);
   }
 

@@ -11,6 +11,7 @@ import io.varve.engine.model.DiskSpec;
 import io.varve.engine.model.VmRevertSpec;
 import io.varve.engine.model.VmSnapshotSpec;
 import io.varve.engine.model.VmStatus;
+import io.varve.engine.view.Internals;
 import io.varve.engine.vm.VmRollbacks;
 import io.varve.testkit.GuestConsole;
 import io.varve.testkit.GuestNumbers;
@@ -97,7 +98,7 @@ class LibvirtMemoryIT {
   private static void revertInOneCall(Varve varve, LibvirtDaemon daemon, GuestConsole guest)
       throws IOException {
     daemon.virsh("setmaxmem", "shop", "256M", "--config").ok();
-    VmRollbacks rollbacks = VmRollbacks.of(varve);
+    VmRollbacks rollbacks = Internals.of(varve).rollbacks();
     assertThat(rollbacks.definition("shop", "lunch")).contains("131072");
     VmRollbacks.Spec all = new VmRollbacks.Spec("later", true, false, true, false);
     long before = Instant.now().getEpochSecond();

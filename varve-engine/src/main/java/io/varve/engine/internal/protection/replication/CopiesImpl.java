@@ -5,7 +5,6 @@ import io.varve.engine.Copies;
 import io.varve.engine.DiskAddress;
 import io.varve.engine.Names;
 import io.varve.engine.ProblemCode;
-import io.varve.engine.Schedules;
 import io.varve.engine.VarveException;
 import io.varve.engine.catalog.CatalogTx;
 import io.varve.engine.catalog.DiskRow;
@@ -31,6 +30,7 @@ import io.varve.engine.replica.BackupTarget;
 import io.varve.engine.replica.ReplicaReader;
 import io.varve.engine.replica.Replicas;
 import io.varve.engine.view.ReplicationLapse;
+import io.varve.engine.view.VmSchedules;
 import java.io.Closeable;
 import java.io.IOException;
 import java.io.InputStream;
@@ -48,18 +48,18 @@ import java.util.function.BiPredicate;
 import org.jspecify.annotations.Nullable;
 
 /// Implements [Copies] and [Replicas].
-public final class CopiesImpl implements Copies, Replicas {
+public final class CopiesImpl implements Replicas {
   /// A daily replication, with some slack.
   private static final Duration RECENT = Duration.ofHours(26);
 
   private final ReplicationDependencies dependencies;
   private final EngineServices services;
-  private final Schedules schedules;
+  private final VmSchedules schedules;
   private final ReplicationState replication;
   private final FollowedSources follows;
 
   public CopiesImpl(
-      ReplicationDependencies dependencies, EngineServices services, Schedules schedules) {
+      ReplicationDependencies dependencies, EngineServices services, VmSchedules schedules) {
     this.dependencies = dependencies;
     this.services = services;
     this.schedules = schedules;

@@ -61,7 +61,7 @@ final class ReplicationRun implements Copies.Run {
   private final ReplicationDependencies dependencies;
   private final EngineServices services;
   private final StateIndex stateIndex;
-  private final Schedules schedules;
+  private final VmSchedules schedules;
   private final Set<String> selected = ConcurrentHashMap.newKeySet();
   private final Copies.Snapshotting policy;
 
@@ -81,7 +81,7 @@ final class ReplicationRun implements Copies.Run {
   ReplicationRun(
       ReplicationDependencies dependencies,
       EngineServices services,
-      Schedules schedules,
+      VmSchedules schedules,
       List<String> selected,
       Copies.Snapshotting policy) {
     this.dependencies = dependencies;
@@ -321,7 +321,7 @@ final class ReplicationRun implements Copies.Run {
 
   private synchronized List<Schedule> storedSchedules() {
     if (storedSchedules == null) {
-      storedSchedules = ((VmSchedules) schedules).stored();
+      storedSchedules = schedules.stored();
     }
     return storedSchedules;
   }

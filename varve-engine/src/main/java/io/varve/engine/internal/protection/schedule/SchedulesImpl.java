@@ -6,7 +6,6 @@ import io.varve.engine.InvalidRequestException;
 import io.varve.engine.Names;
 import io.varve.engine.NotFoundException;
 import io.varve.engine.ProblemCode;
-import io.varve.engine.Schedules;
 import io.varve.engine.catalog.CatalogTx;
 import io.varve.engine.catalog.DeletedRow;
 import io.varve.engine.catalog.SnapshotRow;
@@ -50,7 +49,7 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /// Schedules, and the descriptions and expiry times of snapshots.
-public final class SchedulesImpl implements Schedules, VmSchedules {
+public final class SchedulesImpl implements VmSchedules {
   private final Context context;
   private final EngineServices services;
   private final Resolver resolver;

@@ -39,8 +39,10 @@ public final class Journal {
     this.localIntents = new LocalIntents(context.config().home());
   }
 
-  public void register(JournaledOperation operation) {
+  /// Makes an operation recoverable, and returns it.
+  public <T extends JournaledOperation> T register(T operation) {
     operations.put(operation.name(), operation);
+    return operation;
   }
 
   /// The names of all operations that it can recover.

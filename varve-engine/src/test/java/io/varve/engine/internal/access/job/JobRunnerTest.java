@@ -13,8 +13,7 @@ import io.varve.engine.RefusedException;
 import io.varve.engine.Varve;
 import io.varve.engine.catalog.JobRow;
 import io.varve.engine.catalog.MemoryCatalog;
-import io.varve.engine.internal.EngineComponents;
-import io.varve.engine.internal.admin.core.JobsImpl;
+import io.varve.engine.internal.Engine;
 import io.varve.engine.internal.store.journal.Args;
 import io.varve.engine.internal.store.metadata.MetadataLogs;
 import io.varve.engine.internal.store.pool.Context;
@@ -55,7 +54,7 @@ final class JobRunnerTest {
   private JobKind work = fake(_ -> {});
   private Context context;
   private Varve varve;
-  private JobsImpl jobs;
+  private Jobs jobs;
   private JobRunner runner;
   private UUID pool;
   @TempDir Path root;
@@ -92,10 +91,10 @@ final class JobRunnerTest {
     varve = Varve.open(config);
     pool = varve.pools().create(PoolSpec.virtual("p", root.resolve("pool"))).id();
     context = MetadataLogs.context(config);
-    EngineComponents parts = EngineComponents.of(context);
-    runner = parts.jobs();
+    Engine engine = new Engine(context);
+    runner = engine.jobRunner();
     runner.register(fake(run -> work.run(run)));
-    jobs = parts.jobAdmin();
+    jobs = engine.jobs();
   }
 
   @AfterEach

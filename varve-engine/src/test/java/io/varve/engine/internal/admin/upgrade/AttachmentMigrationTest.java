@@ -16,8 +16,8 @@ import io.varve.engine.internal.store.tree.Resolver;
 import io.varve.engine.model.DiskSpec;
 import io.varve.engine.model.PoolSpec;
 import io.varve.engine.serve.Attachment;
-import io.varve.engine.serve.Attachments;
 import io.varve.engine.serve.ClientProcess;
+import io.varve.engine.view.Internals;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -60,7 +60,7 @@ class AttachmentMigrationTest {
   }
 
   private List<String> rows(String disk) {
-    return Attachments.of(varve).list(DiskAddress.parse(disk)).stream()
+    return Internals.of(varve).diskHost().attachments().list(DiskAddress.parse(disk)).stream()
         .map(row -> row.state() + " " + row.content() + " " + row.reset())
         .toList();
   }
@@ -115,7 +115,7 @@ class AttachmentMigrationTest {
     context.write(tx -> AttachmentRows.in(tx, now.pool()).put(stale));
 
     varve.disks().resize(now.export(), 2 << 20, false);
-    Attachments.of(varve).deleteStale();
+    Internals.of(varve).diskHost().attachments().deleteStale();
     List<Attachment> left = context.read(tx -> AttachmentRows.in(tx, now.pool()).list());
     assertThat(left).isEmpty();
   }

@@ -2,15 +2,14 @@
 package io.varve.engine.internal.disk.integrity;
 
 import io.varve.engine.Varve;
-import io.varve.engine.integrity.Integrity;
 import io.varve.engine.integrity.ScrubSpec;
 import io.varve.engine.internal.disk.space.RangeSet;
 import io.varve.engine.internal.store.pool.PoolDirectory;
 import io.varve.engine.internal.store.pool.Problems;
 import io.varve.engine.replica.ReplicaDisk;
 import io.varve.engine.replica.ReplicaReader;
-import io.varve.engine.replica.Replicas;
 import io.varve.engine.replica.SnapshotChanges;
+import io.varve.engine.view.Internals;
 import io.varve.fuzz.Checksums;
 import io.varve.fuzz.Discarding;
 import io.varve.fuzz.FuzzTarget;
@@ -39,7 +38,7 @@ public final class ChecksumsTarget implements FuzzTarget {
             "target",
             varve -> {
               PoolFixture.addDisk(varve);
-              Integrity.of(varve).update(ScrubSpec.of(PoolFixture.POOL));
+              Internals.of(varve).integrity().update(ScrubSpec.of(PoolFixture.POOL));
             });
     directory = pool.directory().resolve(PoolDirectory.CHECKSUMS);
     try (Stream<Path> stored = Files.list(directory)) {
@@ -83,13 +82,13 @@ public final class ChecksumsTarget implements FuzzTarget {
     try (Varve varve = pool.restore()) {
       Files.write(file, input);
       trial.attempt(() -> transfer(varve));
-      Integrity.of(varve).scrub(ScrubSpec.of(PoolFixture.POOL));
+      Internals.of(varve).integrity().scrub(ScrubSpec.of(PoolFixture.POOL));
     }
   }
 
   /// A transfer compares the checksums of both of its snapshots.
   private static void transfer(Varve varve) {
-    try (ReplicaReader reader = Replicas.of(varve).openOriginals(PoolFixture.POOL)) {
+    try (ReplicaReader reader = Internals.of(varve).replicas().openOriginals(PoolFixture.POOL)) {
       ReplicaDisk disk = reader.list().disks().getFirst();
       try (SnapshotChanges changes =
           reader.changes(disk.name(), disk.snapshots().getFirst().id(), disk.current())) {

@@ -3,18 +3,32 @@ package io.varve.engine.view;
 
 import io.varve.engine.ProgressListener;
 import io.varve.engine.Varve;
+import io.varve.engine.integrity.Integrity;
 import io.varve.engine.model.PoolView;
+import io.varve.engine.recovery.Restores;
+import io.varve.engine.recovery.Verifications;
+import io.varve.engine.replica.Replicas;
+import io.varve.engine.serve.DiskHost;
+import io.varve.engine.serve.GuestHost;
+import io.varve.engine.shared.Guests;
+import io.varve.engine.shared.Migrations;
+import io.varve.engine.shared.Owners;
+import io.varve.engine.shared.SharedPools;
+import io.varve.engine.shared.Takeovers;
+import io.varve.engine.vm.VmRollbacks;
 import java.util.List;
 import java.util.Set;
 
-/// Makes views of an engine. A view shares the engine's catalog, caches and open chains.
-public interface EngineViews {
+/// The one entry to the services that only Varve's own modules may use. The services of a view have
+/// that view's listener and pools.
+public interface Internals {
   /// @param engine from [Varve#open], or a view
-  static EngineViews of(Varve engine) {
-    return (EngineViews) engine;
+  static Internals of(Varve engine) {
+    return (Internals) engine;
   }
 
-  /// A view with its own listener. It is cheap, and closing it does nothing.
+  /// A view with its own listener. It shares the engine's catalog, caches and open chains, is
+  /// cheap, and closing it does nothing.
   ///
   /// @param progress receives the progress and warnings of calls on the view
   /// @param pools the names of the only pools that exist in the view; empty for all pools
@@ -40,11 +54,53 @@ public interface EngineViews {
   /// Here the allocated bytes are 0.
   List<PoolView> poolsWithoutSpace();
 
+  // Disks and jobs
+
+  Integrity integrity();
+
+  OwnJobs ownJobs();
+
+  Inspection inspection();
+
+  // VMs
+
   VmDirectory vmDirectory();
 
   Hypervisors hypervisors();
 
+  VmRollbacks rollbacks();
+
+  VmTemplates templates();
+
+  VmGroups groups();
+
+  VmIntakes intakes();
+
   Mirrors mirrors();
 
-  Inspection inspection();
+  // Protection
+
+  VmSchedules vmSchedules();
+
+  Replicas replicas();
+
+  Restores restores();
+
+  Verifications verifications();
+
+  // The server and clusters
+
+  DiskHost diskHost();
+
+  GuestHost guestHost();
+
+  SharedPools sharedPools();
+
+  Owners owners();
+
+  Migrations migrations();
+
+  Guests migratingGuests();
+
+  Takeovers takeovers();
 }
