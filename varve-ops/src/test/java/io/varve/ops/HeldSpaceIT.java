@@ -149,9 +149,7 @@ class HeldSpaceIT {
   @Test
   void autoRefreshIsOnUntilItIsTurnedOff() {
     assertThat(show().autoRefresh()).isTrue();
-    bed.call(
-        PoolOperations.SET,
-        new SetPool("main", null, null, null, null, null, null, null, null, Switch.OFF));
+    bed.call(PoolOperations.SET, SetPool.of("main").autoRefresh(Switch.OFF).build());
     bed.varve().pools().setReserve("main", new StoreReserve(1, MIB));
     assertThat(show().autoRefresh()).isFalse();
   }

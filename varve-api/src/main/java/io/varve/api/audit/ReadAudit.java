@@ -14,14 +14,4 @@ public record ReadAudit(
     @Doc("Return only records whose subject or actor contains this text, in any case.")
         @Nullable String search,
     @Doc("Return only records of this operation, such as `revertVm`.") @Nullable String operation,
-    @Doc("Return only records of requests that failed or were denied.") boolean failed) {
-
-  public ReadAudit(
-      @Nullable Long after,
-      @Nullable Long before,
-      @Nullable Integer limit,
-      @Nullable String pool,
-      @Nullable String actor) {
-    this(after, before, limit, pool, actor, null, null, false);
-  }
-}
+    @Doc("Return only records of requests that failed or were denied.") boolean failed) {}

@@ -36,110 +36,107 @@ public record AddRepository(
             "Whether upkeep runs `restic prune`. Turning it on needs `password`, which is then"
                 + " stored.")
         @Nullable Boolean autoPrune) {
-  public AddRepository(
-      String repository,
-      String location,
-      @Nullable String password,
-      @Nullable String credentials,
-      @Nullable String certificates,
-      @Nullable String region,
-      @Nullable String lock,
-      @Nullable String rate,
-      @Nullable Instant asOf,
-      @Nullable Boolean present,
-      boolean recreate,
-      @Nullable String addressing) {
-    this(
-        repository,
-        location,
-        password,
-        credentials,
-        certificates,
-        region,
-        lock,
-        rate,
-        asOf,
-        present,
-        recreate,
-        addressing,
-        null);
-  }
-
-  public AddRepository(
-      String repository,
-      String location,
-      @Nullable String password,
-      @Nullable String credentials,
-      @Nullable String certificates,
-      @Nullable String region,
-      @Nullable String lock,
-      @Nullable String rate,
-      @Nullable Instant asOf,
-      @Nullable Boolean present,
-      boolean recreate) {
-    this(
-        repository,
-        location,
-        password,
-        credentials,
-        certificates,
-        region,
-        lock,
-        rate,
-        asOf,
-        present,
-        recreate,
-        null);
-  }
-
-  public AddRepository(
-      String repository,
-      String location,
-      @Nullable String password,
-      @Nullable String credentials,
-      @Nullable String certificates,
-      @Nullable String region,
-      @Nullable String lock,
-      @Nullable String rate,
-      @Nullable Instant asOf) {
-    this(
-        repository,
-        location,
-        password,
-        credentials,
-        certificates,
-        region,
-        lock,
-        rate,
-        asOf,
-        null,
-        false);
-  }
-
-  /// A request without options.
-  public static AddRepository of(String repository, String location, @Nullable String password) {
-    return new AddRepository(repository, location, password, null, null, null, null, null, null);
-  }
-
-  public AddRepository withAutoPrune(@Nullable Boolean changed) {
-    return new AddRepository(
-        repository,
-        location,
-        password,
-        credentials,
-        certificates,
-        region,
-        lock,
-        rate,
-        asOf,
-        present,
-        recreate,
-        addressing,
-        changed);
-  }
-
   @Override
   public String toString() {
     return "AddRepository[" + repository + "]";
+  }
+
+  /// Starts a request without options.
+  public static Builder of(String repository, String location) {
+    return new Builder(repository, location);
+  }
+
+  /// Sets the fields of a request by their names.
+  public static final class Builder {
+    private final String repository;
+    private final String location;
+    private @Nullable String password;
+    private @Nullable String credentials;
+    private @Nullable String certificates;
+    private @Nullable String region;
+    private @Nullable String lock;
+    private @Nullable String rate;
+    private @Nullable Instant asOf;
+    private @Nullable Boolean present;
+    private boolean recreate;
+    private @Nullable String addressing;
+    private @Nullable Boolean autoPrune;
+
+    private Builder(String repository, String location) {
+      this.repository = repository;
+      this.location = location;
+    }
+
+    public Builder password(@Nullable String value) {
+      password = value;
+      return this;
+    }
+
+    public Builder credentials(@Nullable String value) {
+      credentials = value;
+      return this;
+    }
+
+    public Builder certificates(@Nullable String value) {
+      certificates = value;
+      return this;
+    }
+
+    public Builder region(@Nullable String value) {
+      region = value;
+      return this;
+    }
+
+    public Builder lock(@Nullable String value) {
+      lock = value;
+      return this;
+    }
+
+    public Builder rate(@Nullable String value) {
+      rate = value;
+      return this;
+    }
+
+    public Builder asOf(@Nullable Instant value) {
+      asOf = value;
+      return this;
+    }
+
+    public Builder present(@Nullable Boolean value) {
+      present = value;
+      return this;
+    }
+
+    public Builder recreate(boolean value) {
+      recreate = value;
+      return this;
+    }
+
+    public Builder addressing(@Nullable String value) {
+      addressing = value;
+      return this;
+    }
+
+    public Builder autoPrune(@Nullable Boolean value) {
+      autoPrune = value;
+      return this;
+    }
+
+    public AddRepository build() {
+      return new AddRepository(
+          repository,
+          location,
+          password,
+          credentials,
+          certificates,
+          region,
+          lock,
+          rate,
+          asOf,
+          present,
+          recreate,
+          addressing,
+          autoPrune);
+    }
   }
 }

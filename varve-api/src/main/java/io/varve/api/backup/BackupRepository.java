@@ -20,16 +20,4 @@ public record BackupRepository(
     @Doc("Free space of its file system; null for a bucket or an absent drive.")
         @Nullable Long freeBytes,
     @Doc("When that is full if the past week continues; null if it is not filling.")
-        @Nullable Instant fullAt) {
-  public BackupRepository(
-      String name,
-      String location,
-      String id,
-      @Nullable String lock,
-      @Nullable Instant lockedUntil,
-      long rate,
-      @Nullable Instant asOf,
-      @Nullable String problem) {
-    this(name, location, id, lock, lockedUntil, rate, asOf, problem, false, null, null);
-  }
-}
+        @Nullable Instant fullAt) {}

@@ -20,18 +20,4 @@ public record StoredBackup(
         @Nullable String keep,
     @Doc("The devices of the VM's disks that it lacks.") List<String> missingDisks,
     @Doc("The names of its disks, in the order of `files`.") List<String> disks,
-    @Doc("The permanent id of the VM or the disk.") @Nullable UUID sourceId) {
-
-  public StoredBackup(
-      String id,
-      String name,
-      String snapshot,
-      Instant taken,
-      Instant time,
-      List<String> files,
-      long sizeBytes,
-      @Nullable String keep,
-      List<String> missingDisks) {
-    this(id, name, snapshot, taken, time, files, sizeBytes, keep, missingDisks, List.of(), null);
-  }
-}
+    @Doc("The permanent id of the VM or the disk.") @Nullable UUID sourceId) {}

@@ -20,42 +20,4 @@ public record Replica(
         boolean followedElsewhere,
     @Doc("When the last snapshot sent was taken, which gives the replica's age.")
         @Nullable Instant baseCreated,
-    @Doc("True if its destination is away, and is not due back yet.") boolean away) {
-  public Replica(
-      String disk,
-      String to,
-      @Nullable String base,
-      @Nullable Instant last,
-      int behind,
-      @Nullable String problem,
-      boolean follows,
-      List<String> omitted,
-      boolean followedElsewhere) {
-    this(disk, to, base, last, behind, problem, follows, omitted, followedElsewhere, null, false);
-  }
-
-  public Replica(
-      String disk,
-      String to,
-      @Nullable String base,
-      @Nullable Instant last,
-      int behind,
-      @Nullable String problem,
-      boolean follows,
-      List<String> omitted,
-      boolean followedElsewhere,
-      @Nullable Instant baseCreated) {
-    this(
-        disk,
-        to,
-        base,
-        last,
-        behind,
-        problem,
-        follows,
-        omitted,
-        followedElsewhere,
-        baseCreated,
-        false);
-  }
-}
+    @Doc("True if its destination is away, and is not due back yet.") boolean away) {}

@@ -14,15 +14,4 @@ public record ReplicaComparison(
     boolean equal,
     @Doc("Why they could not be compared.") @Nullable String problem,
     @Doc("How to repair the side that is damaged; null if no damage was found.")
-        @Nullable String cure) {
-  public ReplicaComparison(
-      String disk,
-      @Nullable String to,
-      @Nullable String snapshot,
-      @Nullable String digest,
-      @Nullable String replicaDigest,
-      boolean equal,
-      @Nullable String problem) {
-    this(disk, to, snapshot, digest, replicaDigest, equal, problem, null);
-  }
-}
+        @Nullable String cure) {}

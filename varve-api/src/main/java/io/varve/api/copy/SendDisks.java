@@ -17,14 +17,4 @@ public record SendDisks(
     @Doc("Ssh may ask for a password; only for a command that runs in its own process.") @JsonIgnore
         boolean interactive,
     @Doc("Become the source of replicas that follow a restored VM; its state stays as a branch.")
-        boolean takeOver) {
-  public SendDisks(
-      String what,
-      String to,
-      boolean follow,
-      boolean noSnapshot,
-      @Nullable Boolean memory,
-      boolean interactive) {
-    this(what, to, follow, noSnapshot, memory, interactive, false);
-  }
-}
+        boolean takeOver) {}

@@ -28,43 +28,4 @@ public record Pool(
     @Doc("How long deleted snapshots and disks stay recoverable.") long undeleteSeconds,
     @Doc("It is there for replicas or mirrors, so no default puts a VM there. Only in lists.")
         @JsonInclude(JsonInclude.Include.NON_NULL)
-        @Nullable Boolean backup) {
-  public Pool(
-      UUID id,
-      String name,
-      PoolKind kind,
-      String path,
-      QuorumProfile profile,
-      CompactionSettings compaction,
-      List<String> hosts,
-      List<String> witnesses,
-      int disks,
-      int snapshots,
-      int layers,
-      long allocatedBytes,
-      boolean extendedL2,
-      @Nullable Storage store,
-      Capabilities verbs,
-      @Nullable String problem,
-      long undeleteSeconds) {
-    this(
-        id,
-        name,
-        kind,
-        path,
-        profile,
-        compaction,
-        hosts,
-        witnesses,
-        disks,
-        snapshots,
-        layers,
-        allocatedBytes,
-        extendedL2,
-        store,
-        verbs,
-        problem,
-        undeleteSeconds,
-        null);
-  }
-}
+        @Nullable Boolean backup) {}

@@ -24,4 +24,86 @@ public record SetPool(
     @Doc(
             "Whether upkeep makes running VMs release deleted layers, which pauses a libvirt"
                 + " guest briefly.")
-        @Nullable Switch autoRefresh) {}
+        @Nullable Switch autoRefresh) {
+  /// Starts a request without options.
+  public static Builder of(String pool) {
+    return new Builder(pool);
+  }
+
+  /// Sets the fields of a request by their names.
+  public static final class Builder {
+    private final String pool;
+    private @Nullable String undeleteFor;
+    private @Nullable String compactDepth;
+    private @Nullable String compactDead;
+    private @Nullable Switch extendedL2;
+    private @Nullable String reserve;
+    private @Nullable String takeover;
+    private @Nullable Integer takeoverDelay;
+    private @Nullable IoMode ioMode;
+    private @Nullable Switch autoRefresh;
+
+    private Builder(String pool) {
+      this.pool = pool;
+    }
+
+    public Builder undeleteFor(@Nullable String value) {
+      undeleteFor = value;
+      return this;
+    }
+
+    public Builder compactDepth(@Nullable String value) {
+      compactDepth = value;
+      return this;
+    }
+
+    public Builder compactDead(@Nullable String value) {
+      compactDead = value;
+      return this;
+    }
+
+    public Builder extendedL2(@Nullable Switch value) {
+      extendedL2 = value;
+      return this;
+    }
+
+    public Builder reserve(@Nullable String value) {
+      reserve = value;
+      return this;
+    }
+
+    public Builder takeover(@Nullable String value) {
+      takeover = value;
+      return this;
+    }
+
+    public Builder takeoverDelay(@Nullable Integer value) {
+      takeoverDelay = value;
+      return this;
+    }
+
+    public Builder ioMode(@Nullable IoMode value) {
+      ioMode = value;
+      return this;
+    }
+
+    public Builder autoRefresh(@Nullable Switch value) {
+      autoRefresh = value;
+      return this;
+    }
+
+    public SetPool build() {
+      return new SetPool(
+          pool,
+          undeleteFor,
+          compactDepth,
+          compactDead,
+          extendedL2,
+          reserve,
+          takeover,
+          takeoverDelay,
+          ioMode,
+          autoRefresh);
+    }
+  }
+}

@@ -55,36 +55,12 @@ public record ProtectVm(
             "How long its destinations may be away, each `TIME` for all of them or"
                 + " `DESTINATION=TIME` for one, such as `14d`; `none` permits no absence.")
         List<String> away) {
-  public ProtectVm(
-      String vm,
-      @Nullable String keep,
-      List<String> to,
-      @Nullable String testBoot,
-      @Nullable String pattern,
-      @Nullable String pool,
-      List<String> exclude,
-      boolean dryRun,
-      @Nullable String destKeep) {
-    this(
-        vm, keep, to, testBoot, pattern, pool, exclude, dryRun, destKeep, null, false, null, null,
-        null, false, List.of(), List.of(), List.of());
-  }
-
-  public ProtectVm(
-      String vm,
-      @Nullable String keep,
-      List<String> to,
-      @Nullable String testBoot,
-      @Nullable String pattern,
-      @Nullable String pool,
-      List<String> exclude,
-      boolean dryRun) {
-    this(vm, keep, to, testBoot, pattern, pool, exclude, dryRun, null);
-  }
-
   /// Starts a request that changes no setting.
   public static Builder of(String vm) {
-    return new Builder(new ProtectVm(vm, null, List.of(), null, null, null, List.of(), false));
+    return new Builder(
+        new ProtectVm(
+            vm, null, List.of(), null, null, null, List.of(), false, null, null, false, null, null,
+            null, false, List.of(), List.of(), List.of()));
   }
 
   public Builder toBuilder() {

@@ -27,16 +27,4 @@ public record Status(
         List<RepositoryLock> repositories,
     @Doc("The destinations that may be away.") List<Drive> drives,
     @Doc("The last drill; null if there was none, and for a caller who is limited to pools.")
-        @Nullable DrillSummary drill) {
-  /// A status without drives and without a drill.
-  public Status(
-      boolean ok,
-      Instant time,
-      List<OverviewRow> vms,
-      List<PoolSummary> pools,
-      List<AttentionItem> attention,
-      List<Domain> domains,
-      List<RepositoryLock> repositories) {
-    this(ok, time, vms, pools, attention, domains, repositories, List.of(), null);
-  }
-}
+        @Nullable DrillSummary drill) {}

@@ -7,8 +7,4 @@ import org.jspecify.annotations.Nullable;
 @Doc("Names an unfinished restore.")
 public record RestoreRequest(
     @Doc("The name of its VM.") String name,
-    @Doc("Its pool; needed if several pools have a restore of that name.") @Nullable String pool) {
-  public RestoreRequest(String name) {
-    this(name, null);
-  }
-}
+    @Doc("Its pool; needed if several pools have a restore of that name.") @Nullable String pool) {}

@@ -49,117 +49,12 @@ public record RestoreVm(
             "Connect the VM to other networks or bridges, each as `OLD=NEW`. `NEW` is a libvirt"
                 + " network or a bridge of this host.")
         @Nullable List<String> network) {
-  public RestoreVm(
-      String source,
-      @Nullable String snapshot,
-      @Nullable String pool,
-      @Nullable String as,
-      @Nullable String libvirt,
-      boolean live,
-      boolean start,
-      boolean disksOnly,
-      boolean trustDefinition,
-      boolean interactive,
-      boolean dryRun,
-      @Nullable List<String> exclude,
-      boolean allowDamage,
-      boolean failback,
-      @Nullable Instant asOf,
-      boolean replace) {
-    this(
-        source,
-        snapshot,
-        pool,
-        as,
-        libvirt,
-        live,
-        start,
-        disksOnly,
-        trustDefinition,
-        interactive,
-        dryRun,
-        exclude,
-        allowDamage,
-        failback,
-        asOf,
-        replace,
-        false,
-        null);
-  }
-
-  public RestoreVm(
-      String source,
-      @Nullable String snapshot,
-      String pool,
-      @Nullable String as,
-      @Nullable String libvirt,
-      boolean live,
-      boolean start,
-      boolean disksOnly,
-      boolean trustDefinition,
-      boolean interactive,
-      boolean dryRun,
-      @Nullable List<String> exclude,
-      boolean allowDamage,
-      boolean failback,
-      @Nullable Instant asOf) {
-    this(
-        source,
-        snapshot,
-        pool,
-        as,
-        libvirt,
-        live,
-        start,
-        disksOnly,
-        trustDefinition,
-        interactive,
-        dryRun,
-        exclude,
-        allowDamage,
-        failback,
-        asOf,
-        false);
-  }
-
-  public RestoreVm(
-      String source,
-      @Nullable String snapshot,
-      String pool,
-      @Nullable String as,
-      @Nullable String libvirt,
-      boolean live,
-      boolean start,
-      boolean disksOnly,
-      boolean trustDefinition,
-      boolean interactive,
-      boolean dryRun,
-      @Nullable List<String> exclude,
-      boolean allowDamage) {
-    this(
-        source,
-        snapshot,
-        pool,
-        as,
-        libvirt,
-        live,
-        start,
-        disksOnly,
-        trustDefinition,
-        interactive,
-        dryRun,
-        exclude,
-        allowDamage,
-        false,
-        null);
-  }
-
   /// Starts a request for the latest snapshot of `source`.
   public static Builder of(String source) {
     return new Builder(
         new RestoreVm(
             source, null, null, null, null, false, false, false, false, false, false, null, false,
-            false, null, false));
+            false, null, false, false, null));
   }
 
   public Builder toBuilder() {

@@ -19,17 +19,4 @@ public record RestoredVm(
     @Doc("Other saved state, such as `uefi-vars`.") List<String> files,
     @Doc("How the domain differs from the stored definition.") List<DefinitionChange> changes,
     @Doc("The snapshots and files that are left out because they are damaged.") List<String> lost,
-    @Doc("With `toOriginal`: where each disk is written.") List<OriginalImage> images) {
-  public RestoredVm(
-      String name,
-      String snapshot,
-      Instant taken,
-      @Nullable String address,
-      List<RestoredDisk> disks,
-      List<String> snapshots,
-      List<String> files,
-      List<DefinitionChange> changes,
-      List<String> lost) {
-    this(name, snapshot, taken, address, disks, snapshots, files, changes, lost, List.of());
-  }
-}
+    @Doc("With `toOriginal`: where each disk is written.") List<OriginalImage> images) {}

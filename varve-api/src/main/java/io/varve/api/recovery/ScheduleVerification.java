@@ -16,15 +16,4 @@ public record ScheduleVerification(
     @Doc("As for `verifyVm`.") @Nullable String libvirt,
     @Doc("As for `verifyVm`.") @Nullable List<String> exclude,
     @Doc("Test the VM's newest backup in this repository, by restoring it into `pool`.")
-        @Nullable String repository) {
-  public ScheduleVerification(
-      String vm,
-      @Nullable String pool,
-      String every,
-      @Nullable String pattern,
-      @Nullable String timeout,
-      @Nullable String libvirt,
-      @Nullable List<String> exclude) {
-    this(vm, pool, every, pattern, timeout, libvirt, exclude, null);
-  }
-}
+        @Nullable String repository) {}

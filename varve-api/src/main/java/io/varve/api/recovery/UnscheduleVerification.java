@@ -9,8 +9,4 @@ public record UnscheduleVerification(
     String vm,
     @Doc("The pool, if the schedule names one.") @Nullable String pool,
     @Doc("The repository, for the tests of a backup. `pool` is then ignored.")
-        @Nullable String repository) {
-  public UnscheduleVerification(String vm, @Nullable String pool) {
-    this(vm, pool, null);
-  }
-}
+        @Nullable String repository) {}

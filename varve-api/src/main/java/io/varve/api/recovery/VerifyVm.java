@@ -23,15 +23,4 @@ public record VerifyVm(
         @Doc(
             "Test the VM's backup in this repository. It is restored into `pool` for the test, and"
                 + " the result is not stored.")
-        @Nullable String repository) {
-  public VerifyVm(
-      String vm,
-      @Nullable String pool,
-      @Nullable String snapshot,
-      @Nullable String pattern,
-      @Nullable String timeout,
-      @Nullable String libvirt,
-      @Nullable List<String> exclude) {
-    this(vm, pool, snapshot, pattern, timeout, libvirt, exclude, null);
-  }
-}
+        @Nullable String repository) {}

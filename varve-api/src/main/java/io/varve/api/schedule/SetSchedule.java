@@ -19,14 +19,4 @@ public record SetSchedule(
         @Nullable String freezeTimeout,
     @Doc("Freeze the file systems of a running VM through its guest agent.")
         @Nullable Boolean quiesce,
-    @Doc("The local time of daily or rarer snapshots, such as `02:00`.") @Nullable String at) {
-  public SetSchedule(
-      String what,
-      @Nullable String keep,
-      @Nullable String every,
-      @Nullable String stopAt,
-      @Nullable String freezeTimeout,
-      @Nullable Boolean quiesce) {
-    this(what, keep, every, stopAt, freezeTimeout, quiesce, null);
-  }
-}
+    @Doc("The local time of daily or rarer snapshots, such as `02:00`.") @Nullable String at) {}

@@ -12,10 +12,6 @@ public record DamagedFile(
     @Doc("All that reads the damaged data.") List<Affected> affected,
     @Doc("It looks like a change by another program, and not like bit rot.") boolean modified,
     @Doc("The commands that repair or accept it.") @Nullable String cure) {
-  public DamagedFile(String file, String problem, List<Affected> affected) {
-    this(file, problem, affected, false, null);
-  }
-
   @Doc("A snapshot, disk or VM state that is affected by damage.")
   public record Affected(
       String subject,

@@ -20,25 +20,4 @@ public record Scrub(
         @Doc(
             "Also undo what another program has written to a frozen layer. Needs `pool` and"
                 + " `repair`.")
-        boolean discardChanges) {
-  public Scrub(
-      @Nullable String pool,
-      @Nullable String disk,
-      @Nullable String rate,
-      boolean damaged,
-      boolean repair,
-      @Nullable String from,
-      boolean trustSource) {
-    this(pool, disk, rate, damaged, repair, from, trustSource, false);
-  }
-
-  public Scrub(
-      @Nullable String pool,
-      @Nullable String disk,
-      @Nullable String rate,
-      boolean damaged,
-      boolean repair,
-      @Nullable String from) {
-    this(pool, disk, rate, damaged, repair, from, false);
-  }
-}
+        boolean discardChanges) {}

@@ -17,24 +17,4 @@ public record Overview(
         @JsonInclude(JsonInclude.Include.NON_NULL)
         @Nullable Integer total,
     @Doc("The host name of the server.") @Nullable String host,
-    @Doc("The destinations that may be away.") List<Drive> drives) {
-
-  public Overview(
-      Instant time,
-      List<PoolSummary> pools,
-      List<OverviewRow> rows,
-      List<AttentionItem> attention,
-      @Nullable Integer total) {
-    this(time, pools, rows, attention, total, null, List.of());
-  }
-
-  public Overview(
-      Instant time,
-      List<PoolSummary> pools,
-      List<OverviewRow> rows,
-      List<AttentionItem> attention,
-      @Nullable Integer total,
-      @Nullable String host) {
-    this(time, pools, rows, attention, total, host, List.of());
-  }
-}
+    @Doc("The destinations that may be away.") List<Drive> drives) {}

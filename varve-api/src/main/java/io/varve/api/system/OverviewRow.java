@@ -32,35 +32,4 @@ public record OverviewRow(
         @Nullable String host,
     @Doc("What upkeep does for it.") Protection protection,
     @Doc("The latest boot test of one of its snapshots.") @Nullable Verification bootTest,
-    @Doc("Where its copies are; null for a disk.") @Nullable Redundancy redundancy) {
-  public OverviewRow(
-      SubjectKind kind,
-      String name,
-      @Nullable VmStatus status,
-      List<String> disks,
-      int snapshots,
-      int depth,
-      @Nullable NewestSnapshot newestSnapshot,
-      @Nullable NewestReplica newestReplica,
-      @Nullable Long snapshotBytes,
-      @Nullable String problem,
-      @Nullable String host,
-      Protection protection,
-      @Nullable Verification bootTest) {
-    this(
-        kind,
-        name,
-        status,
-        disks,
-        snapshots,
-        depth,
-        newestSnapshot,
-        newestReplica,
-        snapshotBytes,
-        problem,
-        host,
-        protection,
-        bootTest,
-        null);
-  }
-}
+    @Doc("Where its copies are; null for a disk.") @Nullable Redundancy redundancy) {}

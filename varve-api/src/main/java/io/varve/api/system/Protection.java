@@ -14,16 +14,4 @@ public record Protection(
     @Doc("The retention at its destinations, or `all`; null if each has its own rule.")
         @Nullable String destKeep,
     @Doc("How long its destinations may be away, each `TIME` or `DESTINATION=TIME`.")
-        List<String> away) {
-  public Protection(@Nullable String keep, List<String> to, @Nullable String testBoot) {
-    this(keep, to, testBoot, null, List.of());
-  }
-
-  public Protection(
-      @Nullable String keep,
-      List<String> to,
-      @Nullable String testBoot,
-      @Nullable String destKeep) {
-    this(keep, to, testBoot, destKeep, List.of());
-  }
-}
+        List<String> away) {}

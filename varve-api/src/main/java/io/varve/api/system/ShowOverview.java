@@ -15,9 +15,4 @@ public record ShowOverview(
     @Doc(
             "Accept an overview that is less than this many seconds old, unless a request has"
                 + " changed something since. By default, it is collected anew.")
-        @Nullable Integer maxAge) {
-  public ShowOverview(
-      @Nullable String match, boolean noSpace, @Nullable Integer limit, @Nullable Integer offset) {
-    this(match, noSpace, limit, offset, null);
-  }
-}
+        @Nullable Integer maxAge) {}

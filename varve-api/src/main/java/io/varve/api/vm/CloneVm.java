@@ -38,35 +38,6 @@ public record CloneVm(
     return new Builder(vm, snapshot, name);
   }
 
-  public CloneVm(
-      String vm,
-      @Nullable String snapshot,
-      String name,
-      boolean full,
-      @Nullable Integer count,
-      @Nullable String userData,
-      @Nullable String sshKeys,
-      @Nullable String networkConfig,
-      @Nullable String firstAddress,
-      boolean sysprep,
-      boolean start) {
-    this(
-        vm,
-        snapshot,
-        name,
-        full,
-        count,
-        userData,
-        sshKeys,
-        networkConfig,
-        firstAddress,
-        sysprep,
-        start,
-        false,
-        null,
-        false);
-  }
-
   /// Sets the fields by name.
   public static final class Builder {
     private final String vm;

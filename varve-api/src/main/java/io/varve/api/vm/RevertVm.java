@@ -33,60 +33,11 @@ public record RevertVm(
         @Nullable List<String> exclude,
     @Doc("With `toOriginal`: accept a snapshot that lacks UEFI variables or TPM state.")
         boolean allowDamage) {
-  public RevertVm(
-      String vm,
-      String snapshot,
-      boolean restart,
-      @Nullable String keepAs,
-      boolean background,
-      boolean resume,
-      boolean restoreDefinition,
-      boolean trustDefinition,
-      @Nullable String fetchFrom) {
-    this(
-        vm,
-        snapshot,
-        restart,
-        keepAs,
-        background,
-        resume,
-        restoreDefinition,
-        trustDefinition,
-        fetchFrom,
-        false,
-        null,
-        false);
-  }
-
-  public RevertVm(
-      String vm,
-      String snapshot,
-      boolean restart,
-      @Nullable String keepAs,
-      boolean background,
-      boolean resume,
-      boolean restoreDefinition,
-      boolean trustDefinition) {
-    this(
-        vm,
-        snapshot,
-        restart,
-        keepAs,
-        background,
-        resume,
-        restoreDefinition,
-        trustDefinition,
-        null);
-  }
-
-  public RevertVm(
-      String vm, String snapshot, boolean restart, @Nullable String keepAs, boolean background) {
-    this(vm, snapshot, restart, keepAs, background, false, false, false);
-  }
-
   /// Starts a request for a VM that is off.
   public static Builder of(String vm, String snapshot) {
-    return new Builder(new RevertVm(vm, snapshot, false, null, false));
+    return new Builder(
+        new RevertVm(
+            vm, snapshot, false, null, false, false, false, false, null, false, null, false));
   }
 
   public Builder toBuilder() {

@@ -23,29 +23,4 @@ public record RevertedVm(
     @Doc("The previous state, if the pools have a grace period.") List<DeletedSnapshot> recoverable,
     @Doc("How long the revert took, without its jobs.") long durationMicros,
     @Doc("What `restoreDefinition` dropped or changed.") List<DefinitionChange> definitionChanges,
-    @Doc("With `toOriginal`: where each disk is written.") List<OriginalImage> images) {
-  public RevertedVm(
-      Vm vm,
-      List<UUID> jobs,
-      List<Job> jobResults,
-      VmRevertEffect effect,
-      boolean resumable,
-      boolean externalStorage,
-      Map<String, String> activeFiles,
-      List<DeletedSnapshot> recoverable,
-      long durationMicros,
-      List<DefinitionChange> definitionChanges) {
-    this(
-        vm,
-        jobs,
-        jobResults,
-        effect,
-        resumable,
-        externalStorage,
-        activeFiles,
-        recoverable,
-        durationMicros,
-        definitionChanges,
-        List.of());
-  }
-}
+    @Doc("With `toOriginal`: where each disk is written.") List<OriginalImage> images) {}

@@ -20,17 +20,4 @@ public record TakenVmSnapshot(
     @Doc("Steps that failed without harm to the snapshot.") List<String> troubles,
     @Doc("True if it is a snapshot of mirrors, whose files no VM may use; otherwise absent.")
         @JsonInclude(JsonInclude.Include.NON_NULL)
-        @Nullable Boolean mirrored) {
-  public TakenVmSnapshot(
-      String vm,
-      String name,
-      Consistency asked,
-      Consistency reached,
-      long pauseMicros,
-      List<TakenSnapshot> snapshots,
-      List<String> notInPool,
-      List<ExcludedDisk> excluded,
-      List<String> troubles) {
-    this(vm, name, asked, reached, pauseMicros, snapshots, notInPool, excluded, troubles, null);
-  }
-}
+        @Nullable Boolean mirrored) {}

@@ -118,17 +118,17 @@ final class PoolSettings extends Action {
     ConfiguredPool result =
         session.call(
             PoolOperations.SET,
-            new SetPool(
-                pool,
-                SpanConverter.text(undeleteFor),
-                depth,
-                dead,
-                extendedL2,
-                reserve,
-                takeover,
-                takeoverDelay,
-                ioMode,
-                autoRefresh));
+            SetPool.of(pool)
+                .undeleteFor(SpanConverter.text(undeleteFor))
+                .compactDepth(depth)
+                .compactDead(dead)
+                .extendedL2(extendedL2)
+                .reserve(reserve)
+                .takeover(takeover)
+                .takeoverDelay(takeoverDelay)
+                .ioMode(ioMode)
+                .autoRefresh(autoRefresh)
+                .build());
     if (result.takeover() != null) {
       session.answer(result, HostTakeover.describe(result.takeover()));
       return;

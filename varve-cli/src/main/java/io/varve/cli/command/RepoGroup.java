@@ -146,20 +146,19 @@ final class RepoGroup {
       boolean remote = location.matches("(?s)[^/]*:.*");
       boolean present = "none".equals(asOf.text);
       AddRepository request =
-          new AddRepository(
-              name(name),
-              remote ? location : session.serverPath(Path.of(location)),
-              password(session.terminal()),
-              credentials(session.terminal(), remote),
-              certificates(),
-              region,
-              lock,
-              rate,
-              present ? null : asOf.time(session),
-              present ? true : null,
-              recreate,
-              addressing,
-              autoPrune);
+          AddRepository.of(name(name), remote ? location : session.serverPath(Path.of(location)))
+              .password(password(session.terminal()))
+              .credentials(credentials(session.terminal(), remote))
+              .certificates(certificates())
+              .region(region)
+              .lock(lock)
+              .rate(rate)
+              .asOf(present ? null : asOf.time(session))
+              .present(present ? true : null)
+              .recreate(recreate)
+              .addressing(addressing)
+              .autoPrune(autoPrune)
+              .build();
       if (lock != null
           && remote
           && !lock.matches("none|0")

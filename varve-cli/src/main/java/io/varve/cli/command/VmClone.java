@@ -160,20 +160,18 @@ final class VmClone extends Action {
   }
 
   private static CloneVmGroup forGroup(List<String> vms, CloneVm each) {
-    return new CloneVmGroup(
-        vms,
-        each.snapshot(),
-        List.of(each.name().split(",", -1)),
-        each.full(),
-        each.instant(),
-        each.targetPool(),
-        each.count(),
-        each.continueSeries(),
-        each.userData(),
-        each.sshKeys(),
-        each.networkConfig(),
-        each.sysprep(),
-        each.start());
+    return CloneVmGroup.of(vms, each.snapshot(), List.of(each.name().split(",", -1)))
+        .full(each.full())
+        .instant(each.instant())
+        .targetPool(each.targetPool())
+        .count(each.count())
+        .continueSeries(each.continueSeries())
+        .userData(each.userData())
+        .sshKeys(each.sshKeys())
+        .networkConfig(each.networkConfig())
+        .sysprep(each.sysprep())
+        .start(each.start())
+        .build();
   }
 
   /// @param made the clones of each of `vms`

@@ -323,20 +323,20 @@ final class VmProtect extends Action {
     }
     return session.call(
         ProtectionOperations.PROTECT_GROUP,
-        new ProtectVmGroup(
-            list.vms(),
-            keep,
-            to,
-            destKeep,
-            testBoot,
-            pattern,
-            pool,
-            takeIn,
-            at,
-            quiesce,
-            unset,
-            planOnly,
-            away));
+        ProtectVmGroup.of(list.vms())
+            .keep(keep)
+            .to(to)
+            .destKeep(destKeep)
+            .testBoot(testBoot)
+            .pattern(pattern)
+            .pool(pool)
+            .takeIn(takeIn)
+            .at(at)
+            .quiesce(quiesce)
+            .unset(unset)
+            .dryRun(planOnly)
+            .away(away)
+            .build());
   }
 
   private void announce(Session session, ProtectionReport plan) {
@@ -385,22 +385,23 @@ final class VmProtect extends Action {
         ? session.call(ProtectionOperations.UNPROTECT_HOST, new UnprotectHost(libvirt, planOnly))
         : session.call(
             ProtectionOperations.PROTECT_HOST,
-            new ProtectHost(
-                libvirt,
-                except,
-                keep,
-                to,
-                destKeep,
-                testBoot,
-                pattern,
-                pool,
-                at,
-                quiesce,
-                bitmaps,
-                plainMirror,
-                planOnly,
-                unset,
-                away));
+            ProtectHost.of()
+                .libvirt(libvirt)
+                .except(except)
+                .keep(keep)
+                .to(to)
+                .destKeep(destKeep)
+                .testBoot(testBoot)
+                .pattern(pattern)
+                .pool(pool)
+                .at(at)
+                .quiesce(quiesce)
+                .bitmaps(bitmaps)
+                .plainMirror(plainMirror)
+                .dryRun(planOnly)
+                .unset(unset)
+                .away(away)
+                .build());
   }
 
   private void runForAll(Session session) throws IOException {

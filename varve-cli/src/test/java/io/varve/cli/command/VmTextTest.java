@@ -61,7 +61,8 @@ class VmTextTest {
             List.of(SHOP),
             left,
             left.stream().map(device -> new ExcludedDisk(device, "file /" + device, true)).toList(),
-            List.of()));
+            List.of(),
+            null));
   }
 
   @Test

@@ -31,7 +31,7 @@ public final class AuditHandlers {
       throws IOException {
     AuditLog log = new AuditLog(context.home());
     long after = request.after() == null ? log.end() - 1 : request.after();
-    ReadAudit selection = new ReadAudit(null, null, null, request.pool(), null);
+    ReadAudit selection = new ReadAudit(null, null, null, request.pool(), null, null, null, false);
     return new AuditCursor(log, new AuditFilter(context.caller(), selection), after);
   }
 

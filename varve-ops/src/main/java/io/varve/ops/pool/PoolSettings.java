@@ -29,7 +29,7 @@ final class PoolSettings {
 
   static ConfiguredPool set(SetPool request, OperationContext context) {
     String pool = request.pool();
-    if (request.equals(new SetPool(pool, null, null, null, null, null, null, null, null, null))) {
+    if (request.equals(SetPool.of(pool).build())) {
       throw ApiException.usage("nothing to set", "give a setting, for example `undeleteFor` 24h");
     }
     Pools pools = context.varve().pools();

@@ -53,7 +53,8 @@ record BootTestSteps(
             "".equals(pattern) ? null : pattern,
             old == null ? null : old.timeout().toSeconds() + "s",
             old == null ? null : old.libvirt(),
-            exclude);
+            exclude,
+            null);
     if (requested) {
       plan.attempt(
           ProtectionPart.BOOT_TEST,
@@ -89,7 +90,8 @@ record BootTestSteps(
                     like.pattern(),
                     like.timeout(),
                     like.libvirt(),
-                    like.exclude()),
+                    like.exclude(),
+                    null),
                 context)
             .verification();
     if (!test.passed()) {

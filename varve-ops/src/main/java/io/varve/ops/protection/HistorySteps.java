@@ -207,7 +207,13 @@ record HistorySteps(
       } else if (!rule.isNone() || !replicas.rule(replica).isNone()) {
         ScheduleHandlers.set(
             new SetSchedule(
-                ScheduleSubject.disk(replica).argument(), rule.toString(), null, "100", null, null),
+                ScheduleSubject.disk(replica).argument(),
+                rule.toString(),
+                null,
+                "100",
+                null,
+                null,
+                null),
             context);
       }
     }

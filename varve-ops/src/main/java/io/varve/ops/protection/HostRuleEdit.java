@@ -64,22 +64,23 @@ final class HostRuleEdit {
         given.except().isEmpty() && !given.unset().contains(EXCEPT)
             ? stored.except()
             : given.except();
-    return new ProtectHost(
-        store.libvirt(),
-        except.equals(List.of(RequestSettings.NONE)) ? List.of() : except,
-        settings.keep(),
-        settings.to(),
-        settings.destKeep(),
-        settings.testBoot(),
-        settings.pattern(),
-        RelocateHandlers.poolOrOnly(given.pool() == null ? stored.pool() : given.pool(), context),
-        settings.at(),
-        settings.quiesce(),
-        settings.bitmaps(),
-        settings.plainMirror(),
-        false,
-        List.of(),
-        settings.away());
+    return ProtectHost.of()
+        .libvirt(store.libvirt())
+        .except(except.equals(List.of(RequestSettings.NONE)) ? List.of() : except)
+        .keep(settings.keep())
+        .to(settings.to())
+        .destKeep(settings.destKeep())
+        .testBoot(settings.testBoot())
+        .pattern(settings.pattern())
+        .pool(
+            RelocateHandlers.poolOrOnly(
+                given.pool() == null ? stored.pool() : given.pool(), context))
+        .at(settings.at())
+        .quiesce(settings.quiesce())
+        .bitmaps(settings.bitmaps())
+        .plainMirror(settings.plainMirror())
+        .away(settings.away())
+        .build();
   }
 
   /// Refuses a rule that would fail for every domain. Returns the steps that it needs even without

@@ -202,7 +202,8 @@ record ReplicaSteps(
         copies.failed(DiskAddress.parseDisk(disk), to, "the first transfer has not finished");
       }
     }
-    Transfers result = CopyHandlers.send(new SendDisks(what, to, true, true, null, false), context);
+    Transfers result =
+        CopyHandlers.send(new SendDisks(what, to, true, true, null, false, false), context);
     result.copies().forEach(each -> plan.notes.addAll(each.warnings()));
     if (!result.failed().isEmpty()) {
       FailedTransfer failure = result.failed().getFirst();

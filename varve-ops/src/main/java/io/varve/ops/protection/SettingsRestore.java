@@ -152,24 +152,24 @@ public final class SettingsRestore {
     boolean adds = to.addAll(usable(renamed(policy.values(TO), old)));
     ProtectHost rule =
         HostRuleEdit.merge(
-            new ProtectHost(
-                request.libvirt(),
-                present == null ? former.except() : List.of(),
-                former.keep(),
-                List.copyOf(to),
-                adds && now.values(DEST_KEEP).isEmpty() ? former.destKeep() : null,
-                former.testBoot(),
-                former.pattern(),
-                present == null ? request.pool() : null,
-                former.at(),
-                former.quiesce(),
-                former.bitmaps(),
-                former.plainMirror(),
-                false,
-                List.of(),
-                adds && now.values(AWAY).isEmpty()
-                    ? away(former.away(), List.copyOf(to), old)
-                    : List.of()),
+            ProtectHost.of()
+                .libvirt(request.libvirt())
+                .except(present == null ? former.except() : List.of())
+                .keep(former.keep())
+                .to(List.copyOf(to))
+                .destKeep(adds && now.values(DEST_KEEP).isEmpty() ? former.destKeep() : null)
+                .testBoot(former.testBoot())
+                .pattern(former.pattern())
+                .pool(present == null ? request.pool() : null)
+                .at(former.at())
+                .quiesce(former.quiesce())
+                .bitmaps(former.bitmaps())
+                .plainMirror(former.plainMirror())
+                .away(
+                    adds && now.values(AWAY).isEmpty()
+                        ? away(former.away(), List.copyOf(to), old)
+                        : List.of())
+                .build(),
             store,
             context);
     if (!rule.equals(present)) {
@@ -232,7 +232,8 @@ public final class SettingsRestore {
     if (keep.size() > 1 && resolver.stored(vm).has(KEEP, keep.subList(0, 1))) {
       String every = keep.getLast().replace(ProtectionRecords.EVERY, "");
       ScheduleHandlers.set(
-          new SetSchedule(ProtectionRecords.subject(vm), null, every, null, null, null), context);
+          new SetSchedule(ProtectionRecords.subject(vm), null, every, null, null, null, null),
+          context);
     }
     ProtectionReport report =
         PolicyChange.protect(change.toBuilder().testBoot(null).pattern(null).build(), context);

@@ -62,7 +62,7 @@ final class OverviewCache implements Handler<ShowOverview, Overview> {
                 context.caller().role(),
                 context.caller().pools(),
                 new ShowOverview(
-                    request.match(), request.noSpace(), request.limit(), request.offset())));
+                    request.match(), request.noSpace(), request.limit(), request.offset(), null)));
     synchronized (slot) {
       Instant now = context.clock().instant();
       Entry known = slot.entry;

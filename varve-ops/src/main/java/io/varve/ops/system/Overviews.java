@@ -255,6 +255,7 @@ public final class Overviews {
         disk.problem(),
         inventory.owners().hostOf(addresses),
         protection.of(null, addresses),
+        null,
         null);
   }
 

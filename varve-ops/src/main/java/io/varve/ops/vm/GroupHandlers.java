@@ -72,16 +72,14 @@ public final class GroupHandlers {
 
   /// The merges wait until all guests run again.
   private static RevertVm revertOf(String vm, RevertVmGroup group) {
-    return new RevertVm(
-        vm,
-        group.snapshot(),
-        group.restart(),
-        group.keepAs(),
-        true,
-        false,
-        group.restoreDefinition(),
-        group.trustDefinition(),
-        group.fetchFrom());
+    return RevertVm.of(vm, group.snapshot())
+        .restart(group.restart())
+        .keepAs(group.keepAs())
+        .background(true)
+        .restoreDefinition(group.restoreDefinition())
+        .trustDefinition(group.trustDefinition())
+        .fetchFrom(group.fetchFrom())
+        .build();
   }
 
   private static GroupRevertPreview previewRevert(RevertVmGroup request, OperationContext context)
@@ -151,7 +149,8 @@ public final class GroupHandlers {
         paused.activeFiles(),
         paused.recoverable(),
         paused.durationMicros(),
-        paused.definitionChanges());
+        paused.definitionChanges(),
+        List.of());
   }
 
   private static VmDeleting deleting(

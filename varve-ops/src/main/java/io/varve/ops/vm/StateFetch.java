@@ -129,7 +129,8 @@ record StateFetch(OperationContext context, RevertVm request, VmView vm, Timelin
             ? "A fetched definition loses its host paths and devices unless it is trusted."
             : null,
         refusal == null ? null : Problems.of(refusal),
-        copy.from().toString());
+        copy.from().toString(),
+        List.of());
   }
 
   private VmRevertEffect effect() {

@@ -137,7 +137,9 @@ final class VmReverts {
         VmResults.excluded(plan.excluded()),
         target().flatMap(each -> each.files().stream()).toList(),
         plan.warnings().isEmpty() ? null : String.join(" ", plan.warnings()),
-        refusal == null ? null : Problems.of(refusal));
+        refusal == null ? null : Problems.of(refusal),
+        null,
+        List.of());
   }
 
   RevertedVm run() {
@@ -164,7 +166,8 @@ final class VmReverts {
         files,
         recoverable,
         micros,
-        VmResults.changes(outcome.changes()));
+        VmResults.changes(outcome.changes()),
+        List.of());
   }
 
   private VmRollbacks.Outcome revert() {

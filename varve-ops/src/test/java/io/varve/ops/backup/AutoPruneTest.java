@@ -79,7 +79,10 @@ class AutoPruneTest {
   private void automate(String password) {
     bed.ops.call(
         BackupOperations.ADD_REPOSITORY,
-        AddRepository.of(BackupBed.REPO, directory.toString(), password).withAutoPrune(true));
+        AddRepository.of(BackupBed.REPO, directory.toString())
+            .password(password)
+            .autoPrune(true)
+            .build());
   }
 
   /// Leaves 6 MiB each of needed and of unused data.

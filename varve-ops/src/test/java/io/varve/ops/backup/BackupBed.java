@@ -88,7 +88,13 @@ final class BackupBed implements AutoCloseable {
       String location, String password, String credentials, String pem, String lock, Instant asOf) {
     return ops.call(
         BackupOperations.ADD_REPOSITORY,
-        new AddRepository(REPO, location, password, credentials, pem, null, lock, null, asOf));
+        AddRepository.of(REPO, location)
+            .password(password)
+            .credentials(credentials)
+            .certificates(pem)
+            .lock(lock)
+            .asOf(asOf)
+            .build());
   }
 
   void createDisk(String name, long size) {
@@ -148,22 +154,14 @@ final class BackupBed implements AutoCloseable {
   RestoredVm restore(String disk, String snapshot, String as, boolean allowDamage, Instant asOf) {
     return ops.call(
         RestoreOperations.RESTORE,
-        new RestoreVm(
-            PLACE + "/" + disk,
-            snapshot,
-            "main",
-            as,
-            null,
-            false,
-            false,
-            true,
-            false,
-            false,
-            false,
-            null,
-            allowDamage,
-            false,
-            asOf));
+        RestoreVm.of(PLACE + "/" + disk)
+            .snapshot(snapshot)
+            .pool("main")
+            .as(as)
+            .disksOnly(true)
+            .allowDamage(allowDamage)
+            .asOf(asOf)
+            .build());
   }
 
   /// The SHA-256 hash of a disk's or a snapshot's content.

@@ -239,7 +239,9 @@ class DirectoryBackupTest {
     assertThat(bed.list()).hasSize(1);
     assertThat(
             bed.ops
-                .call(ScrubOperations.SCRUB, new Scrub("main", null, "0", false, true, null))
+                .call(
+                    ScrubOperations.SCRUB,
+                    new Scrub("main", null, "0", false, true, null, false, false))
                 .ok())
         .isTrue();
     assertThat(bed.content("shop@monday")).isEqualTo(good);
@@ -299,7 +301,7 @@ class DirectoryBackupTest {
                 bed.ops.call(
                     operator,
                     CopyOperations.SEND,
-                    new SendDisks("main/shop", BackupBed.PLACE, false, false, null, false)),
+                    new SendDisks("main/shop", BackupBed.PLACE, false, false, null, false, false)),
             () ->
                 bed.ops.call(
                     operator, RestoreOperations.LIST_VMS, new ListRestorableVms(BackupBed.PLACE)),

@@ -55,7 +55,8 @@ class OutsideChangeIT {
     monday = bed.ops.varve().disks().path(SHOP);
     bed.snapshot("shop", "monday");
     original = read("main/shop");
-    bed.ops.call(CopyOperations.SEND, new SendDisks("main/shop", "usb", true, false, null, false));
+    bed.ops.call(
+        CopyOperations.SEND, new SendDisks("main/shop", "usb", true, false, null, false, false));
     bed.backUp("shop", null, null, true);
     for (String pool : List.of("main", "usb")) {
       assertThat(Internals.of(bed.ops.varve()).integrity().update(ScrubSpec.of(pool)).readBytes())
@@ -178,7 +179,8 @@ class OutsideChangeIT {
     commit();
     assertThatThrownBy(() ->
             bed.ops.call(
-                CopyOperations.SEND, new SendDisks("main/shop", "usb", false, false, null, false)))
+                CopyOperations.SEND,
+                new SendDisks("main/shop", "usb", false, false, null, false, false)))
         .hasMessageContaining("changed by another program");
   }
 

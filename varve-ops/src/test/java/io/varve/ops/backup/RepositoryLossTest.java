@@ -233,18 +233,10 @@ class RepositoryLossTest {
     Folders.delete(directory);
     bed.ops.call(
         BackupOperations.ADD_REPOSITORY,
-        new AddRepository(
-            BackupBed.REPO,
-            directory.toString(),
-            "new",
-            null,
-            null,
-            null,
-            null,
-            null,
-            null,
-            null,
-            true));
+        AddRepository.of(BackupBed.REPO, directory.toString())
+            .password("new")
+            .recreate(true)
+            .build());
     assertThat(bed.backUp("shop").backup().keep()).isEqualTo("9");
   }
 

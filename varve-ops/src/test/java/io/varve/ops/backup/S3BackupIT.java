@@ -100,7 +100,10 @@ class S3BackupIT {
   void upkeepLocksWhatItsPruneWritesUnlessTheHostHasNoPeriod() throws IOException {
     String location = server.bucket("pruned", true) + "/varve";
     AddRepository automatic =
-        AddRepository.of(BackupBed.REPO, location, Restic.PASSWORD).withAutoPrune(true);
+        AddRepository.of(BackupBed.REPO, location)
+            .password(Restic.PASSWORD)
+            .autoPrune(true)
+            .build();
     bed.add(server, location, "3d", null);
     bed.ops.call(BackupOperations.ADD_REPOSITORY, automatic);
     bed.createDisk("big", 72 * MIB);
@@ -279,8 +282,11 @@ class S3BackupIT {
     bed.add(server, location, null, boundary());
     bed.ops.call(
         BackupOperations.ADD_REPOSITORY,
-        new AddRepository(
-            BackupBed.REPO, location, null, null, "none", "none", null, null, null, true, false));
+        AddRepository.of(BackupBed.REPO, location)
+            .certificates("none")
+            .region("none")
+            .present(true)
+            .build());
     assertThat(bed.folder.resolve("home/repositories/offsite.json"))
         .content()
         .doesNotContain("\"none\"");

@@ -306,19 +306,7 @@ class S3ProviderIT {
 
       other.ops.call(
           BackupOperations.ADD_REPOSITORY,
-          new AddRepository(
-              BackupBed.REPO,
-              "s3:" + host + "/vms",
-              null,
-              null,
-              null,
-              null,
-              null,
-              null,
-              null,
-              null,
-              false,
-              "path"));
+          AddRepository.of(BackupBed.REPO, "s3:" + host + "/vms").addressing("path").build());
       assertThat(other.list()).hasSize(1);
       assertThat(requests.getLast()).startsWith("CONNECT " + host);
       forward.login = "ann:changed";

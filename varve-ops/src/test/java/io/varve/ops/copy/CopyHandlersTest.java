@@ -46,7 +46,9 @@ class CopyHandlersTest {
 
   private Transfers follow(Caller caller, String to) {
     return bed.call(
-        caller, CopyOperations.SEND, new SendDisks("main/shop", to, true, false, null, false));
+        caller,
+        CopyOperations.SEND,
+        new SendDisks("main/shop", to, true, false, null, false, false));
   }
 
   @Test
@@ -58,7 +60,7 @@ class CopyHandlersTest {
             bed.call(
                 operator,
                 CopyOperations.SEND,
-                new SendDisks("none", "localhost:main", false, false, null, false)))
+                new SendDisks("none", "localhost:main", false, false, null, false, false)))
         .hasMessageContaining("an ssh target requires the role admin");
     assertThatThrownBy(() ->
             bed.call(
@@ -115,7 +117,8 @@ class CopyHandlersTest {
   @Test
   void aReplicationThatLapsedHereIsNotAttributedToAnotherHome() {
     bed.pool("fast");
-    bed.call(CopyOperations.SEND, new SendDisks("pool:main", "usb", true, false, null, false));
+    bed.call(
+        CopyOperations.SEND, new SendDisks("pool:main", "usb", true, false, null, false, false));
     bed.varve().relocations().moveDisk(DiskAddress.parse("main/shop"), "fast", false, false);
     assertThat(bed.varve().copies().list().getFirst().followedElsewhere()).isFalse();
     assertThat(bed.call(ScheduleOperations.UPKEEP, new RunUpkeep(null, false)).ok()).isFalse();

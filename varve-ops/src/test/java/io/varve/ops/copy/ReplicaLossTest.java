@@ -40,7 +40,8 @@ class ReplicaLossTest {
       bed.write("main/shop", 4096L * name.length(), 512);
       bed.varve().snapshots().create(DiskAddress.parse("main/shop"), name, SnapshotKindChoice.AUTO);
     }
-    bed.call(CopyOperations.SEND, new SendDisks("main/shop", "usb", true, false, null, false));
+    bed.call(
+        CopyOperations.SEND, new SendDisks("main/shop", "usb", true, false, null, false, false));
   }
 
   @AfterEach

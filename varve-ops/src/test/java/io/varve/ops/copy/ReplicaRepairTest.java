@@ -58,7 +58,8 @@ class ReplicaRepairTest {
   }
 
   private void send() {
-    bed.call(CopyOperations.SEND, new SendDisks("main/shop", "usb", false, false, null, false));
+    bed.call(
+        CopyOperations.SEND, new SendDisks("main/shop", "usb", false, false, null, false, false));
   }
 
   private Path first(String pool) {
@@ -87,7 +88,7 @@ class ReplicaRepairTest {
                 .endsWith(
                     "varve scrub %s --repair --from %s%s"
                         .formatted(pool, from, trust ? " --trust-source" : "")));
-    bed.call(ScrubOperations.SCRUB, new Scrub(pool, null, "0", false, true, from, trust));
+    bed.call(ScrubOperations.SCRUB, new Scrub(pool, null, "0", false, true, from, trust, false));
     assertThat(verify().comparisons()).isNotEmpty().allMatch(ReplicaComparison::equal);
     bed.write("main/shop", 4096, 512);
     send();
@@ -104,7 +105,8 @@ class ReplicaRepairTest {
   @Test
   void theDamageOfAnotherReplicaIsNotBlamedForAnUnsentDisk() throws IOException {
     bed.varve().disks().create("main", "new", DiskSpec.of(1 << 20));
-    bed.call(CopyOperations.SEND, new SendDisks("main/new", "usb", false, false, null, false));
+    bed.call(
+        CopyOperations.SEND, new SendDisks("main/new", "usb", false, false, null, false, false));
     Files.delete(bed.varve().snapshots().list(DiskAddress.parse("usb/new")).getLast().file());
     bed.varve().disks().create("main", "unsent", DiskSpec.of(1 << 20));
 
@@ -122,7 +124,7 @@ class ReplicaRepairTest {
     damage("usb", "QFI");
     bed.varve().snapshots().delete(List.of(DiskAddress.parse("usb/shop@first")));
 
-    bed.call(ScrubOperations.SCRUB, new Scrub("usb", null, "0", false, true, "main"));
+    bed.call(ScrubOperations.SCRUB, new Scrub("usb", null, "0", false, true, "main", false, false));
     assertThat(Internals.of(bed.varve()).integrity().scrub(ScrubSpec.of("usb")).damage()).isEmpty();
     assertThat(verify().comparisons()).allMatch(ReplicaComparison::equal);
   }
@@ -130,7 +132,7 @@ class ReplicaRepairTest {
   @Test
   void aDamagedSourceIsNotTrustedBecauseItsLaterSnapshotsLackChecksums() throws IOException {
     damage("main", DATA);
-    bed.call(ScrubOperations.SCRUB, new Scrub("main", null, "0", false, false, null));
+    bed.call(ScrubOperations.SCRUB, new Scrub("main", null, "0", false, false, null, false, false));
     bed.write("main/shop", 1 << 20, 512);
     bed.write("main/shop", 16384, 512);
     send();
@@ -156,7 +158,7 @@ class ReplicaRepairTest {
     byte[] damaged = Files.readAllBytes(file);
 
     // Without a source, the current state cannot be rebuilt, and nothing is replaced.
-    bed.call(ScrubOperations.SCRUB, new Scrub("usb", null, "0", false, true, null));
+    bed.call(ScrubOperations.SCRUB, new Scrub("usb", null, "0", false, true, null, false, false));
     assertThat(file).hasBinaryContent(damaged);
 
     assertRepairedBy("usb", "main", false);
@@ -180,7 +182,7 @@ class ReplicaRepairTest {
     if (sourceLacksIt) {
       bed.varve().snapshots().delete(List.of(DiskAddress.parse("main/shop@first")));
     }
-    bed.call(ScrubOperations.SCRUB, new Scrub("usb", null, "0", false, true, "main"));
+    bed.call(ScrubOperations.SCRUB, new Scrub("usb", null, "0", false, true, "main", false, false));
 
     assertRepairedBy("usb", "main", true);
   }

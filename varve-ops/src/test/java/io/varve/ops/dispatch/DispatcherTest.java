@@ -119,20 +119,12 @@ class DispatcherTest {
   void theSubjectOfARestoreIsTheVmThatItCreates() throws IOException {
     for (String name : Arrays.asList(null, "drill")) {
       RestoreVm request =
-          new RestoreVm(
-              "vault/shop#1f",
-              "monday",
-              "main",
-              name,
-              null,
-              false,
-              false,
-              true,
-              false,
-              false,
-              false,
-              null,
-              false);
+          RestoreVm.of("vault/shop#1f")
+              .snapshot("monday")
+              .pool("main")
+              .as(name)
+              .disksOnly(true)
+              .build();
       OpsBed.refusal(() -> bed.call(RestoreOperations.RESTORE, request));
       assertThat(audit().getLast().subject())
           .isEqualTo(name == null ? "main/shop@monday" : "main/drill@monday");

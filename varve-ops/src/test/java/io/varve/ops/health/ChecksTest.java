@@ -570,7 +570,8 @@ class ChecksTest {
     Schedule own = rule("vm:shop", "7d").withHistory(new HistoryPolicy(Keep.parse("12m"), true));
     schedules.add(new ScheduleView(own, 2, 0, null, null, 0, null));
     bootSchedules.add(new VerificationSchedule("p", "shop", "1d", null, 60, null, null, null));
-    assertThat(index().of("shop", DISKS)).isEqualTo(new Protection("7d", List.of(), "1d", "12m"));
+    assertThat(index().of("shop", DISKS))
+        .isEqualTo(new Protection("7d", List.of(), "1d", "12m", List.of()));
     schedule("disk:p/b", "none", null, null);
     assertThat(index().of("shop", DISKS).keep()).isNull();
   }

@@ -53,7 +53,7 @@ class HooksTest {
   void open() throws IOException {
     bed = new OpsBed(folder, () -> now);
     bed.pool("main", "shop");
-    bed.call(ScheduleOperations.SET, new SetSchedule("main", "24h", null, "100", null, null));
+    bed.call(ScheduleOperations.SET, new SetSchedule("main", "24h", null, "100", null, null, null));
     log = Files.createFile(folder.resolve("home/log"));
   }
 
@@ -180,7 +180,8 @@ class HooksTest {
   @Test
   void replicationTakesNoSnapshotWhileARequiredHookFails() {
     bed.pool("usb");
-    bed.call(CopyOperations.SEND, new SendDisks("main/shop", "usb", true, false, null, false));
+    bed.call(
+        CopyOperations.SEND, new SendDisks("main/shop", "usb", true, false, null, false, false));
     List<String> before = names();
     hook("a", HookEvent.BEFORE_SNAPSHOT, "false", true);
     assertThat(upkeepIn(Duration.ofHours(1))).hasSize(2);

@@ -77,15 +77,14 @@ class AdditionalBackupTest {
       String location = folder.resolve("repository").toString();
       bed.call(
           BackupOperations.ADD_REPOSITORY,
-          new AddRepository("safe", location, "password", null, null, null, null, null, null));
+          AddRepository.of("safe", location).password("password").build());
     }
     protectAgain(keep, to);
     return snapshots("main/a").getFirst();
   }
 
   private void protectAgain(String keep, String to) {
-    ProtectVm request =
-        new ProtectVm("shop", keep, List.of(to), null, null, null, List.of(), false);
+    ProtectVm request = ProtectVm.of("shop").keep(keep).to(List.of(to)).build();
     assertThat(bed.call(ProtectionOperations.PROTECT, request).ok()).isTrue();
   }
 
@@ -220,10 +219,12 @@ class AdditionalBackupTest {
   @Test
   void aManualTransferNeverExpiresAScheduledSnapshotOfTheReplica() throws IOException {
     String scheduled = protect(1, "7d", "usb");
-    bed.call(ScheduleOperations.SET, new SetSchedule("pool:usb", "7d", null, "100", null, null));
+    bed.call(
+        ScheduleOperations.SET, new SetSchedule("pool:usb", "7d", null, "100", null, null, null));
     for (int i = 0; i < 2; i++) {
       work();
-      bed.call(CopyOperations.SEND, new SendDisks("vm:shop", "usb", false, false, null, false));
+      bed.call(
+          CopyOperations.SEND, new SendDisks("vm:shop", "usb", false, false, null, false, false));
     }
     upkeep();
 

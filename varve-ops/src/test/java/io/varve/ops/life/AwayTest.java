@@ -211,8 +211,7 @@ class AwayTest {
     } else {
       other.call(
           BackupOperations.ADD_REPOSITORY,
-          new AddRepository(
-              "c", bed.mountPoint.toString(), "x", null, null, null, null, null, null));
+          AddRepository.of("c", bed.mountPoint.toString()).password("x").build());
     }
     List<String> before = listing();
     assertThat(nextDay().exitCode()).isZero();

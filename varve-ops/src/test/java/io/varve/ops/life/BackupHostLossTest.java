@@ -29,7 +29,7 @@ final class BackupHostLossTest {
     Guest guest = Guest.create(site.kvm1, "main", "web", "web", List.of("root", "data"));
     guest.host.call(
         ProtectionOperations.PROTECT,
-        new ProtectVm("web", "3d", List.of(Site.VAULT), null, null, null, List.of(), false));
+        ProtectVm.of("web").keep("3d").to(List.of(Site.VAULT)).build());
     return guest;
   }
 

@@ -122,12 +122,11 @@ final class BackupLifeModelTest {
       String location = folder.resolve("repository").toString();
       host.call(
           BackupOperations.ADD_REPOSITORY,
-          new AddRepository(REPO, location, "password", null, null, null, null, null, null));
+          AddRepository.of(REPO, location).password("password").build());
     }
     guest = Guest.create(opened.kvm1, "main", "web", "web", List.of("root", "data"));
     guest.host.call(
-        ProtectionOperations.PROTECT,
-        new ProtectVm("web", "3h", List.of(PLACE), null, null, null, List.of(), false));
+        ProtectionOperations.PROTECT, ProtectVm.of("web").keep("3h").to(List.of(PLACE)).build());
     assertThat(backups()).singleElement().extracting(StoredBackup::keep).isEqualTo("3h");
     states.put(backups().getFirst().id(), guest.state);
     return opened;
@@ -197,20 +196,12 @@ final class BackupLifeModelTest {
         "main",
         host.call(
             RestoreOperations.RESTORE,
-            new RestoreVm(
-                PLACE + "/" + vm,
-                backup,
-                "main",
-                as,
-                host.libvirt.uri(),
-                false,
-                false,
-                false,
-                false,
-                false,
-                false,
-                null,
-                false)));
+            RestoreVm.of(PLACE + "/" + vm)
+                .snapshot(backup)
+                .pool("main")
+                .as(as)
+                .libvirt(host.libvirt.uri())
+                .build()));
   }
 
   private void drill(StoredBackup backup) throws IOException {

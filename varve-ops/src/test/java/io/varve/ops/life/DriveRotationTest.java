@@ -226,7 +226,7 @@ class DriveRotationTest {
     } else {
       spare.call(
           BackupOperations.ADD_REPOSITORY,
-          AddRepository.of(name, location.toString(), Restic.PASSWORD));
+          AddRepository.of(name, location.toString()).password(Restic.PASSWORD).build());
     }
     RestoredHost host =
         DriveBed.call(

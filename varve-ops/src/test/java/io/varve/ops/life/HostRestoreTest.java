@@ -278,7 +278,8 @@ final class HostRestoreTest {
   void aDiskWithoutAVmIsRestoredOnce() {
     site.kvm1.varve.disks().create("main", "iso", DiskSpec.of(1 << 20));
     site.kvm1.call(
-        CopyOperations.SEND, new SendDisks("disk:iso", Site.VAULT, false, false, null, false));
+        CopyOperations.SEND,
+        new SendDisks("disk:iso", Site.VAULT, false, false, null, false, false));
     for (HostRestoreState expected : List.of(RESTORED, PRESENT)) {
       assertThat(restore(to(site.kvm2)).vms())
           .extracting(HostRestoreVm::state)
@@ -346,7 +347,7 @@ final class HostRestoreTest {
     site.kvm1.call(
         new Caller("bob", Role.OPERATOR, Set.of(), Channel.COMMAND),
         CopyOperations.SEND,
-        new SendDisks("vm:web", "fast", false, false, null, false));
+        new SendDisks("vm:web", "fast", false, false, null, false, false));
     site.kvm2.call(
         ProtectionOperations.PROTECT_HOST,
         ApiJson.mapper()
@@ -380,7 +381,8 @@ final class HostRestoreTest {
     web.removeDisk("vdb");
     web.send(false);
     site.kvm1.call(
-        CopyOperations.SEND, new SendDisks("disk:data", Site.VAULT, false, false, null, false));
+        CopyOperations.SEND,
+        new SendDisks("disk:data", Site.VAULT, false, false, null, false, false));
 
     for (HostRestoreState expected : List.of(RESTORED, PRESENT)) {
       assertThat(restore(to(site.kvm2)).vms())

@@ -83,15 +83,14 @@ class LongHistoryTest {
   private void addRepository() {
     host.call(
         BackupOperations.ADD_REPOSITORY,
-        new AddRepository(
-            "safe", folder + "/safe", "password", null, null, null, null, null, null));
+        AddRepository.of("safe", folder + "/safe").password("password").build());
   }
 
   private ProtectionReport protect(String keep, String destKeep, String... to) {
     ProtectionReport report =
         host.call(
             ProtectionOperations.PROTECT,
-            new ProtectVm("shop", keep, List.of(to), null, null, null, List.of(), false, destKeep));
+            ProtectVm.of("shop").keep(keep).to(List.of(to)).destKeep(destKeep).build());
     assertThat(report.ok()).as("%s", report).isTrue();
     taken.putIfAbsent(local().getLast(), shop.state);
     return report;
@@ -129,7 +128,7 @@ class LongHistoryTest {
   }
 
   private static RevertVm revert(String snapshot) {
-    return new RevertVm("shop", snapshot, false, null, false);
+    return RevertVm.of("shop", snapshot).build();
   }
 
   private void assertReverts(String snapshot, GuestState expected) throws IOException {
@@ -245,7 +244,7 @@ class LongHistoryTest {
   }
 
   private void setRule(Host on, String subject, String keep) {
-    on.call(ScheduleOperations.SET, new SetSchedule(subject, keep, null, "100", null, null));
+    on.call(ScheduleOperations.SET, new SetSchedule(subject, keep, null, "100", null, null, null));
   }
 
   @Test
@@ -310,7 +309,8 @@ class LongHistoryTest {
     assertThat(OpsBed.refusal(() -> protect("3h", "none", "fast"))).isEqualTo("usage");
     assertThat(OpsBed.refusal(() -> protect("3h", "long", "fast"))).isEqualTo("usage");
     assertThatThrownBy(() -> protect("24h,4w", "30d", "fast")).hasMessageContaining("30d at fast");
-    host.call(ScheduleOperations.SET, new SetSchedule("pool:fast", "3d", null, null, null, null));
+    host.call(
+        ScheduleOperations.SET, new SetSchedule("pool:fast", "3d", null, null, null, null, null));
     assertThatThrownBy(() -> protect("24h", null, "fast")).hasMessageContaining("3d at fast");
     assertThat(local()).isEmpty();
 
@@ -391,8 +391,7 @@ class LongHistoryTest {
     assertThat(seen.toString()).contains("role admin").doesNotContain("fast");
     assertThat(OpsBed.refusal(() -> host.call(limited, VmOperations.REVERT, oldest)))
         .isEqualTo("snapshot-not-found");
-    RevertVm named =
-        new RevertVm("shop", oldest.snapshot(), false, null, false, false, false, false, "fast");
+    RevertVm named = RevertVm.of("shop", oldest.snapshot()).fetchFrom("fast").build();
     assertThat(OpsBed.refusal(() -> host.call(limited, VmOperations.REVERT, named)))
         .isEqualTo("forbidden");
 

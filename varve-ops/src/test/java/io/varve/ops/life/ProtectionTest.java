@@ -83,7 +83,7 @@ class ProtectionTest {
   }
 
   private static ProtectVm request(String keep, boolean dryRun, String... to) {
-    return new ProtectVm("shop", keep, List.of(to), null, null, null, List.of(), dryRun);
+    return ProtectVm.of("shop").keep(keep).to(List.of(to)).dryRun(dryRun).build();
   }
 
   private Status status() {
@@ -120,8 +120,7 @@ class ProtectionTest {
     web.files.put("vda", file("main/other"));
     Files.writeString(web.variables, "variables");
     bed.varve().vms().add("web", web.address);
-    ProtectVm request =
-        new ProtectVm("web", "7d", List.of("usb"), null, null, null, List.of(), false);
+    ProtectVm request = ProtectVm.of("web").keep("7d").to(List.of("usb")).build();
     assertThat(bed.call(ProtectionOperations.PROTECT, request).ok()).isTrue();
     daemon.connections.set(0);
   }
@@ -148,7 +147,8 @@ class ProtectionTest {
 
   @Test
   void oneRequestSchedulesSnapshotsAndReplicatesOnlyThatVm() {
-    bed.call(ScheduleOperations.SET, new SetSchedule("main/other", "3d", null, null, null, null));
+    bed.call(
+        ScheduleOperations.SET, new SetSchedule("main/other", "3d", null, null, null, null, null));
 
     assertThat(protect("7d", "usb").ok()).isTrue();
 
@@ -156,7 +156,7 @@ class ProtectionTest {
         .allMatch(disk -> snapshots(disk) == 1);
     assertThat(snapshots("main/other")).isZero();
     assertThat(Internals.of(bed.varve()).integrity().status("main").schedule()).isNotNull();
-    assertThat(protection()).isEqualTo(new Protection("7d", List.of("usb"), null));
+    assertThat(protection()).isEqualTo(new Protection("7d", List.of("usb"), null, null, List.of()));
     assertThat(status().ok()).isTrue();
     assertThat(bed.call(RestoreOperations.LIST_VMS, new ListRestorableVms(null)))
         .singleElement()
@@ -201,7 +201,8 @@ class ProtectionTest {
 
   @Test
   void aDisksOwnScheduleIsRefused() {
-    bed.call(ScheduleOperations.SET, new SetSchedule("main/b", "none", null, null, null, null));
+    bed.call(
+        ScheduleOperations.SET, new SetSchedule("main/b", "none", null, null, null, null, null));
 
     assertThat(OpsBed.refusal(() -> protect("7d"))).contains("vm-refused");
   }
@@ -211,11 +212,12 @@ class ProtectionTest {
     protect("7d", "usb");
 
     protect("3d");
-    assertThat(protection()).isEqualTo(new Protection("3d", List.of("usb"), null));
+    assertThat(protection()).isEqualTo(new Protection("3d", List.of("usb"), null, null, List.of()));
     protect(null, "spare");
-    assertThat(protection()).isEqualTo(new Protection("3d", List.of("spare"), null));
+    assertThat(protection())
+        .isEqualTo(new Protection("3d", List.of("spare"), null, null, List.of()));
     protect(null, "none");
-    assertThat(protection()).isEqualTo(new Protection("3d", List.of(), null));
+    assertThat(protection()).isEqualTo(new Protection("3d", List.of(), null, null, List.of()));
     assertThat(List.of("main/a", "usb/a", "spare/a")).allMatch(disk -> snapshots(disk) == 1);
   }
 
@@ -237,7 +239,7 @@ class ProtectionTest {
     now = now.plus(Duration.ofDays(1));
     upkeep();
 
-    assertThat(protection()).isEqualTo(new Protection(null, List.of(), null));
+    assertThat(protection()).isEqualTo(new Protection(null, List.of(), null, null, List.of()));
     assertThat(List.of("main/a", "usb/a")).allMatch(disk -> snapshots(disk) == 1);
     assertThat(status().ok()).isTrue();
   }
@@ -264,7 +266,7 @@ class ProtectionTest {
     String location = folder.resolve("repository").toString();
     bed.call(
         BackupOperations.ADD_REPOSITORY,
-        new AddRepository("safe", location, "password", null, null, null, null, null, null));
+        AddRepository.of("safe", location).password("password").build());
     protect("7d", "repo::safe");
 
     assertThat(protect("30d").notes())
@@ -280,9 +282,7 @@ class ProtectionTest {
     assertThat(bed.call(ScheduleOperations.UPKEEP, new RunUpkeep(null, false)).ok()).isFalse();
     assertThat(OpsBed.refusal(() -> protect("7d"))).contains("vm-refused");
 
-    bed.call(
-        ProtectionOperations.PROTECT,
-        new ProtectVm("shop", null, List.of(), null, null, null, List.of("vdc"), false));
+    bed.call(ProtectionOperations.PROTECT, ProtectVm.of("shop").exclude(List.of("vdc")).build());
     upkeep();
     assertThat(status().ok()).isTrue();
 
@@ -324,7 +324,8 @@ class ProtectionTest {
 
   @Test
   void aPoolsScheduleWithoutDisksIsNoProblem() {
-    bed.call(ScheduleOperations.SET, new SetSchedule("pool:spare", "3d", null, "100", null, null));
+    bed.call(
+        ScheduleOperations.SET, new SetSchedule("pool:spare", "3d", null, "100", null, null, null));
 
     assertThat(status().ok()).isTrue();
   }

@@ -122,12 +122,9 @@ class ReplaceTest {
     if (to.equals(REPOSITORY)) {
       call(
           BackupOperations.ADD_REPOSITORY,
-          new AddRepository(
-              "safe", folder + "/repository", "password", null, null, null, null, null, null));
+          AddRepository.of("safe", folder + "/repository").password("password").build());
     }
-    call(
-        ProtectionOperations.PROTECT,
-        new ProtectVm("web", "7d", List.of(to), null, null, null, List.of(), false));
+    call(ProtectionOperations.PROTECT, ProtectVm.of("web").keep("7d").to(List.of(to)).build());
     for (int day = 2; day <= 3; day++) {
       work(day);
       upkeep(Duration.ofDays(1));
@@ -160,9 +157,7 @@ class ReplaceTest {
   }
 
   private static RestoreVm request(String source, @Nullable String snapshot) {
-    return new RestoreVm(
-        source, snapshot, null, null, null, false, false, false, false, false, false, null, false,
-        false, null, true);
+    return RestoreVm.of(source).snapshot(snapshot).replace(true).build();
   }
 
   private void replace(String from, @Nullable String snapshot) {
@@ -337,7 +332,7 @@ class ReplaceTest {
     varve.pools().rescan(folder.resolve("main"));
     assertThat(web.read()).isEqualTo(saved);
     assertThat(varve.snapshots().list(A)).hasSize(3);
-    call(CopyOperations.SEND, new SendDisks("vm:web", "vault", true, false, null, false));
+    call(CopyOperations.SEND, new SendDisks("vm:web", "vault", true, false, null, false, false));
     work(5);
     upkeep(Duration.ofDays(1));
     assertHealthy();
@@ -476,24 +471,7 @@ class ReplaceTest {
     }
     assertThatThrownBy(() -> replace("vault", null)).hasMessageContaining("has lost its file");
     assertThat(cell(B, 0)).isEqualTo(4);
-    RestoreVm allowing =
-        new RestoreVm(
-            "vault/web",
-            null,
-            null,
-            null,
-            null,
-            false,
-            false,
-            false,
-            false,
-            false,
-            false,
-            null,
-            true,
-            false,
-            null,
-            true);
+    RestoreVm allowing = RestoreVm.of("vault/web").allowDamage(true).replace(true).build();
     assertThat(call(RestoreOperations.RESTORE, allowing).lost()).contains("uefi-vars");
   }
 

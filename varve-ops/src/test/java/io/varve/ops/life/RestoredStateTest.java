@@ -62,8 +62,7 @@ final class RestoredStateTest {
   /// The restored snapshots count for the new schedule, so none may be due.
   @Test
   void protectingARestoredVmTakesTheReplicaFromItsFormerHostAtOnce() throws IOException {
-    ProtectVm protect =
-        new ProtectVm("web", "3h", List.of("nas:vault"), null, null, null, List.of(), false);
+    ProtectVm protect = ProtectVm.of("web").keep("3h").to(List.of("nas:vault")).build();
     web.write("vda", 1, 1);
     site.kvm1.call(ProtectionOperations.PROTECT, protect);
     Guest restored = site.restore(site.kvm2, "main", "web", null);
@@ -111,7 +110,7 @@ final class RestoredStateTest {
   void retentionOnTheBackupHostKeepsWhatAFailbackNeeds() throws IOException {
     Guest db = Guest.create(site.kvm1, "main", "db", "db", List.of("db"));
     site.nas.call(
-        ScheduleOperations.SET, new SetSchedule("pool:vault", "1h", null, "100", null, null));
+        ScheduleOperations.SET, new SetSchedule("pool:vault", "1h", null, "100", null, null, null));
     db.send(false);
     Guest moved = site.restore(site.kvm2, "main", "db", null);
     runForHours(moved);
@@ -163,7 +162,8 @@ final class RestoredStateTest {
     moved.write("vda", 7, 2);
     moved.send(false);
     rot.flip();
-    site.nas.call(ScrubOperations.SCRUB, new Scrub("vault", null, "0", false, false, null));
+    site.nas.call(
+        ScrubOperations.SCRUB, new Scrub("vault", null, "0", false, false, null, false, false));
 
     site.failBack(web, "web");
     assertThat(web.state).isEqualTo(moved.state);
@@ -181,7 +181,8 @@ final class RestoredStateTest {
     assertThatThrownBy(() -> site.failBack(web, "web")).hasMessageContaining("is damaged");
     assertThat(web.domain.files).containsValue(active);
 
-    site.kvm1.call(ScrubOperations.SCRUB, new Scrub("main", null, "0", false, true, null));
+    site.kvm1.call(
+        ScrubOperations.SCRUB, new Scrub("main", null, "0", false, true, null, false, false));
     site.failBack(web, "web");
     assertThat(web.state).isEqualTo(moved.state);
   }

@@ -82,22 +82,12 @@ final class Site implements AutoCloseable {
       Host host, String pool, String vm, @Nullable String as, boolean failback) {
     return host.call(
         RestoreOperations.RESTORE,
-        new RestoreVm(
-            VAULT + "/" + vm,
-            null,
-            pool,
-            as,
-            host.libvirt.uri(),
-            false,
-            false,
-            false,
-            false,
-            false,
-            false,
-            null,
-            false,
-            failback,
-            null));
+        RestoreVm.of(VAULT + "/" + vm)
+            .pool(pool)
+            .as(as)
+            .libvirt(host.libvirt.uri())
+            .failback(failback)
+            .build());
   }
 
   /// Call it after a change of the backup host's stored snapshots.

@@ -211,7 +211,7 @@ final class VmLife {
   }
 
   private static SetSchedule hourly(String what, String keep) {
-    return new SetSchedule(what, keep, null, "100", null, null);
+    return new SetSchedule(what, keep, null, "100", null, null, null);
   }
 
   /// Deletes a VM, and creates another one with the same names.
@@ -532,7 +532,8 @@ final class VmLife {
       // All simulated hosts have the kernel's host name.
       String from = replica ? guest.host + ":" + guest.pool : command.group(2);
       Scrub scrub =
-          new Scrub(command.group(1), null, "0", false, true, from, command.group(3) != null);
+          new Scrub(
+              command.group(1), null, "0", false, true, from, command.group(3) != null, false);
       log.add("  " + (replica ? site.nas : guest.host).call(ScrubOperations.SCRUB, scrub));
     }
     if (rotten.contains(guest) != (vm.damage != Damage.NONE)) {

@@ -53,7 +53,8 @@ class DamagedReplicaTest {
       bed.varve().snapshots().create(DiskAddress.parse("main/shop"), name, SnapshotKindChoice.AUTO);
       offset += 1 << 20;
     }
-    bed.call(CopyOperations.SEND, new SendDisks("main/shop", "usb", false, false, null, false));
+    bed.call(
+        CopyOperations.SEND, new SendDisks("main/shop", "usb", false, false, null, false, false));
   }
 
   @AfterEach
@@ -76,24 +77,16 @@ class DamagedReplicaTest {
   private RestoredVm restore(@Nullable String snapshot, String pool, boolean allowDamage) {
     return bed.call(
         RestoreOperations.RESTORE,
-        new RestoreVm(
-            "usb/shop",
-            snapshot,
-            pool,
-            null,
-            null,
-            false,
-            false,
-            true,
-            false,
-            false,
-            false,
-            null,
-            allowDamage));
+        RestoreVm.of("usb/shop")
+            .snapshot(snapshot)
+            .pool(pool)
+            .disksOnly(true)
+            .allowDamage(allowDamage)
+            .build());
   }
 
   private void rot(String snapshot) throws IOException {
-    Scrub scrub = new Scrub("usb", null, "0", false, false, null);
+    Scrub scrub = new Scrub("usb", null, "0", false, false, null, false, false);
     bed.call(ScrubOperations.SCRUB, scrub);
     damage(snapshot, DATA);
     bed.call(ScrubOperations.SCRUB, scrub);
@@ -107,7 +100,8 @@ class DamagedReplicaTest {
   }
 
   private void send() {
-    bed.call(CopyOperations.SEND, new SendDisks("main/shop", "usb", false, false, null, false));
+    bed.call(
+        CopyOperations.SEND, new SendDisks("main/shop", "usb", false, false, null, false, false));
   }
 
   private byte[] restoredBlock(long offset) {
@@ -136,7 +130,8 @@ class DamagedReplicaTest {
   @Test
   void verifyingAllFailsIfASnapshotOnASideBranchIsUnreadable() throws IOException {
     bed.varve().snapshots().revert(DiskAddress.parse("main/shop@first"), null);
-    bed.call(CopyOperations.SEND, new SendDisks("main/shop", "usb", false, false, null, false));
+    bed.call(
+        CopyOperations.SEND, new SendDisks("main/shop", "usb", false, false, null, false, false));
     damage("second", HEADER);
     assertThat(bed.call(CopyOperations.VERIFY, new VerifyReplicas("main/shop", null, false)).ok())
         .isTrue();
@@ -167,7 +162,7 @@ class DamagedReplicaTest {
     assertThatThrownBy(() -> rename("new/other", "shop")).hasMessageContaining("needs the name");
     assertThatThrownBy(() -> move("main", "new")).hasMessageContaining("needs the name");
     bed.varve().disks().create("new", "shop", DiskSpec.of(1 << 20));
-    bed.call(RestoreOperations.ABORT, new RestoreRequest("shop"));
+    bed.call(RestoreOperations.ABORT, new RestoreRequest("shop", null));
     assertThat(bed.varve().disks().list("new")).hasSize(2);
   }
 
@@ -177,7 +172,7 @@ class DamagedReplicaTest {
     bed.pool("spare");
     assertThatThrownBy(() -> rename("new/shop", "other")).hasMessageContaining("is incomplete");
     assertThatThrownBy(() -> move("new", "spare")).hasMessageContaining("is incomplete");
-    bed.call(RestoreOperations.ABORT, new RestoreRequest("shop"));
+    bed.call(RestoreOperations.ABORT, new RestoreRequest("shop", null));
     assertThat(bed.varve().disks().list("new")).isEmpty();
   }
 
@@ -187,7 +182,7 @@ class DamagedReplicaTest {
     bed.pool("spare");
     assertThatThrownBy(() -> restore(null, "spare", false)).hasMessageContaining("is damaged");
 
-    assertThatThrownBy(() -> bed.call(RestoreOperations.ABORT, new RestoreRequest("shop")))
+    assertThatThrownBy(() -> bed.call(RestoreOperations.ABORT, new RestoreRequest("shop", null)))
         .hasMessageContaining("new, spare");
     bed.call(RestoreOperations.ABORT, new RestoreRequest("shop", "spare"));
 

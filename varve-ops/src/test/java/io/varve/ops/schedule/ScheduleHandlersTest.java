@@ -55,7 +55,7 @@ class ScheduleHandlersTest {
   }
 
   private static SetSchedule hourly(String what) {
-    return new SetSchedule(what, "1h", null, "100", null, null);
+    return new SetSchedule(what, "1h", null, "100", null, null, null);
   }
 
   private UpkeepReport upkeepInAnHour(boolean dryRun) {
@@ -92,7 +92,8 @@ class ScheduleHandlersTest {
 
   @Test
   void replicationIsAuditedWhetherItSucceedsOrFails() throws IOException {
-    bed.call(CopyOperations.SEND, new SendDisks("main/shop", "usb", true, false, null, false));
+    bed.call(
+        CopyOperations.SEND, new SendDisks("main/shop", "usb", true, false, null, false, false));
     assertThat(upkeepInAnHour(false).ok()).isTrue();
     Files.move(folder.resolve("usb"), folder.resolve("unplugged"));
     assertThat(upkeepInAnHour(false).exitCode()).isEqualTo(1);

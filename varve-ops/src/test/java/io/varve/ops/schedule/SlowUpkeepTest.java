@@ -89,16 +89,9 @@ class SlowUpkeepTest {
       if (to.equals(REPOSITORY)) {
         bed.call(
             BackupOperations.ADD_REPOSITORY,
-            new AddRepository(
-                "safe",
-                folder.resolve("safe").toString(),
-                "password",
-                null,
-                null,
-                null,
-                null,
-                null,
-                null));
+            AddRepository.of("safe", folder.resolve("safe").toString())
+                .password("password")
+                .build());
       }
       bed.varve().copies().follow("pool:main", to, true);
     }

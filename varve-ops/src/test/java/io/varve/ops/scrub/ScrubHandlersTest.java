@@ -80,7 +80,7 @@ class ScrubHandlersTest {
   }
 
   private void send(String to) {
-    bed.call(CopyOperations.SEND, new SendDisks("main/shop", to, false, false, null, false));
+    bed.call(CopyOperations.SEND, new SendDisks("main/shop", to, false, false, null, false, false));
   }
 
   private ReplicaComparison verify() {
@@ -90,7 +90,8 @@ class ScrubHandlersTest {
   }
 
   private ScrubReport scrub(boolean repair) {
-    return bed.call(ScrubOperations.SCRUB, new Scrub("main", null, "0", false, repair, null));
+    return bed.call(
+        ScrubOperations.SCRUB, new Scrub("main", null, "0", false, repair, null, false, false));
   }
 
   @Test
@@ -133,10 +134,13 @@ class ScrubHandlersTest {
 
   @Test
   void aReplicaWithKnownDamageIsNotRead() throws IOException {
-    bed.call(ScrubOperations.SCRUB, new Scrub("usb", null, "0", false, false, null));
+    bed.call(ScrubOperations.SCRUB, new Scrub("usb", null, "0", false, false, null, false, false));
     damage(bed.varve().snapshots().show(DiskAddress.parse("usb/shop@good")).file());
     assertThat(
-            bed.call(ScrubOperations.SCRUB, new Scrub("usb", null, "0", false, false, null)).ok())
+            bed.call(
+                    ScrubOperations.SCRUB,
+                    new Scrub("usb", null, "0", false, false, null, false, false))
+                .ok())
         .isFalse();
     try (ReplicaReader reader = Internals.of(bed.varve()).replicas().open("usb");
         SnapshotContent content =

@@ -23,7 +23,12 @@ class GuestEditsTest {
 
   private GuestEdits edits(boolean cloudInit, String network) {
     CloneVm request =
-        new CloneVm("debian", "v1", "web", false, 1, null, KEY, network, null, true, false);
+        CloneVm.of("debian", "v1", "web")
+            .count(1)
+            .sshKeys(KEY)
+            .networkConfig(network)
+            .sysprep(true)
+            .build();
     return new GuestEdits(
         new Seeds(request, List.of("web"), warnings::add), cloudInit, warnings::add);
   }

@@ -34,7 +34,13 @@ class SeedsTest {
 
   private Seeds seeds(String userData, String keys, String network, String first) {
     return new Seeds(
-        new CloneVm("debian", "v1", "web", false, 2, userData, keys, network, first, false, false),
+        CloneVm.of("debian", "v1", "web")
+            .count(2)
+            .userData(userData)
+            .sshKeys(keys)
+            .networkConfig(network)
+            .firstAddress(first)
+            .build(),
         List.of("web_a-1", "web_a-2"),
         warnings::add);
   }

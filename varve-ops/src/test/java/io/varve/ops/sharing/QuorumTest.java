@@ -176,7 +176,7 @@ class QuorumTest {
   }
 
   private boolean sends(String what, String to) {
-    return runs(CopyOperations.SEND, new SendDisks(what, to, false, false, null, false));
+    return runs(CopyOperations.SEND, new SendDisks(what, to, false, false, null, false, false));
   }
 
   @Test

@@ -53,7 +53,7 @@ class OverviewCacheTest {
 
   private static void setSchedule(OpsBed process) {
     process.call(
-        ScheduleOperations.SET, new SetSchedule("main/shop", "3d", null, null, null, null));
+        ScheduleOperations.SET, new SetSchedule("main/shop", "3d", null, null, null, null, null));
   }
 
   @Test
@@ -72,7 +72,7 @@ class OverviewCacheTest {
     Overview first = recent(OpsBed.ADMIN);
     for (ShowOverview request :
         List.of(
-            new ShowOverview(null, false, null, null),
+            new ShowOverview(null, false, null, null, null),
             new ShowOverview("web", false, null, null, 60),
             new ShowOverview(null, false, null, null, 0))) {
       assertThat(bed.call(SystemOperations.OVERVIEW, request)).isNotSameAs(first);

@@ -44,7 +44,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 class OverviewTest {
-  private static final ShowOverview ALL = new ShowOverview(null, false, null, null);
+  private static final ShowOverview ALL = new ShowOverview(null, false, null, null, null);
   private static final DiskAddress SHOP = DiskAddress.parse("main/shop");
   private static final int BLOCK = 64 << 10;
 
@@ -114,7 +114,8 @@ class OverviewTest {
     snapshot("old");
     pass(Duration.ofMinutes(1));
     snapshot("new");
-    bed.call(CopyOperations.SEND, new SendDisks("main/shop", "usb", false, true, null, false));
+    bed.call(
+        CopyOperations.SEND, new SendDisks("main/shop", "usb", false, true, null, false, false));
     write(2);
     pass(Duration.ofMinutes(5));
 
@@ -141,7 +142,8 @@ class OverviewTest {
     snapshot("old");
     Instant taken = bed.varve().snapshots().show(SHOP.at("old")).created();
     pass(Duration.ofHours(5));
-    bed.call(CopyOperations.SEND, new SendDisks("main/shop", "usb", false, true, null, false));
+    bed.call(
+        CopyOperations.SEND, new SendDisks("main/shop", "usb", false, true, null, false, false));
 
     assertThat(bed.call(SystemOperations.OVERVIEW, ALL).rows().getFirst().newestReplica())
         .isEqualTo(
@@ -150,7 +152,8 @@ class OverviewTest {
 
   @Test
   void rowsAreFilteredAndPagedAndSpaceIsOptional() {
-    Overview overview = bed.call(SystemOperations.OVERVIEW, new ShowOverview("ma*", true, 1, 1));
+    Overview overview =
+        bed.call(SystemOperations.OVERVIEW, new ShowOverview("ma*", true, 1, 1, null));
     assertThat(overview.rows()).extracting(OverviewRow::name).containsExactly("main/web");
     assertThat(overview.total()).isEqualTo(2);
     assertThat(overview.pools()).extracting(PoolSummary::snapshotBytes).containsOnlyNulls();
@@ -159,7 +162,8 @@ class OverviewTest {
 
   @Test
   void anOverdueScheduleIsListedUntilItsFixRuns() {
-    bed.call(ScheduleOperations.SET, new SetSchedule("main/shop", "24h", null, "100", null, null));
+    bed.call(
+        ScheduleOperations.SET, new SetSchedule("main/shop", "24h", null, "100", null, null, null));
     assertThat(attention()).isEmpty();
     pass(Duration.ofMinutes(56));
     applyFix(onlyItem(AttentionKind.SCHEDULE_FAILED));
@@ -174,7 +178,8 @@ class OverviewTest {
 
   @Test
   void aReplicaIsStaleOnceItHasBeenBehindForADay() {
-    bed.call(CopyOperations.SEND, new SendDisks("main/shop", "usb", false, false, null, false));
+    bed.call(
+        CopyOperations.SEND, new SendDisks("main/shop", "usb", false, false, null, false, false));
     snapshot("later");
     assertThat(attention()).isEmpty();
     pass(Duration.ofHours(27));
@@ -196,9 +201,7 @@ class OverviewTest {
 
   @Test
   void aChainAboveThePoolsLimitIsListed() {
-    bed.call(
-        PoolOperations.SET,
-        new SetPool("main", null, "2", null, null, null, null, null, null, null));
+    bed.call(PoolOperations.SET, SetPool.of("main").compactDepth("2").build());
     snapshot("a");
     assertThat(attention()).isEmpty();
     snapshot("b");

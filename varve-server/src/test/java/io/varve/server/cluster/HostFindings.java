@@ -48,7 +48,7 @@ public record HostFindings(Node host) {
             host.command(DoctorOperations.EXAMINE, new ExaminePools(List.of(), false, false))
                 .findings(),
             host.call(SystemOperations.HEALTH, new SystemRequest()).findings(),
-            host.call(SystemOperations.OVERVIEW, new ShowOverview(null, true, null, null))
+            host.call(SystemOperations.OVERVIEW, new ShowOverview(null, true, null, null, null))
                 .attention())) {
       assertThat(urgent(items))
           .as("%s", items)

@@ -230,7 +230,10 @@ class SharedPoolsIT {
 
     assertThat(snapshots("a")).containsExactly("rest", "forwarded", "once");
     assertThat(
-            h2.call(AuditOperations.READ, new ReadAudit(null, null, null, null, "ann")).records())
+            h2.call(
+                    AuditOperations.READ,
+                    new ReadAudit(null, null, null, null, "ann", null, null, false))
+                .records())
         .anyMatch(record -> record.subject().equals("main/a@forwarded"));
     assertThat(h3.command(DiskOperations.SHOW_PATH, new DiskRequest("main", "a"))).isNotNull();
     assertThat(h3.call(MetricsOperations.READ, new ReadMetrics()))
@@ -258,7 +261,8 @@ class SharedPoolsIT {
 
     guestWrites(3);
     h1.varve().pools().create(PoolSpec.virtual("local", folder.resolve("local")));
-    h1.command(CopyOperations.SEND, new SendDisks("main/a", "local", false, false, null, false));
+    h1.command(
+        CopyOperations.SEND, new SendDisks("main/a", "local", false, false, null, false, false));
     ByteArrayOutputStream replica = new ByteArrayOutputStream();
     h1.varve().data().read(DiskAddress.parse("local/a"), 0, 4096, replica);
     assertThat(replica.toByteArray()).isEqualTo(filled(4096, 3));
@@ -335,8 +339,9 @@ class SharedPoolsIT {
     guestWrites(4);
     h1.varve().data().write(at("template"), 0, new ByteArrayInputStream(filled(512, 9)), 512);
     h1.command(
-        ScheduleOperations.SET, new SetSchedule("pool:main", "7d", "1d", "100%", null, null));
-    h1.command(ScheduleOperations.SET, new SetSchedule("vm:web", "7d", "1d", "100%", null, null));
+        ScheduleOperations.SET, new SetSchedule("pool:main", "7d", "1d", "100%", null, null, null));
+    h1.command(
+        ScheduleOperations.SET, new SetSchedule("vm:web", "7d", "1d", "100%", null, null, null));
 
     // Neither of them has the VM.
     Stream.of(h1, h2)

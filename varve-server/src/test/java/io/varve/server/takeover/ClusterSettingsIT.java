@@ -105,7 +105,7 @@ class ClusterSettingsIT {
     bed.host(host)
         .call(
             BackupOperations.ADD_REPOSITORY,
-            new AddRepository("safe", location, "secret", null, null, null, null, null, null));
+            AddRepository.of("safe", location).password("secret").build());
   }
 
   private List<String> findings(int host) {
@@ -192,7 +192,8 @@ class ClusterSettingsIT {
     bed.host(1).varve().pools().create(PoolSpec.virtual("usb", folder.resolve("usb")));
     setHook(1, "own", "pool:usb", "true");
     bed.host(1)
-        .command(CopyOperations.SEND, new SendDisks("vm:web", "usb", true, false, null, false));
+        .command(
+            CopyOperations.SEND, new SendDisks("vm:web", "usb", true, false, null, false, false));
 
     assertThat(hooks(2)).containsExactly("flush");
     assertThat(bed.host(2).varve().copies().followed())
@@ -211,7 +212,7 @@ class ClusterSettingsIT {
     bed.host(3)
         .command(
             VerificationOperations.SCHEDULE,
-            new ScheduleVerification("web", null, "1d", "never printed", "1s", null, null));
+            new ScheduleVerification("web", null, "1d", "never printed", "1s", null, null, null));
     setHook(1, "old", null, "true");
     bed.stop(1);
     bed.host(2).call(TakeoverOperations.TAKE_OVER, new TakeOverHost("h1", false, List.of(), 10));
@@ -244,8 +245,7 @@ class ClusterSettingsIT {
     bed.host(2)
         .command(
             ProtectionOperations.PROTECT,
-            new ProtectVm(
-                "guest", "7d", List.of("repo::safe"), null, null, null, List.of(), false));
+            ProtectVm.of("guest").keep("7d").to(List.of("repo::safe")).build());
 
     assertThat(bed.host(3).command(VmOperations.REMOVE, new VmRequest("guest")).suspended())
         .containsExactly("the schedule", "backups to repo::safe");

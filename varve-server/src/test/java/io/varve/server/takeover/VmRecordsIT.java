@@ -120,7 +120,9 @@ class VmRecordsIT {
   private List<String> auditedEvents(int host) {
     return bed
         .host(host)
-        .call(AuditOperations.READ, new ReadAudit(null, null, null, null, "cluster"))
+        .call(
+            AuditOperations.READ,
+            new ReadAudit(null, null, null, null, "cluster", null, null, false))
         .records()
         .stream()
         .map(each -> each.operation() + " " + each.subject())
@@ -331,7 +333,7 @@ class VmRecordsIT {
     bed.libvirt(2).virsh("destroy", "idle").ok();
     bed.libvirt(2).virsh("desc", "idle", "--config", "changed meanwhile").ok();
 
-    bed.host(3).command(VmOperations.REVERT, new RevertVm("idle", "s", false, null, false));
+    bed.host(3).command(VmOperations.REVERT, RevertVm.of("idle", "s").build());
 
     Path after = bed.host(3).varve().disks().path(disk);
     assertThat(after).isNotEqualTo(before);

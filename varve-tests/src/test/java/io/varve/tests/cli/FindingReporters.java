@@ -34,7 +34,7 @@ import java.util.stream.Stream;
 ///   ignored
 
 record FindingReporters(FindingBed bed, FindingCode expected) {
-  private static final ShowOverview ALL = new ShowOverview(null, false, null, null);
+  private static final ShowOverview ALL = new ShowOverview(null, false, null, null, null);
   private static final Caller ADMIN = Caller.trusted("ann", Channel.COMMAND);
   private static final Caller STRANGER =
       new Caller("bot", Role.OPERATOR, Set.of("other"), Channel.NETWORK);

@@ -253,24 +253,7 @@ class ReplaceIT implements GuideIT.Host {
           new Dispatcher(
               new Dispatcher.Environment(
                   () -> engine, home, InstantSource.system(), Map.of(), Membership.NONE));
-      RestoreVm request =
-          new RestoreVm(
-              "vault/web",
-              null,
-              null,
-              null,
-              null,
-              true,
-              false,
-              false,
-              false,
-              false,
-              false,
-              null,
-              false,
-              false,
-              null,
-              true);
+      RestoreVm request = RestoreVm.of("vault/web").live(true).replace(true).build();
       assertThatThrownBy(() ->
               dispatcher
                   .client(Caller.trusted("ann", Channel.COMMAND))

@@ -80,7 +80,7 @@ class VmOverviewTest {
             client
                 .call(
                     SystemOperations.OVERVIEW,
-                    new ShowOverview(null, false, null, null),
+                    new ShowOverview(null, false, null, null, null),
                     Observer.NONE)
                 .result()
                 .rows();
