@@ -1,13 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.ops;
 
+import io.varve.engine.replica.Destination;
+
 /// What messages call the copy at a destination: a pool has replicas, and a repository backups.
 public enum CopyKind {
   REPLICA("replica", "replication", "replicate", "replicating", "replicated"),
   BACKUP("backup", "backup", "back up", "backing up", "backed up");
-
-  /// Starts the name of a destination that is a repository.
-  public static final String REPOSITORY_PREFIX = "repo::";
 
   private final String noun;
   private final String process;
@@ -24,7 +23,7 @@ public enum CopyKind {
   }
 
   public static CopyKind at(String destination) {
-    return destination.startsWith(REPOSITORY_PREFIX) ? BACKUP : REPLICA;
+    return Destination.repositoryIn(destination).isPresent() ? BACKUP : REPLICA;
   }
 
   public String noun() {

@@ -18,11 +18,12 @@ import io.varve.cli.ExitCode;
 import io.varve.cli.UsageException;
 import io.varve.cli.text.Table;
 import io.varve.cli.text.Table.Column;
+import io.varve.engine.replica.Destination;
 import io.varve.engine.view.Internals;
 import io.varve.ops.CopyKind;
 import io.varve.ops.Problems;
 import io.varve.ops.copy.TransferResults;
-import io.varve.ops.peer.Destination;
+import io.varve.ops.peer.Destinations;
 import io.varve.ops.sharing.Router;
 import io.varve.server.cluster.CommandMembership;
 import java.time.Instant;
@@ -205,14 +206,14 @@ final class CopyGroup {
             "standard input is a terminal, not a sender",
             "run this on the sending host: varve replica send DISK HOST:" + pool);
       }
-      Destination place = Destination.parse(pool);
+      Destination place = Destinations.parse(pool);
       new CommandMembership(session.home())
           .cluster()
           .ifPresent(cluster -> Router.connect(session.varve(), cluster));
       Internals.of(session.varve())
           .replicas()
           .receive(
-              place.pool(),
+              place.name(),
               place.disk(),
               sender,
               session.terminal().in(),

@@ -13,6 +13,7 @@ import io.varve.cli.Terminal;
 import io.varve.cli.UsageException;
 import io.varve.cli.text.Table;
 import io.varve.cli.text.Table.Column;
+import io.varve.engine.replica.Destination;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.file.Files;
@@ -48,7 +49,10 @@ import picocli.CommandLine.Parameters;
 final class RepoGroup {
   /// Accepts `NAME` and `repo::NAME`.
   static String name(String text) {
-    return text.replaceFirst("^repo::", "");
+    return Destination.read(text)
+        .filter(to -> to.isRepository() && to.disk() == null)
+        .map(Destination::name)
+        .orElse(text);
   }
 
   private static String locked(Session session, BackupRepository repository) {

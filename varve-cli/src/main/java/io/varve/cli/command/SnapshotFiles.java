@@ -15,6 +15,7 @@ import io.varve.cli.UsageException;
 import io.varve.cli.text.Table;
 import io.varve.cli.text.Table.Column;
 import io.varve.engine.DiskAddress;
+import io.varve.engine.replica.Destination;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -97,7 +98,8 @@ final class SnapshotFiles extends Action {
 
   @Override
   void run(Session session) throws IOException {
-    int inRepository = snapshot.startsWith("repo::") ? snapshot.indexOf('/') + 1 : 0;
+    int inRepository =
+        Destination.repositoryIn(snapshot).isPresent() ? snapshot.indexOf('/') + 1 : 0;
     String newest = inRepository > 0 && !snapshot.contains("@") ? "@" + FileOperations.NEWEST : "";
     DiskAddress address = DiskAddress.parseSnapshot(snapshot.substring(inRepository) + newest);
     String pool = inRepository == 0 ? address.pool() : snapshot.substring(0, inRepository - 1);

@@ -27,6 +27,7 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
@@ -495,7 +496,10 @@ final class VmProtect extends Action {
 
   /// The API has one part for all destinations. The text of such a step names its destination.
   private static String label(ProtectionStep step) {
-    return step.part() == ProtectionPart.REPLICA && step.text().contains(CopyKind.REPOSITORY_PREFIX)
+    return step.part() == ProtectionPart.REPLICA
+            && Stream.of(step.text().split("[\\s']"))
+                .map(CopyKind::at)
+                .anyMatch(CopyKind.BACKUP::equals)
         ? CopyKind.BACKUP.noun()
         : Enums.word(step.part()).replace('-', ' ');
   }

@@ -15,6 +15,7 @@ import io.varve.cli.UsageException;
 import io.varve.cli.text.Elapsed;
 import io.varve.cli.text.Table;
 import io.varve.cli.text.Table.Column;
+import io.varve.engine.replica.Destination;
 import java.time.Duration;
 import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
@@ -103,7 +104,8 @@ final class VmVerify extends Action {
     int slash = parts[0].indexOf('/');
     String place = slash < 0 ? null : parts[0].substring(0, slash);
     String vm = parts[0].substring(slash + 1);
-    String repository = place != null && place.startsWith("repo::") ? RepoGroup.name(place) : null;
+    String repository =
+        place == null ? null : Destination.repositoryIn(place).map(Destination::name).orElse(null);
     if (repository == null && scratch != null) {
       throw new UsageException(
           "--pool is only for backups", "write: varve vm verify repo::offsite/shop --pool main");
@@ -171,7 +173,10 @@ final class VmVerify extends Action {
     session.answer(all, table, "no snapshot has been verified");
     for (VerificationSchedule each :
         session.script() ? List.<VerificationSchedule>of() : all.schedules()) {
-      String place = each.repository() == null ? each.pool() : "repo::" + each.repository();
+      String place =
+          each.repository() == null
+              ? each.pool()
+              : Destination.repository(each.repository()).toString();
       String subject = place == null ? each.vm() : place + "/" + each.vm();
       String problem = each.problem() == null ? "" : "; ! " + each.problem();
       session.also(List.of("%s is tested every %s%s".formatted(subject, each.every(), problem)));

@@ -4,6 +4,7 @@ package io.varve.engine.recovery;
 import io.varve.engine.model.Cadence;
 import io.varve.engine.model.UpkeepEvent;
 import io.varve.engine.model.VmCloneChange;
+import io.varve.engine.replica.Destination;
 import java.io.IOException;
 import java.time.Duration;
 import java.time.Instant;
@@ -38,7 +39,7 @@ public interface Verifications {
 
     public static String subject(@Nullable String repository, @Nullable String pool, String vm) {
       return repository != null
-          ? "repo::" + repository + "/" + vm
+          ? Destination.repository(repository).withDisk(vm).toString()
           : pool == null ? vm : pool + "/" + vm;
     }
   }

@@ -28,12 +28,13 @@ import io.varve.engine.RefusedException;
 import io.varve.engine.StoreException;
 import io.varve.engine.model.CopyView;
 import io.varve.engine.model.Keep;
+import io.varve.engine.replica.Destination;
 import io.varve.engine.replica.ReplicaState;
 import io.varve.ops.Handlers;
 import io.varve.ops.NameFilter;
 import io.varve.ops.OperationContext;
 import io.varve.ops.copy.CopyHandlers;
-import io.varve.ops.peer.Destination;
+import io.varve.ops.peer.Destinations;
 import io.varve.ops.repository.RepositoryAccess;
 import io.varve.ops.repository.RepositoryTarget;
 import java.io.IOException;
@@ -62,8 +63,8 @@ public final class BackupHandlers {
 
   private static CreatedBackups create(CreateBackups request, OperationContext context)
       throws IOException {
-    Destination to = Destination.ofRepository(request.repository());
-    RepositoryAccess.writable(context, to.pool());
+    Destination to = Destinations.ofRepository(request.repository());
+    RepositoryAccess.writable(context, to.name());
     List<CreatedBackup> backups = new ArrayList<>();
     Transfers transfers =
         CopyHandlers.send(
@@ -161,9 +162,9 @@ public final class BackupHandlers {
 
   private static StoredBackup delete(DeleteBackup request, OperationContext context)
       throws IOException {
-    Destination place = Destination.ofRepository(request.repository());
+    Destination place = Destinations.ofRepository(request.repository());
     try (Repository repository =
-        RepositoryAccess.open(context, RepositoryAccess.writable(context, place.pool()))) {
+        RepositoryAccess.open(context, RepositoryAccess.writable(context, place.name()))) {
       BackupList list = repository.list();
       Backup backup = list.select(request.name(), request.snapshot());
       repository.delete(backup);

@@ -27,7 +27,7 @@ import io.varve.engine.model.TimeSpan;
 import io.varve.image.words.ShellWord;
 import io.varve.ops.Fields;
 import io.varve.ops.OperationContext;
-import io.varve.ops.peer.Destination;
+import io.varve.ops.peer.Destinations;
 import io.varve.ops.pool.SpaceHistory;
 import io.varve.ops.repository.RepositoryAccess;
 import io.varve.ops.repository.RepositoryLocks;
@@ -276,7 +276,7 @@ final class RepositoryHandlers {
       throws IOException {
     Repositories home = RepositoryAccess.of(context);
     Repositories.Entry entry = home.get(request.repository());
-    String label = Destination.ofRepository(entry.name()).toString();
+    String label = Destinations.ofRepository(entry.name()).toString();
     Copies copies = context.varve().copies();
     for (Copies.Followed followed : copies.followed()) {
       if (followed.to().equals(label)) {

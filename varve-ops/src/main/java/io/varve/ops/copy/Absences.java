@@ -7,10 +7,11 @@ import io.varve.engine.model.CopyView;
 import io.varve.engine.model.HistoryPolicy;
 import io.varve.engine.model.Schedule;
 import io.varve.engine.model.ScheduleSubject;
+import io.varve.engine.replica.Destination;
 import io.varve.engine.view.VmDirectory;
 import io.varve.ops.Addresses;
 import io.varve.ops.OperationContext;
-import io.varve.ops.peer.Destination;
+import io.varve.ops.peer.Destinations;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -59,7 +60,7 @@ public record Absences(List<Absences.Entry> all) {
 
     /// True for a pool of this host.
     public boolean isPool(String name) {
-      return place.host() == null && place.pool().equals(name);
+      return place.isLocalPool() && place.name().equals(name);
     }
   }
 
@@ -113,13 +114,13 @@ public record Absences(List<Absences.Entry> all) {
       if (copy.following()) {
         byPlace
             .computeIfAbsent(
-                Destination.parse(copy.to()).withoutDisk().toString(), _ -> new ArrayList<>())
+                Destinations.parse(copy.to()).withoutDisk().toString(), _ -> new ArrayList<>())
             .add(copy);
       }
     }
     List<Entry> all = new ArrayList<>();
     byPlace.forEach((to, there) -> {
-      Destination place = Destination.parse(to);
+      Destination place = Destinations.parse(to);
       if (there.stream().anyMatch(copy -> limit.apply(copy).isPresent())
           && !hasVmDisks(context, place)) {
         all.add(entry(context, place, there, limit));
@@ -130,10 +131,10 @@ public record Absences(List<Absences.Entry> all) {
 
   /// A pool that VMs run from is more than a destination, and is never away.
   public static boolean hasVmDisks(OperationContext context, Destination place) {
-    return place.host() == null
+    return place.isLocalPool()
         && context.internals().vmDirectory().list().stream()
             .flatMap(vm -> vm.disks().stream())
-            .anyMatch(disk -> Addresses.pool(disk).equals(place.pool()));
+            .anyMatch(disk -> Addresses.pool(disk).equals(place.name()));
   }
 
   private static Entry entry(

@@ -21,13 +21,14 @@ import io.varve.engine.Varve;
 import io.varve.engine.VarveException;
 import io.varve.engine.model.CopyOutcome;
 import io.varve.engine.model.ScheduleSubject;
+import io.varve.engine.replica.Destination;
 import io.varve.engine.view.Internals;
 import io.varve.ops.Addresses;
 import io.varve.ops.Handlers;
 import io.varve.ops.NameFilter;
 import io.varve.ops.OperationContext;
 import io.varve.ops.Page;
-import io.varve.ops.peer.Destination;
+import io.varve.ops.peer.Destinations;
 import io.varve.ops.peer.ReplicaLinks;
 import io.varve.ops.repository.RepositoryTarget;
 import io.varve.ops.vm.LibvirtWarnings;
@@ -182,7 +183,7 @@ public final class CopyHandlers {
 
   /// Parses a destination and checks that the caller may use it.
   private static Destination destination(String text, OperationContext context) {
-    return ReplicaLinks.authorized(Destination.parse(text), context);
+    return ReplicaLinks.authorized(Destinations.parse(text), context);
   }
 
   public static ForgottenReplicas forget(ForgetReplicas request, OperationContext context) {

@@ -7,10 +7,11 @@ import io.varve.api.copy.CopyOperations;
 import io.varve.backup.Inventory;
 import io.varve.backup.Repositories;
 import io.varve.engine.recovery.Histories;
+import io.varve.engine.replica.Destination;
 import io.varve.engine.replica.Replicas;
 import io.varve.ops.Addresses;
 import io.varve.ops.OperationContext;
-import io.varve.ops.peer.Destination;
+import io.varve.ops.peer.Destinations;
 import io.varve.ops.peer.ReplicaLinks;
 import io.varve.ops.repository.RepositoryAccess;
 import java.io.IOException;
@@ -46,7 +47,8 @@ public final class DestinationLosses {
     try {
       for (String name : context.caller().pools().isEmpty() ? home.names() : List.<String>of()) {
         for (Inventory.Loss each : home.inventory(home.get(name)).losses()) {
-          all.add(new Loss(RepositoryAccess.PREFIX + name, each.disks(), each.description()));
+          all.add(
+              new Loss(Destination.repository(name).toString(), each.disks(), each.description()));
         }
       }
     } catch (IOException e) {
@@ -75,12 +77,13 @@ public final class DestinationLosses {
   }
 
   static AcceptedLoss accept(AcceptLoss request, OperationContext context) throws IOException {
-    Destination to = ReplicaLinks.authorized(Destination.parse(request.to()), context);
+    Destination to = ReplicaLinks.authorized(Destinations.parse(request.to()), context);
     List<String> accepted = acceptThinned(to, context);
     if (to.isRepository()
-        && (accepted.isEmpty() || RepositoryAccess.of(context).names().contains(to.repository()))) {
+        && (accepted.isEmpty()
+            || RepositoryAccess.of(context).names().contains(Destinations.repository(to)))) {
       Repositories home = RepositoryAccess.of(context);
-      home.inventory(home.get(to.repository()))
+      home.inventory(home.get(Destinations.repository(to)))
           .accept()
           .forEach(each -> accepted.add(each.description()));
     } else {

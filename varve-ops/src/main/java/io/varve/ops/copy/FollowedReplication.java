@@ -16,6 +16,7 @@ import io.varve.engine.model.ScheduleSubject;
 import io.varve.engine.model.UpkeepEvent;
 import io.varve.engine.model.UpkeepEvent.Kind;
 import io.varve.engine.model.VmView;
+import io.varve.engine.replica.Destination;
 import io.varve.engine.replica.Replicas;
 import io.varve.engine.view.Internals;
 import io.varve.engine.view.ReplicationLapse;
@@ -26,7 +27,7 @@ import io.varve.ops.ByteSize;
 import io.varve.ops.CopyKind;
 import io.varve.ops.OperationContext;
 import io.varve.ops.machine.UncoveredDisks;
-import io.varve.ops.peer.Destination;
+import io.varve.ops.peer.Destinations;
 import io.varve.ops.repository.RepositoryTarget;
 import io.varve.ops.sharing.ReplicationClaims;
 import java.io.IOException;
@@ -158,7 +159,7 @@ public final class FollowedReplication {
     List<Transfer> transfers = new ArrayList<>();
     byDestination.forEach((to, disks) -> {
       Route route =
-          new Route(round, Destination.parse(to), Objects.requireNonNull(planned.get(to)));
+          new Route(round, Destinations.parse(to), Objects.requireNonNull(planned.get(to)));
       round
           .groups(disks, route.to, new Reporter(route.to, events))
           .forEach(group -> transfers.add(new Transfer(route, group)));
@@ -274,7 +275,7 @@ public final class FollowedReplication {
     private void applyRetention(String disk) {
       Destination to = route.to;
       Keep rule =
-          to.host() != null
+          !to.isLocalPool()
               ? null
               : route.round.ifMayBeAway(disk, to).map(HistoryPolicy::destKeep).orElse(null);
       if (rule != null) {

@@ -5,9 +5,9 @@ import io.varve.backup.Repositories;
 import io.varve.engine.NotFoundException;
 import io.varve.engine.RefusedException;
 import io.varve.engine.file.Presence;
+import io.varve.engine.replica.Destination;
 import io.varve.image.words.ShellWord;
 import io.varve.ops.OperationContext;
-import io.varve.ops.peer.Destination;
 import io.varve.ops.repository.RepositoryAccess;
 import java.io.IOException;
 import java.util.Optional;
@@ -24,10 +24,10 @@ public record LocalDrive(Destination place, Presence presence, String add) {
     if (place.isRepository()) {
       return repository(RepositoryAccess.of(context), place);
     }
-    if (place.host() != null || !context.internals().poolNames().contains(place.pool())) {
+    if (!place.isLocalPool() || !context.internals().poolNames().contains(place.name())) {
       return Optional.empty();
     }
-    Presence presence = context.internals().inspection().presence(place.pool());
+    Presence presence = context.internals().inspection().presence(place.name());
     String path = ShellWord.of(presence.path());
     return Optional.of(
         new LocalDrive(
@@ -42,7 +42,7 @@ public record LocalDrive(Destination place, Presence presence, String add) {
 
   private static Optional<LocalDrive> repository(Repositories home, Destination place) {
     try {
-      Repositories.Entry entry = home.get(place.pool());
+      Repositories.Entry entry = home.get(place.name());
       if (entry.settings().s3() != null) {
         return Optional.empty();
       }

@@ -5,9 +5,9 @@ import io.varve.engine.VarveException;
 import io.varve.engine.integrity.Damage;
 import io.varve.engine.integrity.Integrity;
 import io.varve.engine.replica.DamagedReads;
+import io.varve.engine.replica.Destination;
 import io.varve.engine.replica.ReplicaSnapshot;
 import io.varve.image.words.ShellWord;
-import io.varve.ops.peer.Destination;
 
 /// The command that repairs a difference between a pool and its replicas.
 ///
@@ -47,8 +47,7 @@ record RepairAdvice(Integrity integrity, String pool, Destination to, String hos
 
   String forSource() {
     return "the source is damaged; run: varve scrub %s --repair --from %s"
-        .formatted(
-            pool, ShellWord.of(new Destination(to.host(), to.port(), to.pool(), null).toString()));
+        .formatted(pool, ShellWord.of(to.withoutDisk().toString()));
   }
 
   String forReplica() {
@@ -56,16 +55,18 @@ record RepairAdvice(Integrity integrity, String pool, Destination to, String hos
   }
 
   private String onReceiver() {
-    if (to.isRepository()) {
-      return "run: varve backup check %s --read-data".formatted(to.pool());
-    }
-    return to.host() == null
-        ? "run: varve scrub %s --repair --from %s".formatted(to.pool(), pool)
-        : "run on %s: varve scrub %s --repair --from %s"
-            .formatted(
-                to.host(),
-                to.pool(),
-                ShellWord.of(System.getProperty("user.name") + "@" + host + ":" + pool));
+    return switch (to) {
+      case Destination.Repository _ ->
+          "run: varve backup check %s --read-data".formatted(to.name());
+      case Destination.LocalPool _ ->
+          "run: varve scrub %s --repair --from %s".formatted(to.name(), pool);
+      case Destination.RemotePool remote ->
+          "run on %s: varve scrub %s --repair --from %s"
+              .formatted(
+                  remote.host(),
+                  to.name(),
+                  ShellWord.of(System.getProperty("user.name") + "@" + host + ":" + pool));
+    };
   }
 
   private static boolean isDamaged(Runnable verification) {

@@ -7,9 +7,9 @@ import io.varve.engine.model.Cadence;
 import io.varve.engine.model.Keep;
 import io.varve.engine.model.Schedule;
 import io.varve.engine.model.ScheduleSubject;
+import io.varve.engine.replica.Destination;
 import io.varve.engine.view.Internals;
 import io.varve.ops.Addresses;
-import io.varve.ops.peer.Destination;
 import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
@@ -21,7 +21,7 @@ import java.util.stream.Stream;
 public record ReplicaRetention(Varve varve, List<Schedule> schedules) {
   /// The address of a disk's replica on its host, or the one that it will get.
   public String address(String disk, Destination to) {
-    return to.pool()
+    return to.name()
         + "/"
         + Internals.of(varve)
             .restores()

@@ -11,6 +11,7 @@ import io.varve.engine.VarveException;
 import io.varve.engine.model.CopyView;
 import io.varve.engine.model.DiskView;
 import io.varve.engine.replica.DamagedReads;
+import io.varve.engine.replica.Destination;
 import io.varve.engine.replica.ReplicaDisk;
 import io.varve.engine.replica.ReplicaInventory;
 import io.varve.engine.replica.ReplicaReader;
@@ -19,7 +20,7 @@ import io.varve.engine.replica.ReplicaState;
 import io.varve.engine.replica.SnapshotContent;
 import io.varve.ops.Addresses;
 import io.varve.ops.OperationContext;
-import io.varve.ops.peer.Destination;
+import io.varve.ops.peer.Destinations;
 import io.varve.ops.peer.ReplicaLinks;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -74,7 +75,7 @@ final class ReplicaVerification {
       }
     }
     for (Map.Entry<String, List<String>> each : byDestination.entrySet()) {
-      verify(Destination.parse(each.getKey()), each.getValue());
+      verify(Destinations.parse(each.getKey()), each.getValue());
     }
     return new ReplicaComparisons(results, results.stream().allMatch(ReplicaComparison::equal));
   }
@@ -157,7 +158,7 @@ final class ReplicaVerification {
     }
     List<Pair> pairs = new ArrayList<>();
     for (ReplicaDisk replica : replicas) {
-      if (to.host() == null && disk.name().equals(to.pool() + "/" + replica.name())) {
+      if (to.isLocalPool() && disk.name().equals(to.name() + "/" + replica.name())) {
         continue;
       }
       for (ReplicaSnapshot copy : replica.snapshots()) {
@@ -185,7 +186,7 @@ final class ReplicaVerification {
         SnapshotContent copy = there.open(pair.replica.name(), pair.copy)) {
       // A remote host reads at the same time.
       CompletableFuture<String> remote =
-          to.host() == null
+          to.isLocalPool()
               ? CompletableFuture.completedFuture(copy.digest())
               : CompletableFuture.supplyAsync(
                   copy::digest, task -> Thread.ofPlatform().daemon().start(task));

@@ -10,9 +10,10 @@ import io.varve.engine.StoreException;
 import io.varve.engine.VarveException;
 import io.varve.engine.model.CopyOutcome;
 import io.varve.engine.model.HistoryPolicy;
+import io.varve.engine.replica.Destination;
 import io.varve.engine.replica.Replicas;
 import io.varve.ops.OperationContext;
-import io.varve.ops.peer.Destination;
+import io.varve.ops.peer.Destinations;
 import io.varve.ops.peer.PeerLink;
 import io.varve.ops.repository.RepositoryTarget;
 import io.varve.ops.sharing.SharedUpkeep;
@@ -90,7 +91,8 @@ final class ReplicationRound {
     String to = place.toString();
     try {
       if (place.isRepository()) {
-        RepositoryTarget target = new RepositoryTarget(context, place.repository(), backups);
+        RepositoryTarget target =
+            new RepositoryTarget(context, Destinations.repository(place), backups);
         return new Session(
             (disks, listener) ->
                 copies.backUp(run, disks, to, target, excusing(place, false, listener)),
@@ -156,7 +158,7 @@ final class ReplicationRound {
     if (drive == null) {
       boolean away =
           why.code() == ProblemCode.POOL_GONE
-              ? place.host() != null && why instanceof RefusedException
+              ? !place.isLocalPool() && why instanceof RefusedException
               : unreached && why.code() == ProblemCode.IO_ERROR;
       return away
           ? new StoreException(ProblemCode.DESTINATION_AWAY, why.reason(), why.cure(), why)

@@ -4,8 +4,8 @@ package io.varve.ops.copy;
 import io.varve.api.copy.Transfer;
 import io.varve.engine.model.CopyOutcome;
 import io.varve.engine.model.Count;
+import io.varve.engine.replica.Destination;
 import io.varve.image.words.ShellWord;
-import io.varve.ops.peer.Destination;
 import java.util.function.LongFunction;
 
 /// The result of replicating one disk, as a record and as a sentence.

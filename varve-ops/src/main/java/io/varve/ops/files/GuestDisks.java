@@ -11,13 +11,14 @@ import io.varve.engine.DiskAddress;
 import io.varve.engine.NotFoundException;
 import io.varve.engine.Varve;
 import io.varve.engine.VarveException;
+import io.varve.engine.replica.Destination;
 import io.varve.engine.replica.ReplicaReader;
 import io.varve.engine.view.Internals;
 import io.varve.engine.view.VmDirectory;
 import io.varve.ops.Addresses;
 import io.varve.ops.OperationContext;
 import io.varve.ops.Problems;
-import io.varve.ops.peer.Destination;
+import io.varve.ops.peer.Destinations;
 import io.varve.ops.repository.RepositoryAccess;
 import java.io.Closeable;
 import java.io.IOException;
@@ -66,8 +67,8 @@ final class GuestDisks implements Closeable {
 
   /// @param disk the name of a disk, or else of a VM
   void open(@Nullable String pool, String disk, String snapshot) throws IOException {
-    if (pool != null && pool.startsWith(RepositoryAccess.PREFIX)) {
-      openBackup(Destination.parse(pool), Addresses.of(null, disk, snapshot).disk(), snapshot);
+    if (pool != null && Destination.repositoryIn(pool).isPresent()) {
+      openBackup(Destinations.parse(pool), Addresses.of(null, disk, snapshot).disk(), snapshot);
     } else {
       openSnapshot(Addresses.of(pool, disk, snapshot), snapshot);
     }
@@ -123,7 +124,7 @@ final class GuestDisks implements Closeable {
 
   private void openBackup(Destination from, String subject, String snapshot) throws IOException {
     String selector = snapshot.equals(FileOperations.NEWEST) ? null : snapshot;
-    Repository repository = RepositoryAccess.open(context, from.pool(), null);
+    Repository repository = RepositoryAccess.open(context, from.name(), null);
     Manifest manifest;
     ReplicaReader reader;
     try {

@@ -4,10 +4,10 @@ package io.varve.ops.files;
 import io.varve.api.ApiException;
 import io.varve.api.files.GuestVolume;
 import io.varve.api.files.JournalState;
+import io.varve.engine.replica.Destination;
 import io.varve.image.words.ShellWord;
 import io.varve.ops.files.PartitionTable.Partition;
 import io.varve.ops.io.Tool;
-import io.varve.ops.repository.RepositoryAccess;
 import java.io.Closeable;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -272,7 +272,7 @@ final class VolumeOpener implements Closeable {
       return ApiException.usage(
           "%s has no readable ext, XFS, Btrfs, FAT or NTFS file system; it has: %s"
               .formatted(disks.name(), all),
-          disk.address().startsWith(RepositoryAccess.PREFIX)
+          Destination.repositoryIn(disk.address()).isPresent()
               ? "restore the backup, and open its disk with another program"
               : "attach the snapshot and open its NBD address with another program: varve attach "
                   + ShellWord.of(

@@ -13,11 +13,11 @@ import io.varve.engine.model.CopyView;
 import io.varve.engine.model.Count;
 import io.varve.engine.model.JobState;
 import io.varve.engine.model.ScheduleSubject;
+import io.varve.engine.replica.Destination;
 import io.varve.ops.OperationContext;
 import io.varve.ops.Problems;
 import io.varve.ops.copy.Absences;
 import io.varve.ops.copy.LocalDrive;
-import io.varve.ops.peer.Destination;
 import io.varve.ops.repository.RepositoryAccess;
 import java.io.IOException;
 import java.time.Duration;
@@ -55,9 +55,9 @@ public record AwayChecks(Inventory inventory, Findings found) {
 
   private static boolean isOn(Finding finding, Destination place) {
     if (place.isRepository()) {
-      return finding.subjectKind == SubjectKind.REPOSITORY && finding.subject.equals(place.pool());
+      return finding.subjectKind == SubjectKind.REPOSITORY && finding.subject.equals(place.name());
     }
-    return place.host() == null
+    return place.isLocalPool()
         && !finding.affects.isEmpty()
         && finding.affects.stream()
             .allMatch(each -> isIn(ScheduleSubject.parse(each).orElse(null), place));
@@ -96,7 +96,7 @@ public record AwayChecks(Inventory inventory, Findings found) {
             .covering((on, cause) ->
                 isIn(on, place)
                     || isAt(cause.target(), place)
-                    || (on == null && place.host() == null && cause.is(ProblemCode.POOL_GONE)));
+                    || (on == null && place.isLocalPool() && cause.is(ProblemCode.POOL_GONE)));
     for (CopyView copy : entry.waiting()) {
       finding.affecting(inventory.withDependents(ScheduleSubject.disk(copy.disk())));
     }
@@ -199,7 +199,7 @@ public record AwayChecks(Inventory inventory, Findings found) {
     }
     Repositories home = RepositoryAccess.of(context);
     try {
-      return !home.isInUse(home.get(entry.place().pool()));
+      return !home.isInUse(home.get(entry.place().name()));
     } catch (IOException | VarveException e) {
       context.warn(
           "cannot tell whether %s is in use: %s".formatted(entry.place(), Problems.of(e).detail()));

@@ -28,7 +28,7 @@ import io.varve.ops.copy.Absences;
 import io.varve.ops.copy.LocalDrive;
 import io.varve.ops.hook.Failure;
 import io.varve.ops.machine.VmResults;
-import io.varve.ops.peer.Destination;
+import io.varve.ops.peer.Destinations;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Instant;
@@ -61,7 +61,7 @@ record DamageChecks(OperationContext context, Inventory inventory, Findings foun
         continue;
       } else if (problem != null) {
         String unknown =
-            LocalDrive.absent(context, Destination.parse(name))
+            LocalDrive.absent(context, Destinations.parse(name))
                 .filter(drive -> !Absences.hasVmDisks(context, drive.place()))
                 .map(LocalDrive::adviceToAdd)
                 .orElse("");

@@ -19,13 +19,14 @@ import io.varve.engine.model.FailureCause;
 import io.varve.engine.model.FailureCause.Step;
 import io.varve.engine.model.ScheduleSubject;
 import io.varve.engine.model.SnapshotView;
+import io.varve.engine.replica.Destination;
 import io.varve.engine.view.ReplicationLapse;
 import io.varve.ops.CopyKind;
 import io.varve.ops.OperationContext;
 import io.varve.ops.Problems;
 import io.varve.ops.copy.DestinationLosses;
 import io.varve.ops.copy.LocalDrive;
-import io.varve.ops.peer.Destination;
+import io.varve.ops.peer.Destinations;
 import io.varve.ops.repository.RepositoryAccess;
 import io.varve.ops.repository.RepositoryLocks;
 import java.io.IOException;
@@ -63,7 +64,7 @@ record DestinationChecks(
                 FixCommand.manual(
                     Objects.requireNonNullElse(problem.cure(), "Make that file readable.")))
             .affecting(sourcesOf(name))
-            .covering((_, cause) -> cause.target().equals(RepositoryAccess.PREFIX + name))
+            .covering((_, cause) -> cause.target().equals(Destination.repository(name).toString()))
             .covering((on, cause) -> on == null && cause.problem().equals(problem.code()));
       }
     }
@@ -80,7 +81,7 @@ record DestinationChecks(
       if (copies.stream()
               .noneMatch(copy -> copy.problem() != null || inventory.absences().isWaiting(copy))
           && failures.stream().noneMatch(each -> each.failure().cause().target().equals(to))) {
-        LocalDrive.absent(context, Destination.parse(to))
+        LocalDrive.absent(context, Destinations.parse(to))
             .ifPresent(drive ->
                 found
                     .add(
@@ -89,7 +90,7 @@ record DestinationChecks(
                         to,
                         drive.describe(),
                         FixCommand.manual("Connect and mount its drive." + drive.adviceToAdd()))
-                    .affecting(sourcesOf(drive.place().pool())));
+                    .affecting(sourcesOf(drive.place().name())));
       }
     });
   }
@@ -267,7 +268,7 @@ record DestinationChecks(
     boolean whole =
         vm != null
             && (isBackup(copy)
-                || (Destination.parse(copy.to()).disk() == null
+                || (Destinations.parse(copy.to()).disk() == null
                     && inventory.disksOf(vm).stream()
                         .allMatch(disk ->
                             inventory.replicasOf(disk).stream()
@@ -277,18 +278,20 @@ record DestinationChecks(
   }
 
   private static boolean isBackup(CopyView copy) {
-    return copy.to().startsWith(RepositoryAccess.PREFIX);
+    return Destination.repositoryIn(copy.to()).isPresent();
   }
 
   private FixCommand send(CopyView copy) {
     FixCommand send =
-        isBackup(copy)
-            ? FixCommand.of(BackupOperations.CREATE, "backup create")
-                .operand("what", source(copy))
-                .operand("repository", copy.to().substring(RepositoryAccess.PREFIX.length()))
-            : FixCommand.of(CopyOperations.SEND, "replica send")
-                .operand("what", source(copy))
-                .operand("to", copy.to());
+        Destination.repositoryIn(copy.to())
+            .map(to ->
+                FixCommand.of(BackupOperations.CREATE, "backup create")
+                    .operand("what", source(copy))
+                    .operand("repository", to.name()))
+            .orElseGet(() ->
+                FixCommand.of(CopyOperations.SEND, "replica send")
+                    .operand("what", source(copy))
+                    .operand("to", copy.to()));
     return send.flagIf(ReplicationLapse.affects(copy), "follow");
   }
 
@@ -303,7 +306,7 @@ record DestinationChecks(
     for (RepositoryLock lock : RepositoryLocks.states(context)) {
       String problem = lock.problem();
       if (problem != null) {
-        String to = RepositoryAccess.PREFIX + lock.repository();
+        String to = Destination.repository(lock.repository()).toString();
         Optional<Finding> known = found.reporter(null, FailureCause.of(Step.OBJECT_LOCK).at(to));
         Finding finding =
             found
@@ -339,7 +342,7 @@ record DestinationChecks(
                 .covering((_, cause) ->
                     cause.is(ProblemCode.CORRUPT_IMAGE)
                         && cause.step() == Step.PRUNE
-                        && cause.target().equals(RepositoryAccess.PREFIX + repository)));
+                        && cause.target().equals(Destination.repository(repository).toString())));
   }
 
   /// While a destination is failing, that finding comes first. The loss stays recorded.
@@ -366,14 +369,14 @@ record DestinationChecks(
       earlier.stream()
           .filter(each ->
               each.code == FindingCode.BACKUP_DAMAGED
-                  && to.equals(RepositoryAccess.PREFIX + each.subject))
+                  && to.equals(Destination.repository(each.subject).toString()))
           .forEach(finding::foldInto);
     }
   }
 
   private List<String> sourcesOf(String repository) {
     return inventory.promises().replicas().stream()
-        .filter(copy -> copy.to().equals(RepositoryAccess.PREFIX + repository))
+        .filter(copy -> copy.to().equals(Destination.repository(repository).toString()))
         .flatMap(copy -> inventory.withDependents(ScheduleSubject.disk(copy.disk())).stream())
         .toList();
   }

@@ -13,11 +13,11 @@ import io.varve.engine.model.Schedule;
 import io.varve.engine.model.ScheduleSubject;
 import io.varve.engine.model.ScheduleView;
 import io.varve.engine.recovery.Histories;
+import io.varve.engine.replica.Destination;
 import io.varve.ops.OperationContext;
 import io.varve.ops.copy.ReplicaRetention;
-import io.varve.ops.peer.Destination;
+import io.varve.ops.peer.Destinations;
 import io.varve.ops.pool.SpaceHistory;
-import io.varve.ops.repository.RepositoryAccess;
 import io.varve.ops.repository.RepositoryTarget;
 import java.io.IOException;
 import java.util.LinkedHashMap;
@@ -76,12 +76,12 @@ record HistoryChecks(OperationContext context, Inventory inventory, Findings fou
       }
       Set<Schedule> tooShort = new LinkedHashSet<>();
       for (CopyView copy : localReplicas(schedule.subject())) {
-        Destination to = Destination.parse(copy.to());
+        Destination to = Destinations.parse(copy.to());
         Schedule there = replicas.schedule(replicas.address(copy.disk(), to)).orElse(null);
         if (there == null) {
           // With `--dest-keep all`, the user has accepted it.
           if (!Keep.NONE.equals(schedule.history().destKeep())) {
-            unbounded.computeIfAbsent(to.pool(), _ -> new LinkedHashSet<>()).add(schedule);
+            unbounded.computeIfAbsent(to.name(), _ -> new LinkedHashSet<>()).add(schedule);
           }
         } else if (!there.keep().isNone()
             && schedule.history().offload()
@@ -111,8 +111,7 @@ record HistoryChecks(OperationContext context, Inventory inventory, Findings fou
         .filter(copy ->
             copy.following()
                 && copy.problem() == null
-                && !copy.to().startsWith(RepositoryAccess.PREFIX)
-                && Destination.parse(copy.to()).host() == null
+                && Destinations.parse(copy.to()).isLocalPool()
                 && !found.isUnreadable(Inventory.localReplica(copy))
                 && context
                     .internals()

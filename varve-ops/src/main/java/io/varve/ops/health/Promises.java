@@ -11,6 +11,7 @@ import io.varve.engine.model.PoolView;
 import io.varve.engine.model.ScheduleSubject;
 import io.varve.engine.model.ScheduleView;
 import io.varve.engine.model.VmView;
+import io.varve.engine.replica.Destination;
 import io.varve.engine.view.Internals;
 import io.varve.engine.view.VmDirectory;
 import io.varve.engine.view.VmSchedules;
@@ -19,7 +20,7 @@ import io.varve.ops.Enums;
 import io.varve.ops.OperationContext;
 import io.varve.ops.copy.Absences;
 import io.varve.ops.copy.LocalDrive;
-import io.varve.ops.peer.Destination;
+import io.varve.ops.peer.Destinations;
 import io.varve.ops.recovery.VerificationHandlers;
 import java.util.ArrayList;
 import java.util.List;
@@ -99,13 +100,13 @@ public record Promises(
       OperationContext context, List<PoolView> pools, List<CopyView> replicas) {
     return pools.stream()
         .filter(pool -> pool.problem() != null)
-        .map(pool -> Destination.parse(pool.name()))
+        .map(pool -> Destinations.parse(pool.name()))
         .filter(pool ->
             replicas.stream()
-                    .anyMatch(copy -> Inventory.localReplica(copy).startsWith(pool.pool() + "/"))
+                    .anyMatch(copy -> Inventory.localReplica(copy).startsWith(pool.name() + "/"))
                 && LocalDrive.absent(context, pool).isPresent()
                 && !Absences.hasVmDisks(context, pool))
-        .map(Destination::pool)
+        .map(Destination::name)
         .toList();
   }
 

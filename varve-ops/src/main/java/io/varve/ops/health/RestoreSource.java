@@ -4,8 +4,9 @@ package io.varve.ops.health;
 import io.varve.api.recovery.RestoreOperations;
 import io.varve.engine.DiskAddress;
 import io.varve.engine.model.CopyView;
+import io.varve.engine.replica.Destination;
 import io.varve.ops.Addresses;
-import io.varve.ops.peer.Destination;
+import io.varve.ops.peer.Destinations;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
@@ -52,7 +53,7 @@ record RestoreSource(String destination, Instant time, boolean failing) {
         .sorted(
             Comparator.comparing(RestoreSource::failing)
                 .thenComparing(RestoreSource::time, Comparator.reverseOrder())
-                .thenComparing(each -> Destination.parse(each.destination).isRepository()))
+                .thenComparing(each -> Destinations.parse(each.destination).isRepository()))
         .toList();
   }
 
@@ -69,9 +70,9 @@ record RestoreSource(String destination, Instant time, boolean failing) {
   }
 
   static FixCommand replace(String destination, String vm) {
-    Destination to = Destination.parse(destination);
+    Destination to = Destinations.parse(destination);
     return FixCommand.of(RestoreOperations.RESTORE, "vm restore")
-        .operand("source", new Destination(to.host(), to.port(), to.pool(), vm).toString())
+        .operand("source", to.withDisk(vm).toString())
         .flag("replace");
   }
 
@@ -83,10 +84,10 @@ record RestoreSource(String destination, Instant time, boolean failing) {
     for (int i = 2; inventory.disks().containsKey(pool + "/" + unused); i++) {
       unused = name + "-restored-" + i;
     }
-    Destination to = Destination.parse(destination);
+    Destination to = Destinations.parse(destination);
     String replica = Objects.requireNonNullElse(to.disk(), name);
     return FixCommand.of(RestoreOperations.RESTORE, "vm restore")
-        .operand("source", new Destination(to.host(), to.port(), to.pool(), replica).toString())
+        .operand("source", to.withDisk(replica).toString())
         .option("pool", pool)
         .option("as", unused)
         .flag("disksOnly");

@@ -18,8 +18,8 @@ import io.varve.engine.model.FailureCause.Step;
 import io.varve.engine.model.ScheduleSubject;
 import io.varve.engine.model.ScheduleView;
 import io.varve.engine.recovery.Verifications;
+import io.varve.engine.replica.Destination;
 import io.varve.ops.OperationContext;
-import io.varve.ops.repository.RepositoryAccess;
 import java.time.Duration;
 import java.time.Instant;
 import java.time.ZoneId;
@@ -202,7 +202,7 @@ record ScheduleChecks(OperationContext context, Inventory inventory, Findings fo
 
   private boolean waitsForDrive(VerificationSchedule test) {
     String repository = test.repository();
-    String place = repository == null ? test.pool() : RepositoryAccess.PREFIX + repository;
+    String place = repository == null ? test.pool() : Destination.repository(repository).toString();
     return test.problem() == null
         && inventory.absences().all().stream()
             .anyMatch(each -> !each.waiting().isEmpty() && each.place().toString().equals(place));

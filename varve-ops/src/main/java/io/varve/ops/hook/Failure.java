@@ -6,7 +6,7 @@ import io.varve.api.system.FindingCode;
 import io.varve.engine.integrity.Damage;
 import io.varve.engine.model.FailureCause;
 import io.varve.engine.model.ScheduleSubject;
-import io.varve.ops.repository.RepositoryAccess;
+import io.varve.engine.replica.Destination;
 import java.util.List;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
@@ -40,7 +40,7 @@ public record Failure(
           case VM -> "VM " + item.subject();
           case HOST -> "host " + item.subject();
           case JOB -> "job " + item.subject();
-          case REPOSITORY -> RepositoryAccess.PREFIX + item.subject();
+          case REPOSITORY -> Destination.repository(item.subject()).toString();
           default -> item.subject();
         };
     return new Failure(

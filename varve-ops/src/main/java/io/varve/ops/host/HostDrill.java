@@ -12,11 +12,12 @@ import io.varve.engine.VarveException;
 import io.varve.engine.recovery.Drill;
 import io.varve.engine.recovery.Restores;
 import io.varve.engine.recovery.Verifications;
+import io.varve.engine.replica.Destination;
 import io.varve.ops.Enums;
 import io.varve.ops.Fields;
 import io.varve.ops.OperationContext;
 import io.varve.ops.machine.VmResults;
-import io.varve.ops.peer.Destination;
+import io.varve.ops.peer.Destinations;
 import io.varve.ops.protection.HostSettings;
 import io.varve.ops.recovery.BackupVerification;
 import io.varve.ops.recovery.VerificationHandlers;
@@ -49,8 +50,8 @@ public final class HostDrill {
               "a token that is limited to pools cannot run a drill",
               "Use a token without that limit."));
     }
-    Destination source = Destination.parse(request.source());
-    if (!source.isRepository() && source.host() == null && source.pool().equals(request.pool())) {
+    Destination source = Destinations.parse(request.source());
+    if (source.isLocalPool() && source.name().equals(request.pool())) {
       throw ApiException.usage("a drill does not write to its source", "name another `pool`");
     }
     return new HostDrill(request, context).run();
@@ -124,7 +125,7 @@ public final class HostDrill {
     if (unreadable != null) {
       throw unreadable;
     }
-    Destination place = Destination.parse(source.name());
+    Destination place = Destinations.parse(source.name());
     if (!place.isRepository()) {
       return Restores.Spec.of(source.name(), vm.name(), request.pool())
           .vmId(vm.stored().key())
@@ -132,9 +133,9 @@ public final class HostDrill {
     }
     SelectedBackup backup =
         request.asOf() == null
-            ? SelectedBackup.selectForTest(context, place.pool(), vm.name(), vm.selector())
+            ? SelectedBackup.selectForTest(context, place.name(), vm.name(), vm.selector())
             : SelectedBackup.select(
-                context, place.pool(), vm.name(), vm.selector(), request.asOf());
+                context, place.name(), vm.name(), vm.selector(), request.asOf());
     return Restores.Spec.of(backup.toString(), vm.name(), request.pool());
   }
 

@@ -14,7 +14,7 @@ import io.varve.image.words.ShellWord;
 import io.varve.ops.Addresses;
 import io.varve.ops.OperationContext;
 import io.varve.ops.Problems;
-import io.varve.ops.peer.Destination;
+import io.varve.ops.peer.Destinations;
 import io.varve.ops.protection.HostSettings;
 import java.io.IOException;
 import java.time.Duration;
@@ -276,7 +276,7 @@ record HostRestorePlan(HostSource source, List<Entry> entries, List<String> skip
     Restores.Point point = vm.stored().point();
     HostSettings settings = vm.settings();
     boolean toOriginal = request.toOriginal() && settings != null && settings.isInPlace();
-    boolean replica = !Destination.parse(source.name()).isRepository();
+    boolean replica = !Destinations.parse(source.name()).isRepository();
     return RestoreVm.of(source.name() + "/" + vm.name() + (replica ? "#" + vm.stored().key() : ""))
         // An unfinished restore continues with its snapshot, even if there is a newer one by now.
         .snapshot(unfinished && request.before() == null ? null : vm.selector())

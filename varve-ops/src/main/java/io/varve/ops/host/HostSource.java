@@ -11,11 +11,12 @@ import io.varve.engine.NotFoundException;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.VarveException;
 import io.varve.engine.recovery.Restores;
+import io.varve.engine.replica.Destination;
 import io.varve.engine.replica.ReplicaReader;
 import io.varve.image.words.ShellWord;
 import io.varve.ops.Glob;
 import io.varve.ops.OperationContext;
-import io.varve.ops.peer.Destination;
+import io.varve.ops.peer.Destinations;
 import io.varve.ops.peer.ReplicaLinks;
 import io.varve.ops.protection.HostSettings;
 import io.varve.ops.repository.RepositoryAccess;
@@ -100,7 +101,7 @@ record HostSource(String name, List<Vm> vms, List<String> skipped, List<String> 
   }
 
   static HostSource read(RestoreHost request, OperationContext context) throws IOException {
-    Destination place = Destination.parse(request.source());
+    Destination place = Destinations.parse(request.source());
     if (place.disk() != null) {
       throw ApiException.usage(
           "'%s' names one VM".formatted(request.source()),
@@ -144,7 +145,7 @@ record HostSource(String name, List<Vm> vms, List<String> skipped, List<String> 
 
   private void addBackups(Destination place, RestoreHost request, OperationContext context)
       throws IOException {
-    try (Repository repository = RepositoryAccess.open(context, place.pool(), request.asOf())) {
+    try (Repository repository = RepositoryAccess.open(context, place.name(), request.asOf())) {
       BackupList list = repository.list();
       damage.addAll(list.damage());
       Instant before = request.before();

@@ -1,10 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.ops.peer;
 
+import io.varve.api.ApiException;
 import io.varve.engine.Copies;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.StoreException;
 import io.varve.engine.VarveException;
+import io.varve.engine.replica.Destination;
+import io.varve.engine.replica.Destination.LocalPool;
+import io.varve.engine.replica.Destination.RemotePool;
 import io.varve.engine.replica.ReplicaReader;
 import io.varve.engine.replica.Replicas;
 import io.varve.ops.OperationContext;
@@ -14,6 +18,8 @@ import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
 import java.nio.charset.StandardCharsets;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Supplier;
@@ -25,7 +31,7 @@ public final class PeerLink implements Closeable {
       "ssh -T -o ConnectTimeout=15 -o ServerAliveInterval=15 -o ServerAliveCountMax=4";
   private static final int END_SECONDS = 30;
 
-  private final Destination place;
+  private final RemotePool place;
   private final String remote;
   private final Process process;
   private final Thread errors;
@@ -35,7 +41,7 @@ public final class PeerLink implements Closeable {
   /// The last error line from ssh or the remote command.
   private volatile String complaint = "";
 
-  private PeerLink(Destination place, String remote, Process process) {
+  private PeerLink(RemotePool place, String remote, Process process) {
     this.place = place;
     this.remote = remote;
     this.process = process;
@@ -53,11 +59,11 @@ public final class PeerLink implements Closeable {
   public static Connected toReceiver(
       OperationContext context, Copies copies, Destination place, boolean batch)
       throws IOException {
-    if (place.host() == null) {
-      return new Connected(null, copies.connect(place.pool(), place.disk()));
+    if (place.isLocalPool()) {
+      return new Connected(null, copies.connect(place.name(), place.disk()));
     }
     String ssh = context.environment().getOrDefault("VARVE_SSH", "");
-    PeerLink link = over(ssh, place, place.receiver(), batch);
+    PeerLink link = over(ssh, place, receiver(place), batch);
     return new Connected(link, link.greet(() -> copies.connect(link.in, link.out)));
   }
 
@@ -73,7 +79,7 @@ public final class PeerLink implements Closeable {
         over(
             ssh.isEmpty() ? environment.getOrDefault("VARVE_SSH", "") : ssh,
             place,
-            place.reader() + (originals ? " --originals" : ""),
+            "varve copy serve " + place.name() + (originals ? " --originals" : ""),
             batch);
     return link.greet(() -> replicas.open(link.in, link.out, link));
   }
@@ -96,11 +102,31 @@ public final class PeerLink implements Closeable {
 
   private static PeerLink over(String ssh, Destination place, String remote, boolean batch)
       throws IOException {
+    if (!(place instanceof RemotePool pool)) {
+      throw ApiException.usage(
+          "%s is a backup repository, which cannot be used here".formatted(place), "name a pool");
+    }
     String program = (ssh.isEmpty() ? SSH : ssh) + (batch ? " -o BatchMode=yes" : "");
     PeerLink link =
-        new PeerLink(place, remote, new ProcessBuilder(place.command(program, remote)).start());
+        new PeerLink(pool, remote, new ProcessBuilder(command(pool, program, remote)).start());
     link.errors.start();
     return link;
+  }
+
+  /// The command that the receiving host runs.
+  static String receiver(Destination to) {
+    return "varve disk receive " + new LocalPool(to.name(), to.disk());
+  }
+
+  /// @param ssh the program with options of its own
+  static List<String> command(RemotePool pool, String ssh, String remote) {
+    List<String> command = new ArrayList<>(List.of(ssh.strip().split("\\s+")));
+    if (pool.port() != null) {
+      command.addAll(List.of("-p", pool.port()));
+    }
+    command.add(pool.host().replaceFirst("\\[(.*)\\]$", "$1"));
+    command.add(remote);
+    return command;
   }
 
   private void listen() {
@@ -131,7 +157,7 @@ public final class PeerLink implements Closeable {
         ProblemCode.IO_ERROR,
         "%s: %s".formatted(place.host(), complaint.replaceAll("\\p{Cntrl}", "?")),
         "Check that this command works: %s"
-            .formatted(String.join(" ", place.command("ssh", remote))),
+            .formatted(String.join(" ", command(place, "ssh", remote))),
         e);
   }
 

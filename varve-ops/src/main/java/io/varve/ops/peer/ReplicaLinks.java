@@ -3,6 +3,7 @@ package io.varve.ops.peer;
 
 import io.varve.api.Permission;
 import io.varve.engine.Varve;
+import io.varve.engine.replica.Destination;
 import io.varve.engine.replica.ReplicaReader;
 import io.varve.engine.replica.Replicas;
 import io.varve.engine.view.Internals;
@@ -23,7 +24,7 @@ public final class ReplicaLinks {
   public static ReplicaReader read(OperationContext context, Destination place, boolean batch)
       throws IOException {
     return authorized(place, context).isRepository()
-        ? RepositoryAccess.read(context, place.pool())
+        ? RepositoryAccess.read(context, place.name())
         : read(context.varve(), context.environment(), place, batch);
   }
 
@@ -34,20 +35,20 @@ public final class ReplicaLinks {
       Varve varve, Map<String, String> environment, Destination place, boolean batch)
       throws IOException {
     Replicas replicas = Internals.of(varve).replicas();
-    return place.host() == null
-        ? replicas.openWithMirrors(place.pool())
+    return place.isLocalPool()
+        ? replicas.openWithMirrors(place.name())
         : PeerLink.toReader(replicas, environment, place, false, batch);
   }
 
   public static Destination authorized(Destination to, OperationContext context) {
-    if (to.host() != null) {
+    if (!to.isLocalPool()) {
       Authorization.require(
           context.caller(),
           Permission.ADMINISTER,
           to.isRepository() ? "a backup repository" : "an ssh target");
     } else {
-      Authorization.requirePool(context.caller(), to.pool());
-      context.concerns(to.pool());
+      Authorization.requirePool(context.caller(), to.name());
+      context.concerns(to.name());
     }
     return to;
   }
@@ -56,8 +57,8 @@ public final class ReplicaLinks {
   public static ReplicaReader readOriginals(OperationContext context, Destination place)
       throws IOException {
     Replicas replicas = context.internals().replicas();
-    return authorized(place, context).host() == null
-        ? replicas.openOriginals(place.pool())
+    return authorized(place, context).isLocalPool()
+        ? replicas.openOriginals(place.name())
         : PeerLink.toReader(replicas, context.environment(), place, true, true);
   }
 }

@@ -9,10 +9,11 @@ import io.varve.engine.NotFoundException;
 import io.varve.engine.StoreException;
 import io.varve.engine.VarveException;
 import io.varve.engine.model.PoolView;
+import io.varve.engine.replica.Destination;
 import io.varve.engine.view.Mirrors;
 import io.varve.ops.Addresses;
 import io.varve.ops.OperationContext;
-import io.varve.ops.peer.Destination;
+import io.varve.ops.peer.Destinations;
 import io.varve.ops.repository.RepositoryAccess;
 import java.io.IOException;
 import java.nio.file.FileStore;
@@ -112,9 +113,9 @@ public final class CopyPlacement {
       // The checks report a pool that cannot be read.
       followedPools =
           context.varve().copies().list((_, _) -> {}).stream()
-              .map(copy -> Destination.parse(copy.to()))
-              .filter(to -> to.host() == null && !to.isRepository())
-              .map(Destination::pool)
+              .map(copy -> Destinations.parse(copy.to()))
+              .filter(to -> to.isLocalPool())
+              .map(Destination::name)
               .collect(Collectors.toSet());
     }
     return followedPools;
@@ -143,11 +144,11 @@ public final class CopyPlacement {
     return destinations.computeIfAbsent(
         text,
         _ -> {
-          Destination to = Destination.parse(text);
+          Destination to = Destinations.parse(text);
           if (to.isRepository()) {
-            return ofRepository(to.repository());
+            return ofRepository(Destinations.repository(to));
           }
-          return Optional.ofNullable(to.host() == null ? pools.get(to.pool()) : null)
+          return Optional.ofNullable(to.isLocalPool() ? pools.get(to.name()) : null)
               .flatMap(pool -> ofPath(pool.path().toString()));
         });
   }

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.ops.protection;
 
+import io.varve.engine.replica.Destination;
 import io.varve.ops.OperationContext;
-import io.varve.ops.peer.Destination;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -22,8 +22,8 @@ final class AuthorizedKeys {
   static List<String> lines(OperationContext context, Destination to) throws IOException {
     String line = "restrict,command=\"varve %s %s\" %s";
     return List.of(
-        line.formatted("disk receive", to.pool(), publicKey(context)),
-        line.formatted("copy serve", to.pool(), "PUBLIC-KEY-FOR-RESTORES"));
+        line.formatted("disk receive", to.name(), publicKey(context)),
+        line.formatted("copy serve", to.name(), "PUBLIC-KEY-FOR-RESTORES"));
   }
 
   /// Ssh uses the account's home directory, whatever `HOME` is.

@@ -11,10 +11,11 @@ import io.varve.engine.model.AwayLimits;
 import io.varve.engine.model.HistoryPolicy;
 import io.varve.engine.model.Keep;
 import io.varve.engine.model.ScheduleSubject;
+import io.varve.engine.replica.Destination;
 import io.varve.ops.OperationContext;
 import io.varve.ops.copy.LocalDrive;
 import io.varve.ops.copy.ReplicaRetention;
-import io.varve.ops.peer.Destination;
+import io.varve.ops.peer.Destinations;
 import io.varve.ops.repository.RepositoryAccess;
 import io.varve.ops.repository.RepositoryTarget;
 import io.varve.ops.schedule.ScheduleHandlers;
@@ -65,7 +66,7 @@ record HistorySteps(
       return new Division(policy, null);
     }
     for (String to : destinations) {
-      for (Keep rule : destKeep == null ? ownRules(Destination.parse(to)) : List.of(destKeep)) {
+      for (Keep rule : destKeep == null ? ownRules(Destinations.parse(to)) : List.of(destKeep)) {
         if (!rule.isNone() && !rule.covers(keep)) {
           throw ProtectionPlan.failure(
               "VM '%s' can keep only its newest %d snapshots, and the rule %s at %s would not keep the rest of %s"
@@ -116,7 +117,7 @@ record HistorySteps(
           : List.of(Objects.requireNonNullElse(history.getLast().manifest().keep(), Keep.NONE));
     }
     ReplicaRetention replicas = replicas();
-    return to.host() != null
+    return !to.isLocalPool()
         ? List.of()
         : disks.stream().map(disk -> replicas.rule(replicas.address(disk, to))).distinct().toList();
   }
@@ -128,7 +129,8 @@ record HistorySteps(
     if (id == null) {
       return List.of();
     }
-    try (Repository repository = RepositoryAccess.open(context, to.repository(), null)) {
+    try (Repository repository =
+        RepositoryAccess.open(context, Destinations.repository(to), null)) {
       return repository.list().of(id);
     }
   }
@@ -137,7 +139,7 @@ record HistorySteps(
   void add(Keep keep, Division division) throws IOException {
     Keep destKeep = division.policy.destKeep();
     for (String each : destinations) {
-      Destination to = Destination.parse(each);
+      Destination to = Destinations.parse(each);
       if (isAway(to)) {
         String text =
             destKeep == null
@@ -146,7 +148,7 @@ record HistorySteps(
         plan.attempt(ProtectionPart.RETENTION, text, () -> text);
       } else if (destKeep != null) {
         String text =
-            (isBackupHost(to) ? "print the command that makes %s keep %s" : "%s keeps %s")
+            (to.isRemotePool() ? "print the command that makes %s keep %s" : "%s keeps %s")
                 .formatted(to, words(destKeep));
         // A backup takes its rule from the VM's schedule.
         plan.attempt(
@@ -155,7 +157,7 @@ record HistorySteps(
             () -> to.isRepository() ? text : set(to, destKeep, text));
       } else if (division.shortenedTo != null) {
         String text =
-            isBackupHost(to)
+            to.isRemotePool()
                 ? "%s must keep at least %s; it keeps everything unless it has a schedule"
                     .formatted(to, keep.words())
                 : "%s keeps %s"
@@ -164,7 +166,7 @@ record HistorySteps(
       } else if (!to.isRepository()) {
         Keep own = ownRules(to).stream().findFirst().orElse(Keep.NONE);
         String text =
-            isBackupHost(to)
+            to.isRemotePool()
                 ? "%s keeps everything unless it has a schedule".formatted(to)
                 : "%s keeps %s%s"
                     .formatted(to, words(own), own.isNone() ? "; --dest-keep sets a limit" : "");
@@ -184,10 +186,6 @@ record HistorySteps(
     }
   }
 
-  private static boolean isBackupHost(Destination to) {
-    return to.host() != null && !to.isRepository();
-  }
-
   private static String words(Keep rule) {
     return rule.isNone() ? "everything" : rule.words();
   }
@@ -202,7 +200,7 @@ record HistorySteps(
         throw ProtectionPlan.failure("%s has no replica in %s yet".formatted(disk, to), "");
       }
       String replica = replicas.address(disk, to);
-      if (isBackupHost(to)) {
+      if (to.isRemotePool()) {
         commands.add("varve schedule set %s --keep %s".formatted(replica, rule));
       } else if (!rule.isNone() || !replicas.rule(replica).isNone()) {
         ScheduleHandlers.set(
@@ -217,10 +215,10 @@ record HistorySteps(
             context);
       }
     }
-    if (commands.isEmpty()) {
+    if (commands.isEmpty() || !(to instanceof Destination.RemotePool remote)) {
       return text;
     }
-    plan.notes.add("on %s, run: %s".formatted(to.host(), String.join(" && ", commands)));
+    plan.notes.add("on %s, run: %s".formatted(remote.host(), String.join(" && ", commands)));
     return "%s needs the command below, and its own upkeep timer".formatted(to);
   }
 }

@@ -16,6 +16,7 @@ import io.varve.engine.StoreException;
 import io.varve.engine.VarveException;
 import io.varve.engine.model.AwayLimits;
 import io.varve.engine.model.TimeSpan;
+import io.varve.engine.replica.Destination;
 import io.varve.ops.ByteSize;
 import io.varve.ops.CopyKind;
 import io.varve.ops.OperationContext;
@@ -23,7 +24,7 @@ import io.varve.ops.Problems;
 import io.varve.ops.copy.Absences;
 import io.varve.ops.copy.CopyHandlers;
 import io.varve.ops.copy.LocalDrive;
-import io.varve.ops.peer.Destination;
+import io.varve.ops.peer.Destinations;
 import io.varve.ops.peer.PeerLink;
 import io.varve.ops.peer.ReplicaLinks;
 import io.varve.ops.repository.RepositoryAccess;
@@ -50,7 +51,7 @@ record ReplicaSteps(
     }
     return requested.equals(NONE)
         ? List.of()
-        : requested.stream().map(to -> Destination.parse(to).toString()).distinct().toList();
+        : requested.stream().map(to -> Destinations.parse(to).toString()).distinct().toList();
   }
 
   /// @param requested empty to keep the current destinations
@@ -60,11 +61,11 @@ record ReplicaSteps(
     Set<String> absent = new HashSet<>();
     for (String to : wanted) {
       if (!current.contains(to)) {
-        check(Destination.parse(to));
+        check(Destinations.parse(to));
       }
       plan.attempt(
           ProtectionPart.REPLICA,
-          (isAway(Destination.parse(to))
+          (isAway(Destinations.parse(to))
                       ? "%s to %s in every upkeep once it is back"
                       : "%s to %s now, and in every upkeep")
                   .formatted(CopyKind.at(to).verb(), to)
@@ -77,7 +78,7 @@ record ReplicaSteps(
             } catch (StoreException e) {
               Absences.Entry entry =
                   e.code() == ProblemCode.DESTINATION_AWAY
-                      ? Absences.read(context).at(Destination.parse(to)).orElse(null)
+                      ? Absences.read(context).at(Destinations.parse(to)).orElse(null)
                       : null;
               if (entry == null || !entry.isExcused()) {
                 throw e;
@@ -118,7 +119,7 @@ record ReplicaSteps(
             String what = ProtectionRecords.subject(plan.vm());
             Copies copies = context.varve().copies();
             // The steps of upkeep before the first transfer must know that it may be away.
-            if (copies.follow(what, to, true) && isAway(Destination.parse(to))) {
+            if (copies.follow(what, to, true) && isAway(Destinations.parse(to))) {
               for (String disk : copies.disks(what)) {
                 copies.failed(
                     DiskAddress.parseDisk(disk), to, to + " is away", ProblemCode.DESTINATION_AWAY);
@@ -140,13 +141,13 @@ record ReplicaSteps(
   private void check(Destination to) throws IOException {
     if (ReplicaLinks.authorized(to, context).isRepository()) {
       if (isAway(to)) {
-        RepositoryAccess.writable(context, to.repository());
+        RepositoryAccess.writable(context, Destinations.repository(to));
       } else {
-        RepositoryAccess.requireWritable(context, to.repository());
+        RepositoryAccess.requireWritable(context, Destinations.repository(to));
       }
       return;
     }
-    if ((to.disk() != null && disks > 1) || (to.host() == null && pools.contains(to.pool()))) {
+    if ((to.disk() != null && disks > 1) || (to.isLocalPool() && pools.contains(to.name()))) {
       throw ApiException.usage(
           "`to` must name a pool other than the VM's own, and not '%s'".formatted(to),
           "write POOL, HOST:POOL, USER@HOST:POOL or repo::NAME");
@@ -154,7 +155,7 @@ record ReplicaSteps(
     if (isAway(to)) {
       return;
     }
-    List<String> keys = to.host() == null ? List.of() : AuthorizedKeys.lines(context, to);
+    List<String> keys = to.isLocalPool() ? List.of() : AuthorizedKeys.lines(context, to);
     try {
       PeerLink.Connected connected =
           PeerLink.toReceiver(context, context.varve().copies(), to, true);
@@ -165,7 +166,7 @@ record ReplicaSteps(
         }
       }
     } catch (VarveException e) {
-      if (keys.isEmpty() || e instanceof CancelledException) {
+      if (!(to instanceof Destination.RemotePool remote) || e instanceof CancelledException) {
         throw e;
       }
       throw new ApiException(
@@ -175,7 +176,7 @@ record ReplicaSteps(
               "cannot replicate to %s: %s".formatted(to, e.reason()),
               ("Connect once with ssh to accept the host key, check that the pool exists there, and"
                       + " add these lines to ~/.ssh/authorized_keys of %s:%n%s")
-                  .formatted(to.host(), String.join("\n", keys))),
+                  .formatted(remote.host(), String.join("\n", keys))),
           e);
     }
   }

@@ -11,12 +11,13 @@ import io.varve.engine.model.Cadence;
 import io.varve.engine.model.Count;
 import io.varve.engine.model.HistoryPolicy;
 import io.varve.engine.model.Keep;
+import io.varve.engine.replica.Destination;
 import io.varve.engine.view.VmSchedules;
 import io.varve.ops.OperationContext;
 import io.varve.ops.Problems;
 import io.varve.ops.copy.LocalDrive;
 import io.varve.ops.copy.ReplicaRetention;
-import io.varve.ops.peer.Destination;
+import io.varve.ops.peer.Destinations;
 import io.varve.ops.schedule.RetentionTimeline;
 import java.io.IOException;
 import java.time.Duration;
@@ -52,7 +53,7 @@ record RetentionEffects(
               .formatted(destKeep.words(), keep.words(), destKeep.union(keep)));
     }
     for (String each : destinations) {
-      Destination to = Destination.parse(each);
+      Destination to = Destinations.parse(each);
       boolean isNew = !before.to().contains(each);
       if (history.away().of(each).isPresent() && LocalDrive.absent(context, to).isPresent()) {
         if (destKeep != null
@@ -65,7 +66,7 @@ record RetentionEffects(
           add(new RetentionEffect(each, destKeep.toString(), 0, null, null, text));
         }
       } else if (!to.isRepository()) {
-        if (to.host() == null) {
+        if (to.isLocalPool()) {
           replica(to, keep, destKeep);
         }
       } else if (destKeep == null
@@ -139,7 +140,7 @@ record RetentionEffects(
           to,
           own,
           "varve backup create vm:%s %s --keep %s"
-              .formatted(plan.vm(), to.repository(), own.union(keep)));
+              .formatted(plan.vm(), Destinations.repository(to), own.union(keep)));
     }
   }
 

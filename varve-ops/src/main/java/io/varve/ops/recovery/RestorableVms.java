@@ -6,12 +6,13 @@ import io.varve.api.recovery.RestorableSnapshot;
 import io.varve.api.recovery.RestorableVm;
 import io.varve.engine.model.PoolKind;
 import io.varve.engine.model.PoolView;
+import io.varve.engine.replica.Destination;
 import io.varve.engine.replica.ReplicaDisk;
 import io.varve.engine.replica.ReplicaInventory;
 import io.varve.engine.replica.ReplicaReader;
 import io.varve.engine.replica.ReplicaSnapshot;
 import io.varve.ops.OperationContext;
-import io.varve.ops.peer.Destination;
+import io.varve.ops.peer.Destinations;
 import io.varve.ops.peer.ReplicaLinks;
 import java.io.IOException;
 import java.util.ArrayList;
@@ -38,8 +39,8 @@ final class RestorableVms {
                 .toList();
     List<RestorableVm> vms = new ArrayList<>();
     for (String source : sources) {
-      Destination given = Destination.parse(source);
-      Destination pool = new Destination(given.host(), given.port(), given.pool(), null);
+      Destination given = Destinations.parse(source);
+      Destination pool = given.withoutDisk();
       try (ReplicaReader reader = ReplicaLinks.read(context, pool, true)) {
         vms.addAll(of(pool.toString(), reader.list()));
       }

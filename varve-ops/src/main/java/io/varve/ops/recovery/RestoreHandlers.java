@@ -15,11 +15,12 @@ import io.varve.engine.NotFoundException;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.recovery.Restores;
 import io.varve.engine.recovery.Restores.Mode;
+import io.varve.engine.replica.Destination;
 import io.varve.engine.replica.ReplicaReader;
 import io.varve.ops.Handlers;
 import io.varve.ops.OperationContext;
 import io.varve.ops.machine.VmResults;
-import io.varve.ops.peer.Destination;
+import io.varve.ops.peer.Destinations;
 import io.varve.ops.peer.ReplicaLinks;
 import io.varve.ops.repository.SelectedBackup;
 import java.io.Closeable;
@@ -57,7 +58,7 @@ public final class RestoreHandlers {
       RestoreVm request, OperationContext context, UnaryOperator<Restores.Spec> amend)
       throws IOException {
     List<String> parts = List.of(request.source().split("#", 2));
-    Destination source = Destination.parse(parts.getFirst());
+    Destination source = Destinations.parse(parts.getFirst());
     String vm = source.disk();
     if (vm == null) {
       throw ApiException.usage(
@@ -87,8 +88,8 @@ public final class RestoreHandlers {
     Restores.Spec requested =
         Restores.Spec.of(
                 source.isRepository()
-                    ? backup(request, source.pool(), vm, pool, context).toString()
-                    : new Destination(source.host(), source.port(), source.pool(), null).toString(),
+                    ? backup(request, source.name(), vm, pool, context).toString()
+                    : source.withoutDisk().toString(),
                 vm,
                 pool)
             .snapshot(source.isRepository() ? null : request.snapshot())
@@ -290,11 +291,11 @@ public final class RestoreHandlers {
       if (spec.target() == Restores.Target.ORIGINAL_IMAGES
           && spec.source().equals(spec.pool())
           && context.internals().mirrors().settings(spec.name()).isPresent()) {
-        return ReplicaLinks.readOriginals(context, Destination.parse(spec.source()));
+        return ReplicaLinks.readOriginals(context, Destinations.parse(spec.source()));
       }
       // A live restore reconnects while nobody watches.
       return ReplicaLinks.read(
-          context, Destination.parse(spec.source()), !interactive || spec.mode() == Mode.LIVE);
+          context, Destinations.parse(spec.source()), !interactive || spec.mode() == Mode.LIVE);
     }
 
     @Override

@@ -11,7 +11,6 @@ import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
 import io.varve.engine.replica.ReplicaReader;
 import io.varve.engine.replica.ReplicaState;
-import io.varve.ops.CopyKind;
 import io.varve.ops.OperationContext;
 import io.varve.ops.auth.Authorization;
 import java.io.IOException;
@@ -26,9 +25,6 @@ import org.jspecify.annotations.Nullable;
 
 /// Opens the repositories of a request's home.
 public final class RepositoryAccess {
-  /// Precedes the name of a repository where a pool could stand.
-  public static final String PREFIX = CopyKind.REPOSITORY_PREFIX;
-
   private RepositoryAccess() {}
 
   public static Repositories of(OperationContext context) {

@@ -13,6 +13,7 @@ import io.varve.engine.model.Keep;
 import io.varve.engine.model.Schedule;
 import io.varve.engine.model.ScheduleSubject;
 import io.varve.engine.replica.BackupTarget;
+import io.varve.engine.replica.Destination;
 import io.varve.ops.OperationContext;
 import java.io.IOException;
 import java.time.ZoneId;
@@ -56,7 +57,7 @@ public final class RepositoryTarget implements BackupTarget, AutoCloseable {
     Long rate = options.rate;
     this.context = context;
     this.options = options;
-    this.label = RepositoryAccess.PREFIX + name;
+    this.label = Destination.repository(name).toString();
     this.entry = rate == null ? stored : stored.with(stored.settings().withRate(rate));
     this.repository = RepositoryAccess.connect(context, entry, true);
   }

@@ -5,6 +5,7 @@ import io.varve.backup.Backup;
 import io.varve.backup.Repository;
 import io.varve.engine.NotFoundException;
 import io.varve.engine.ProblemCode;
+import io.varve.engine.replica.Destination;
 import io.varve.engine.replica.Namesakes;
 import io.varve.engine.replica.ReplicaReader;
 import io.varve.ops.OperationContext;
@@ -22,7 +23,7 @@ import org.jspecify.annotations.Nullable;
 ///
 /// @param asOf null for the repository's own setting
 public record SelectedBackup(String repository, String id, @Nullable Instant asOf) {
-  private static final Pattern TEXT = Pattern.compile("repo::([^?]+)\\?id=(\\w+)(?:&as-of=(.+))?");
+  private static final Pattern TEXT = Pattern.compile("([^?]+)\\?id=(\\w+)(?:&as-of=(.+))?");
 
   /// Warns if another VM's domain has taken the name.
   ///
@@ -45,7 +46,7 @@ public record SelectedBackup(String repository, String id, @Nullable Instant asO
       Namesakes.of(
               all,
               all.list(),
-              RepositoryAccess.PREFIX + repository,
+              Destination.repository(repository).toString(),
               name,
               selected.getFirst().manifest().source())
           .forEach(context::warn);
@@ -69,8 +70,9 @@ public record SelectedBackup(String repository, String id, @Nullable Instant asO
   public static @Nullable SelectedBackup parse(String source) {
     Matcher parts = TEXT.matcher(source);
     return parts.matches()
+            && Destination.read(parts.group(1)).orElse(null) instanceof Destination.Repository from
         ? new SelectedBackup(
-            parts.group(1),
+            from.name(),
             parts.group(2),
             parts.group(3) == null ? null : Instant.parse(parts.group(3)))
         : null;
@@ -98,8 +100,7 @@ public record SelectedBackup(String repository, String id, @Nullable Instant asO
 
   @Override
   public String toString() {
-    return RepositoryAccess.PREFIX
-        + repository
+    return Destination.repository(repository)
         + "?id="
         + id
         + (asOf == null ? "" : "&as-of=" + asOf);

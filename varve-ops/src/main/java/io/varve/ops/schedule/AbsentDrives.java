@@ -5,11 +5,11 @@ import io.varve.engine.Names;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.model.FailureCause;
 import io.varve.engine.model.UpkeepEvent;
+import io.varve.engine.replica.Destination;
 import io.varve.ops.OperationContext;
 import io.varve.ops.copy.Absences;
 import io.varve.ops.copy.LocalDrive;
-import io.varve.ops.peer.Destination;
-import io.varve.ops.repository.RepositoryAccess;
+import io.varve.ops.peer.Destinations;
 import java.time.temporal.ChronoUnit;
 import java.util.HashMap;
 import java.util.List;
@@ -39,7 +39,7 @@ final class AbsentDrives {
 
   Optional<Absent> explain(String subject, FailureCause cause) {
     if (cause.is(ProblemCode.DESTINATION_AWAY)) {
-      return judge(Destination.parse(cause.target()).withoutDisk());
+      return judge(Destinations.parse(cause.target()).withoutDisk());
     }
     boolean concernsStorage =
         cause.step() != FailureCause.Step.REPLICATION
@@ -53,14 +53,14 @@ final class AbsentDrives {
   /// @param subject a pool, a disk or a snapshot in it, a repository, or any other text
   Optional<Absent> named(String subject) {
     String name = subject.replaceFirst("/.*", "");
-    String repository = name.replaceFirst("^" + RepositoryAccess.PREFIX, "");
+    String repository = Destination.repositoryIn(name).map(Destination::name).orElse(name);
     if (!Names.isValid(repository)) {
       return Optional.empty();
     }
     Destination place =
         context.internals().poolNames().contains(name)
-            ? Destination.parse(name)
-            : Destination.ofRepository(repository);
+            ? Destinations.parse(name)
+            : Destinations.ofRepository(repository);
     return LocalDrive.absent(context, place).flatMap(_ -> judge(place));
   }
 

@@ -12,6 +12,7 @@ import io.varve.engine.model.PoolView;
 import io.varve.engine.model.UpkeepEvent;
 import io.varve.engine.model.VmView;
 import io.varve.engine.recovery.Verifications;
+import io.varve.engine.replica.Destination;
 import io.varve.engine.replica.Replicas;
 import io.varve.engine.view.Internals;
 import io.varve.engine.view.VmSchedules;
@@ -21,7 +22,7 @@ import io.varve.ops.Problems;
 import io.varve.ops.copy.FollowedReplication;
 import io.varve.ops.hook.Failure;
 import io.varve.ops.job.FreedSpace;
-import io.varve.ops.peer.Destination;
+import io.varve.ops.peer.Destinations;
 import io.varve.ops.recovery.BackupVerification;
 import io.varve.ops.repository.RepositoryAccess;
 import io.varve.ops.repository.RepositoryLocks;
@@ -321,7 +322,7 @@ final class UpkeepWork implements AutoCloseable {
 
   /// It has the lane of the repository's backups, which therefore wait for it and it for them.
   private Task pruning(String repository) {
-    String to = Destination.ofRepository(repository).toString();
+    String to = Destinations.ofRepository(repository).toString();
     return new Task(
         to,
         Kind.MAINTENANCE,
@@ -364,7 +365,7 @@ final class UpkeepWork implements AutoCloseable {
     } catch (CancelledException e) {
       throw e;
     } catch (VarveException e) {
-      String to = RepositoryAccess.PREFIX + repository;
+      String to = Destination.repository(repository).toString();
       log.failed(
           to,
           FailureCause.of(FailureCause.Step.OBJECT_LOCK, e.code()).at(to),
@@ -428,7 +429,9 @@ final class UpkeepWork implements AutoCloseable {
   /// The test of a VM waits for its first transfers, because it may need their result.
   private boolean isReady(Verifications.Spec test) {
     if (log.skipsAbsent(
-        test.repository() == null ? test.pool() : RepositoryAccess.PREFIX + test.repository())) {
+        test.repository() == null
+            ? test.pool()
+            : Destination.repository(test.repository()).toString())) {
       return false;
     }
     Predicate<Task> initial = task -> task.kind() == Kind.INITIAL_TRANSFER;

@@ -10,10 +10,11 @@ import io.varve.engine.integrity.ScrubResult;
 import io.varve.engine.integrity.ScrubSpec;
 import io.varve.engine.model.FailureCause;
 import io.varve.engine.model.ScheduleSubject;
+import io.varve.engine.replica.Destination;
 import io.varve.ops.Addresses;
 import io.varve.ops.OperationContext;
 import io.varve.ops.hook.Failure;
-import io.varve.ops.peer.Destination;
+import io.varve.ops.peer.Destinations;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
@@ -106,10 +107,10 @@ final class PoolScrubber {
   private List<Destination> replicas() {
     return context.varve().copies().list((_, why) -> context.warn(why.reason())).stream()
         .filter(copy -> Addresses.pool(copy.disk()).equals(spec.pool()))
-        .map(copy -> Destination.parse(copy.to()))
-        .map(to -> new Destination(to.host(), to.port(), to.pool(), null))
+        .map(copy -> Destinations.parse(copy.to()))
+        .map(to -> to.withoutDisk())
         .distinct()
-        .sorted(Comparator.comparing(to -> to.host() != null))
+        .sorted(Comparator.comparing(to -> !to.isLocalPool()))
         .toList();
   }
 

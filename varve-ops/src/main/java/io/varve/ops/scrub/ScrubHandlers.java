@@ -20,12 +20,13 @@ import io.varve.engine.model.FailureCause;
 import io.varve.engine.model.PoolKind;
 import io.varve.engine.model.PoolView;
 import io.varve.engine.model.TimeSpan;
+import io.varve.engine.replica.Destination;
 import io.varve.ops.ByteSize;
 import io.varve.ops.Handlers;
 import io.varve.ops.OperationContext;
 import io.varve.ops.hook.Failure;
 import io.varve.ops.hook.Notifier;
-import io.varve.ops.peer.Destination;
+import io.varve.ops.peer.Destinations;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
@@ -75,7 +76,7 @@ public final class ScrubHandlers {
           "`trustSource` needs `pool` and `from`",
           "name the pools of the replicas and of their source");
     }
-    Destination from = request.from() == null ? null : Destination.parse(request.from());
+    Destination from = request.from() == null ? null : Destinations.parse(request.from());
     long rate = rate(request.rate());
     List<PoolScrub> results = new ArrayList<>();
     List<Failure> failures = new ArrayList<>();

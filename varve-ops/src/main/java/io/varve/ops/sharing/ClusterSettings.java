@@ -11,6 +11,7 @@ import io.varve.api.sharing.SyncedSettings;
 import io.varve.engine.CancelledException;
 import io.varve.engine.Copies;
 import io.varve.engine.VarveException;
+import io.varve.engine.replica.Destination;
 import io.varve.ops.Addresses;
 import io.varve.ops.CopyKind;
 import io.varve.ops.Handler;
@@ -24,7 +25,7 @@ import io.varve.ops.failover.ClusterHealth;
 import io.varve.ops.hook.HookCoverage;
 import io.varve.ops.json.ApiJson;
 import io.varve.ops.json.RecordFields;
-import io.varve.ops.peer.Destination;
+import io.varve.ops.peer.Destinations;
 import io.varve.ops.peer.PeerLink;
 import io.varve.ops.repository.RepositoryAccess;
 import java.io.IOException;
@@ -161,9 +162,9 @@ public final class ClusterSettings {
   /// Why this host cannot replicate to a destination. It connects, and sends nothing.
   static Optional<Problem> obstacle(OperationContext context, String to) {
     try {
-      Destination place = Destination.parse(to);
+      Destination place = Destinations.parse(to);
       if (place.isRepository()) {
-        RepositoryAccess.requireWritable(context, place.repository());
+        RepositoryAccess.requireWritable(context, Destinations.repository(place));
       } else {
         PeerLink.Connected peer =
             PeerLink.toReceiver(context, context.varve().copies(), place, true);

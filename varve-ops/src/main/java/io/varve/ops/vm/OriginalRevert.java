@@ -13,10 +13,10 @@ import io.varve.engine.DiskAddress;
 import io.varve.engine.NotFoundException;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.model.VmView;
+import io.varve.engine.replica.Destination;
 import io.varve.ops.OperationContext;
 import io.varve.ops.Stopwatch;
 import io.varve.ops.machine.VmResults;
-import io.varve.ops.peer.Destination;
 import io.varve.ops.recovery.RestoreHandlers;
 import java.io.IOException;
 import java.util.List;
@@ -72,7 +72,7 @@ final class OriginalRevert {
     if (copy != null) {
       Destination from = copy.from();
       restore
-          .source(new Destination(from.host(), from.port(), from.pool(), vm.name()).toString())
+          .source(from.withDisk(vm.name()).toString())
           .snapshot(
               from.isRepository()
                   ? request.snapshot()

@@ -13,12 +13,12 @@ import io.varve.engine.model.ExcludedDisk;
 import io.varve.engine.model.VmStatus;
 import io.varve.engine.model.VmView;
 import io.varve.engine.recovery.Histories;
+import io.varve.engine.replica.Destination;
 import io.varve.engine.replica.ReplicaReader;
 import io.varve.engine.replica.ReplicaState;
 import io.varve.ops.OperationContext;
 import io.varve.ops.Problems;
 import io.varve.ops.machine.VmResults;
-import io.varve.ops.peer.Destination;
 import io.varve.ops.peer.ReplicaLinks;
 import io.varve.ops.repository.RepositoryAccess;
 import java.io.IOException;
@@ -150,7 +150,7 @@ record StateFetch(OperationContext context, RevertVm request, VmView vm, Timelin
     String name;
     try (ReplicaReader reader =
         from.isRepository()
-            ? RepositoryAccess.readState(context, from.pool(), copy.state().id())
+            ? RepositoryAccess.readState(context, from.name(), copy.state().id())
             : ReplicaLinks.read(context, from, true)) {
       name =
           context

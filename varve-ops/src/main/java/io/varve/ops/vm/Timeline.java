@@ -14,6 +14,7 @@ import io.varve.engine.VarveException;
 import io.varve.engine.model.CopyView;
 import io.varve.engine.model.VmView;
 import io.varve.engine.recovery.Histories;
+import io.varve.engine.replica.Destination;
 import io.varve.engine.replica.ReplicaInventory;
 import io.varve.engine.replica.ReplicaReader;
 import io.varve.engine.replica.ReplicaState;
@@ -21,7 +22,7 @@ import io.varve.image.words.ShellWord;
 import io.varve.ops.OperationContext;
 import io.varve.ops.Problems;
 import io.varve.ops.machine.VmResults;
-import io.varve.ops.peer.Destination;
+import io.varve.ops.peer.Destinations;
 import io.varve.ops.peer.ReplicaLinks;
 import java.io.IOException;
 import java.util.ArrayList;
@@ -74,8 +75,8 @@ final class Timeline {
   }
 
   private static Destination place(String text) {
-    Destination to = Destination.parse(text);
-    return new Destination(to.host(), to.port(), to.pool(), null);
+    Destination to = Destinations.parse(text);
+    return to.withoutDisk();
   }
 
   /// Nearest first, each with whether this home follows it.
@@ -83,7 +84,7 @@ final class Timeline {
     Map<Destination, Boolean> all =
         new TreeMap<>(
             Comparator.comparing(Destination::isRepository)
-                .thenComparing(to -> to.host() != null)
+                .thenComparing(to -> !to.isLocalPool())
                 .thenComparing(Destination::toString));
     List<String> disks = VmResults.disksInPools(vm);
     // An unreadable pool is reported as a destination, or as a problem of the VM.
@@ -96,7 +97,7 @@ final class Timeline {
   }
 
   private void tryToRead(Destination from, boolean followed) {
-    boolean ssh = from.host() != null && !from.isRepository();
+    boolean ssh = from.isRemotePool();
     if (ssh && !followed) {
       // A pool is not trusted with a host to connect to.
       sources.add(

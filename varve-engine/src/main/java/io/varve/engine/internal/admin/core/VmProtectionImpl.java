@@ -20,6 +20,7 @@ import io.varve.engine.internal.store.pool.HiddenPools;
 import io.varve.engine.internal.store.pool.PoolDirectory;
 import io.varve.engine.internal.store.tree.ResolvedDisk;
 import io.varve.engine.model.ScheduleSubject;
+import io.varve.engine.replica.Destination;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
@@ -60,7 +61,7 @@ public final class VmProtectionImpl implements VmProtection {
     disks.forEach(disk -> replicas(disk).forEach(row -> destinations.add(row.destination())));
     for (String to : destinations) {
       parts.add(
-          (to.startsWith("repo::") ? "backups to " : "replication to ")
+          (Destination.repositoryIn(to).isPresent() ? "backups to " : "replication to ")
               + (HiddenPools.hides(context, to) ? HiddenPools.PLACEHOLDER : to));
     }
     if (!bootTests.subjectsOf(vm).isEmpty()) {
