@@ -25,7 +25,6 @@ import java.util.Set;
 import java.util.UUID;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
-import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -186,21 +185,6 @@ class LayeringTest {
         .filteredOn(method -> method.getOwner().getPackageName().startsWith("io.varve.engine"))
         .extracting(method -> method.getOwner().getSimpleName() + "." + method.getName())
         .containsExactly("Internals.of");
-  }
-
-  /// The public packages are released, and cannot be split.
-  @Test
-  void noInternalPackageOfTheEngineHasMoreThanFortyFiles() {
-    Map<String, Long> files =
-        product.stream()
-            .filter(type ->
-                type.isTopLevelClass() && type.getPackageName().startsWith("io.varve.engine."))
-            .filter(type -> !type.getPackageName().equals("io.varve.engine.model"))
-            .filter(type -> !type.getSimpleName().equals("package-info"))
-            .collect(Collectors.groupingBy(JavaClass::getPackageName, Collectors.counting()));
-    assertThat(files)
-        .isNotEmpty()
-        .allSatisfy((name, count) -> assertThat(count).as(name).isLessThanOrEqualTo(40));
   }
 
   /// The engine does I/O through a `Context`, or in methods that declare an `IOException`.

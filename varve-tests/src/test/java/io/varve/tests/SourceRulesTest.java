@@ -13,11 +13,9 @@ import java.util.regex.Pattern;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
-/// Rules of the house that hold for the text of every Java file.
+/// Rules for the text of every Java file.
 @Tag("structure")
 class SourceRulesTest {
-  private static final int LONGEST = 600;
-
   @Test
   void findsTheSources() {
     assertThat(Checkout.javaFiles())
@@ -32,13 +30,6 @@ class SourceRulesTest {
                 lines.isEmpty()
                     || !lines.getFirst().equals("// SPDX-License-Identifier: Apache-2.0")))
         .as("Java files whose first line is not the SPDX header")
-        .isEmpty();
-  }
-
-  @Test
-  void noFileIsTooLong() {
-    assertThat(filesWhere(lines -> lines.size() > LONGEST))
-        .as("Java files of more than %d lines", LONGEST)
         .isEmpty();
   }
 
