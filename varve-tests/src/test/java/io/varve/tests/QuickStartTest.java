@@ -120,8 +120,8 @@ class QuickStartTest {
   @Test
   @Tag("slow")
   void theProgramsForSingleDisksRunAsTheyArePrinted() throws IOException {
-    assertThat(printedProgram("docs/java.md", 1, "Disk.java")).isEqualTo("first\n");
-    assertThat(printedProgram("docs/java.md", 4, "Serve.java")).isEqualTo("first\n");
+    assertThat(printedProgram("docs/java.md", 2, "Disk.java")).isEqualTo("first\n");
+    assertThat(printedProgram("docs/java.md", 5, "Serve.java")).isEqualTo("first\n");
   }
 
   @Test
@@ -134,7 +134,7 @@ class QuickStartTest {
   @Test
   @Tag("slow")
   void theProgramForPlatformsRunsAsItIsPrinted() throws IOException {
-    List<String> options = printedProgram("docs/java.md", 2, "Cloud.java").lines().toList();
+    List<String> options = printedProgram("docs/java.md", 3, "Cloud.java").lines().toList();
     assertThat(options).hasSize(2).doesNotHaveDuplicates();
     Path home = folder.resolve("home");
     try (Varve varve = Varve.open(EngineConfig.of(home, SqliteCatalog.ofHome(home)))) {
@@ -149,7 +149,7 @@ class QuickStartTest {
 
   @Test
   void theCallInThePlaceOfQemuImgRunsAsItIsPrinted() throws IOException {
-    assertThat(printedProgram("docs/java.md", 3, "Cloud.java"))
+    assertThat(printedProgram("docs/java.md", 4, "Cloud.java"))
         .contains("\"virtual-size\": 10737418240", "\"format\": \"qcow2\"");
   }
 
