@@ -36,9 +36,4 @@ public record AuditRecord(
       return problem == null ? SUCCEEDED : problem.status() == 403 ? DENIED : FAILED;
     }
   }
-
-  public AuditRecord withoutRequest() {
-    return new AuditRecord(
-        id, time, requestId, actor, channel, operation, subject, pools, outcome, null, problem);
-  }
 }

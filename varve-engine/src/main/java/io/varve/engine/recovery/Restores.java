@@ -306,9 +306,7 @@ public interface Restores {
   record Place(String pool, @Nullable String libvirt) {}
 
   /// The pool of a registered VM's first disk, and its libvirt daemon.
-  default Place placeOf(String vm) {
-    throw new UnsupportedOperationException();
-  }
+  Place placeOf(String vm);
 
   /// A VM in a source, or a disk without one.
   ///
@@ -343,9 +341,7 @@ public interface Restores {
   ///
   /// @param source names it in messages
   /// @param before selects the last snapshots that were taken until then; null for the current ones
-  default List<Stored> survey(ReplicaReader reader, String source, @Nullable Instant before) {
-    throw new UnsupportedOperationException();
-  }
+  List<Stored> survey(ReplicaReader reader, String source, @Nullable Instant before);
 
   /// Checks everything that [#restore] checks first, and changes nothing.
   Plan preview(Spec spec, Transport transport);
