@@ -53,8 +53,7 @@ public record CopySource(Context context) {
     }
   }
 
-  /// Copies to qcow2. Uses a reflink if the file system supports it and the source is a single
-  /// qcow2 file without internal snapshots.
+  /// Copies to qcow2, with reflinks if the file system supports them.
   ///
   /// @param shape the layer whose cluster layout to use: the top layer, or the image that contains
   ///   the compute snapshot being copied
@@ -64,8 +63,20 @@ public record CopySource(Context context) {
       if (shared >= 0) {
         return new Copied(0, shared, Math.max(0, from.size() - shared));
       }
+      Qcow2CreateOptions options = options(from, shape).withIdentity(identity);
+      if (file.capabilities().reflink() && !file.capabilities().fixedSize()) {
+        ReflinkCopy reflinks = new ReflinkCopy(from, file, 1 << options.clusterBits());
+        if (reflinks.isWorthwhile()) {
+          FreeSpaceGuard.in(context, LayerFiles.folderOf(file.path()))
+              .require("the copy", reflinks.neededBytes());
+          Qcow2Create.create(file, options);
+          try (Qcow2Layer target = Qcow2Layer.open(file, LayerFiles.readWrite())) {
+            return reflinks.into(target, progress(target, phase));
+          }
+        }
+      }
       requireFreeSpace(from, file);
-      return copy(from, options(from, shape).withIdentity(identity), file, phase);
+      return copy(from, options, file, phase);
     };
   }
 

@@ -81,7 +81,7 @@ public final class MakeDisk extends StepListOperation<MakeDisk.Made> {
   /// Puts content into the new disk.
   @FunctionalInterface
   public interface Filler<T> {
-    /// @param file empty storage for the image, which the caller closes
+    /// @param file empty storage for the image, which the caller closes if it is still open
     /// @param identity the identity to write to the header
     T fill(FileStorage file, VarveIdentity identity) throws IOException;
   }
