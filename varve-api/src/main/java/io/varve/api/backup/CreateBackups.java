@@ -12,7 +12,7 @@ public record CreateBackups(
     @Doc("Also back up on every upkeep.") boolean follow,
     @Doc("Use the newest existing snapshot.") boolean noSnapshot,
     @Doc(
-            "The retention, such as `30d,12m`, or `all`. By default that of the previous backup,"
+            "The retention, such as `30d,12mo`, or `all`. By default that of the previous backup,"
                 + " and at first that of the VM's schedule.")
         @Nullable String keep,
     @Doc("The limit for uploads in bytes per second; by default the repository's.")

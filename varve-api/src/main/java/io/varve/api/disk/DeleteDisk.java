@@ -12,7 +12,7 @@ public record DeleteDisk(
     @Doc("Also delete its snapshots; without this, a disk that has any is refused.")
         boolean withSnapshots,
     @Doc(
-            "How long it stays recoverable: `90m`, `24h`, `7d` or `none`; by default, the "
+            "How long it stays recoverable: `90min`, `24h`, `7d` or `none`; by default, the "
                 + "pool's setting.")
         @Nullable String grace,
     @Doc("Queue the merges and return, instead of running them.") boolean background) {}

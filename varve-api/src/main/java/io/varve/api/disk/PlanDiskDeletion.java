@@ -10,7 +10,7 @@ public record PlanDiskDeletion(
     @Doc("Each as NAME or POOL/NAME; `*`, `?` and `[…]` are wildcards.") List<String> disks,
     @Doc("Also delete their snapshots.") boolean withSnapshots,
     @Doc(
-            "How long it stays recoverable: `90m`, `24h`, `7d` or `none`; by default, the "
+            "How long it stays recoverable: `90min`, `24h`, `7d` or `none`; by default, the "
                 + "pool's setting.")
         @Nullable String grace,
     @Doc("Calculate what each delete would free, instead of checking that it is unused.")

@@ -30,8 +30,8 @@ public record ProtectVm(
         List<String> exclude,
     @Doc("Only check the request, and return its plan.") boolean dryRun,
     @Doc(
-            "The retention at its destinations, such as `24h,30d,12m`; `all` deletes nothing there,"
-                + " and `unset` leaves each its own rule.")
+            "The retention at its destinations, such as `24h,30d,12mo`; `all` deletes nothing"
+                + " there, and `unset` leaves each its own rule.")
         @Nullable String destKeep,
     @Doc("`auto` lets upkeep take in the snapshots that libvirt takes; `manual` does not.")
         @Nullable String takeIn,

@@ -11,7 +11,7 @@ public record DeleteSnapshot(
     @Doc("The name of the disk.") String disk,
     @Doc("The name of the snapshot.") String snapshot,
     @Doc(
-            "How long it stays recoverable: `90m`, `24h`, `7d` or `none`; by default, the "
+            "How long it stays recoverable: `90min`, `24h`, `7d` or `none`; by default, the "
                 + "pool's setting.")
         @Nullable String grace,
     @Doc("Queue the merges and return, instead of running them.") boolean background) {}

@@ -13,7 +13,7 @@ public record DeleteSnapshots(
                 + "disk alone.")
         boolean perDisk,
     @Doc(
-            "How long it stays recoverable: `90m`, `24h`, `7d` or `none`; by default, the "
+            "How long it stays recoverable: `90min`, `24h`, `7d` or `none`; by default, the "
                 + "pool's setting.")
         @Nullable String grace,
     @Doc("Queue the merges and return, instead of running them.") boolean background) {}

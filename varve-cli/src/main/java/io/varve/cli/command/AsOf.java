@@ -1,10 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.cli.command;
 
-import io.varve.cli.UsageException;
-import io.varve.engine.model.PointInTime;
 import java.time.Instant;
-import java.time.ZoneId;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Option;
 
@@ -13,16 +10,16 @@ final class AsOf {
   @Option(
       names = "--as-of",
       paramLabel = "TIME",
-      description = "read a bucket as it was then, such as 3d or '2026-12-31 18:00'")
+      description = "read a bucket as it was then, such as 3d or 'yesterday 18:00'")
   @Nullable String text;
 
+  private @Nullable Instant resolved;
+
+  /// Resolved once, so that a preview and the command use the same time.
   @Nullable Instant time(Session session) {
-    try {
-      return text == null
-          ? null
-          : PointInTime.ago(text, session.terminal().clock().instant(), ZoneId.systemDefault());
-    } catch (IllegalArgumentException e) {
-      throw new UsageException("--as-of: " + e.getMessage(), "write: --as-of 3d");
+    if (resolved == null && text != null) {
+      resolved = Times.until(session, "--as-of", text);
     }
+    return resolved;
   }
 }

@@ -20,6 +20,7 @@ import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
+import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
@@ -69,7 +70,7 @@ final class BackupGroup {
       footerHeading = "%nExamples:%n",
       footer = {
         "  varve backup create shop offsite",
-        "  varve backup create shop offsite --follow --keep 30d,12m",
+        "  varve backup create shop offsite --follow --keep 30d,12mo",
       })
   static final class Create extends Action {
     @Parameters(
@@ -89,7 +90,7 @@ final class BackupGroup {
     @Option(
         names = "--keep",
         paramLabel = "RULE",
-        description = "the backups to keep, such as 30d,12m; or all")
+        description = "the backups to keep, such as 30d,12mo; or all")
     @Nullable String keep;
 
     @Option(names = "--no-snapshot", description = "use the newest existing snapshot")
@@ -166,11 +167,13 @@ final class BackupGroup {
               Column.left("TAKEN"),
               Column.right("DISKS"),
               Column.right("SIZE"));
+      Function<StoredBackup, String> taken =
+          Times.ofRows(session, listing.backups(), StoredBackup::name, StoredBackup::taken);
       for (StoredBackup each : listing.backups()) {
         table.row(
             label(each),
             each.id().substring(0, 8),
-            session.time(each.taken()),
+            taken.apply(each),
             each.files().size()
                 + (each.missingDisks().isEmpty()
                     ? ""

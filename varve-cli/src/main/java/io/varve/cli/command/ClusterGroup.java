@@ -173,12 +173,12 @@ final class ClusterGroup {
         "of the cluster is an administrator of all others.",
       },
       footerHeading = "%nExamples:%n",
-      footer = {"  varve cluster token", "  varve cluster token --witness --expires 10m"})
+      footer = {"  varve cluster token", "  varve cluster token --witness --expires 10min"})
   static final class Invite extends Action {
     @Option(
         names = "--expires",
         paramLabel = "TIME",
-        description = "end it after this time: 10m, 2d (default: 1h)")
+        description = "end it after this time: 10min, 2d (default: 1h)")
     @Nullable String expires;
 
     @Option(names = "--witness", description = "admit only a witness")
@@ -189,7 +189,8 @@ final class ClusterGroup {
       print(
           session,
           session.callMember(
-              ClusterOperations.CREATE_TOKEN, new CreateJoinToken(expires, witness)));
+              ClusterOperations.CREATE_TOKEN,
+              new CreateJoinToken(Times.future(session, expires), witness)));
     }
   }
 

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.cli.command;
 
-import java.time.Duration;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Option;
 
@@ -22,11 +21,11 @@ final class DeleteChoice {
       paramLabel = "TIME",
       converter = SpanConverter.class,
       description =
-          "allow undelete for this long: 90m, 24h, 7d or none (default: the pool's setting)")
-  @Nullable Duration grace;
+          "allow undelete for this long: 90min, 24h, 7d or none (default: the pool's setting)")
+  @Nullable String grace;
 
   /// As a request field.
   @Nullable String grace() {
-    return SpanConverter.text(grace);
+    return grace;
   }
 }

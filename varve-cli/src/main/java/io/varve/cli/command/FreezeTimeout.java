@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.cli.command;
 
-import java.time.Duration;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Option;
 
@@ -14,10 +13,10 @@ final class FreezeTimeout {
       description =
           "how long --quiesce waits for the guest to freeze (default: 60s; with libvirt, its agent"
               + " timeout)")
-  @Nullable Duration given;
+  @Nullable String given;
 
   /// The option as a request field.
   @Nullable String text() {
-    return SpanConverter.text(given);
+    return given;
   }
 }

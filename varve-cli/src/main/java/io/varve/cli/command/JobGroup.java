@@ -13,7 +13,6 @@ import io.varve.api.job.RunJobs;
 import io.varve.api.job.SetJob;
 import io.varve.cli.ExitCode;
 import io.varve.engine.model.Count;
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
@@ -171,7 +170,7 @@ final class JobGroup {
       footerHeading = "%nExamples:%n",
       footer = {
         "  varve snapshot delete shop@clean --background && varve job wait",
-        "  varve job wait --timeout 10m",
+        "  varve job wait --timeout 10min",
       })
   static final class Wait extends Action {
     @Parameters(arity = "0..*", paramLabel = "JOB")
@@ -181,8 +180,8 @@ final class JobGroup {
         names = "--timeout",
         paramLabel = "TIME",
         converter = SpanConverter.class,
-        description = "maximum time to wait: 30s, 10m, 2h (default: no limit)")
-    @Nullable Duration timeout;
+        description = "maximum time to wait: 30s, 10min, 2h (default: no limit)")
+    @Nullable String timeout;
 
     @Override
     void run(Session session) {
@@ -195,8 +194,7 @@ final class JobGroup {
             "waiting for %s; Ctrl-C stops waiting and cancels no job; 'varve job list' shows the reasons"
                 .formatted(Count.of(count, "job")));
       }
-      JobList list =
-          session.call(JobOperations.AWAIT_MANY, new AwaitJobs(jobs, SpanConverter.text(timeout)));
+      JobList list = session.call(JobOperations.AWAIT_MANY, new AwaitJobs(jobs, timeout));
       if (list.jobs().isEmpty()) {
         session.answer(list, "nothing to wait for");
         return;

@@ -7,7 +7,6 @@ import io.varve.api.pool.Pool;
 import io.varve.api.pool.PoolOperations;
 import io.varve.api.pool.SetPool;
 import io.varve.api.pool.Switch;
-import java.time.Duration;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
@@ -54,8 +53,8 @@ final class PoolSettings extends Action {
       names = "--undelete-for",
       paramLabel = "TIME",
       converter = SpanConverter.class,
-      description = "90m, 24h, 7d, 2w or none")
-  @Nullable Duration undeleteFor;
+      description = "90min, 24h, 7d, 2w or none")
+  @Nullable String undeleteFor;
 
   @Option(
       names = "--compact-depth",
@@ -96,6 +95,7 @@ final class PoolSettings extends Action {
   @Option(
       names = "--takeover-delay",
       paramLabel = "SECONDS",
+      converter = SpanConverter.Seconds.class,
       description = "wait this long after the host's lease has expired (default: 30)")
   @Nullable Integer takeoverDelay;
 
@@ -119,7 +119,7 @@ final class PoolSettings extends Action {
         session.call(
             PoolOperations.SET,
             SetPool.of(pool)
-                .undeleteFor(SpanConverter.text(undeleteFor))
+                .undeleteFor(undeleteFor)
                 .compactDepth(depth)
                 .compactDead(dead)
                 .extendedL2(extendedL2)

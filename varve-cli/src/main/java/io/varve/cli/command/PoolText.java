@@ -182,7 +182,7 @@ final class PoolText {
     return pool.undeleteSeconds() == 0
         ? "deletes free their space at once"
         : "deleted snapshots and disks are recoverable for "
-            + TimeSpan.text(Duration.ofSeconds(pool.undeleteSeconds()));
+            + TimeSpan.display(Duration.ofSeconds(pool.undeleteSeconds()));
   }
 
   static String reserve(Session session, Reserve reserve) {

@@ -6,6 +6,7 @@ import io.varve.api.snapshot.RemarkSnapshot;
 import io.varve.api.snapshot.RemarkedSnapshot;
 import io.varve.api.snapshot.Snapshot;
 import io.varve.api.snapshot.SnapshotOperations;
+import io.varve.api.snapshot.TakenSnapshot;
 import io.varve.engine.DiskAddress;
 import java.util.ArrayList;
 import java.util.List;
@@ -39,12 +40,19 @@ final class Remarks {
     return parts.isEmpty() ? "-" : String.join("; ", parts);
   }
 
+  /// The line that says when a new snapshot expires, if it does.
+  static List<String> expiry(Session session, TakenSnapshot taken) {
+    return taken.expires() == null
+        ? List.of()
+        : List.of("  expires " + session.time(taken.expires()));
+  }
+
   /// Options of commands that take a snapshot, or change what is noted of one.
   static final class Given {
     @Option(
         names = "--expires",
         paramLabel = "TIME",
-        description = "let upkeep delete it after this time: 72h, 30d, 2026-12-31")
+        description = "let upkeep delete it after this time: 72h, 30d, 6mo, 2am, 2026-12-31")
     @Nullable String expires;
 
     @Option(
@@ -85,7 +93,7 @@ final class Remarks {
                   address.pool(),
                   address.disk(),
                   SnapshotGroup.nameOf(address),
-                  given.expires,
+                  Times.future(session, given.expires),
                   given.text));
       Snapshot changed = result.snapshot();
       session.answer(

@@ -186,7 +186,7 @@ final class RepoGroup {
                   added.created() ? "created in" : "uses",
                   repository.location()));
       if (asOf != null) {
-        lines.add("  read-only, as of " + session.time(asOf));
+        lines.add("  read-only, as of " + Times.precise(session, asOf));
         return lines;
       }
       if (repository.autoPrune()) {
@@ -279,7 +279,7 @@ final class RepoGroup {
         Instant asOf = each.asOf();
         table.row(
             each.name(),
-            each.location() + (asOf == null ? "" : " as of " + session.time(asOf)),
+            each.location() + (asOf == null ? "" : " as of " + Times.precise(session, asOf)),
             Objects.requireNonNullElse(each.lock(), "-"),
             locked(session, each),
             each.autoPrune() ? "auto" : "manual",

@@ -57,7 +57,7 @@ final class RevertText {
     return recoverableSeconds == 0
         ? "is lost (--keep-as NAME keeps it)"
         : "is recoverable for %s (--keep-as NAME keeps it permanently)"
-            .formatted(TimeSpan.text(Duration.ofSeconds(recoverableSeconds)));
+            .formatted(TimeSpan.display(Duration.ofSeconds(recoverableSeconds)));
   }
 
   static List<String> recoverable(Session session, List<DeletedSnapshot> states) {

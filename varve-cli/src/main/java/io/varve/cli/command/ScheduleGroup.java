@@ -71,8 +71,8 @@ final class ScheduleGroup {
         names = {"--keep", "-k"},
         paramLabel = "24h,7d,4w",
         description =
-            "retention in hours, days, weeks, months (12m) and years; a plain number keeps the last"
-                + " N")
+            "retention in hours, days, weeks, months (12mo) and years; a plain number keeps the"
+                + " last N")
     @Nullable String keep;
 
     @Option(

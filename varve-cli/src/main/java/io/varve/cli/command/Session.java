@@ -13,6 +13,7 @@ import io.varve.cli.text.Style;
 import io.varve.cli.text.Table;
 import io.varve.engine.Varve;
 import io.varve.engine.VarveHome;
+import io.varve.engine.model.PointInTime;
 import io.varve.ops.ByteSize;
 import io.varve.ops.auth.Caller;
 import io.varve.ops.cluster.Membership;
@@ -25,7 +26,7 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Instant;
 import java.time.ZoneId;
-import java.time.format.DateTimeFormatter;
+import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Consumer;
@@ -35,8 +36,6 @@ import picocli.CommandLine.Model.CommandSpec;
 /// One run of a command: its terminal, the global options and the lazily opened engine. Only the
 /// progress methods are thread-safe.
 final class Session implements AutoCloseable {
-  private static final DateTimeFormatter MINUTES = DateTimeFormatter.ofPattern("yyyy-MM-dd HH:mm");
-
   private final Root root;
   private final Terminal terminal;
   private final EngineWarnings observer;
@@ -269,7 +268,17 @@ final class Session implements AutoCloseable {
   }
 
   String time(Instant time) {
-    return root.exact ? time.toString() : MINUTES.format(time.atZone(ZoneId.systemDefault()));
+    return time(time, ChronoUnit.MINUTES);
+  }
+
+  String time(Instant time, ChronoUnit precision) {
+    return root.exact ? time.toString() : PointInTime.text(time, ZoneId.systemDefault(), precision);
+  }
+
+  /// Reports a warning like those of an operation.
+  void warn(String message) {
+    warnings.add(message);
+    observer.warning(message);
   }
 
   boolean unicode() {

@@ -17,7 +17,7 @@ final class SnapshotChoice {
   @Option(
       names = "--older-than",
       paramLabel = "TIME",
-      description = "only snapshots taken before: 30d, 2w, 2026-11-30")
+      description = "only snapshots taken before: 30d, 6mo, 2026-11-30, 'yesterday 18:00'")
   @Nullable String olderThan;
 
   @Option(
@@ -33,7 +33,10 @@ final class SnapshotChoice {
   /// Selects snapshots, and names those that were skipped on standard error.
   SnapshotSelection select(Session session, List<String> names) {
     SnapshotSelection selection =
-        session.call(SnapshotOperations.SELECT, new SelectSnapshots(names, olderThan, keep));
+        session.call(
+            SnapshotOperations.SELECT,
+            new SelectSnapshots(names, Times.past(session, olderThan), keep));
+    Times.noteOlderThan(session, selection.takenBefore());
     List<String> skipped = selection.skipped();
     if (!skipped.isEmpty()) {
       session.note(

@@ -13,6 +13,7 @@ import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
 import java.util.Objects;
+import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
@@ -39,7 +40,7 @@ final class SnapshotFind extends Action {
   @Option(
       names = "--older-than",
       paramLabel = "TIME",
-      description = "taken before: 30d, 2w, 2026-11-30")
+      description = "taken before: 30d, 6mo, 2026-11-30, 'yesterday 18:00'")
   @Nullable String olderThan;
 
   @Option(names = "--by", paramLabel = "ORDER", description = "age (default), space or name")
@@ -60,7 +61,10 @@ final class SnapshotFind extends Action {
     SnapshotMatchList list =
         session.call(
             SnapshotOperations.FIND,
-            new FindSnapshots(null, what, olderThan, by, byHand, null, null));
+            new FindSnapshots(null, what, Times.past(session, olderThan), by, byHand, null, null));
+    Times.noteOlderThan(session, list.takenBefore());
+    Function<SnapshotMatch, String> taken =
+        Times.ofRows(session, list.snapshots(), SnapshotMatch::disks, SnapshotMatch::created);
     Table table =
         new Table(
             Column.left("SNAPSHOT"),
@@ -73,7 +77,7 @@ final class SnapshotFind extends Action {
     for (SnapshotMatch each : list.snapshots()) {
       table.row(
           each.label(),
-          session.time(each.created()),
+          taken.apply(each),
           age(Duration.between(each.created(), now)),
           SpaceText.orDash(session, each.exclusiveBytes()),
           Remarks.line(session, each.remark(), each.held(), each.clones()));

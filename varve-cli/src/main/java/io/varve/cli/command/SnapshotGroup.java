@@ -136,7 +136,7 @@ final class SnapshotGroup {
                   nameOf(address),
                   kind,
                   remark.text,
-                  remark.expires));
+                  Times.future(session, remark.expires)));
       if (session.json()) {
         session.answer(taken);
         return;
@@ -154,6 +154,7 @@ final class SnapshotGroup {
                   Enums.word(made.kind()),
                   Elapsed.ofMicros(Objects.requireNonNull(taken.durationMicros())),
                   session.size(made.space().indexBytes())));
+      lines.addAll(Remarks.expiry(session, taken));
       lines.addAll(NewFile.lines(made.disk(), chain.poolKind(), taken.diskFile()));
       session.answer(taken, lines);
       VmDepth.note(session, chain);
@@ -266,7 +267,7 @@ final class SnapshotGroup {
       Snapshot shown = details.snapshot();
       Table facts = new Table(Column.left(""), Column.left(""));
       facts.row("kind", Enums.word(shown.kind()) + (shown.automatic() ? ", taken by Varve" : ""));
-      facts.row("taken", session.time(shown.created()));
+      facts.row("taken", Times.precise(session, shown.created()));
       if (details.state() != null) {
         facts.row("state", VmText.state(details.state()));
       }

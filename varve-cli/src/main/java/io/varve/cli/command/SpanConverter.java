@@ -2,24 +2,40 @@
 package io.varve.cli.command;
 
 import io.varve.engine.model.TimeSpan;
+import io.varve.ops.AmbiguousUnits;
 import java.time.Duration;
-import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.ITypeConverter;
 import picocli.CommandLine.TypeConversionException;
 
-/// Spans of time on the command line: `90m`, `24h`, `7d`, `none`.
-final class SpanConverter implements ITypeConverter<Duration> {
-  /// An option's value as a request field; null if it was not given.
-  static @Nullable String text(@Nullable Duration span) {
-    return span == null ? null : TimeSpan.text(span);
+/// Checks a duration such as `90min`, `7d` or `none`. The request gets the text as it was typed, so
+/// that the dispatcher can warn of an ambiguous unit.
+final class SpanConverter implements ITypeConverter<String> {
+  @Override
+  public String convert(String value) {
+    parse(value);
+    return value;
   }
 
-  @Override
-  public Duration convert(String value) {
+  private static Duration parse(String value) {
     try {
       return TimeSpan.parse(value);
     } catch (IllegalArgumentException e) {
       throw new TypeConversionException(e.getMessage());
+    }
+  }
+
+  /// For a request field in seconds: a plain number, or a duration.
+  static final class Seconds implements ITypeConverter<Integer> {
+    @Override
+    public Integer convert(String value) {
+      if (value.matches("[+-]?\\d{1,9}")) {
+        return Integer.valueOf(value);
+      }
+      AmbiguousUnits.ofDuration(value)
+          .ifPresent(warning -> {
+            throw new TypeConversionException(warning);
+          });
+      return Math.clamp(parse(value).toSeconds(), 0, Integer.MAX_VALUE);
     }
   }
 }

@@ -10,8 +10,10 @@ import io.varve.api.vm.VmTimeline;
 import io.varve.cli.ExitCode;
 import io.varve.cli.text.Table;
 import io.varve.cli.text.Table.Column;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.function.Function;
 
 /// Prints the states of a VM in its pools and at its destinations.
 final class TimelineText {
@@ -58,10 +60,12 @@ final class TimelineText {
             Column.left("TAKEN"),
             Column.left("STORED IN"),
             Column.left(""));
+    Function<Instant, String> time =
+        Times.ofStates(session, timeline.states().stream().map(TimelineState::taken).toList());
     for (TimelineState state : timeline.states()) {
       table.row(
           "@" + state.selector(),
-          session.time(state.taken()),
+          time.apply(state.taken()),
           places(state, "the VM"),
           state.selector().equals(state.name()) ? "" : "was @" + state.name());
     }

@@ -10,6 +10,7 @@ import io.varve.api.token.Token;
 import io.varve.api.token.TokenOperations;
 import io.varve.cli.text.Table;
 import io.varve.ops.Enums;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
@@ -73,8 +74,14 @@ final class TokenGroup {
     @Override
     void run(Session session) {
       IssuedToken issued =
-          session.call(TokenOperations.CREATE, new CreateToken(name, role, pools, expires));
+          session.call(
+              TokenOperations.CREATE,
+              new CreateToken(name, role, pools, Times.future(session, expires)));
       session.answer(issued, issued.token());
+      Instant end = issued.details().expires();
+      if (end != null) {
+        session.note("varve: the token expires " + session.time(end));
+      }
     }
   }
 

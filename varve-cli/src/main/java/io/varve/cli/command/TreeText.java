@@ -10,12 +10,14 @@ import io.varve.cli.text.Table;
 import io.varve.cli.text.Table.Column;
 import io.varve.cli.text.TreeLines;
 import io.varve.ops.Enums;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.UUID;
+import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /// A disk's snapshots as a tree that ends in "you are here".
@@ -76,8 +78,9 @@ final class TreeText {
             .of(
                 roots.stream().map(Item::of).toList(),
                 item -> item.many() ? List.of() : below(children.get(item.first().id())));
+    Function<Instant, String> time = times(tree);
     for (TreeLines.Line<Item> line : lines) {
-      row(table, tree, line);
+      row(table, tree, line, time);
     }
     return session.table(table, "");
   }
@@ -103,7 +106,17 @@ final class TreeText {
     return items;
   }
 
-  private void row(Table table, DiskTree tree, TreeLines.Line<Item> line) {
+  private Function<Instant, String> times(DiskTree tree) {
+    return Times.ofStates(
+        session,
+        tree.nodes().stream()
+            .filter(node -> node.role() == TreeRole.SNAPSHOT)
+            .map(SnapshotNode::created)
+            .toList());
+  }
+
+  private void row(
+      Table table, DiskTree tree, TreeLines.Line<Item> line, Function<Instant, String> time) {
     SnapshotNode node = line.node().first();
     LayerSpace space =
         line.node().all().stream()
@@ -115,7 +128,7 @@ final class TreeText {
             List.of(
                 line.marks() + label(tree, line.node()),
                 kind(tree, node),
-                snapshot ? session.time(node.created()) : "",
+                snapshot ? time.apply(node.created()) : "",
                 session.size(space.dataBytes()),
                 session.size(space.indexBytes()),
                 session.size(space.allocatedBytes())));
@@ -218,6 +231,7 @@ final class TreeText {
             Column.right("REFERENCED"),
             Column.right("EXCLUSIVE"),
             Column.right("FREED IF DELETED"));
+    Function<Instant, String> time = times(tree);
     for (SnapshotNode node : tree.nodes()) {
       SnapshotNode parent = node.parent() == null ? null : byId.get(node.parent());
       // Scripts expect numbers. A deleted snapshot references nothing, and cannot be deleted again.
@@ -231,7 +245,7 @@ final class TreeText {
           parent == null || parent.name() == null ? "-" : parent.name(),
           node.kind() == null ? "-" : Enums.word(node.kind()),
           node.youAreHere() ? "here" : Enums.word(node.role()),
-          session.time(node.created()),
+          time.apply(node.created()),
           session.size(node.space().dataBytes()),
           session.size(node.space().indexBytes()),
           session.size(node.space().allocatedBytes()),

@@ -56,7 +56,7 @@ import picocli.CommandLine.Parameters;
           + " left out stay as they are, and --unset removes one. --show prints them, and"
           + " 'varve status' shows whether the protection works.",
       "",
-      "A retention counts snapshots, and is not a period: 1y keeps one, and 12m one for each of"
+      "A retention counts snapshots, and is not a period: 1y keeps one, and 12mo one for each of"
           + " twelve months. The plan counts what a new retention deletes, and a terminal asks"
           + " first.",
       "",
@@ -104,7 +104,7 @@ final class VmProtect extends Action {
       names = "--dest-keep",
       paramLabel = "RULE",
       description =
-          "retention at the destinations, such as 24h,30d,12m; all keeps everything, and unset uses"
+          "retention at the destinations, such as 24h,30d,12mo; all keeps everything, and unset uses"
               + " each destination's own retention")
   @Nullable String destKeep;
 

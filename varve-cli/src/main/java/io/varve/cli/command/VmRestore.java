@@ -241,7 +241,7 @@ final class VmRestore extends Action {
       RestoredVm plan = session.call(RestoreOperations.RESTORE, request(session, from, true));
       if (!session.confirmed(
           "Replaces VM %s with @%s of %s. What is readable now stays as a snapshot."
-              .formatted(plan.name(), plan.snapshot(), session.time(plan.taken())))) {
+              .formatted(plan.name(), plan.snapshot(), Times.precise(session, plan.taken())))) {
         return;
       }
     }
@@ -355,7 +355,7 @@ final class VmRestore extends Action {
                 vm.name(),
                 dryRun ? "would be restored to" : "restored to",
                 vm.snapshot(),
-                session.time(vm.taken()),
+                Times.precise(session, vm.taken()),
                 dryRun ? "" : " in " + Elapsed.human(Elapsed.since(began))));
     Table table = new Table(Column.left("DEVICE"), Column.left("DISK"), Column.right("SIZE"));
     for (RestoredDisk disk : vm.disks()) {

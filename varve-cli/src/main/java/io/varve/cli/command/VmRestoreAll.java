@@ -11,14 +11,11 @@ import io.varve.api.recovery.RestoredDisk;
 import io.varve.api.recovery.RestoredHost;
 import io.varve.api.recovery.RestoredVm;
 import io.varve.cli.ExitCode;
-import io.varve.cli.UsageException;
 import io.varve.cli.text.Table;
 import io.varve.cli.text.Table.Column;
 import io.varve.engine.model.Count;
-import io.varve.engine.model.PointInTime;
 import io.varve.ops.Enums;
 import java.io.IOException;
-import java.time.ZoneId;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.stream.Collectors;
@@ -46,7 +43,7 @@ final class VmRestoreAll {
   @Option(
       names = "--before",
       paramLabel = "TIME",
-      description = "with --all: the last snapshots until then, such as 3d or '2026-12-31 18:00'")
+      description = "with --all: the last snapshots until then, such as 3d or 'yesterday 18:00'")
   @Nullable String before;
 
   @Option(
@@ -63,20 +60,12 @@ final class VmRestoreAll {
 
   /// Adds these options to a request.
   RestoreHost complete(Session session, RestoreHost.Builder request) {
-    try {
-      return request
-          .except(except)
-          .fromHost(fromHost)
-          .before(
-              before == null
-                  ? null
-                  : PointInTime.ago(
-                      before, session.terminal().clock().instant(), ZoneId.systemDefault()))
-          .takeOver(takeOver)
-          .build();
-    } catch (IllegalArgumentException e) {
-      throw new UsageException("--before: " + e.getMessage(), "write: --before 3d");
-    }
+    return request
+        .except(except)
+        .fromHost(fromHost)
+        .before(before == null ? null : Times.until(session, "--before", before))
+        .takeOver(takeOver)
+        .build();
   }
 
   static void run(Session session, RestoreHost request) throws IOException {
@@ -137,7 +126,7 @@ final class VmRestoreAll {
       table.row(
           vm.name(),
           Enums.word(vm.state()),
-          restored == null ? "-" : session.time(restored.taken()),
+          restored == null ? "-" : Times.precise(session, restored.taken()),
           restored == null
               ? "-"
               : session.size(restored.disks().stream().mapToLong(RestoredDisk::sizeBytes).sum()),

@@ -156,11 +156,12 @@ final class VmSnapshots {
                   quiesce,
                   freezeTimeout.text(),
                   memory,
-                  remark.expires,
+                  Times.future(session, remark.expires),
                   remark.text,
                   force,
                   kind == RequestedKind.AUTO ? null : kind));
       session.answer(taken, VmText.taken(taken));
+      session.also(Remarks.expiry(session, taken.snapshots().getFirst()));
       noteDepth(session, taken);
     }
 
@@ -175,12 +176,13 @@ final class VmSnapshots {
                   snapshotName,
                   quiesce,
                   freezeTimeout.text(),
-                  remark.expires,
+                  Times.future(session, remark.expires),
                   remark.text,
                   force));
       List<String> lines = new ArrayList<>();
       taken.vms().forEach(vm -> lines.addAll(VmText.taken(vm)));
       lines.add("%s at one instant".formatted(Count.of(taken.vms().size(), "VM")));
+      lines.addAll(Remarks.expiry(session, taken.vms().getFirst().snapshots().getFirst()));
       session.answer(taken, lines);
       taken.vms().forEach(vm -> noteDepth(session, vm));
     }

@@ -43,6 +43,7 @@ class VmTextTest {
                   1,
                   SpaceView.NONE)),
           "/srv/varve/layers/shop.qcow2",
+          null,
           null);
 
   private static List<String> taken(boolean quiesce, Consistency reached, List<String> left) {

@@ -4,7 +4,6 @@ package io.varve.engine.model;
 import io.varve.engine.InvalidRequestException;
 import io.varve.engine.ProblemCode;
 import java.time.LocalTime;
-import java.time.format.DateTimeParseException;
 
 /// The hours of the day in which a job may run, local time. A window may span midnight.
 ///
@@ -17,7 +16,7 @@ public record JobWindow(LocalTime from, LocalTime to) {
     }
   }
 
-  /// Parses `HH:MM-HH:MM`.
+  /// Parses two times of day, such as `22:00-06:00` or `10pm-6am`.
   ///
   /// @throws InvalidRequestException if the text is invalid
   public static JobWindow parse(String text) {
@@ -25,13 +24,12 @@ public record JobWindow(LocalTime from, LocalTime to) {
     if (dash < 0) {
       throw invalid(text, "it has no '-'");
     }
-    try {
-      return new JobWindow(
-          LocalTime.parse(text.substring(0, dash).strip()),
-          LocalTime.parse(text.substring(dash + 1).strip()));
-    } catch (DateTimeParseException _) {
-      throw invalid(text, "its times are not HH:MM");
-    }
+    return new JobWindow(time(text, text.substring(0, dash)), time(text, text.substring(dash + 1)));
+  }
+
+  private static LocalTime time(String window, String text) {
+    return TimeOfDay.parse(text)
+        .orElseThrow(() -> invalid(window, "'" + text.strip() + "' is not a time of day"));
   }
 
   /// True if the window contains this time of day.
@@ -45,7 +43,7 @@ public record JobWindow(LocalTime from, LocalTime to) {
     return new InvalidRequestException(
         ProblemCode.INVALID_REQUEST,
         "'" + text + "' is not a time window: " + why,
-        "Use HH:MM-HH:MM, such as 22:00-06:00.");
+        "Use HH:MM-HH:MM, such as 22:00-06:00, or 10pm-6am.");
   }
 
   /// Uses the syntax of [#parse].

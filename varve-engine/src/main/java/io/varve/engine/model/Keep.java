@@ -9,6 +9,7 @@ import java.util.Comparator;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Locale;
+import java.util.Objects;
 import java.util.Set;
 import java.util.function.Function;
 import java.util.function.Predicate;
@@ -31,7 +32,7 @@ public record Keep(int last, int hourly, int daily, int weekly, int monthly, int
   /// Matches one unit and its count, in either order, with the separator that follows.
   private static final Pattern PART =
       Pattern.compile(
-          "(?:(?:-*keep[- =:]+)?(?<before>[a-z]+)\\s*[=: ]\\s*(?<second>\\d{1,7})"
+          "(?:(?:-*keep[- =:]+|the\\s+)?(?<before>[a-z]+)\\s*[=: ]\\s*(?<second>\\d{1,7})"
               + "|(?<first>\\d{1,7})\\s*(?:and\\b|(?<after>[a-z]*)))(?:[\\s,;+]|and\\b)*+");
 
   /// @throws IllegalArgumentException for a number below zero
@@ -42,8 +43,8 @@ public record Keep(int last, int hourly, int daily, int weekly, int monthly, int
     }
   }
 
-  /// Parses `24h,7d,4w,12m,1y`; a bare number sets `last`. Also accepts forms such as `24 hourly, 7
-  /// days` and `keep-daily=7`.
+  /// Parses `24h,7d,4w,12mo,1y`; a bare number sets `last`. Also accepts forms such as `24 hourly,
+  /// 7 days` and `keep-daily=7`.
   ///
   /// @throws IllegalArgumentException with a message for the user, if the text is invalid
   public static Keep parse(String text) {
@@ -58,7 +59,7 @@ public record Keep(int last, int hourly, int daily, int weekly, int monthly, int
       int unitIndex = part.find(at) && part.start() == at ? unitIndex(unit(part)) : -1;
       if (unitIndex < 0) {
         throw new IllegalArgumentException(
-            "'%s' is not a retention rule: use 24h,7d,4w,12m for hourly, daily, weekly and monthly snapshots, or a number for the last N"
+            "'%s' is not a retention rule: use 24h,7d,4w,12mo for hourly, daily, weekly and monthly snapshots, or a number for the last N"
                 .formatted(text));
       }
       String number = part.group("first") == null ? part.group("second") : part.group("first");
@@ -73,12 +74,15 @@ public record Keep(int last, int hourly, int daily, int weekly, int monthly, int
 
   private static String unit(Matcher form) {
     String before = form.group("before");
-    return before == null ? form.group("after") : before;
+    // "3 and 7d" has neither group.
+    return before == null ? Objects.requireNonNullElse(form.group("after"), "") : before;
   }
 
   private static int unitIndex(String unit) {
     return switch (unit) {
       case "", "last", "latest", "newest", "x" -> 0;
+      // Periods without a snapshot are not counted, and a schedule takes at most one a minute.
+      case "min", "mins", "minute", "minutes", "minutely" -> 0;
       case "h", "hr", "hrs", "hour", "hours", "hourly" -> 1;
       case "d", "day", "days", "daily" -> 2;
       case "w", "wk", "wks", "week", "weeks", "weekly" -> 3;
@@ -203,7 +207,7 @@ public record Keep(int last, int hourly, int daily, int weekly, int monthly, int
     return String.join(", ", words.subList(0, words.size() - 1)) + " and " + words.getLast();
   }
 
-  /// Uses the syntax of [#parse].
+  /// The stored form, in the syntax of [#parse]. Months are `m`.
   @Override
   public String toString() {
     List<String> parts = new ArrayList<>();

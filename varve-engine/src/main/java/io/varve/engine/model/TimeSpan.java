@@ -46,7 +46,7 @@ public final class TimeSpan {
 
   private static IllegalArgumentException none(String text) {
     return new IllegalArgumentException(
-        "'" + text + "' is not a duration: use 90m, 24h, 7d, 2w or none");
+        "'" + text + "' is not a duration: use 90min, 24h, 7d, 2w, 6mo or none");
   }
 
   /// Returns 0 for an unknown unit, and for `M`, which could mean minutes or months.
@@ -63,7 +63,12 @@ public final class TimeSpan {
     };
   }
 
-  /// Formats a duration in the largest unit, up to days, that gives a whole number.
+  /// Like [#text], for a message: minutes are `min`.
+  public static String display(Duration span) {
+    return text(span).replace("m", "min");
+  }
+
+  /// The stored form: the largest unit, up to days, that gives a whole number. Minutes are `m`.
   public static String text(Duration span) {
     for (int i = 1; i < SECONDS.length; i++) {
       if (!span.isZero() && span.toSeconds() % SECONDS[i] == 0) {

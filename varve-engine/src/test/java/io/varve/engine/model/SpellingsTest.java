@@ -43,6 +43,8 @@ class SpellingsTest {
     "10 last,10",
     "keep-last=10,10",
     "12m,12m",
+    "12mo,12m",
+    "3 and 7d,'3,7d'",
     "2y,2y",
     "none,none"
   })
@@ -139,6 +141,16 @@ class SpellingsTest {
     "last week, 2026-12-14T20:00:00Z",
     "a week ago, 2026-12-14T20:00:00Z",
     "3 days ago, 2026-12-18T20:00:00Z",
+    "2am, 2026-12-21T01:00:00Z",
+    "11 PM, 2026-12-20T22:00:00Z",
+    "02:00:00, 2026-12-21T01:00:00Z",
+    "yesterday 18:00, 2026-12-20T17:00:00Z",
+    "Yesterday at noon, 2026-12-20T11:00:00Z",
+    "2026-12-01 6:30pm, 2026-12-01T17:30:00Z",
+    "2026-12-01 06:30 UTC, 2026-12-01T06:30:00Z",
+    "2026-12-01T06:30 Asia/Tokyo, 2026-11-30T21:30:00Z",
+    "2026-10-25 02:30, 2026-10-25T00:30:00Z",
+    "2026-10-25 02:30+01:00, 2026-10-25T01:30:00Z",
     "2h30m, 2026-12-21T17:30:00Z",
     "1.12.2026, 2026-11-30T23:00:00Z",
     "2026/12/01, 2026-11-30T23:00:00Z",
@@ -157,6 +169,8 @@ class SpellingsTest {
   @ParameterizedTest
   @CsvSource({
     "tomorrow, 2026-12-22T23:00:00Z",
+    "2am, 2026-12-22T01:00:00Z",
+    "tomorrow 18:00, 2026-12-22T17:00:00Z",
     "next week, 2026-12-28T20:00:00Z",
     "in 3 days, 2026-12-24T20:00:00Z"
   })
@@ -169,11 +183,29 @@ class SpellingsTest {
 
   /// Where the month stands depends on the country.
   @ParameterizedTest
-  @ValueSource(strings = {"12/01/2026", "in 3 days", "next week", "3M", "last", "ago", "31.12."})
+  @ValueSource(
+      strings = {
+        "12/01/2026",
+        "in 3 days",
+        "next week",
+        "3M",
+        "last",
+        "ago",
+        "31.12.",
+        "18",
+        "13pm",
+        "25:00",
+        "2am No/Where"
+      })
   void refusesWhatMeansTwoTimesOrNone(String text) {
     assertThatIllegalArgumentException()
         .isThrownBy(() -> PointInTime.ago(text, Instant.EPOCH, BERLIN))
         .withMessageContaining("2026-12-31");
+  }
+
+  @Test
+  void aWindowIsStoredOnThe24HourClock() {
+    assertThat(JobWindow.parse("10pm - 6:00:00")).hasToString("22:00-06:00");
   }
 
   @Test

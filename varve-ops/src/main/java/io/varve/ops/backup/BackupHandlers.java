@@ -104,7 +104,7 @@ public final class BackupHandlers {
   }
 
   private static @Nullable String checkedKeep(@Nullable String keep) {
-    String cure = "write: `keep` 30d,12m, or `keep` all";
+    String cure = "write: `keep` 30d,12mo, or `keep` all";
     try {
       if (keep != null && !keep.equals(RepositoryTarget.KEEP_ALL) && Keep.parse(keep).isNone()) {
         throw ApiException.usage("`keep` must keep at least one backup", cure);

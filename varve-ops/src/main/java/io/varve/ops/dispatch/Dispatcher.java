@@ -71,6 +71,10 @@ public final class Dispatcher {
     return environment.membership();
   }
 
+  public InstantSource clock() {
+    return environment.clock();
+  }
+
   public TokenLimits limits() {
     return limits;
   }
@@ -124,6 +128,7 @@ public final class Dispatcher {
     try {
       Authorization.check(caller, operation, request);
       RequestValidation.check(operation, request);
+      RequestValidation.warnings(operation, request).forEach(context::warn);
       Handler<Q, R> handler = table.find(operation);
       if (handler == null) {
         throw new ApiException(

@@ -6,9 +6,12 @@ import io.varve.api.ApiException;
 import io.varve.api.Operation;
 import io.varve.api.Secret;
 import io.varve.engine.Names;
+import io.varve.ops.AmbiguousUnits;
 import io.varve.ops.Glob;
 import io.varve.ops.json.RecordFields;
 import java.lang.reflect.RecordComponent;
+import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
 import java.util.Set;
 
@@ -42,6 +45,20 @@ final class RequestValidation {
         }
       }
     }
+  }
+
+  /// The warnings about values that are valid, but may not mean what the caller intends.
+  static List<String> warnings(Operation<?, ?> operation, Record request) {
+    List<String> warnings = new ArrayList<>();
+    for (RecordComponent field : operation.requestType().getRecordComponents()) {
+      Object value = RecordFields.value(request, field);
+      for (Object each : value instanceof List<?> list ? list : Collections.singleton(value)) {
+        if (each instanceof String text && !operation.internal()) {
+          AmbiguousUnits.ofField(field.getName(), text).ifPresent(warnings::add);
+        }
+      }
+    }
+    return warnings;
   }
 
   private static void check(RecordComponent field, String text) {

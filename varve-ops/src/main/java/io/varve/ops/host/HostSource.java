@@ -70,7 +70,7 @@ record HostSource(String name, List<Vm> vms, List<String> skipped, List<String> 
         return this;
       }
       context.warn(
-          "the retention of VM '%s' may have changed after that backup, so its destinations will keep everything. Once it writes to them, set a limit, such as: varve vm protect %s --dest-keep 30d,12m"
+          "the retention of VM '%s' may have changed after that backup, so its destinations will keep everything. Once it writes to them, set a limit, such as: varve vm protect %s --dest-keep 30d,12mo"
               .formatted(name(), ShellWord.of(name())));
       return withSettings(settings.keepingAllAtDestinations());
     }

@@ -5,8 +5,12 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.varve.api.ApiException;
 import io.varve.api.Operation;
+import io.varve.engine.model.PointInTime;
+import io.varve.ops.AmbiguousUnits;
 import java.lang.reflect.RecordComponent;
 import java.net.URLEncoder;
+import java.time.Instant;
+import java.time.ZoneId;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.LinkedHashMap;
@@ -128,6 +132,43 @@ public final class RequestCodec {
       case "false" -> false;
       default -> throw ApiException.usage("`" + flag + "` must be true or false", null);
     };
+  }
+
+  /// Replaces a time such as `3d` or `yesterday 18:00` by its timestamp. All timestamps in requests
+  /// are inclusive limits in the past.
+  ///
+  /// @throws ApiException if a time is invalid or ambiguous
+  public static void resolveTimes(Operation<?, ?> operation, ObjectNode fields, Instant now) {
+    components(operation)
+        .forEach((name, field) -> {
+          JsonNode value = fields.path(name);
+          if (field.getType() == Instant.class && value.isString() && !isTimestamp(value)) {
+            fields.put(name, until(name, value.asString(), now).toString());
+          }
+        });
+  }
+
+  private static boolean isTimestamp(JsonNode value) {
+    try {
+      ApiJson.mapper().treeToValue(value, Instant.class);
+      return true;
+    } catch (JacksonException _) {
+      return false;
+    }
+  }
+
+  private static Instant until(String name, String text, Instant now) {
+    // The request has only the timestamp, so the dispatcher could not warn.
+    if (AmbiguousUnits.ofDuration(text).isPresent()) {
+      throw ApiException.usage(
+          "`%s`: the m in '%s' is ambiguous".formatted(name, text),
+          "Write min for minutes, or mo for months.");
+    }
+    try {
+      return PointInTime.until(text, now, ZoneId.systemDefault());
+    } catch (IllegalArgumentException e) {
+      throw ApiException.usage("`%s`: %s".formatted(name, e.getMessage()), null);
+    }
   }
 
   /// Builds the request record.

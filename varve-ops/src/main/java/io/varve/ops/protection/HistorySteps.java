@@ -37,7 +37,7 @@ record HistorySteps(
     List<String> destinations,
     AwayLimits away) {
   static final String UNSET = "unset";
-  private static final String SYNTAX = "write: `destKeep` 24h,30d,12m, or all, or unset";
+  private static final String SYNTAX = "write: `destKeep` 24h,30d,12mo, or all, or unset";
 
   /// @param shortenedTo the number of snapshots that the VM keeps; null if its rule fits
   record Division(HistoryPolicy policy, @Nullable Long shortenedTo) {}

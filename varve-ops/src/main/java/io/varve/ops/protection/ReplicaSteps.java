@@ -69,7 +69,9 @@ record ReplicaSteps(
                       ? "%s to %s in every upkeep once it is back"
                       : "%s to %s now, and in every upkeep")
                   .formatted(CopyKind.at(to).verb(), to)
-              + away.of(to).map(limit -> "; it may be away for " + TimeSpan.text(limit)).orElse(""),
+              + away.of(to)
+                  .map(limit -> "; it may be away for " + TimeSpan.display(limit))
+                  .orElse(""),
           () -> {
             try {
               String result = send(to);

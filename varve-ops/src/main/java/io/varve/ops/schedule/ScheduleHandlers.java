@@ -23,6 +23,7 @@ import io.varve.engine.model.Keep;
 import io.varve.engine.model.PoolView;
 import io.varve.engine.model.Schedule;
 import io.varve.engine.model.ScheduleSubject;
+import io.varve.engine.model.TimeOfDay;
 import io.varve.ops.Enums;
 import io.varve.ops.Handlers;
 import io.varve.ops.NameFilter;
@@ -152,10 +153,14 @@ public final class ScheduleHandlers {
 
   /// Null for midnight, which is the default.
   public static @Nullable LocalTime time(String text) {
-    if (!text.matches("([01]?\\d|2[0-3]):[0-5]\\d")) {
-      throw new IllegalArgumentException("'" + text + "' is not a time of day, such as 02:00");
+    LocalTime time = TimeOfDay.parse(text).orElse(null);
+    if (time == null) {
+      throw new IllegalArgumentException(
+          "'" + text + "' is not a time of day, such as 02:00 or 2am");
     }
-    LocalTime time = LocalTime.parse(text.length() == 4 ? "0" + text : text);
+    if (time.getSecond() != 0 || time.getNano() != 0) {
+      throw new IllegalArgumentException("'" + text + "' is not a whole minute, such as 02:00");
+    }
     return time.equals(LocalTime.MIDNIGHT) ? null : time;
   }
 

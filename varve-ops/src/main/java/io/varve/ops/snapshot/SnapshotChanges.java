@@ -39,8 +39,8 @@ final class SnapshotChanges {
     Stopwatch time = Stopwatch.start();
     SnapshotView made = varve.snapshots().create(disk, request.name(), kind, remark);
     long micros = time.micros();
-    TakenSnapshot taken = SnapshotResults.taken(varve, List.of(made)).getFirst();
-    return new TakenSnapshot(taken.snapshot(), taken.diskFile(), micros);
+    TakenSnapshot taken = SnapshotResults.taken(varve, List.of(made), remark.expires()).getFirst();
+    return new TakenSnapshot(taken.snapshot(), taken.diskFile(), micros, taken.expires());
   }
 
   static Snapshot rename(RenameSnapshot request, OperationContext context) {

@@ -13,8 +13,10 @@ import io.varve.engine.view.Internals;
 import io.varve.ops.Enums;
 import io.varve.ops.disk.DiskResults;
 import java.nio.file.Path;
+import java.time.Instant;
 import java.util.List;
 import java.util.stream.IntStream;
+import org.jspecify.annotations.Nullable;
 
 /// Converts the engine's snapshots to results.
 public final class SnapshotResults {
@@ -41,13 +43,15 @@ public final class SnapshotResults {
   }
 
   /// Adds to each snapshot the file that its disk writes to now. Reads no layer.
-  public static List<TakenSnapshot> taken(Varve varve, List<SnapshotView> views) {
+  public static List<TakenSnapshot> taken(
+      Varve varve, List<SnapshotView> views, @Nullable Instant expires) {
     List<Path> files =
         Internals.of(varve)
             .diskHost()
             .files(views.stream().map(view -> DiskAddress.parseDisk(view.disk())).toList());
     return IntStream.range(0, views.size())
-        .mapToObj(i -> new TakenSnapshot(snapshot(views.get(i)), files.get(i).toString(), null))
+        .mapToObj(
+            i -> new TakenSnapshot(snapshot(views.get(i)), files.get(i).toString(), null, expires))
         .toList();
   }
 

@@ -28,7 +28,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
-import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /// Finds snapshots across disks by pattern and age.
@@ -36,11 +35,11 @@ final class SnapshotSearch {
   private SnapshotSearch() {}
 
   static SnapshotMatchList find(FindSnapshots request, OperationContext context) {
-    Predicate<FoundSnapshot> old = olderThan(request.olderThan(), context);
+    Instant before = olderThan(request.olderThan(), context);
     Map<String, List<FoundSnapshot>> groups = new LinkedHashMap<>();
     Set<String> pools = new LinkedHashSet<>();
     for (FoundSnapshot each : FoundSnapshot.all(context.varve(), request.pool(), request.match())) {
-      if (old.test(each) && !(request.byHand() && each.remark().scheduled())) {
+      if (isOlder(each, before) && !(request.byHand() && each.remark().scheduled())) {
         String key =
             each.vm() == null ? each.address() : "VM " + each.vm() + "@" + each.view().name();
         groups.computeIfAbsent(key, _ -> new ArrayList<>()).add(each);
@@ -55,7 +54,7 @@ final class SnapshotSearch {
             .sorted(order(Objects.requireNonNullElse(request.by(), SnapshotOrder.AGE)))
             .toList();
     Page<SnapshotMatch> page = Page.of(matches, request.limit(), request.offset());
-    return new SnapshotMatchList(page.items(), page.total());
+    return new SnapshotMatchList(page.items(), page.total(), before);
   }
 
   private static SnapshotMatch match(List<FoundSnapshot> group, Accounts accounts) {
@@ -102,7 +101,7 @@ final class SnapshotSearch {
     if (request.match().isEmpty()) {
       throw ApiException.usage("`match` is empty", "give '*' to select from all disks");
     }
-    Predicate<FoundSnapshot> old = olderThan(request.olderThan(), context);
+    Instant before = olderThan(request.olderThan(), context);
     Keep keep = keep(request.keep());
     List<String> patterns =
         request.match().stream().map(name -> unambiguous(context.varve(), name)).toList();
@@ -118,12 +117,12 @@ final class SnapshotSearch {
               ? all
               : keep.past(all, each -> each.view().created(), Instant.MAX, ZoneId.systemDefault());
       for (FoundSnapshot each : past) {
-        if (old.test(each)) {
+        if (isOlder(each, before)) {
           (each.held() || !each.view().clones().isEmpty() ? skipped : selected).add(each.address());
         }
       }
     }
-    return new SnapshotSelection(selected, skipped);
+    return new SnapshotSelection(selected, skipped, before);
   }
 
   /// Qualifies a word as a pool, a disk or a VM. It is refused if two of those have the name.
@@ -144,14 +143,16 @@ final class SnapshotSearch {
     }
   }
 
-  private static Predicate<FoundSnapshot> olderThan(
-      @Nullable String text, OperationContext context) {
+  private static boolean isOlder(FoundSnapshot snapshot, @Nullable Instant limit) {
+    return limit == null || snapshot.view().created().isBefore(limit);
+  }
+
+  private static @Nullable Instant olderThan(@Nullable String text, OperationContext context) {
     if (text == null) {
-      return _ -> true;
+      return null;
     }
     try {
-      Instant before = PointInTime.ago(text, context.clock().instant(), ZoneId.systemDefault());
-      return each -> each.view().created().isBefore(before);
+      return PointInTime.ago(text, context.clock().instant(), ZoneId.systemDefault());
     } catch (IllegalArgumentException e) {
       throw ApiException.usage(String.valueOf(e.getMessage()), "such as `olderThan` 30d");
     }

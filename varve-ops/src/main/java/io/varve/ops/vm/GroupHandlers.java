@@ -67,7 +67,9 @@ public final class GroupHandlers {
     return new TakenGroupSnapshot(
         request.name(),
         taken.pause().toNanos() / 1000,
-        taken.members().stream().map(each -> VmSnapshotResults.of(each, spec, context)).toList());
+        taken.members().stream()
+            .map(each -> VmSnapshotResults.of(each, spec, remark, context))
+            .toList());
   }
 
   /// The merges wait until all guests run again.

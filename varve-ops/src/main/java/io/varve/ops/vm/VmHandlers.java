@@ -175,7 +175,7 @@ public final class VmHandlers {
     VmMoves.fetch(context, request.vm(), false);
     VmSnapshotOutcome taken =
         context.varve().vms().snapshot(request.vm(), request.name(), spec, Set.of(), remark);
-    return VmSnapshotResults.of(taken, spec, context);
+    return VmSnapshotResults.of(taken, spec, remark, context);
   }
 
   private static VmRevertPreview previewRevert(RevertVm request, OperationContext context)

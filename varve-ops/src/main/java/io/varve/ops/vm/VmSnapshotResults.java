@@ -3,6 +3,7 @@ package io.varve.ops.vm;
 
 import io.varve.api.vm.Consistency;
 import io.varve.api.vm.TakenVmSnapshot;
+import io.varve.engine.model.SnapshotRemark;
 import io.varve.engine.model.VmSnapshotOutcome;
 import io.varve.engine.model.VmSnapshotSpec;
 import io.varve.ops.Addresses;
@@ -16,7 +17,10 @@ final class VmSnapshotResults {
   private VmSnapshotResults() {}
 
   static TakenVmSnapshot of(
-      VmSnapshotOutcome taken, VmSnapshotSpec spec, OperationContext context) {
+      VmSnapshotOutcome taken,
+      VmSnapshotSpec spec,
+      SnapshotRemark remark,
+      OperationContext context) {
     taken.disks().forEach(each -> context.concerns(Addresses.pool(each.disk())));
     return new TakenVmSnapshot(
         taken.vm(),
@@ -24,7 +28,7 @@ final class VmSnapshotResults {
         Enums.convert(spec.asked(), Consistency.class),
         Enums.convert(taken.reached(), Consistency.class),
         taken.pause().toNanos() / 1000,
-        SnapshotResults.taken(context.varve(), taken.disks()),
+        SnapshotResults.taken(context.varve(), taken.disks(), remark.expires()),
         taken.left(),
         VmResults.excluded(taken.excluded()),
         taken.troubles(),

@@ -157,7 +157,7 @@ class SelectionDeleteTest {
         .isEqualTo("held");
     assertThat(remaining()).hasSize(2);
     assertThat(bed.call(SnapshotOperations.SELECT, new SelectSnapshots(List.of("*@s"), null, null)))
-        .isEqualTo(new SnapshotSelection(List.of("p/a@s"), List.of("p/other@s")));
+        .isEqualTo(new SnapshotSelection(List.of("p/a@s"), List.of("p/other@s"), null));
   }
 
   @Test

@@ -68,6 +68,7 @@ final class OperationEndpoint {
     Caller caller = login.caller();
     Q request;
     try {
+      RequestCodec.resolveTimes(operation, fields, dispatcher.clock().instant());
       request = RequestCodec.decode(operation, path, fields);
     } catch (ApiException e) {
       // A caller without the permission learns that, and nothing about the fields.

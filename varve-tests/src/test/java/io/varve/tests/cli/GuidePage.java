@@ -111,7 +111,10 @@ public final class GuidePage {
     return output
         .replaceAll("\\b[0-9a-f]{8}(-?[0-9a-f]{4}){3}-?[0-9a-f]{12}\\b", "ID")
         .replaceAll("\\b([0-9a-f]{8}){1,2}\\b", "ID")
-        .replaceAll("\\d{4}-\\d\\d-\\d\\d([ T-]\\d\\d:?\\d\\d(:?\\d\\d)?Z?)?(-\\d+)?", "TIME")
+        .replaceAll(
+            "\\d{4}-\\d\\d-\\d\\d(["
+                + " T-]\\d\\d:?\\d\\d(:?\\d\\d(\\.\\d+)?)?(Z|[+-]\\d\\d:\\d\\d)?)?(-\\d+)?",
+            "TIME")
         .replaceAll("just now|\\bnow\\b|(in )?[\\d.]+ ?(µs|ms|s|min|h)\\b( ago)?", "TIME")
         .replace("TIME TIME", "TIME")
         // A served guest is delayed only if it sends a request during the snapshot.

@@ -80,7 +80,7 @@ public record SnapshotTrash(
         ? preview
         : preview.withNote(
             "pool '%s' keeps deleted %s for %s, unless --grace overrides that"
-                .formatted(poolDir.row().name(), what, TimeSpan.text(Duration.ofMillis(grace))));
+                .formatted(poolDir.row().name(), what, TimeSpan.display(Duration.ofMillis(grace))));
   }
 
   /// Lists the deleted snapshots of one disk, or of all disks if it is null.
