@@ -18,4 +18,6 @@ public record VmDetails(
     @Doc(
             "Memory that is copied with the guest paused if a snapshot saves it; 0 if the "
                 + "guest keeps running.")
-        long memoryPauseBytes) {}
+        long memoryPauseBytes,
+    @Doc("The space of each snapshot that can be measured; empty with `noSpace`.")
+        List<VmSnapshotSpace> snapshotSpace) {}

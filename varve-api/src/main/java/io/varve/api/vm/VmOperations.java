@@ -30,6 +30,14 @@ public final class VmOperations {
           .runs(Placement.VM_HOST)
           .returns(VmDetails.class);
 
+  /// The space of snapshots needs the indexes of all layers.
+  public static final Operation<VmRequest, VmDetails> SHOW_WITHOUT_SPACE =
+      Operation.get("showVmWithoutSpace", VM, VmRequest.class)
+          .requires(Permission.VIEW, "Shows a VM faster, without the space of its snapshots")
+          .runs(Placement.VM_HOST)
+          .when("noSpace")
+          .returns(VmDetails.class);
+
   /// Only an administrator sees the states on other hosts and in repositories.
   public static final Operation<VmRequest, VmTimeline> TIMELINE =
       Operation.get("showVmTimeline", VM + "/timeline", VmRequest.class)

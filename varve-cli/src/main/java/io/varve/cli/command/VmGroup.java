@@ -246,6 +246,10 @@ final class VmGroup {
             + " tree that ends in \"you are here\"; STATE is their consistency. With -H, prints one"
             + " line per disk: device, disk, file.",
         "",
+        "ON HOST is the space that a snapshot's files use, on all disks and with its memory. IF"
+            + " DELETED is the space freed by deleting only that snapshot; data that later ones"
+            + " still read stays.",
+        "",
         "For a VM with replicas or backups, STORED IN shows where each snapshot is. Those that only"
             + " a destination has are listed above the tree.",
       },

@@ -13,6 +13,7 @@ import io.varve.api.vm.Vm;
 import io.varve.api.vm.VmDetails;
 import io.varve.api.vm.VmDisk;
 import io.varve.api.vm.VmSnapshot;
+import io.varve.api.vm.VmSnapshotSpace;
 import io.varve.api.vm.VmStatus;
 import io.varve.cli.text.Elapsed;
 import io.varve.cli.text.Table;
@@ -32,6 +33,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.TreeSet;
 import java.util.function.Function;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /// VMs as text.
@@ -236,7 +238,12 @@ final class VmText {
             Column.left("TAKEN"),
             Column.left("STATE"),
             Column.right("MEMORY"),
+            Column.right("ON HOST"),
+            Column.right("IF DELETED"),
             Column.left("RESTORE WITH"));
+    Function<Instant, String> time = times(session, vm, timeline);
+    Map<String, VmSnapshotSpace> space = new HashMap<>();
+    details.snapshotSpace().forEach(each -> space.put(each.name(), each));
     boolean mirrored = Boolean.TRUE.equals(vm.mirrored());
     Map<String, String> ownPlaces = new HashMap<>();
     List<String> places = new ArrayList<>();
@@ -247,24 +254,37 @@ final class VmText {
       } else {
         table.row(
             "@" + state.selector(),
-            session.time(state.taken()),
+            time.apply(state.taken()),
             state.selector().equals(state.name()) ? "-" : "was @" + state.name(),
+            "-",
+            "-",
             "-",
             mirrored ? "vm restore --to-original" : "vm revert");
         places.add(stored);
       }
     }
     for (TreeLines.Line<VmSnapshot> line : tree(vm, session.unicode())) {
-      row(session, table, line, way(details, line.node()));
+      row(session, table, line, time, space.get(line.node().name()), way(details, line.node()));
       places.add(ownPlaces.getOrDefault(line.node().name(), ""));
     }
     if (timeline.stream().anyMatch(state -> !state.destinations().isEmpty())) {
-      table = table.withColumn("STORED IN", places).spare("MEMORY", "RESTORE WITH");
+      table = table.withColumn("STORED IN", places).spare("MEMORY", "RESTORE WITH", "ON HOST");
+    } else {
+      table.spare("MEMORY", "ON HOST");
     }
     List<String> lines = new ArrayList<>(session.table(table, "  "));
     lines.addAll(differences(vm, VmSnapshot::excludedDisks, "is not part of"));
     lines.addAll(differences(vm, VmSnapshot::detachedDisks, "is no longer attached, but part of"));
     return lines;
+  }
+
+  private static Function<Instant, String> times(Session session, Vm vm, List<TimelineState> timeline) {
+    return Times.ofStates(
+        session,
+        Stream.concat(
+                vm.snapshots().stream().map(VmSnapshot::created),
+                timeline.stream().filter(state -> !state.local()).map(TimelineState::taken))
+            .toList());
   }
 
   /// One line for each disk, however many snapshots it concerns.
@@ -315,19 +335,21 @@ final class VmText {
   }
 
   private static void row(
-      Session session, Table table, TreeLines.Line<VmSnapshot> line, String way) {
+      Session session, Table table, TreeLines.Line<VmSnapshot> line, Function<Instant, String> time, @Nullable VmSnapshotSpace space, String way) {
     VmSnapshot state = line.node();
     if (state == HERE) {
-      table.row(line.marks() + (session.unicode() ? "● " : "* ") + "you are here", "", "", "", "");
+      table.row(line.marks() + (session.unicode() ? "● " : "* ") + "you are here", "", "", "", "", "", "");
       return;
     }
     table.row(
         line.marks() + "@" + state.name(),
-        session.time(state.created()),
+        time.apply(state.created()),
         what(state.reached())
             + (state.asked() == state.reached() ? "" : " (requested: " + what(state.asked()) + ")")
             + group(state),
         state.memoryBytes() == 0 ? "-" : session.size(state.memoryBytes()),
+        space == null ? "-" : session.size(space.allocatedBytes()),
+        space == null ? "-" : SpaceText.orDash(session, space.freedIfDeletedBytes()),
         state.problem() != null ? "! " + state.problem() : way);
   }
 

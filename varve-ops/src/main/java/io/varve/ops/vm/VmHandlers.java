@@ -60,7 +60,9 @@ public final class VmHandlers {
 
   public static void register(Handlers handlers) {
     handlers.add(VmOperations.ADD, VmHandlers::add);
-    handlers.add(VmOperations.SHOW, VmHandlers::show);
+    handlers.add(VmOperations.SHOW, (request, context) -> show(request, context, true));
+    handlers.add(
+        VmOperations.SHOW_WITHOUT_SPACE, (request, context) -> show(request, context, false));
     handlers.add(
         VmOperations.TIMELINE,
         (q, context) ->
@@ -127,7 +129,7 @@ public final class VmHandlers {
     return new RemovedVm(request.vm(), suspended);
   }
 
-  private static VmDetails show(VmRequest request, OperationContext context) {
+  private static VmDetails show(VmRequest request, OperationContext context, boolean withSpace) {
     Varve varve = context.varve();
     VmView vm = varve.vms().show(request.vm());
     List<PoolView> pools = Internals.of(varve).poolsWithoutSpace();
@@ -145,7 +147,8 @@ public final class VmHandlers {
         VmResults.resumableSnapshots(vm),
         outdatedDevices(vm, folders),
         VerificationHandlers.ofDisks(context, VmResults.disksInPools(vm)),
-        mayPause ? varve.vms().standstillBytes(vm.name()) : 0);
+        mayPause ? varve.vms().standstillBytes(vm.name()) : 0,
+        withSpace ? SnapshotSpace.of(vm, context) : List.of());
   }
 
   /// @param folders the directories of the virtual pools
