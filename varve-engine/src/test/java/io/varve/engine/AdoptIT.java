@@ -147,7 +147,8 @@ final class AdoptIT {
     List<DiskAddress> lowest = List.of(at("web@base"));
     assertThat(bed.varve.snapshots().preview(lowest).notes())
         .containsExactly(
-            "the file of web@base also contains compute snapshots (1), which are deleted with it");
+            "the file of web@base also contains compute snapshots (1), which would be lost with"
+                + " it");
     bed.varve.snapshots().delete(lowest);
     bed.runJobs();
     requireHealthy(bed);

@@ -1,6 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.cli.command;
 
+import io.varve.engine.model.TimeSpan;
+import java.time.Duration;
+import java.util.List;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Option;
 
@@ -23,6 +26,14 @@ final class DeleteChoice {
       description =
           "allow undelete for this long: 90min, 24h, 7d or none (default: the pool's setting)")
   @Nullable String grace;
+
+  /// Follows a preview, whose figures do not depend on `--grace`.
+  void noteGrace(Session session) {
+    Duration period = grace == null ? Duration.ZERO : TimeSpan.parse(grace);
+    if (period.isPositive()) {
+      session.also(List.of("the space would be freed only after " + TimeSpan.display(period)));
+    }
+  }
 
   /// As a request field.
   @Nullable String grace() {

@@ -60,6 +60,7 @@ final class DiskDelete extends Action {
     List<String> addresses = plan.disks().stream().map(Disk::address).toList();
     if (choice.dryRun) {
       PreviewText.answerForDisks(session, plan.previews());
+      choice.noteGrace(session);
     } else if (session.confirmed(question(plan, addresses))) {
       DeletionText.answer(
           session,

@@ -98,7 +98,7 @@ final class HostTakeover extends Action {
     if (vm.host() == null) {
       return "no host is available for it";
     }
-    return "goes to " + vm.host() + (vm.fits() ? "" : ", which has too little free memory");
+    return "would go to " + vm.host() + (vm.fits() ? "" : ", which has too little free memory");
   }
 
   static String describe(PoolTakeover pool) {

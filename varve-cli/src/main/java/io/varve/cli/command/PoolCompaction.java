@@ -68,16 +68,16 @@ final class PoolCompaction {
                       session.size(plan.movedBytes()),
                       plan.freedBytes() > 0
                           ? session.size(plan.freedBytes()) + " to be freed"
-                          : SpaceText.freed(session, plan.freedBytes())));
+                          : "would " + SpaceText.free(session, plan.freedBytes())));
       if (jobs.isEmpty()) {
         for (CompactionStep step : plan.steps()) {
           lines.add(
-              "  %s of %s: %s moved, %s"
+              "  %s of %s: would move %s and %s"
                   .formatted(
                       Enums.word(step.kind()),
                       step.subject(),
                       session.size(step.movedBytes()),
-                      SpaceText.freed(session, step.freedBytes())));
+                      SpaceText.free(session, step.freedBytes())));
         }
       }
       lines.addAll(JobText.queued(session, jobs));

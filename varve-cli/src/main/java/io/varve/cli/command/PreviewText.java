@@ -29,7 +29,6 @@ final class PreviewText {
       Session session, List<T> previews, Function<T, List<String>> text) {
     List<String> lines = new ArrayList<>();
     previews.forEach(preview -> lines.addAll(text.apply(preview)));
-    lines.add("nothing was changed");
     session.answer(
         previews.size() == 1 ? previews.getFirst() : Map.of("previews", previews), lines);
   }
@@ -40,7 +39,7 @@ final class PreviewText {
     String what =
         preview.disk() + (snapshots == 0 ? "" : " and its " + Count.of(snapshots, "snapshot"));
     List<String> lines = new ArrayList<>(lines(session, what, preview.preview()));
-    preview.vms().forEach(vm -> lines.add("  VM '%s' loses this disk".formatted(vm)));
+    preview.vms().forEach(vm -> lines.add("  VM '%s' would lose this disk".formatted(vm)));
     return lines;
   }
 
@@ -59,13 +58,13 @@ final class PreviewText {
     long freed = preview.freedBytes() + preview.freedInFileBytes() - preview.punchedBytes();
     List<String> lines = new ArrayList<>();
     lines.add(
-        "deleting %s: %s%s, %s moved"
+        "deleting %s would %s%s, and move %s"
             .formatted(
                 what,
-                SpaceText.freed(session, freed),
+                SpaceText.free(session, freed),
                 later(session, preview.freedLaterBytes()),
                 session.size(preview.movedBytes())));
-    preview.steps().forEach(step -> lines.add("  " + line(session, step)));
+    preview.steps().stream().map(step -> "  " + line(session, step)).distinct().forEach(lines::add);
     if (preview.freedInFileBytes() > 0) {
       lines.add("  %s of it inside the image".formatted(session.size(preview.freedInFileBytes())));
     }
@@ -85,14 +84,14 @@ final class PreviewText {
     String layers = Words.names(step.layers());
     return switch (step.action()) {
       case REMOVE ->
-          "%s: its file is deleted, %s".formatted(layers, session.size(step.freedBytes()));
+          "%s: would remove its file, %s".formatted(layers, session.size(step.freedBytes()));
       case KEEP ->
           step.into() == null
-              ? "%s: deleted; its file is kept for the layers that depend on it".formatted(layers)
-              : "%s: %s that nothing reads is freed now; merged with %s later"
+              ? "%s: would keep its file for the layers that depend on it".formatted(layers)
+              : "%s: would free %s that nothing reads, and merge with %s later"
                   .formatted(layers, session.size(step.freedBytes()), step.into());
       case MERGE ->
-          "%s: merged %s %s, %s moved, %s"
+          "%s: would merge %s %s, move %s and %s"
               .formatted(
                   layers,
                   step.direction() == null || step.direction() == MergeDirection.UP
@@ -100,7 +99,7 @@ final class PreviewText {
                       : "with",
                   step.into(),
                   session.size(step.movedBytes()),
-                  SpaceText.freed(session, step.freedBytes()));
+                  SpaceText.free(session, step.freedBytes()));
     };
   }
 }

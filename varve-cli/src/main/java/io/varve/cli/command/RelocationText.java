@@ -25,12 +25,12 @@ final class RelocationText {
       }
     }
     for (ExcludedDisk disk : report.excluded()) {
-      lines.add("  left out: %s (%s)".formatted(disk.device(), disk.source()));
+      lines.add(
+          "  %s: %s (%s)"
+              .formatted(
+                  report.done() ? "left out" : "would leave out", disk.device(), disk.source()));
     }
     report.notes().forEach(note -> lines.add("  note: " + note));
-    if (!report.done()) {
-      lines.add("nothing was changed");
-    }
     session.answer(report, lines);
   }
 

@@ -43,7 +43,7 @@ final class RevertText {
       List<DefinitionChange> changes)
       throws IOException {
     images(images, false).forEach(session::note);
-    VmText.changes(changes).forEach(session::note);
+    VmText.plannedChanges(changes).forEach(session::note);
     return session.confirmed(
         "Writes @%s of VM %s to %s, and restores its firmware state and definition. What is readable now stays as a held snapshot."
             .formatted(

@@ -86,6 +86,7 @@ final class SnapshotDelete extends Action {
           session.call(SnapshotOperations.PREVIEW_SELECTION, request(selected));
       if (how.dryRun) {
         PreviewText.answer(session, preview.previews());
+        how.noteGrace(session);
         return;
       }
       if (!session.confirmed(question(preview.previews()))) {

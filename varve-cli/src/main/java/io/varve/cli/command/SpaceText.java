@@ -20,6 +20,11 @@ final class SpaceText {
     return bytes < 0 ? session.size(-bytes) + " more used" : session.size(bytes) + " freed";
   }
 
+  /// For a preview; follows "would".
+  static String free(Session session, long bytes) {
+    return bytes < 0 ? "use " + session.size(-bytes) + " more" : "free " + session.size(bytes);
+  }
+
   /// @param held the space that processes still have open, or null if that is unknown
   static String freed(Session session, long bytes, @Nullable Long held) {
     if (held == null) {

@@ -100,14 +100,14 @@ final class UpkeepAction extends Action {
     session.terminal().flush();
   }
 
-  private static String summary(Session session, UpkeepReport report) {
+  private String summary(Session session, UpkeepReport report) {
     List<String> parts = new ArrayList<>();
-    add(parts, report, UpkeepEventKind.TAKEN, "taken");
-    add(parts, report, UpkeepEventKind.DELETED, "deleted");
-    add(parts, report, UpkeepEventKind.EXPIRED, "expired");
-    add(parts, report, UpkeepEventKind.COPIED, "copied");
+    add(parts, report, UpkeepEventKind.TAKEN, dryRun ? "to take" : "taken");
+    add(parts, report, UpkeepEventKind.DELETED, dryRun ? "to delete" : "deleted");
+    add(parts, report, UpkeepEventKind.EXPIRED, dryRun ? "to expire" : "expired");
+    add(parts, report, UpkeepEventKind.COPIED, dryRun ? "to copy" : "copied");
     add(parts, report, UpkeepEventKind.UNCHANGED, "unchanged");
-    add(parts, report, UpkeepEventKind.FULL, "skipped");
+    add(parts, report, UpkeepEventKind.FULL, dryRun ? "to skip" : "skipped");
     add(parts, report, UpkeepEventKind.FAILED, "failed");
     List<Job> jobs = report.jobs();
     long done = jobs.stream().filter(job -> job.state() == JobState.DONE).count();

@@ -92,8 +92,8 @@ final class VmDelete extends Action {
           session.call(VmGroupOperations.PREVIEW_DELETE_SNAPSHOT, request);
       List<String> lines = new ArrayList<>();
       preview.vms().forEach(vm -> lines.addAll(lines(session, vm)));
-      lines.add("nothing was changed");
       session.answer(preview, lines);
+      choice.noteGrace(session);
     } else if (!session.asks()
         || session.confirmed(
             session.call(VmGroupOperations.PREVIEW_DELETE_SNAPSHOT, request).vms().stream()
@@ -112,18 +112,14 @@ final class VmDelete extends Action {
       Q request)
       throws IOException {
     if (choice.dryRun) {
-      answer(session, session.call(preview, request));
+      VmDeletionPreview planned = session.call(preview, request);
+      session.answer(planned, lines(session, planned));
+      choice.noteGrace(session);
     } else if (!session.asks()
         || session.confirmed(question(session, session.call(preview, request)))) {
       VmDeletion deletion = session.call(delete, request);
       session.answer(deletion, lines(session, deletion));
     }
-  }
-
-  private static void answer(Session session, VmDeletionPreview preview) {
-    List<String> lines = lines(session, preview);
-    lines.add("nothing was changed");
-    session.answer(preview, lines);
   }
 
   private static List<String> lines(Session session, VmDeletionPreview preview) {
@@ -135,16 +131,17 @@ final class VmDelete extends Action {
               : PreviewText.lines(session, disk.preview()));
     }
     if (preview.memoryBytes() > 0) {
-      lines.add("  %s of memory".formatted(session.size(preview.memoryBytes())));
+      lines.add(
+          "  would also free %s of saved memory".formatted(session.size(preview.memoryBytes())));
     }
     if (!preview.ended().isEmpty()) {
       lines.add("  would end: " + ended(preview.ended()));
     }
     if (preview.snapshot() == null && preview.mirrored() != null) {
       lines.addFirst(
-          "vm %s: only its mirrors would be deleted; %s".formatted(preview.vm(), DOMAIN_STAYS));
+          "vm %s: would delete only its mirrors; %s".formatted(preview.vm(), DOMAIN_STAYS));
     }
-    lines.addAll(VmText.excluded("would not be deleted", preview.excluded()));
+    lines.addAll(VmText.excluded("would keep", preview.excluded()));
     return lines;
   }
 

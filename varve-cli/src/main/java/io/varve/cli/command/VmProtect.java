@@ -104,8 +104,8 @@ final class VmProtect extends Action {
       names = "--dest-keep",
       paramLabel = "RULE",
       description =
-          "retention at the destinations, such as 24h,30d,12mo; all keeps everything, and unset uses"
-              + " each destination's own retention")
+          "retention at the destinations, such as 24h,30d,12mo; all keeps everything, and unset"
+              + " uses each destination's own retention")
   @Nullable String destKeep;
 
   @Option(
@@ -276,9 +276,6 @@ final class VmProtect extends Action {
     }
     ProtectionReport report = call(session, dryRun);
     List<String> lines = describe(report, off);
-    if (dryRun) {
-      lines.add("nothing was changed");
-    }
     session.answer(report, lines);
     if (!report.ok()) {
       session.exitWith(ExitCode.ERROR);
@@ -304,9 +301,6 @@ final class VmProtect extends Action {
     GroupProtection group = callForGroup(session, list, dryRun);
     List<String> lines = new ArrayList<>();
     group.vms().forEach(each -> lines.addAll(describe(each, off)));
-    if (dryRun) {
-      lines.add("nothing was changed");
-    }
     session.answer(group, lines);
     if (!group.ok()) {
       session.exitWith(ExitCode.ERROR);
@@ -432,12 +426,10 @@ final class VmProtect extends Action {
     host.ended().forEach(each -> lines.addAll(describe(each, true)));
     host.skipped().forEach(each -> lines.add("skipped " + each));
     host.unmatched().forEach(each -> lines.add(PolicyText.unmatched(each)));
-    if (dryRun) {
-      lines.add("nothing was changed");
-    } else if (off) {
+    if (!dryRun && off) {
       lines.add(
           host.ok() ? "the rule is removed" : "the rule stays; repeat the command after the fix");
-    } else {
+    } else if (!dryRun) {
       lines.add("the rule is stored; upkeep applies it to new domains");
     }
     session.answer(host, lines);

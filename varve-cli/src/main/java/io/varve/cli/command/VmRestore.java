@@ -376,7 +376,7 @@ final class VmRestore extends Action {
     lines.add("  with " + String.join(", ", extras));
     lines.addAll(remarks(vm));
     if (!announced) {
-      lines.addAll(VmText.changes(vm.changes()));
+      lines.addAll(dryRun ? VmText.plannedChanges(vm.changes()) : VmText.changes(vm.changes()));
     }
     String address = vm.address();
     if (address != null && source != null && !dryRun && !live && !start) {

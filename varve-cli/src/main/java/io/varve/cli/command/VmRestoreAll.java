@@ -136,7 +136,10 @@ final class VmRestoreAll {
       if (restored != null) {
         own.addAll(RevertText.images(restored.images(), vm.state() != HostRestoreState.PLANNED));
         own.addAll(VmRestore.remarks(restored));
-        own.addAll(VmText.changes(restored.changes()));
+        own.addAll(
+            vm.state() == HostRestoreState.PLANNED
+                ? VmText.plannedChanges(restored.changes())
+                : VmText.changes(restored.changes()));
       }
       vm.steps().stream()
           .filter(step -> step.problem() != null || step.part() == HostRestorePart.DISKS)

@@ -393,8 +393,8 @@ final class VmSnapshots {
       if (!preview.files().isEmpty()) {
         lines.add("  firmware state: " + String.join(", ", preview.files()));
       }
-      lines.addAll(VmText.excluded("not reverted", preview.excluded()));
-      lines.addAll(changes(preview.definitionChanges()));
+      lines.addAll(VmText.excluded("would not revert", preview.excluded()));
+      lines.addAll(VmText.plannedChanges(preview.definitionChanges()));
       if (preview.problem() != null) {
         lines.add("  warning: " + preview.problem());
       }

@@ -68,7 +68,9 @@ final class VmTakeIn extends Action {
                   String.join(", ", each.disks()),
                   each.memory() ? ", with its memory" : ""));
     }
-    report.losses().forEach(loss -> lines.add("  left out: " + loss));
+    report
+        .losses()
+        .forEach(loss -> lines.add((dryRun ? "  would leave out: " : "  left out: ") + loss));
     report.notes().forEach(note -> lines.add("  note: " + note));
     session.answer(report, lines);
   }

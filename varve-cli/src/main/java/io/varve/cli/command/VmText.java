@@ -121,6 +121,22 @@ final class VmText {
         .toList();
   }
 
+  /// Like [#changes], for a preview.
+  static List<String> plannedChanges(List<DefinitionChange> changes) {
+    return changes.stream()
+        .map(each ->
+            "  %s %s: %s"
+                .formatted(
+                    switch (each.kind()) {
+                      case CHANGED -> "would change";
+                      case DROPPED -> "would drop";
+                      case UNCHECKED -> "unchecked";
+                    },
+                    each.item(),
+                    each.detail()))
+        .toList();
+  }
+
   /// One line for each writable disk that an operation leaves out.
   static List<String> excluded(String what, List<ExcludedDisk> disks) {
     return disks.stream()
@@ -278,7 +294,8 @@ final class VmText {
     return lines;
   }
 
-  private static Function<Instant, String> times(Session session, Vm vm, List<TimelineState> timeline) {
+  private static Function<Instant, String> times(
+      Session session, Vm vm, List<TimelineState> timeline) {
     return Times.ofStates(
         session,
         Stream.concat(
@@ -335,10 +352,22 @@ final class VmText {
   }
 
   private static void row(
-      Session session, Table table, TreeLines.Line<VmSnapshot> line, Function<Instant, String> time, @Nullable VmSnapshotSpace space, String way) {
+      Session session,
+      Table table,
+      TreeLines.Line<VmSnapshot> line,
+      Function<Instant, String> time,
+      @Nullable VmSnapshotSpace space,
+      String way) {
     VmSnapshot state = line.node();
     if (state == HERE) {
-      table.row(line.marks() + (session.unicode() ? "● " : "* ") + "you are here", "", "", "", "", "", "");
+      table.row(
+          line.marks() + (session.unicode() ? "● " : "* ") + "you are here",
+          "",
+          "",
+          "",
+          "",
+          "",
+          "");
       return;
     }
     table.row(

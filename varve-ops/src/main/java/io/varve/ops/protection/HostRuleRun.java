@@ -133,7 +133,11 @@ public final class HostRuleRun {
             .vms()
             .forEach(
                 vm -> events.accept(event(vm, dryRun ? "would be protected" : "now protected")));
-        result.ended().forEach(vm -> events.accept(event(vm, "no longer protected")));
+        result
+            .ended()
+            .forEach(vm ->
+                events.accept(
+                    event(vm, dryRun ? "its protection would end" : "no longer protected")));
       } catch (RefusedException e) {
         events.accept(
             UpkeepEvent.failed(

@@ -133,13 +133,13 @@ class CliTourIT {
       varve.ok("snapshot", "create", "d@" + name);
     }
     assertThat(varve.ok("snapshot", "delete", "d@one..two", "--dry-run").out())
-        .contains("deleting d@one, d@two: ")
-        .contains("d@two, d@one: merged")
+        .contains("deleting d@one, d@two would free ")
+        .contains("d@two, d@one: would merge")
         .contains("not affected: d@three")
         .contains("nothing was changed");
     assertThat(varve.ok("disk", "delete", "d", "--with-snapshots", "--dry-run").out())
-        .contains("deleting main/d and its 3 snapshots: ")
-        .contains("d@one: its file is deleted")
+        .contains("deleting main/d and its 3 snapshots would free ")
+        .contains("d@one: would remove its file")
         .contains("nothing was changed");
     assertThat(varve.ok("snapshot", "delete", "d@one..two", "--yes", "--background").out())
         .contains("a job will merge its data");

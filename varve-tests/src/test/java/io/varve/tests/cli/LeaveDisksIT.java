@@ -114,7 +114,7 @@ class LeaveDisksIT {
       varve.ok("vm", "delete", domain + "@one", "--yes");
       varve.ok("vm", "restore", "other/" + domain + "@one", "--to-original", "--dry-run");
       assertThat(varve.ok("vm", "delete", domain, "-n").out())
-          .startsWith("vm Windows-11: only its mirrors");
+          .startsWith("vm Windows-11: would delete only its mirrors");
       assertThat(varve.ok("vm", "show", domain).out())
           .containsOnlyOnce("@two")
           .containsPattern("@one .*vm restore --to-original +other")

@@ -113,7 +113,10 @@ class RestoreHostCheckIT {
 
     assertThat(ok(restore("web --as a --trust-definition --dry-run")).out())
         .contains(
-            "changed machine type", "changed CPU model", "changed emulator", "changed loader");
+            "would change machine type",
+            "would change CPU model",
+            "would change emulator",
+            "would change loader");
     for (String arguments : List.of("trusted --trust-definition", "plain")) {
       assertThat(ok(restore("web --as " + arguments)).out()).contains("UEFI variables");
       bed.start(arguments.split(" ", 2)[0]);

@@ -97,7 +97,7 @@ class VmRestoreIT {
   @Test
   void restoresASnapshotBesideItsOriginal() throws IOException {
     assertThat(varve.ok(restore("vault/web@one", "old", "--dry-run")).out())
-        .contains("would be restored to @one", "dropped qemu:commandline")
+        .contains("would be restored to @one", "would drop qemu:commandline")
         .doesNotContain("emulator");
     assertThat(varve.ok("disk", "list", "new").out()).doesNotContain("old");
 

@@ -38,7 +38,7 @@ final class DeleteNotes {
     int inside = row.role() == NodeRole.ACTIVE ? 0 : inside(poolDir, row);
     if (inside > 0) {
       notes.add(
-          "the file of %s also contains compute snapshots (%d), which are deleted with it"
+          "the file of %s also contains compute snapshots (%d), which would be lost with it"
               .formatted(displayName, inside));
     }
   }

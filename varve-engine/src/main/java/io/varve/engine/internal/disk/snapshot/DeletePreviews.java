@@ -141,7 +141,7 @@ public record DeletePreviews(
     }
     return row.role() == NodeRole.ACTIVE && owner != null
         ? owner.name()
-        : (row.role() == NodeRole.DELETED ? "deleted snapshot " : "retired layer ")
+        : (row.role() == NodeRole.DELETED ? "recoverable snapshot " : "retired layer ")
             + row.id().toString().substring(0, 8);
   }
 

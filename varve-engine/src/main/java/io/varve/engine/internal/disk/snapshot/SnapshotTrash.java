@@ -79,7 +79,7 @@ public record SnapshotTrash(
     return grace == 0
         ? preview
         : preview.withNote(
-            "pool '%s' keeps deleted %s for %s, unless --grace overrides that"
+            "pool '%s' keeps %s recoverable for %s, unless --grace overrides that"
                 .formatted(poolDir.row().name(), what, TimeSpan.display(Duration.ofMillis(grace))));
   }
 
