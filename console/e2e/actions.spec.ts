@@ -117,7 +117,9 @@ test("holds, renames and describes by keyboard, and shows text as text", async (
 
   await button(page, "Describe").click();
   await page.getByLabel("Description").fill("before the trial");
+  await page.getByLabel("Expires").fill("2090-07-01 2am");
   await submit(page);
+  await expect(page.getByText("It expires at 2090-07-01 02:00.")).toBeVisible();
   await expect(page.getByText("before the trial")).toBeVisible();
   await button(page, "Release").click();
   await submit(page);

@@ -91,6 +91,7 @@ test("a state in the picture leads to its restore, and to its files in a backup"
   const picture = region(page, "Recoverable states");
   await expect(picture).toContainText("1 gap in the schedule. It lasts 3 days");
   await picture.locator("circle", { hasText: "later" }).first().click();
+  await expect(picture).toContainText(/uses \d.*B, deleting it frees \d/);
   await button(picture, "Restore later").click();
   await plan(page, "web-restored continues from later");
   await page.keyboard.press("Escape");

@@ -95,7 +95,16 @@ export const vmsQuery = queryOptions({
 export const vmQuery = (vm: string) =>
   queryOptions({
     queryKey: ["vm", vm],
-    queryFn: () => result(api.GET("/vms/{vm}", { params: { path: { vm } } })),
+    queryFn: () =>
+      result(api.GET("/vms/{vm}", { params: { path: { vm }, query: { noSpace: true } } })),
+  });
+
+/** Slower than `vmQuery`, because it reads the indexes of all layers. */
+export const vmSpaceQuery = (vm: string) =>
+  queryOptions({
+    queryKey: ["vm-space", vm],
+    queryFn: async () =>
+      (await result(api.GET("/vms/{vm}", { params: { path: { vm } } }))).snapshotSpace,
   });
 
 export const diskQuery = (disk: string) =>

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 import { Button, NativeSelect } from "@mantine/core";
 import { FileBrowser } from "../files/FilesTab";
-import { timestamp } from "../format/units";
+import { stateTime } from "../format/units";
 import { useUrlState } from "../ui/state";
 import type { Backup } from "./backupDialogs";
 
@@ -31,7 +31,7 @@ export function BackupFiles({ repository, backup, history }: Props) {
         maw="100%"
         data={history.map(({ id, taken, snapshot }) => ({
           value: id,
-          label: `${timestamp(taken)} (${snapshot})`,
+          label: `${stateTime(taken)} (${snapshot})`,
         }))}
         value={backup.id}
         onChange={(event) => change({ backup: event.target.value, page: "" })}

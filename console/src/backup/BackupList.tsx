@@ -4,7 +4,7 @@ import { IconChevronDown, IconChevronRight } from "@tabler/icons-react";
 import { useQuery } from "@tanstack/react-query";
 import { useState } from "react";
 import { retention } from "../format/policy";
-import { count, timestamp } from "../format/units";
+import { count, stateTime } from "../format/units";
 import { backupsQuery } from "../protection/queries";
 import { ActionButton } from "../ui/ActionButton";
 import { ActionItem, ActionMenu } from "../ui/ActionMenu";
@@ -29,7 +29,7 @@ const address = ({ name, snapshot }: Backup) => `${name}@${snapshot}`;
 /** Hosts that share a repository may each have a VM of one name. */
 const owner = ({ name, sourceId }: Backup) => `${name} ${sourceId}`;
 const searchText = (backup: Backup) =>
-  [address(backup), timestamp(backup.taken), ...backup.disks].join(" ");
+  [address(backup), stateTime(backup.taken), ...backup.disks].join(" ");
 
 function Missing({ backup: { missingDisks } }: { backup: Backup }) {
   return missingDisks.length > 0 && <Tag tone="warn">lacks {missingDisks.join(", ")}</Tag>;
@@ -41,7 +41,7 @@ function BackupRow(props: { repository: string; backup: Backup }) {
   return (
     <li>
       <div className="grow">
-        <span className="name">{timestamp(taken)}</span> <Missing backup={props.backup} />
+        <span className="name">{stateTime(taken)}</span> <Missing backup={props.backup} />
         <div className="muted small">
           {snapshot} · {count(disks.length, "disk")}, <Bytes value={sizeBytes} /> · ID{" "}
           {id.slice(0, 8)}

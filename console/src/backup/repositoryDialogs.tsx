@@ -5,6 +5,7 @@ import { useState } from "react";
 import { api, result, type Schemas } from "../api/client";
 import { longApi } from "../api/operations";
 import { command, option } from "../format/command";
+import { typedTime } from "../format/time";
 import { count, size } from "../format/units";
 import { SubjectChoice } from "../settings/SubjectChoice";
 import { ActionDialog } from "../ui/ActionDialog";
@@ -48,7 +49,7 @@ export function RepositoryDialog({ known, mustExist }: RepositoryProps) {
         addressing: addressing || undefined,
         certificates: certificates.trim() || undefined,
         lock: lock || undefined,
-        asOf: asOf ? new Date(asOf).toISOString() : undefined,
+        asOf: typedTime(asOf),
       }
     : {};
   async function run() {
@@ -170,7 +171,7 @@ export function RepositoryDialog({ known, mustExist }: RepositoryProps) {
             <TextInput
               label="As of"
               description="Reads the bucket as it was before objects were deleted or overwritten, and never writes to it."
-              type="datetime-local"
+              placeholder="Now; or a time, such as 3d or yesterday 18:00"
               name="asOf"
               {...asOfInput}
             />
@@ -251,7 +252,7 @@ export function BackUpDialog({ repository, ...given }: { repository: string; wha
       <SubjectChoice value={what} onChange={setWhat} />
       <TextInput
         label="Retention"
-        description="Such as 30d,12m, or all. Older backups are deleted."
+        description="Such as 30d,12mo, or all. Older backups are deleted."
         name="keep"
         placeholder="that of the previous backup, or of the VM's schedule"
         {...keepInput}

@@ -9,6 +9,7 @@ const PERIODS: Record<string, { noun: string; adjective: string; millis: number 
   d: { noun: "day", adjective: "daily", millis: DAY },
   w: { noun: "week", adjective: "weekly", millis: 7 * DAY },
   m: { noun: "month", adjective: "monthly", millis: 31 * DAY },
+  mo: { noun: "month", adjective: "monthly", millis: 31 * DAY },
   y: { noun: "year", adjective: "yearly", millis: 365 * DAY },
 };
 

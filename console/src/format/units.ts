@@ -44,10 +44,31 @@ export function relative(time: string, now: number): string {
 }
 
 const TIME = new Intl.DateTimeFormat("sv", { dateStyle: "short", timeStyle: "short" });
+const SECONDS = new Intl.DateTimeFormat("sv", { dateStyle: "short", timeStyle: "medium" });
+
+/** The offset of a local time that occurs twice when daylight saving time ends; otherwise "". */
+function offsetIfRepeated(date: Date): string {
+  const offsetAfter = (minutes: number) =>
+    new Date(date.getTime() + minutes * 60_000).getTimezoneOffset();
+  const own = offsetAfter(0);
+  const repeats = [offsetAfter(-24 * 60), offsetAfter(24 * 60)].some(
+    (other) => other !== own && offsetAfter(other - own) === other,
+  );
+  if (!repeats) return "";
+  const clock = new Date(Math.abs(own) * 60_000).toISOString().slice(11, 16);
+  return `${own > 0 ? "-" : "+"}${clock}`;
+}
 
 /** Local time in the order of ISO 8601, as the command line prints it. */
 export function timestamp(time: string | number): string {
-  return TIME.format(new Date(time));
+  const date = new Date(time);
+  return TIME.format(date) + offsetIfRepeated(date);
+}
+
+/** With seconds, so that it selects this state when it is typed back. */
+export function stateTime(time: string): string {
+  const date = new Date(time);
+  return SECONDS.format(date) + offsetIfRepeated(date);
 }
 
 export function hex(offset: number): string {

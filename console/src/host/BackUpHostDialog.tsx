@@ -78,7 +78,7 @@ function useRareSettings(stored: Settings, keep: string, added: Pick<Settings, "
           <TextInput
             label="History at the destinations"
             name="destKeep"
-            description="Such as 30d,12m, or all."
+            description="Such as 30d,12mo, or all."
             placeholder="Each has its own retention"
             {...destKeepInput}
           />
@@ -120,7 +120,7 @@ function Form({ setup, connection }: { setup: Setup; connection: string }) {
     options: RETENTIONS,
     other: {
       label: "Another retention",
-      description: "14d,6m keeps 14 daily and 6 monthly backups.",
+      description: "14d,6mo keeps 14 daily and 6 monthly backups.",
     },
   });
   const isHourly = /\d(h|min)\b/.test(keep);

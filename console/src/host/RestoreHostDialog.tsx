@@ -5,7 +5,7 @@ import { longApi } from "../api/operations";
 import { command } from "../format/command";
 import { plainTerms } from "../format/message";
 import { place } from "../format/place";
-import { count, sentence, timestamp } from "../format/units";
+import { count, sentence, stateTime } from "../format/units";
 import { useNetworkMapping } from "../protection/choices";
 import { OriginalImages, restoreRemarks } from "../protection/RestoreDialog";
 import { ActionDialog } from "../ui/ActionDialog";
@@ -71,7 +71,7 @@ function showPlan(report: Report) {
         <div key={name}>
           <span className="name">{name}</span>{" "}
           <Tag tone={state === "failed" ? "bad" : undefined}>
-            {restored ? `as of ${timestamp(restored.taken)}` : state}
+            {restored ? `as of ${stateTime(restored.taken)}` : state}
           </Tag>
           {stepLines(steps)}
           <OriginalImages images={restored?.images ?? []} />

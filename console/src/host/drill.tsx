@@ -7,7 +7,7 @@ import { queryClient, STATIC } from "../api/queries";
 import { command, option } from "../format/command";
 import { message } from "../format/message";
 import { place } from "../format/place";
-import { count, span, timestamp } from "../format/units";
+import { count, span, stateTime } from "../format/units";
 import { usePattern } from "../protection/choices";
 import { ActionButton } from "../ui/ActionButton";
 import { ActionDialog } from "../ui/ActionDialog";
@@ -90,7 +90,7 @@ export function DrillDialog(preset: Preset) {
 
 function DrilledRow({ vm }: { vm: Schemas["DrilledVm"] }) {
   const times = [
-    vm.taken && `State of ${timestamp(vm.taken)}`,
+    vm.taken && `State of ${stateTime(vm.taken)}`,
     vm.restoreMicros && `restore ${span(vm.restoreMicros / 1000)}`,
     vm.bootMicros && `boot ${span(vm.bootMicros / 1000)}`,
   ];

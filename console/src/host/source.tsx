@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+
 import { Button, Group, TextInput } from "@mantine/core";
 import { type UseMutationResult, useMutation } from "@tanstack/react-query";
 import { useState } from "react";
@@ -8,6 +9,7 @@ import { refresh } from "../api/queries";
 import { RepositoryDialog } from "../backup/repositoryDialogs";
 import { option } from "../format/command";
 import { placeOption, repositoryOf } from "../format/place";
+import { typedTime } from "../format/time";
 import { count } from "../format/units";
 import { useProtectionDestinations } from "../protection/queries";
 import { words } from "../protection/settings";
@@ -128,7 +130,7 @@ export function useHostSource(preset: Preset, purpose: "restore" | "drill") {
     source,
     pool,
     except: words(except),
-    before: before || undefined,
+    before: typedTime(before),
     fromHost: words(fromHost),
     libvirt: libvirt === SYSTEM_LIBVIRT ? undefined : libvirt,
   };
@@ -140,7 +142,7 @@ export function useHostSource(preset: Preset, purpose: "restore" | "drill") {
       "--all",
       ...option("--pool", pool),
       ...body.except.flatMap((each) => option("--except", each)),
-      ...option("--before", before),
+      ...option("--before", body.before),
       ...body.fromHost.flatMap((each) => option("--from-host", each)),
       ...option("--libvirt", body.libvirt),
     ],
@@ -167,7 +169,7 @@ export function useHostSource(preset: Preset, purpose: "restore" | "drill") {
         <TextInput
           label="Only backups before"
           name="before"
-          placeholder="Now; or a time, such as 3d or 2026-12-31 18:00"
+          placeholder="Now; or a time, such as 3d or yesterday 18:00"
           {...beforeInput}
         />
         <TextInput

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+
 import { Checkbox, Group, Stack, TextInput } from "@mantine/core";
 import { useQuery } from "@tanstack/react-query";
 import { useRef, useState } from "react";
@@ -8,6 +9,7 @@ import { longApi } from "../api/operations";
 import { schedulesQuery } from "../api/queries";
 import { command, option } from "../format/command";
 import { place } from "../format/place";
+import { expiry, typedTime } from "../format/time";
 import { count } from "../format/units";
 import { usePattern } from "../protection/choices";
 import { inheritedSchedules, requireProtection } from "../protection/current";
@@ -59,12 +61,12 @@ export function SnapshotManyDialog({ rows }: Props) {
   const [expires, expiresInput] = useText();
   const [wantsQuiesce, quiesceInput] = useFlag();
   const quiesces = (row: Row) => wantsQuiesce && row.status === "running";
-  const body = { name, expires: expires || undefined };
+  const body = { name, expires: typedTime(expires) };
   const task: Task = (row) =>
     row.disks.length === 0 && !row.problem
       ? "It has no disk in a pool. Protect it first."
       : async () => {
-          const { warnings } =
+          const taken =
             row.kind === "vm"
               ? await result(
                   longApi.POST("/vms/{vm}/snapshots", {
@@ -78,7 +80,11 @@ export function SnapshotManyDialog({ rows }: Props) {
                     body,
                   }),
                 );
-          return { text: `Took the snapshot ${name}.`, warnings };
+          const first = "snapshots" in taken ? taken.snapshots[0] : taken;
+          return {
+            text: `Took the snapshot ${name}.${expiry(first?.expires)}`,
+            warnings: taken.warnings,
+          };
         };
   const chosen = included(rows, task);
   return (
@@ -89,7 +95,7 @@ export function SnapshotManyDialog({ rows }: Props) {
         command(
           row.kind === "vm" ? "vm snapshot" : "snapshot create",
           `${row.name}@${name}`,
-          option("--expires", expires),
+          option("--expires", typedTime(expires)),
           quiesces(row) && "--quiesce",
         ),
       )}

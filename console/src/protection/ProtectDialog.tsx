@@ -196,7 +196,7 @@ export function ProtectDialog({ vm, current }: Props) {
         <TextInput
           label="History at the destinations"
           name="destKeep"
-          description="A retention rule such as 24h,30d,12m, or all. It covers only this VM."
+          description="A retention rule such as 24h,30d,12mo, or all. It covers only this VM."
           placeholder="Each destination's own rule"
           {...destKeepInput}
         />

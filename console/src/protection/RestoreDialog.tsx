@@ -8,7 +8,7 @@ import { longApi } from "../api/operations";
 import { vmsQuery } from "../api/queries";
 import { command, option } from "../format/command";
 import { repositoryOf } from "../format/place";
-import { count, size, timestamp } from "../format/units";
+import { count, size, stateTime } from "../format/units";
 import { usePoolChoice } from "../settings/PoolChoice";
 import { ActionDialog } from "../ui/ActionDialog";
 import { useChoice } from "../ui/choice";
@@ -54,7 +54,7 @@ export function restoreRemarks({ disks, changes, warnings = [] }: Restored): str
 export function showPlan(vm: Restored) {
   return (
     <>
-      <Note tone="info" title={`${vm.name} continues from ${vm.snapshot}, ${timestamp(vm.taken)}`}>
+      <Note tone="info" title={`${vm.name} continues from ${vm.snapshot}, ${stateTime(vm.taken)}`}>
         {vm.disks.map(({ disk, sizeBytes }) => `${disk} (${size(sizeBytes)})`).join(", ")}, with{" "}
         {count(vm.snapshots.length, "snapshot")}.
       </Note>
@@ -94,7 +94,7 @@ export function RestoreDialog({ state, ...preset }: Preset & { state?: Schemas["
       { value: "", label: state ? "Choose a snapshot" : "The VM's latest state" },
       ...(replica?.snapshots ?? []).toReversed().map(({ name, taken }) => ({
         value: name,
-        label: `${name} (${timestamp(taken)})`,
+        label: `${name} (${stateTime(taken)})`,
       })),
     ],
   });

@@ -1,10 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
+
 import { Checkbox, Group, Radio, Stack, TextInput } from "@mantine/core";
 import { useQuery } from "@tanstack/react-query";
 import { useState } from "react";
 import { api, result, type Schemas } from "../api/client";
 import { poolsQuery } from "../api/queries";
 import { command, option } from "../format/command";
+import { expiry, typedTime } from "../format/time";
 import { useRoleBlock } from "../shell/session";
 import { ActionButton } from "../ui/ActionButton";
 import { ActionDialog } from "../ui/ActionDialog";
@@ -42,10 +44,13 @@ function CreateTokenDialog() {
   const pools = role === "admin" ? [] : chosen;
   async function run() {
     const issued = await result(
-      api.POST("/tokens", { body: { name, role, pools, expires: expires || undefined } }),
+      api.POST("/tokens", { body: { name, role, pools, expires: typedTime(expires) } }),
     );
     openDialog(<SecretDialog issued={issued} />);
-    return { text: `Created the token ${name}.`, warnings: issued.warnings };
+    return {
+      text: `Created the token ${name}.${expiry(issued.expires)}`,
+      warnings: issued.warnings,
+    };
   }
   const line = command(
     "token create",
@@ -53,7 +58,7 @@ function CreateTokenDialog() {
     "--role",
     role,
     pools.flatMap((pool) => option("--pool", pool)),
-    option("--expires", expires),
+    option("--expires", typedTime(expires)),
   );
   return (
     <ActionDialog title="Create a token" submitLabel="Create token" command={line} run={run}>

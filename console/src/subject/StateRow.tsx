@@ -4,9 +4,10 @@ import { useQuery } from "@tanstack/react-query";
 import { useLocation } from "wouter";
 import { diskPath, diskUrl, vmUrl } from "../api/address";
 import type { Schemas } from "../api/client";
+import { vmSpaceQuery } from "../api/queries";
 import { repositoryUrl } from "../backup/repositoryDialogs";
 import { place, repositoryOf } from "../format/place";
-import { timestamp } from "../format/units";
+import { size, stateTime } from "../format/units";
 import { restorableQuery } from "../protection/queries";
 import { RestoreDialog } from "../protection/RestoreDialog";
 import { ActionButton } from "../ui/ActionButton";
@@ -41,6 +42,13 @@ export function StateRow(props: Props) {
   const replicas = (stored.data ?? []).filter((each) =>
     each.id && vm.id ? each.id === vm.id : each.vm === vm.name,
   );
+  const spaces = useQuery({
+    ...vmSpaceQuery(vm.name),
+    refetchInterval: false,
+    refetchOnMount: true,
+  });
+  const space = state.local ? spaces.data?.find(({ name }) => name === state.name) : undefined;
+  const freed = space?.freedIfDeletedBytes;
   const files = filesUrl(props, replicas);
   const location = state.destinations[0] ?? (vm.mirrored ? diskPath(disk).pool : undefined);
   return (
@@ -54,7 +62,9 @@ export function StateRow(props: Props) {
           ))}
         </Group>
         <div className="muted small">
-          {timestamp(state.taken)} · <Time value={state.taken} />
+          {stateTime(state.taken)} · <Time value={state.taken} />
+          {space && ` · uses ${size(space.allocatedBytes)}`}
+          {typeof freed === "number" && `, deleting it frees ${size(Math.max(0, freed))}`}
         </div>
       </div>
       <Group gap="xs">

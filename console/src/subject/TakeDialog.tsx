@@ -8,6 +8,7 @@ import { result } from "../api/client";
 import { longApi } from "../api/operations";
 import { command, option } from "../format/command";
 import { message } from "../format/message";
+import { expiry, typedTime } from "../format/time";
 import { ActionButton } from "../ui/ActionButton";
 import { ActionDialog } from "../ui/ActionDialog";
 import { useFlag, useText } from "../ui/state";
@@ -51,8 +52,8 @@ function TakeDialog({ subject }: { subject: Subject }) {
     Boolean(noStorage && !stopped && vm?.address.startsWith("libvirt:")) && !vm?.mirrored;
 
   async function run() {
-    const body = { name, description: description || undefined, expires: expires || undefined };
-    const { warnings } = vm
+    const body = { name, description: description || undefined, expires: typedTime(expires) };
+    const taken = vm
       ? await result(
           longApi.POST("/vms/{vm}/snapshots", {
             params: { path: { vm: vm.name } },
@@ -65,14 +66,18 @@ function TakeDialog({ subject }: { subject: Subject }) {
             body: { ...body, kind: compute ? "compute" : "auto" },
           }),
         );
-    return { text: `Took the snapshot ${name}.`, warnings };
+    const first = "snapshots" in taken ? taken.snapshots[0] : taken;
+    return {
+      text: `Took the snapshot ${name}.${expiry(first?.expires)}`,
+      warnings: taken.warnings,
+    };
   }
 
   const line = command(
     vm ? "vm snapshot" : "snapshot create",
     `${subjectName(subject)}@${name}`,
     option("-m", description),
-    option("--expires", expires),
+    option("--expires", typedTime(expires)),
     option("--kind", compute && "compute"),
     quiesce && "--quiesce",
     memory && "--memory",

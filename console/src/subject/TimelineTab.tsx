@@ -10,7 +10,7 @@ import { StatesChart } from "../chart/StatesChart";
 import { message } from "../format/message";
 import { place } from "../format/place";
 import { DAY, HOUR } from "../format/policy";
-import { count, span, timestamp } from "../format/units";
+import { count, span, stateTime, timestamp } from "../format/units";
 import { vmStatusQuery } from "../protection/queries";
 import { Brief, Details } from "../ui/Details";
 import { LongList } from "../ui/LongList";
@@ -143,7 +143,7 @@ export function TimelineTab({ vm, disk }: Props) {
                 rows={timeline.states
                   .toReversed()
                   .map((state) => [
-                    `${state.name} ${timestamp(state.taken)}`,
+                    `${state.name} ${stateTime(state.taken)}`,
                     <StateRow key={state.selector} vm={vm} disk={disk} state={state} />,
                   ])}
               />

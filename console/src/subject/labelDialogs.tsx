@@ -1,8 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
+
 import { TextInput } from "@mantine/core";
 import { api, result, type Schemas } from "../api/client";
 import { command, option } from "../format/command";
+import { expiry, typedTime } from "../format/time";
 import { ActionDialog } from "../ui/ActionDialog";
+import type { Notice } from "../ui/notices";
 import { useText } from "../ui/state";
 import { Note } from "../ui/states";
 import { address, forEachPart, type Part } from "./undo";
@@ -106,17 +109,21 @@ export function DescribeDialog({
   const [description, descriptionInput] = useText(remark?.description ?? "");
   const [expires, expiresInput] = useText();
   async function run() {
-    const body = { description, expires: expires || undefined };
-    await forEachPart(parts, (path) =>
-      result(api.PUT(`${SNAPSHOT}/remarks`, { params: { path }, body })),
-    );
-    return { text: `Updated ${name}.` };
+    const body = { description, expires: typedTime(expires) };
+    let notice: Notice = { text: `Updated ${name}.` };
+    await forEachPart(parts, async (path) => {
+      const { remark, warnings } = await result(
+        api.PUT(`${SNAPSHOT}/remarks`, { params: { path }, body }),
+      );
+      notice = { text: `Updated ${name}.${expiry(remark.expires)}`, warnings };
+    });
+    return notice;
   }
   const line = commands(
     parts,
     "snapshot set",
     `--description=${description}`,
-    option("--expires", expires),
+    option("--expires", typedTime(expires)),
   );
   return (
     <ActionDialog title={`Describe ${name}`} submitLabel="Save" command={line} run={run}>

@@ -5,7 +5,7 @@ import type { ReactNode } from "react";
 import { Link } from "wouter";
 import { diskUrl } from "../api/address";
 import type { Schemas } from "../api/client";
-import { span, timestamp } from "../format/units";
+import { span, stateTime, timestamp } from "../format/units";
 import { type Subject, vmSnapshot } from "../subject/subject";
 import { ConsistencyTag } from "../subject/tags";
 import { type Part, undeleteSnapshots } from "../subject/undo";
@@ -111,7 +111,7 @@ function detail({ node, subject, author }: Props): string {
     return node.children > 1
       ? "Its data stays while several snapshots or clones need it"
       : "Waiting to be merged or removed";
-  const taken = [timestamp(node.created), origin(node, author)].filter(Boolean).join(" ");
+  const taken = [stateTime(node.created), origin(node, author)].filter(Boolean).join(" ");
   return node.remark?.description ? `${taken} · ${node.remark.description}` : taken;
 }
 

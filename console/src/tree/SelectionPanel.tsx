@@ -4,7 +4,7 @@ import { CloseButton, Stack } from "@mantine/core";
 import { useQuery } from "@tanstack/react-query";
 import { diskPath } from "../api/address";
 import { message } from "../format/message";
-import { count, timestamp } from "../format/units";
+import { count, stateTime } from "../format/units";
 import { BootTestDialog } from "../protection/BootTestDialog";
 import { BootTestTag } from "../protection/BootTests";
 import { verificationsQuery } from "../protection/queries";
@@ -157,7 +157,7 @@ function SnapshotFacts({
   return (
     <Facts
       rows={[
-        ["Taken", [timestamp(node.created), origin(node, author)].filter(Boolean).join(" ")],
+        ["Taken", [stateTime(node.created), origin(node, author)].filter(Boolean).join(" ")],
         ["Consistency", whole?.reached && CONSISTENCY[whole.reached]],
         ["Boot test", test && <BootTestTag key="test" passed={test.passed} />],
         [
