@@ -25,6 +25,7 @@ import io.varve.engine.view.Mirrors;
 import io.varve.ops.Enums;
 import io.varve.ops.OperationContext;
 import io.varve.ops.Problems;
+import io.varve.ops.vm.SelfTestNames;
 import io.varve.ops.vm.VmAddresses;
 import java.io.IOException;
 import java.util.ArrayList;
@@ -177,6 +178,7 @@ public final class HostRuleRun {
     }
     Map<String, String> sorted = new LinkedHashMap<>();
     mirrors.domains(store.address("*")).entrySet().stream()
+        .filter(each -> !SelfTestNames.isDomain(HostRules.name(each.getValue())))
         .sorted(Map.Entry.comparingByValue())
         .forEach(each -> sorted.put(each.getKey(), each.getValue()));
     return sorted;

@@ -110,6 +110,21 @@ final class PolicyTest {
   }
 
   @Test
+  void theRuleLeavesTheDomainsOfASelfTestAlone() throws IOException {
+    bed.rule(Map.of("keep", "7d"));
+    bed.define("varve-self-test-0123abcd");
+    bed.define("varve-self-test-0123abcd-clone");
+    bed.define("varve-self-test-notes");
+
+    bed.upkeep();
+
+    assertThat(bed.rule().covered())
+        .extracting(VmPolicy::vm)
+        .containsExactlyInAnyOrder("web", "varve-self-test-notes");
+    assertThat(bed.rule().pending()).isEmpty();
+  }
+
+  @Test
   void theRuleCoversARestoredVmAgain() throws IOException {
     bed.rule(Map.of("keep", "7d", "to", List.of("usb"), "bitmaps", true));
     web.stored().delete();
