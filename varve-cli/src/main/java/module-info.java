@@ -11,6 +11,7 @@ module io.varve.cli {
   requires io.varve.ops;
   requires io.varve.server;
   requires info.picocli;
+  requires java.xml;
   requires tools.jackson.core;
 
   exports io.varve.cli;

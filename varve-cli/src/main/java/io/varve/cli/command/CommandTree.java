@@ -59,6 +59,7 @@ public final class CommandTree {
     commands.put("job", JobGroup::new);
     commands.put("where", WhereAction::new);
     commands.put("io", IoAction::new);
+    commands.put("self-test", SelfTestAction::new);
     commands.put("check", CheckAction::new);
     commands.put("doctor", DoctorAction::new);
     commands.put("scrub", ScrubAction::new);

@@ -48,7 +48,9 @@ final class Help {
               List.of("schedule", "replica", "repo", "backup", "scrub", "upkeep", "hook")),
           new Task("Storage", List.of("pool", "disk", "snapshot", "clone", "job")),
           new Task("Servers", List.of("serve", "attach", "detach", "token", "cluster", "host")),
-          new Task("Diagnosis", List.of("doctor", "check", "where", "io", "audit", "metrics")));
+          new Task(
+              "Diagnosis",
+              List.of("doctor", "self-test", "check", "where", "io", "audit", "metrics")));
 
   private static final List<Task> VM_TASKS =
       List.of(

@@ -12,11 +12,11 @@ import java.util.List;
 import java.util.stream.Stream;
 
 /// What files take on the host: blocks, not lengths.
-final class Store {
+public final class Store {
   private Store() {}
 
   /// The image files below a folder, by name.
-  static List<Path> images(Path folder) throws IOException {
+  public static List<Path> images(Path folder) throws IOException {
     try (Stream<Path> all = Files.walk(folder)) {
       return all.filter(file -> file.toString().endsWith(".qcow2")).sorted().toList();
     }
@@ -30,6 +30,11 @@ final class Store {
         images.addAll(images(folder));
       }
     }
+    return allocatedBy(images);
+  }
+
+  /// The bytes that the file system has allocated to these files.
+  public static long allocatedBy(List<Path> images) throws IOException {
     long bytes = 0;
     for (Path image : images) {
       try (FileStorage file = FileStorage.open(image, FileAccess.READ_ONLY, LockMode.NONE)) {

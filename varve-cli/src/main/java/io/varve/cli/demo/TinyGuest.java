@@ -1,13 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.cli.demo;
 
-import java.util.HexFormat;
-
 /// A guest that fits into the first sector of its disk, so that the demo needs no operating system.
 /// It counts orders: each number goes to the second sector first, then to the serial port. Started
 /// again, it goes on after the number that its disk holds.
 final class TinyGuest {
-  static final int SECTOR = 512;
+  static final int SECTOR = BootListing.SECTOR;
 
   /// Where the number lies: 16 bits, little endian.
   static final long NUMBER_AT = SECTOR;
@@ -60,16 +58,6 @@ final class TinyGuest {
 
   /// The first sector of a disk that a BIOS boots from.
   static byte[] bootSector() {
-    byte[] sector = new byte[SECTOR];
-    int at = 0;
-    for (String line : CODE.lines().toList()) {
-      String hex = line.substring(0, Math.min(16, line.length())).strip().replace(" ", "");
-      byte[] bytes = HexFormat.of().parseHex(hex);
-      System.arraycopy(bytes, 0, sector, at, bytes.length);
-      at += bytes.length;
-    }
-    sector[SECTOR - 2] = 0x55;
-    sector[SECTOR - 1] = (byte) 0xaa;
-    return sector;
+    return BootListing.load(CODE);
   }
 }

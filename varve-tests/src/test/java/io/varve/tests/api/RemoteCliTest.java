@@ -201,6 +201,7 @@ class RemoteCliTest extends ApiTest {
             "disk export a relative.qcow2",
             "vm add x --qmp relative.qmp",
             "disk write a 0",
+            "self-test",
             "demo")) {
       assertThat(cli.run(line.split(" ")).code()).as(line).isEqualTo(2);
     }

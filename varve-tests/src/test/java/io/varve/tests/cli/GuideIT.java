@@ -96,10 +96,10 @@ class GuideIT {
       assertThat(all.filter(page -> !page.endsWith("README.md")))
           .containsExactlyInAnyOrderElementsOf(pages);
     }
-    // The first nine have hosts of their own, a cluster needs several, and Cockpit a browser.
+    // The first ten have hosts of their own, a cluster needs several, and Cockpit a browser.
     Pattern elsewhere =
         Pattern.compile(
-            "/(protect|leave-disks|backups|drives|disaster-recovery|restore|drill|failback|replace|cockpit|cluster[\\w-]*)\\.md$");
+            "/(protect|leave-disks|backups|drives|disaster-recovery|restore|drill|failback|replace|self-test|cockpit|cluster[\\w-]*)\\.md$");
     assertWork(
         "g", pages.stream().filter(page -> !elsewhere.matcher(page.toString()).find()).toList());
   }
