@@ -186,7 +186,7 @@ varve schedule set usb/new --keep none
 
 page troubleshooting 's/^varve snapshot show shop@sunday/! &/'
 mkdir /mnt/moved
-mv /srv/varve /mnt/moved/
+mv /srv/images/varve /mnt/moved/
 varve pool rescan /mnt/moved/varve --yes
 varve doctor --fix
 [ "$(virsh domblklist shop | awk '/vda/ { print $2 }')" = "$(varve disk path shop)" ] ||

@@ -10,7 +10,10 @@ import org.jspecify.annotations.Nullable;
     "Stores a rule that protects all present and future domains, without moving a disk. Settings"
         + " that are left out stay as they are.")
 public record ProtectHost(
-    @AdminOnly @Doc("The URI of the libvirt connection; `qemu:///system` by default.")
+    @AdminOnly
+        @Doc(
+            "The URI of the libvirt connection; by default `qemu:///system`, or else that of"
+                + " virsh.")
         @Nullable String libvirt,
     @Doc("Patterns of domain names to leave out, such as `test-*`; `none` removes them.")
         List<String> except,

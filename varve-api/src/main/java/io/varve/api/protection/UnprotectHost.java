@@ -7,6 +7,9 @@ import org.jspecify.annotations.Nullable;
 
 @Doc("Removes the rule for all domains, and ends the protection that it has set up.")
 public record UnprotectHost(
-    @AdminOnly @Doc("The URI of the libvirt connection; `qemu:///system` by default.")
+    @AdminOnly
+        @Doc(
+            "The URI of the libvirt connection; by default `qemu:///system`, or else that of"
+                + " virsh.")
         @Nullable String libvirt,
     @Doc("Only check the request, and return its plan.") boolean dryRun) {}

@@ -16,7 +16,8 @@ public record DrillHost(
         List<String> fromHost,
     @Doc("Use the last snapshots that were taken until this time.") @Nullable Instant before,
     @Doc("For a bucket: read it as it was at this time.") @Nullable Instant asOf,
-    @Doc("The URI of libvirt; `qemu:///system` by default.") @Nullable String libvirt,
+    @Doc("The URI of libvirt; by default `qemu:///system`, or else that of virsh.")
+        @Nullable String libvirt,
     @Doc(
             "A regular expression to wait for on each serial console. By default, the pattern of"
                 + " the VM's own boot test, or else its guest agent.")

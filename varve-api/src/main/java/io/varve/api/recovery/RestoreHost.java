@@ -29,7 +29,8 @@ public record RestoreHost(
                 + " `dryRun` first.")
         boolean toOriginal,
     @Doc("Networks or bridges to replace, each as `OLD=NEW`.") List<String> network,
-    @Doc("The URI of libvirt; `qemu:///system` by default.") @Nullable String libvirt,
+    @Doc("The URI of libvirt; by default `qemu:///system`, or else that of virsh.")
+        @Nullable String libvirt,
     @AdminOnly @Doc("Keep everything in the definitions of the domains and networks.")
         boolean trustDefinition,
     @Doc("Restore damaged snapshots, and those that lack UEFI variables or TPM state.")

@@ -17,7 +17,8 @@ public record RestoreVm(
         @Nullable String snapshot,
     @Doc("The pool to restore to; required without `replace`.") @Nullable String pool,
     @Doc("Another name for the VM and its disks.") @Nullable String as,
-    @Doc("The URI of libvirt; `qemu:///system` by default.") @Nullable String libvirt,
+    @Doc("The URI of libvirt; by default `qemu:///system`, or else that of virsh.")
+        @Nullable String libvirt,
     @Doc("Start the VM at once; it reads from the replica until the copy is complete.")
         boolean live,
     @Doc("Start the VM when the copy is complete.") boolean start,

@@ -16,7 +16,10 @@ public record VerifyVm(
     @Doc("A regular expression to wait for on the serial console, instead of the guest agent.")
         @Nullable String pattern,
     @Doc("How long to wait, such as `90s`; 5 minutes by default.") @Nullable String timeout,
-    @AdminOnly @Doc("The URI of libvirt; by default that of the VM, or `qemu:///system`.")
+    @AdminOnly
+        @Doc(
+            "The URI of libvirt; by default that of the VM, `qemu:///system`, or else that of"
+                + " virsh.")
         @Nullable String libvirt,
     @Doc("Boot without the disks on these devices, such as `vdb`.") @Nullable List<String> exclude,
     @AdminOnly

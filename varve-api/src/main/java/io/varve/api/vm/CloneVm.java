@@ -1,13 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.api.vm;
 
+import io.varve.api.AdminOnly;
 import io.varve.api.Doc;
 import io.varve.api.Secret;
 import org.jspecify.annotations.Nullable;
 
 @Doc("Creates VMs from a snapshot of another VM.")
 public record CloneVm(
-    @Doc("The original.") String vm,
+    @Doc("The original; with `adopt`, also a libvirt domain as `NAME` or `URI#NAME`.") String vm,
     @Doc("The snapshot; without one, a snapshot is taken first.") @Nullable String snapshot,
     @Doc("The name of the clone and its disks.") String name,
     @Doc("Copy all data, for an independent clone.") boolean full,
@@ -26,16 +27,41 @@ public record CloneVm(
     @Doc("Create fast clones that can start at once, and queue jobs that make them independent.")
         boolean instant,
     @Doc(
-            "The pool of the new disks; by default, those of the originals. Another pool needs"
-                + " `full`.")
+            "The pool of the new disks; by default, those of the originals, unless these are"
+                + " mirrors in a backup pool. Another pool needs `full`.")
         @Nullable String targetPool,
     @Doc(
             "Number the clones after the highest existing `NAME-NNN`. `firstAddress` stays that of"
                 + " `NAME-001`.")
-        boolean continueSeries) {
+        boolean continueSeries,
+    @AdminOnly
+        @Doc(
+            "First move the disks of a libvirt domain into a pool, which is created if their file"
+                + " system has none.")
+        boolean adopt) {
   /// For one fast clone that is an exact copy.
   public static Builder of(String vm, @Nullable String snapshot, String name) {
     return new Builder(vm, snapshot, name);
+  }
+
+  /// The same request for another original.
+  public CloneVm withVm(String value) {
+    return new CloneVm(
+        value,
+        snapshot,
+        name,
+        full,
+        count,
+        userData,
+        sshKeys,
+        networkConfig,
+        firstAddress,
+        sysprep,
+        start,
+        instant,
+        targetPool,
+        continueSeries,
+        adopt);
   }
 
   /// Sets the fields by name.
@@ -54,6 +80,7 @@ public record CloneVm(
     private boolean instant;
     private @Nullable String targetPool;
     private boolean continueSeries;
+    private boolean adopt;
 
     private Builder(String vm, @Nullable String snapshot, String name) {
       this.vm = vm;
@@ -116,6 +143,11 @@ public record CloneVm(
       return this;
     }
 
+    public Builder adopt(boolean value) {
+      adopt = value;
+      return this;
+    }
+
     public CloneVm build() {
       return new CloneVm(
           vm,
@@ -131,7 +163,8 @@ public record CloneVm(
           start,
           instant,
           targetPool,
-          continueSeries);
+          continueSeries,
+          adopt);
     }
   }
 }

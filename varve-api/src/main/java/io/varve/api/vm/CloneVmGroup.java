@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.api.vm;
 
+import io.varve.api.AdminOnly;
 import io.varve.api.Doc;
 import io.varve.api.Secret;
 import java.util.List;
@@ -22,7 +23,12 @@ public record CloneVmGroup(
     @Doc("The text of cloud-init's network configuration, with `${name}`.") @Secret
         @Nullable String networkConfig,
     @Doc("Reset the guests' identities with virt-sysprep.") boolean sysprep,
-    @Doc("Start the clones, in the order of `vms`.") boolean start) {
+    @Doc("Start the clones, in the order of `vms`.") boolean start,
+    @AdminOnly
+        @Doc(
+            "First move the disks of a libvirt domain into a pool, which is created if their file"
+                + " system has none.")
+        boolean adopt) {
   /// Starts a request without options.
   public static Builder of(List<String> vms, @Nullable String snapshot, List<String> names) {
     return new Builder(vms, snapshot, names);
@@ -43,6 +49,7 @@ public record CloneVmGroup(
     private @Nullable String networkConfig;
     private boolean sysprep;
     private boolean start;
+    private boolean adopt;
 
     private Builder(List<String> vms, @Nullable String snapshot, List<String> names) {
       this.vms = vms;
@@ -100,6 +107,11 @@ public record CloneVmGroup(
       return this;
     }
 
+    public Builder adopt(boolean value) {
+      adopt = value;
+      return this;
+    }
+
     public CloneVmGroup build() {
       return new CloneVmGroup(
           vms,
@@ -114,7 +126,8 @@ public record CloneVmGroup(
           sshKeys,
           networkConfig,
           sysprep,
-          start);
+          start,
+          adopt);
     }
   }
 }

@@ -5,6 +5,7 @@ import com.fasterxml.jackson.annotation.JsonInclude;
 import io.varve.api.Doc;
 import io.varve.api.job.Job;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 @Doc("The VMs that were created.")
 public record ClonedVms(
@@ -13,4 +14,11 @@ public record ClonedVms(
         List<String> shared,
     @Doc("For instant clones, the jobs that copy their data.")
         @JsonInclude(JsonInclude.Include.NON_EMPTY)
-        List<Job> jobResults) {}
+        List<Job> jobResults,
+    @Doc("Present if `adopt` has moved disks.") @JsonInclude(JsonInclude.Include.NON_NULL)
+        @Nullable DomainAdoption adoption) {
+
+  public ClonedVms withAdoption(@Nullable DomainAdoption value) {
+    return new ClonedVms(clones, shared, jobResults, value);
+  }
+}

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.api.vm;
 
+import io.varve.api.AdminOnly;
 import io.varve.api.Doc;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
@@ -14,4 +15,9 @@ public record SnapshotVmGroup(
         @Nullable String freezeTimeout,
     @Doc("When upkeep deletes it, such as `72h` or `2026-12-31`.") @Nullable String expires,
     @Doc("A one-line description.") @Nullable String description,
-    @Doc("As for one VM. Also leaves out writable disks that are in no pool.") boolean force) {}
+    @Doc("As for one VM. Also leaves out writable disks that are in no pool.") boolean force,
+    @AdminOnly
+        @Doc(
+            "First move the disks of a libvirt domain into a pool, which is created if their file"
+                + " system has none.")
+        boolean adopt) {}

@@ -20,4 +20,6 @@ public record TakenVmSnapshot(
     @Doc("Steps that failed without harm to the snapshot.") List<String> troubles,
     @Doc("True if it is a snapshot of mirrors, whose files no VM may use; otherwise absent.")
         @JsonInclude(JsonInclude.Include.NON_NULL)
-        @Nullable Boolean mirrored) {}
+        @Nullable Boolean mirrored,
+    @Doc("Present if `adopt` has moved disks.") @JsonInclude(JsonInclude.Include.NON_NULL)
+        @Nullable DomainAdoption adoption) {}

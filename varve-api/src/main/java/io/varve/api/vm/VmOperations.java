@@ -4,6 +4,7 @@ package io.varve.api.vm;
 import io.varve.api.Operation;
 import io.varve.api.Permission;
 import io.varve.api.Placement;
+import java.util.List;
 
 /// The operations on VMs.
 public final class VmOperations {
@@ -65,6 +66,13 @@ public final class VmOperations {
           .runs(Placement.OWNER)
           .creates()
           .returns(TakenVmSnapshot.class);
+
+  /// The list has no entry for a VM whose disks would stay as they are.
+  public static final Operation<PreviewAdoptions, List<DomainAdoption>> PREVIEW_ADOPTIONS =
+      Operation.get("previewAdoptions", "/vm-adoptions/preview", PreviewAdoptions.class)
+          .requires(Permission.ADMINISTER, "Shows what `adopt` would move, and into which pool")
+          .runs(Placement.LOCAL)
+          .returnsList(DomainAdoption.class);
 
   public static final Operation<RevertVm, RevertedVm> REVERT =
       Operation.post("revertVm", SNAPSHOT_PATH + "/revert", RevertVm.class)

@@ -16,6 +16,13 @@ final class RelocationText {
   static void answer(Session session, RelocationReport report, String subject, String outcome) {
     List<String> lines = new ArrayList<>();
     lines.add("%s: %s%s".formatted(subject, report.done() ? "" : "would be ", outcome));
+    lines.addAll(details(session, report));
+    session.answer(report, lines);
+  }
+
+  /// The indented lines below the heading.
+  static List<String> details(Session session, RelocationReport report) {
+    List<String> lines = new ArrayList<>();
     for (RelocatedDisk disk : report.disks()) {
       String device = disk.device() == null ? "" : disk.device() + "  ";
       lines.add("  %s%s -> %s".formatted(device, disk.from(), disk.to()));
@@ -31,7 +38,7 @@ final class RelocationText {
                   report.done() ? "left out" : "would leave out", disk.device(), disk.source()));
     }
     report.notes().forEach(note -> lines.add("  note: " + note));
-    session.answer(report, lines);
+    return lines;
   }
 
   private static String copied(Session session, RelocatedDisk disk) {

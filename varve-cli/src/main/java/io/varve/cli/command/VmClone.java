@@ -5,8 +5,8 @@ import io.varve.api.disk.DiskCopy;
 import io.varve.api.vm.CloneVm;
 import io.varve.api.vm.CloneVmGroup;
 import io.varve.api.vm.ClonedVm;
-import io.varve.api.vm.ClonedVmGroup;
 import io.varve.api.vm.ClonedVms;
+import io.varve.api.vm.DomainAdoption;
 import io.varve.api.vm.VmGroupOperations;
 import io.varve.api.vm.VmOperations;
 import io.varve.cli.ExitCode;
@@ -25,8 +25,10 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
@@ -38,6 +40,10 @@ import picocli.CommandLine.Parameters;
       "The clone gets fast clones of the disks (full clones with --full) and a copy of",
       "the UEFI variables. Without @SNAP, Varve takes a snapshot first; if the VM is",
       "running, the clone boots as after a power failure.",
+      "",
+      "If the original is a libvirt domain whose disks are in no pool, Varve offers to",
+      "adopt it; scripts give --adopt. If its disks are mirrored to a backup pool, the",
+      "clone needs --pool, so that it does not run from the backup drive by default.",
       "",
       "A libvirt clone is defined in libvirt and added to Varve. It gets its own UUID,",
       "MAC addresses, VM generation ID, TPM, ports, sockets and log files. Devices that",
@@ -129,13 +135,16 @@ final class VmClone extends Action {
   @Option(names = "--start", description = "start the clones")
   boolean startClones;
 
+  @Mixin AdoptOption adoption = new AdoptOption();
+
+  private long start;
+
   @Override
   void run(Session session) throws IOException {
-    long start = System.nanoTime();
     VmSnapshots.Point point = source.contains("@") ? VmSnapshots.Point.of(source, null) : null;
-    VmListArgument list = VmListArgument.of(session, point == null ? source : point.vm());
+    VmListArgument list = VmListArgument.of(session, point == null ? source : point.vm(), true);
     list.refuse(firstAddress != null, "--first-address");
-    CloneVm request =
+    CloneVm.Builder request =
         CloneVm.of(list.single(), point == null ? null : point.snapshot(), name)
             .full(full)
             .instant(instant)
@@ -147,16 +156,33 @@ final class VmClone extends Action {
             .networkConfig(networkConfig == null ? null : read(networkConfig))
             .firstAddress(firstAddress)
             .sysprep(sysprep)
-            .start(startClones)
-            .build();
+            .start(startClones);
     if (list.isList()) {
-      ClonedVmGroup made = session.call(VmGroupOperations.CLONE, forGroup(list.vms(), request));
-      answer(session, made, list.vms(), made.vms(), start);
+      adoption
+          .call(
+              session,
+              list.vms(),
+              adopt ->
+                  timed(() ->
+                      session.call(
+                          VmGroupOperations.CLONE,
+                          forGroup(list.vms(), request.adopt(adopt).build()))))
+          .ifPresent(made -> answer(session, made, list.vms(), made.vms()));
     } else {
-      ClonedVms made =
-          session.call(point == null ? VmOperations.CLONE : VmOperations.CLONE_SNAPSHOT, request);
-      answer(session, made, list.vms(), List.of(made), start);
+      var operation = point == null ? VmOperations.CLONE : VmOperations.CLONE_SNAPSHOT;
+      adoption
+          .call(
+              session,
+              list.vms(),
+              adopt -> timed(() -> session.call(operation, request.adopt(adopt).build())))
+          .ifPresent(made -> answer(session, made, list.vms(), List.of(made)));
     }
+  }
+
+  /// The elapsed time must not include the wait for the user's answer.
+  private <R> R timed(Supplier<R> request) {
+    start = System.nanoTime();
+    return request.get();
   }
 
   private static CloneVmGroup forGroup(List<String> vms, CloneVm each) {
@@ -171,15 +197,17 @@ final class VmClone extends Action {
         .networkConfig(each.networkConfig())
         .sysprep(each.sysprep())
         .start(each.start())
+        .adopt(each.adopt())
         .build();
   }
 
   /// @param made the clones of each of `vms`
-  private void answer(
-      Session session, Record result, List<String> vms, List<ClonedVms> made, long start) {
+  private void answer(Session session, Record result, List<String> vms, List<ClonedVms> made) {
     List<String> lines = new ArrayList<>();
     for (int i = 0; i < vms.size(); i++) {
-      lines.addAll(lines(session, vms.get(i), made.get(i)));
+      DomainAdoption adopted = made.get(i).adoption();
+      lines.addAll(adoption.lines(session, adopted));
+      lines.addAll(lines(session, adopted == null ? vms.get(i) : adopted.vm(), made.get(i)));
     }
     List<ClonedVm> clones = made.stream().flatMap(each -> each.clones().stream()).toList();
     lines.add(

@@ -1,7 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.cli.command;
 
+import io.varve.api.ApiException;
+import io.varve.api.protection.Domain;
+import io.varve.api.protection.ProtectionOperations;
 import io.varve.api.system.Protection;
+import io.varve.api.system.SystemRequest;
 import io.varve.api.vm.AddVm;
 import io.varve.api.vm.ListVms;
 import io.varve.api.vm.RemovedVm;
@@ -17,6 +21,7 @@ import io.varve.api.vm.VmTimeline;
 import io.varve.cli.text.Table;
 import io.varve.cli.text.Table.Column;
 import io.varve.ops.Enums;
+import io.varve.ops.NameFilter;
 import java.util.ArrayList;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
@@ -173,6 +178,8 @@ final class VmGroup {
         "PROTECTION has the retention and the destinations; 'varve status' checks that it works.",
         "SNAPSHOTS counts the snapshots that 'varve vm show' lists. The status 'saved' means that"
             + " the next start restores a libvirt managed save.",
+        "",
+        "The libvirt domains that are not registered follow the table, except with -H and --json.",
       },
       footerHeading = "%nExamples:%n",
       footer = {"  varve vm list", "  varve vm list 'web*'"})
@@ -208,13 +215,39 @@ final class VmGroup {
         table =
             table.withColumn("PROTECTION", list.vms().stream().map(ListAll::protection).toList());
       }
+      List<String> domains = session.script() || session.json() ? List.of() : domains(session);
+      String none =
+          name == null
+              ? "no VMs yet: varve vm snapshot DOMAIN, or for plain QEMU: varve vm add NAME --qmp"
+                  + " SOCKET"
+              : "nothing matches '" + name + "'";
       session.answer(
           list,
           table.withColumn("HOST", list.vms().stream().map(Vm::host).toList()),
-          name == null
-              ? "no VMs yet: varve vm protect DOMAIN --keep 7d, or for plain QEMU: varve vm add"
-                  + " NAME --qmp SOCKET"
-              : "nothing matches '" + name + "'");
+          domains.isEmpty()
+              ? none
+              : name == null ? "no VM is registered yet" : "no registered VM matches");
+      if (!domains.isEmpty()) {
+        session.also(List.of("", "libvirt domains that are not registered:"));
+        session.also(domains.stream().map(domain -> "  " + domain).toList());
+        session.also(List.of("to adopt one and take its first snapshot: varve vm snapshot DOMAIN"));
+      }
+    }
+
+    private List<String> domains(Session session) {
+      try {
+        NameFilter filter = new NameFilter(name);
+        return session.call(ProtectionOperations.LIST_DOMAINS, new SystemRequest()).stream()
+            .map(Domain::name)
+            .filter(domain -> filter.matches(domain.replaceFirst("^[^#]*://[^#]*#", "")))
+            .toList();
+      } catch (ApiException e) {
+        // Only an administrator may see them.
+        if (!e.is("forbidden")) {
+          session.note("varve: libvirt's other domains are not listed: " + e.getMessage());
+        }
+        return List.of();
+      }
     }
 
     private static String protection(Vm vm) {

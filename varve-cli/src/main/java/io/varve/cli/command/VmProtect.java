@@ -191,7 +191,7 @@ final class VmProtect extends Action {
   @Option(
       names = "--libvirt",
       paramLabel = "URI",
-      description = "with --all: the connection (default: qemu:///system)")
+      description = "with --all: the connection (default: qemu:///system, or else that of virsh)")
   @Nullable String libvirt;
 
   @Option(

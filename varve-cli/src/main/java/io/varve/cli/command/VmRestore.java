@@ -155,7 +155,10 @@ final class VmRestore extends Action {
       description = "connect the VM to another libvirt network or bridge; repeatable")
   List<String> networks = new ArrayList<>();
 
-  @Option(names = "--libvirt", paramLabel = "URI", description = "default: qemu:///system")
+  @Option(
+      names = "--libvirt",
+      paramLabel = "URI",
+      description = "default: qemu:///system, or else that of virsh")
   @Nullable String libvirt;
 
   @Option(names = "--dry-run", description = "only show what would be restored")

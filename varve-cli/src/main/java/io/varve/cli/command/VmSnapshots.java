@@ -69,6 +69,9 @@ final class VmSnapshots {
             + " guest can be resumed later (see 'varve vm resume'); the memory takes space in the"
             + " pool, and the guest is paused for less than a second.",
         "",
+        "If the VM is a libvirt domain whose disks are in no pool, Varve offers to adopt it, and"
+            + " shows what moves and how to undo that. Scripts give --adopt.",
+        "",
         "The pool decides the kind. On external storage, and with two hosts and no witness, it is a"
             + " compute snapshot, which is stored inside the images. libvirt takes that of a"
             + " running VM only with --memory, and the guest is paused until all memory is"
@@ -86,6 +89,7 @@ final class VmSnapshots {
       footer = {
         "  varve vm snapshot shop",
         "  varve vm snapshot shop@before-upgrade",
+        "  varve vm snapshot legacy@first --adopt",
         "  varve vm snapshot shop@nightly --quiesce",
         "  varve vm snapshot shop@lunch --memory",
         "  varve vm snapshot app,db@release-7",
@@ -129,57 +133,80 @@ final class VmSnapshots {
 
     @Mixin Remarks.Given remark = new Remarks.Given();
 
+    @Mixin AdoptOption adoption = new AdoptOption();
+
     @Override
-    void run(Session session) {
+    void run(Session session) throws IOException {
       if (name == null && !snapshot.contains("@")) {
         name =
             DEFAULT_NAME.format(
                 session.terminal().clock().instant().atZone(ZoneId.systemDefault()));
       }
       Point given = Point.of(snapshot, name);
-      VmListArgument list = VmListArgument.of(session, given.vm());
+      VmListArgument list = VmListArgument.of(session, given.vm(), true);
       if (list.isList()) {
         runForGroup(session, list, given.snapshot());
         return;
       }
       Point point = new Point(list.single(), given.snapshot());
-      if (memory && !session.json()) {
+      adoption
+          .call(session, list.vms(), adopt -> take(session, point, adopt))
+          .ifPresent(taken -> {
+            List<String> lines = new ArrayList<>(adoption.lines(session, taken.adoption()));
+            lines.addAll(VmText.taken(taken));
+            lines.addAll(Remarks.expiry(session, taken.snapshots().getFirst()));
+            session.answer(taken, lines);
+            noteDepth(session, taken);
+          });
+    }
+
+    private TakenVmSnapshot take(Session session, Point point, boolean adopt) {
+      if (memory && !adopt && !session.json()) {
         VmDetails vm = session.call(VmOperations.SHOW, new VmRequest(point.vm()));
         VmText.announcePause(session, point.vm(), vm.memoryPauseBytes());
       }
-      TakenVmSnapshot taken =
-          session.call(
-              VmOperations.SNAPSHOT,
-              new SnapshotVm(
-                  point.vm(),
-                  point.snapshot(),
-                  quiesce,
-                  freezeTimeout.text(),
-                  memory,
-                  Times.future(session, remark.expires),
-                  remark.text,
-                  force,
-                  kind == RequestedKind.AUTO ? null : kind));
-      session.answer(taken, VmText.taken(taken));
-      session.also(Remarks.expiry(session, taken.snapshots().getFirst()));
-      noteDepth(session, taken);
+      return session.call(
+          VmOperations.SNAPSHOT,
+          new SnapshotVm(
+              point.vm(),
+              point.snapshot(),
+              quiesce,
+              freezeTimeout.text(),
+              memory,
+              Times.future(session, remark.expires),
+              remark.text,
+              force,
+              kind == RequestedKind.AUTO ? null : kind,
+              adopt));
     }
 
-    private void runForGroup(Session session, VmListArgument list, String snapshotName) {
+    private void runForGroup(Session session, VmListArgument list, String snapshotName)
+        throws IOException {
       list.refuse(memory, "--memory");
       list.refuse(kind == RequestedKind.COMPUTE, "--kind compute");
       TakenGroupSnapshot taken =
-          session.call(
-              VmGroupOperations.SNAPSHOT,
-              new SnapshotVmGroup(
+          adoption
+              .call(
+                  session,
                   list.vms(),
-                  snapshotName,
-                  quiesce,
-                  freezeTimeout.text(),
-                  Times.future(session, remark.expires),
-                  remark.text,
-                  force));
+                  adopt ->
+                      session.call(
+                          VmGroupOperations.SNAPSHOT,
+                          new SnapshotVmGroup(
+                              list.vms(),
+                              snapshotName,
+                              quiesce,
+                              freezeTimeout.text(),
+                              Times.future(session, remark.expires),
+                              remark.text,
+                              force,
+                              adopt)))
+              .orElse(null);
+      if (taken == null) {
+        return;
+      }
       List<String> lines = new ArrayList<>();
+      taken.vms().forEach(vm -> lines.addAll(adoption.lines(session, vm.adoption())));
       taken.vms().forEach(vm -> lines.addAll(VmText.taken(vm)));
       lines.add("%s at one instant".formatted(Count.of(taken.vms().size(), "VM")));
       lines.addAll(Remarks.expiry(session, taken.vms().getFirst().snapshots().getFirst()));

@@ -75,7 +75,7 @@ final class VmVerify extends Action {
   @Option(
       names = "--libvirt",
       paramLabel = "URI",
-      description = "default: that of the VM, or qemu:///system")
+      description = "default: that of the VM, qemu:///system, or else that of virsh")
   @Nullable String libvirt;
 
   @Option(

@@ -63,6 +63,7 @@ class VmTextTest {
             left,
             left.stream().map(device -> new ExcludedDisk(device, "file /" + device, true)).toList(),
             List.of(),
+            null,
             null));
   }
 

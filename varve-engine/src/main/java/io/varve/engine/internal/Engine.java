@@ -39,6 +39,8 @@ import io.varve.engine.internal.store.pool.Problems;
 import io.varve.engine.internal.vm.VmComponents;
 import io.varve.engine.internal.vm.refresh.ChainRefresh;
 import io.varve.engine.model.PoolView;
+import io.varve.engine.model.Relocation;
+import io.varve.engine.model.VmAdoptSpec;
 import io.varve.engine.recovery.Restores;
 import io.varve.engine.recovery.Verifications;
 import io.varve.engine.replica.Replicas;
@@ -60,6 +62,7 @@ import io.varve.engine.view.VmIntakes;
 import io.varve.engine.view.VmSchedules;
 import io.varve.engine.view.VmTemplates;
 import io.varve.engine.vm.VmRollbacks;
+import java.nio.file.Path;
 import java.util.List;
 import java.util.Set;
 
@@ -250,6 +253,11 @@ public final class Engine implements Varve, Internals {
   @Override
   public Hypervisors hypervisors() {
     return vm.hypervisors();
+  }
+
+  @Override
+  public Relocation previewAdoption(VmAdoptSpec spec, Path parent) {
+    return vm.relocations().previewAdoption(spec, parent);
   }
 
   @Override

@@ -5,6 +5,8 @@ import io.varve.engine.ProgressListener;
 import io.varve.engine.Varve;
 import io.varve.engine.integrity.Integrity;
 import io.varve.engine.model.PoolView;
+import io.varve.engine.model.Relocation;
+import io.varve.engine.model.VmAdoptSpec;
 import io.varve.engine.recovery.Restores;
 import io.varve.engine.recovery.Verifications;
 import io.varve.engine.replica.Replicas;
@@ -16,6 +18,7 @@ import io.varve.engine.shared.Owners;
 import io.varve.engine.shared.SharedPools;
 import io.varve.engine.shared.Takeovers;
 import io.varve.engine.vm.VmRollbacks;
+import java.nio.file.Path;
 import java.util.List;
 import java.util.Set;
 
@@ -67,6 +70,9 @@ public interface Internals {
   VmDirectory vmDirectory();
 
   Hypervisors hypervisors();
+
+  /// The dry run of an adoption into a pool that would be created in the directory `parent`.
+  Relocation previewAdoption(VmAdoptSpec spec, Path parent);
 
   VmRollbacks rollbacks();
 

@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.vm;
 
+import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 
 /// The driver for one kind of VM. Implementations are found by [java.util.ServiceLoader], have a
@@ -37,6 +39,12 @@ public interface VmLink {
   /// @param where an address without scheme and colon; that VM need not exist
   default List<VmIdentity> identities(String where) throws VmException {
     return List.of();
+  }
+
+  /// The local connection that the user has chosen for the hypervisor's own tools. Empty if there
+  /// is none, or if it is the one of an address that names no connection.
+  default Optional<String> defaultConnection(Map<String, String> environment) throws IOException {
+    return Optional.empty();
   }
 
   /// Creates the VM at an address from a stored definition.

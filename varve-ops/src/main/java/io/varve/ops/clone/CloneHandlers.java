@@ -27,6 +27,7 @@ import io.varve.ops.Stopwatch;
 import io.varve.ops.disk.DiskResults;
 import io.varve.ops.job.JobResults;
 import io.varve.ops.job.QueuedJobs;
+import io.varve.ops.pool.BackupPoolGuard;
 import java.util.List;
 import java.util.Objects;
 import java.util.UUID;
@@ -53,6 +54,7 @@ public final class CloneHandlers {
     requireSamePool(varve, source, target, "a fast clone is created", "create a full clone");
     List<String> names =
         CloneNames.of(target.disk(), Objects.requireNonNullElse(request.count(), 1));
+    checkPool(source, target, context);
     Stopwatch time = Stopwatch.start();
     List<CloneOutcome> made = varve.clones().fast(source, names);
     return new FastClones(made.stream().map(DiskResults::copy).toList(), time.micros());
@@ -62,6 +64,7 @@ public final class CloneHandlers {
     DiskAddress source = Addresses.of(request.pool(), request.disk(), request.snapshot());
     DiskAddress target = DiskAddress.parseDisk(request.to());
     Varve varve = context.varve();
+    checkPool(source, target, context);
     Stopwatch time = Stopwatch.start();
     if (!request.instant()) {
       CloneOutcome made = varve.clones().full(source, target.disk(), target.pool());
@@ -75,6 +78,15 @@ public final class CloneHandlers {
         clone.job(),
         QueuedJobs.run(varve, List.of(clone.job()), true),
         time.micros());
+  }
+
+  private static void checkPool(DiskAddress source, DiskAddress target, OperationContext context) {
+    String named = source.pool();
+    List<String> pools =
+        named == null ? context.internals().poolsWithDisk(source.disk()) : List.of(named);
+    if (target.pool() == null && pools.size() == 1) {
+      new BackupPoolGuard(context).checkDisk(pools.getFirst());
+    }
   }
 
   /// A fast clone is backed by the files of its source, so it is stored in the same pool.

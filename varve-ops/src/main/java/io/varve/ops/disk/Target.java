@@ -8,6 +8,7 @@ import io.varve.engine.model.DiskView;
 import io.varve.engine.view.Internals;
 import io.varve.ops.Addresses;
 import io.varve.ops.OperationContext;
+import io.varve.ops.pool.BackupPoolGuard;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
@@ -37,10 +38,13 @@ public record Target(String pool, String name) {
   public static Target of(OperationContext context, @Nullable String pool, String name) {
     Target target = choose(context.varve(), pool, name);
     context.concerns(target.pool());
+    if (pool == null) {
+      new BackupPoolGuard(context).checkDisk(target.pool());
+    }
     return target;
   }
 
-  /// Like [#of], but prefers the only existing disk of that name.
+  /// Like [#of], for a disk that receives changes. Prefers the only existing disk of that name.
   public static Target orExisting(OperationContext context, @Nullable String pool, String name) {
     List<String> pools =
         pool != null
@@ -49,7 +53,9 @@ public record Target(String pool, String name) {
                 .filter(disk -> disk.name().equals(name))
                 .map(DiskView::pool)
                 .toList();
-    return of(context, pools.size() == 1 ? pools.getFirst() : pool, name);
+    Target target = choose(context.varve(), pools.size() == 1 ? pools.getFirst() : pool, name);
+    context.concerns(target.pool());
+    return target;
   }
 
   public DiskAddress address() {

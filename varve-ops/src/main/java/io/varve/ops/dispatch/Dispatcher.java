@@ -19,6 +19,7 @@ import io.varve.ops.auth.Caller;
 import io.varve.ops.cluster.Cluster;
 import io.varve.ops.cluster.Membership;
 import io.varve.ops.sharing.Router;
+import io.varve.ops.vm.DomainRefusals;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.InstantSource;
@@ -149,7 +150,10 @@ public final class Dispatcher {
       return new Response<>(result, context.warnings());
     } catch (IOException | RuntimeException | OutOfMemoryError e) {
       ApiException failure =
-          e instanceof ApiException own ? own : new ApiException(Problems.of(e), e);
+          DomainRefusals.explain(
+              e instanceof ApiException own ? own : new ApiException(Problems.of(e), e),
+              request,
+              context);
       trail.ended(failure.problem());
       throw failure;
     }

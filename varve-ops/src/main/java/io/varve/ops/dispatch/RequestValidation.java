@@ -11,6 +11,7 @@ import io.varve.ops.Glob;
 import io.varve.ops.json.RecordFields;
 import java.lang.reflect.RecordComponent;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.Collections;
 import java.util.List;
 import java.util.Set;
@@ -72,9 +73,18 @@ final class RequestValidation {
     // Every address has a colon. Other invalid names are simply not found.
     if (field.getName().equals("vm")
         && text.contains(":")
-        && !field.isAnnotationPresent(AdminOnly.class)) {
+        && !field.isAnnotationPresent(AdminOnly.class)
+        && !isDomainToAdopt(field, text)) {
       Names.check("VM", text);
     }
+  }
+
+  /// `URI#NAME` is not the address of a VM. Only `adopt`, which needs an administrator, connects to
+  /// it.
+  private static boolean isDomainToAdopt(RecordComponent field, String text) {
+    return text.matches("(?s)qemu(\\+unix)?:///.*#.+")
+        && Arrays.stream(field.getDeclaringRecord().getRecordComponents())
+            .anyMatch(each -> each.getName().equals("adopt"));
   }
 
   private static boolean isPattern(RecordComponent field, String text) {

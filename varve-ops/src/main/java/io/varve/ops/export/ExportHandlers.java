@@ -21,6 +21,7 @@ import io.varve.ops.Handlers;
 import io.varve.ops.OperationContext;
 import io.varve.ops.auth.Authorization;
 import io.varve.ops.scrub.SnapshotDamage;
+import io.varve.ops.vm.LibvirtDomains;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
@@ -45,14 +46,19 @@ public final class ExportHandlers {
     Handler<DetachDisk, DetachedDisk> detach =
         (request, context) ->
             new Detach(context, permitted(request, context), request.force())
-                .run(request.vm(), request.live());
+                .run(vm(request.vm(), context), request.live());
     handlers.add(ExportOperations.SERVE_VM, VmSwitch::run);
     handlers.add(ExportOperations.DETACH, detach);
     handlers.add(ExportOperations.DETACH_FROM_VM, detach);
     handlers.add(
         ExportOperations.DETACH_WORD,
         (request, context) ->
-            new Detach(context, request.word(), request.force()).run(request.vm(), request.live()));
+            new Detach(context, request.word(), request.force())
+                .run(vm(request.vm(), context), request.live()));
+  }
+
+  private static @Nullable String vm(@Nullable String name, OperationContext context) {
+    return name == null ? null : new LibvirtDomains(context).vmOrDomain(name);
   }
 
   private static String word(@Nullable String pool, String disk) {
@@ -102,7 +108,7 @@ public final class ExportHandlers {
   /// Exports a disk. If its VM cannot be changed, a new export is removed again.
   public static AttachedDisk attach(AttachDisk request, OperationContext context)
       throws IOException {
-    String vm = request.vm();
+    String vm = vm(request.vm(), context);
     if (vm != null && request.disk().contains("@")) {
       throw ApiException.usage(
           "`vm` takes a disk, not a snapshot", "omit `vm` and use the printed options");

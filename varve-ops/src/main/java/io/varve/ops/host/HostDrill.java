@@ -22,6 +22,7 @@ import io.varve.ops.protection.HostSettings;
 import io.varve.ops.recovery.BackupVerification;
 import io.varve.ops.recovery.VerificationHandlers;
 import io.varve.ops.repository.SelectedBackup;
+import io.varve.ops.vm.LibvirtDomains;
 import java.io.IOException;
 import java.time.Duration;
 import java.time.Instant;
@@ -33,9 +34,11 @@ import org.jspecify.annotations.Nullable;
 public final class HostDrill {
   private final DrillHost request;
   private final OperationContext context;
+  private final @Nullable String libvirt;
   private final Instant began;
 
   private HostDrill(DrillHost request, OperationContext context) {
+    this.libvirt = new LibvirtDomains(context).connection(request.libvirt());
     this.request = request;
     this.context = context;
     this.began = context.clock().instant();
@@ -67,7 +70,7 @@ public final class HostDrill {
                 .fromHost(request.fromHost())
                 .before(request.before())
                 .asOf(request.asOf())
-                .libvirt(request.libvirt())
+                .libvirt(libvirt)
                 .build(),
             context);
     List<Drill.Vm> vms =
@@ -80,7 +83,7 @@ public final class HostDrill {
                 new Drill(
                     plan.source().name(),
                     request.pool(),
-                    request.libvirt(),
+                    libvirt,
                     memory,
                     vms,
                     plan.source().damage().isEmpty()),
@@ -99,18 +102,12 @@ public final class HostDrill {
     List<String> exclude = Objects.requireNonNullElse(entry.request().exclude(), List.of());
     return new Drill.Vm(
         new Verifications.Spec(
-            request.pool(),
-            entry.name(),
-            pattern(entry.vm()),
-            timeout,
-            request.libvirt(),
-            exclude,
-            null),
+            request.pool(), entry.name(), pattern(entry.vm()), timeout, libvirt, exclude, null),
         !entry.request().disksOnly(),
         new Drill.Source() {
           @Override
           public Restores.Spec select() throws IOException {
-            return spec(source, entry.vm()).libvirt(request.libvirt()).exclude(exclude).build();
+            return spec(source, entry.vm()).libvirt(libvirt).exclude(exclude).build();
           }
 
           @Override

@@ -33,6 +33,7 @@ import io.varve.ops.hook.HookOutline;
 import io.varve.ops.protection.HostSettings;
 import io.varve.ops.protection.SettingsRestore;
 import io.varve.ops.recovery.RestoreHandlers;
+import io.varve.ops.vm.LibvirtDomains;
 import io.varve.ops.vm.VmAddresses;
 import java.io.IOException;
 import java.time.Instant;
@@ -95,7 +96,11 @@ public final class HostRestore {
       // An earlier run may have been killed in the first snapshot of a VM.
       context.varve().vms().recover();
     }
-    return new HostRestore(request, context, HostRestorePlan.of(request, context)).run();
+    RestoreHost placed =
+        request.toBuilder()
+            .libvirt(new LibvirtDomains(context).connection(request.libvirt()))
+            .build();
+    return new HostRestore(placed, context, HostRestorePlan.of(placed, context)).run();
   }
 
   private RestoredHost run() throws IOException {

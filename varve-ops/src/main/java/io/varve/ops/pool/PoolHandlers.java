@@ -89,7 +89,7 @@ public final class PoolHandlers {
         LowSpaceCheck.of(pools.stream().map(PoolView::path)));
   }
 
-  private static CreatedPool create(CreatePool request, OperationContext context)
+  public static CreatedPool create(CreatePool request, OperationContext context)
       throws IOException {
     if (request.trustStore() && !request.shared()) {
       throw ApiException.usage("`trustStore` applies only to a shared pool", "add `shared`");

@@ -25,6 +25,7 @@ import io.varve.engine.view.Mirrors;
 import io.varve.ops.Enums;
 import io.varve.ops.OperationContext;
 import io.varve.ops.Problems;
+import io.varve.ops.vm.LibvirtDomains;
 import io.varve.ops.vm.SelfTestNames;
 import io.varve.ops.vm.VmAddresses;
 import java.io.IOException;
@@ -38,6 +39,7 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.UUID;
 import java.util.function.Consumer;
+import java.util.function.Function;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -70,7 +72,7 @@ public final class HostRuleRun {
   }
 
   static HostProtection protect(ProtectHost request, OperationContext context) throws IOException {
-    HostRules store = new HostRules(context.home(), request.libvirt());
+    HostRules store = store(request.libvirt(), context, domains -> domains.connection(null));
     ProtectHost rule = HostRuleEdit.merge(request, store, context);
     ProtectionPlan shared = HostRuleEdit.check(rule, context);
     HostRuleRun run = new HostRuleRun(context, rule, request.dryRun(), false);
@@ -84,10 +86,22 @@ public final class HostRuleRun {
     return run.apply(domains, rule.except());
   }
 
+  /// @param otherwise chooses the connection if none is requested, and the system's has no rule
+  private static HostRules store(
+      @Nullable String requested,
+      OperationContext context,
+      Function<LibvirtDomains, @Nullable String> otherwise)
+      throws IOException {
+    HostRules store = new HostRules(context.home(), requested);
+    return requested != null || store.rule().isPresent()
+        ? store
+        : new HostRules(context.home(), otherwise.apply(new LibvirtDomains(context)));
+  }
+
   static HostProtection unprotect(UnprotectHost request, OperationContext context)
       throws IOException {
     context.cluster().ifPresent(cluster -> cluster.view().requireQuorum());
-    HostRules store = new HostRules(context.home(), request.libvirt());
+    HostRules store = store(request.libvirt(), context, LibvirtDomains::defaultUri);
     ProtectHost rule =
         store
             .rule()

@@ -15,6 +15,7 @@ import io.varve.ops.ByteSize;
 import io.varve.ops.Enums;
 import io.varve.ops.OperationContext;
 import io.varve.ops.relocate.RelocateHandlers;
+import io.varve.ops.vm.LibvirtDomains;
 import io.varve.ops.vm.VmAddresses;
 import java.util.ArrayList;
 import java.util.List;
@@ -42,7 +43,10 @@ record MirrorSteps(
   static @Nullable MirrorSteps of(
       ProtectVm request, ProtectVm typed, @Nullable VmView known, OperationContext context) {
     Mirrors mirrors = context.internals().mirrors();
-    String address = known == null ? VmAddresses.LIBVIRT + request.vm() : known.address();
+    String address =
+        known == null
+            ? VmAddresses.LIBVIRT + new LibvirtDomains(context).qualify(request.vm())
+            : known.address();
     String vm = known == null ? null : known.name();
     // An unreachable libvirt must not hide a usage error where no VM has mirrors.
     if (vm == null

@@ -14,6 +14,7 @@ import io.varve.engine.view.VmDirectory;
 import io.varve.ops.OperationContext;
 import io.varve.ops.machine.UncoveredDisks;
 import io.varve.ops.machine.VmResults;
+import io.varve.ops.vm.LibvirtDomains;
 import io.varve.ops.vm.VmAddresses;
 import java.io.IOException;
 import java.util.ArrayList;
@@ -71,7 +72,10 @@ record PolicyResolver(OperationContext context) {
     String vm = isRegistered(name) ? name : null;
     Mirrors.Domain domain = null;
     if (vm == null && (identify || !rules.isEmpty())) {
-      domain = mirrors().domain(VmAddresses.LIBVIRT + name).orElse(null);
+      domain =
+          mirrors()
+              .domain(VmAddresses.LIBVIRT + new LibvirtDomains(context).qualify(name))
+              .orElse(null);
       vm = domain == null ? null : domain.vm();
     }
     Guest guest =

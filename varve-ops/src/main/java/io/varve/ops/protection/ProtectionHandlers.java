@@ -7,6 +7,7 @@ import io.varve.api.protection.ProtectionOperations;
 import io.varve.ops.Handlers;
 import io.varve.ops.OperationContext;
 import io.varve.ops.system.Overviews;
+import io.varve.ops.vm.LibvirtDomains;
 import io.varve.ops.vm.VmAddresses;
 import java.util.List;
 
@@ -34,8 +35,9 @@ public final class ProtectionHandlers {
   }
 
   private static List<Domain> domains(OperationContext context) {
-    return context.internals().hypervisors().unregistered().stream()
-        .map(address -> new Domain(address.substring(VmAddresses.LIBVIRT.length())))
-        .toList();
+    return new LibvirtDomains(context)
+        .unregistered().stream()
+            .map(address -> new Domain(address.substring(VmAddresses.LIBVIRT.length())))
+            .toList();
   }
 }

@@ -37,6 +37,7 @@ import io.varve.ops.relocate.RelocateHandlers;
 import io.varve.ops.schedule.ScheduleHandlers;
 import io.varve.ops.scrub.ScrubHandlers;
 import io.varve.ops.sharing.SharedUpkeep;
+import io.varve.ops.vm.LibvirtDomains;
 import io.varve.ops.vm.VmAddresses;
 import java.io.IOException;
 import java.util.ArrayList;
@@ -95,7 +96,8 @@ final class ProtectionPlanner {
     if (known != null) {
       requireUnambiguous(known);
     }
-    String domain = known == null ? request.vm() : domain(known);
+    String domain =
+        known == null ? new LibvirtDomains(context).qualify(request.vm()) : domain(known);
     AdoptVm adopt = null;
     RelocationReport adoption = null;
     if (domain != null
@@ -155,7 +157,7 @@ final class ProtectionPlanner {
     return protect(
         plan,
         current,
-        () -> LayerBudget.of(varve, plan.vm(), vm, request.vm(), adopted),
+        () -> LayerBudget.of(varve, plan.vm(), vm, domain == null ? request.vm() : domain, adopted),
         exclusions.after(context, known));
   }
 
@@ -313,7 +315,7 @@ final class ProtectionPlanner {
   /// A domain may have been renamed in libvirt, and another one created under its name.
   private void requireUnambiguous(VmView vm) {
     if (VmAddresses.isLibvirt(vm.address()) && vm.problem() == null) {
-      for (String other : Internals.of(varve).hypervisors().unregistered()) {
+      for (String other : Internals.of(varve).hypervisors().unregistered(null)) {
         if (other.equals(VmAddresses.LIBVIRT + vm.name()) || other.endsWith("#" + vm.name())) {
           throw ProtectionPlan.failure(
               "'%s' is the name of a registered VM, and of a different libvirt domain"
@@ -346,7 +348,7 @@ final class ProtectionPlanner {
           StorageAdvice.withoutDisks(
               context,
               known == null ? request.vm() : vm,
-              known == null ? request.vm() : domain(known)));
+              known == null ? new LibvirtDomains(context).qualify(request.vm()) : domain(known)));
     }
     pools().forEach(context::concerns);
     StorageAdvice.require(context, vm, pools(), known != null && domain(known) != null);

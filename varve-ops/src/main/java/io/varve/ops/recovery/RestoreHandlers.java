@@ -22,7 +22,9 @@ import io.varve.ops.OperationContext;
 import io.varve.ops.machine.VmResults;
 import io.varve.ops.peer.Destinations;
 import io.varve.ops.peer.ReplicaLinks;
+import io.varve.ops.pool.BackupPoolGuard;
 import io.varve.ops.repository.SelectedBackup;
+import io.varve.ops.vm.LibvirtDomains;
 import java.io.Closeable;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -143,7 +145,13 @@ public final class RestoreHandlers {
         throw ApiException.usage(
             "`pool` is missing", "name the pool to restore to, or use `replace`");
       }
-      return new Restores.Place(given, request.libvirt());
+      boolean defines =
+          !request.disksOnly()
+              && !((request.toOriginal() || request.failback())
+                  && context.internals().vmDirectory().find(vm).isPresent());
+      return new Restores.Place(
+          given,
+          defines ? new LibvirtDomains(context).connection(request.libvirt()) : request.libvirt());
     }
     if (request.failback() || request.disksOnly() || request.as() != null) {
       throw ApiException.usage(
@@ -160,6 +168,9 @@ public final class RestoreHandlers {
         && !request.libvirt().equals(Objects.requireNonNullElse(own.libvirt(), "qemu:///system"))) {
       throw ApiException.usage(
           "`replace` restores VM '%s' in its own hypervisor".formatted(vm), "omit `libvirt`");
+    }
+    if (given == null) {
+      new BackupPoolGuard(context).ofMirrors(vm).ifPresent(context::warn);
     }
     context.concerns(own.pool());
     return own;

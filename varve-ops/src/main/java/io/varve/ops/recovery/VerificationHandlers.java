@@ -25,6 +25,7 @@ import io.varve.ops.NameFilter;
 import io.varve.ops.OperationContext;
 import io.varve.ops.auth.Caller;
 import io.varve.ops.machine.VmResults;
+import io.varve.ops.vm.LibvirtDomains;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.Collection;
@@ -57,7 +58,7 @@ public final class VerificationHandlers {
             request.vm(),
             request.pattern(),
             timeout(request.timeout()),
-            request.libvirt(),
+            libvirt(request.libvirt(), request.vm(), request.repository(), context),
             RestoreHandlers.devices(request.exclude()),
             repository(request.repository(), request.pool()));
     Verifications.Outcome outcome =
@@ -178,12 +179,23 @@ public final class VerificationHandlers {
             request.vm(),
             request.pattern(),
             timeout(request.timeout()),
-            request.libvirt(),
+            libvirt(request.libvirt(), request.vm(), request.repository(), context),
             RestoreHandlers.devices(request.exclude()),
             repository(request.repository(), request.pool()));
     return of(
         context.internals().verifications().schedule(spec, every, new BackupVerification(context)),
         context);
+  }
+
+  /// Null selects the connection of a registered VM, and otherwise the system's.
+  private static @Nullable String libvirt(
+      @Nullable String requested,
+      String vm,
+      @Nullable String repository,
+      OperationContext context) {
+    return repository == null && context.internals().vmDirectory().guest(vm).isPresent()
+        ? requested
+        : new LibvirtDomains(context).connection(requested);
   }
 
   private static VerificationSchedule unschedule(

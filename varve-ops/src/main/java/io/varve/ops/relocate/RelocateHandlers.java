@@ -25,6 +25,7 @@ import io.varve.ops.auth.Authorization;
 import io.varve.ops.hook.HookCoverage;
 import io.varve.ops.machine.UncoveredDisks;
 import io.varve.ops.pool.CopyPlacement;
+import io.varve.ops.vm.LibvirtDomains;
 import io.varve.ops.vm.VmAddresses;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -47,11 +48,12 @@ public final class RelocateHandlers {
 
   public static RelocationReport adopt(AdoptVm request, OperationContext context)
       throws IOException {
+    String address = VmAddresses.LIBVIRT + new LibvirtDomains(context).qualify(request.domain());
     VmAdoptSpec spec =
         new VmAdoptSpec(
-            VmAddresses.LIBVIRT + request.domain(),
+            address,
             request.name(),
-            pool(request, context),
+            pool(request, address, context),
             request.exclude(),
             request.copy(),
             request.dryRun());
@@ -67,18 +69,13 @@ public final class RelocateHandlers {
     return report(adopted);
   }
 
-  private static String pool(AdoptVm request, OperationContext context) {
+  private static String pool(AdoptVm request, String address, OperationContext context) {
     String pool = request.pool();
     List<String> all = context.internals().poolNames();
     boolean onlyBackups =
         pool == null && all.size() == 1 && new CopyPlacement(context).isBackupPool(all.getFirst());
     if (pool == null && (all.size() > 1 || onlyBackups)) {
-      pool =
-          context
-              .internals()
-              .hypervisors()
-              .poolOf(VmAddresses.LIBVIRT + request.domain())
-              .orElse(null);
+      pool = context.internals().hypervisors().poolOf(address).orElse(null);
     }
     if (pool == null && onlyBackups) {
       throw ApiException.usage(
@@ -156,7 +153,7 @@ public final class RelocateHandlers {
     return report(relocation);
   }
 
-  private static RelocationReport report(Relocation relocation) {
+  public static RelocationReport report(Relocation relocation) {
     return new RelocationReport(
         relocation.vm(),
         relocation.done(),

@@ -22,7 +22,9 @@ import io.varve.ops.OperationContext;
 import io.varve.ops.Problems;
 import io.varve.ops.auth.Authorization;
 import io.varve.ops.machine.VmResults;
+import io.varve.ops.pool.BackupPoolGuard;
 import io.varve.ops.seed.Seeds;
+import java.io.IOException;
 import java.time.Duration;
 import java.time.ZoneOffset;
 import java.time.format.DateTimeFormatter;
@@ -31,6 +33,7 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Objects;
 import java.util.Set;
+import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
 /// Clones several VMs from one snapshot, each as [VmCloning] does.
@@ -38,7 +41,7 @@ record GroupCloning(CloneVmGroup request, OperationContext context) {
   private static final DateTimeFormatter SNAPSHOT_NAME =
       DateTimeFormatter.ofPattern("'clone-group-'yyyyMMdd-HHmmss-SSS").withZone(ZoneOffset.UTC);
 
-  ClonedVmGroup run() {
+  ClonedVmGroup run() throws IOException {
     VmLists.check(request.vms());
     if (request.targetPool() != null) {
       Authorization.requirePool(context.caller(), request.targetPool());
@@ -46,7 +49,8 @@ record GroupCloning(CloneVmGroup request, OperationContext context) {
     String snapshot =
         Objects.requireNonNullElseGet(
             request.snapshot(), () -> SNAPSHOT_NAME.format(context.clock().instant()));
-    List<CloneVm> members = members(snapshot);
+    DomainAdoptions adoptions = DomainAdoptions.plan(request.vms(), request.adopt(), context);
+    List<CloneVm> members = members(adoptions.vms(), snapshot);
     // The clones that belong together have the same number.
     int highest =
         request.continueSeries()
@@ -55,20 +59,30 @@ record GroupCloning(CloneVmGroup request, OperationContext context) {
                 .max()
                 .orElseThrow()
             : 0;
-    check(members, highest);
+    check(members, highest, adoptions);
     // The clones of different VMs must not share an identity either.
     Seeds seeds =
         VmCloning.seeds(
             members.getFirst(),
             members.stream().flatMap(each -> CloneSeries.of(each, highest).all().stream()).toList(),
             context);
+    List<ClonedVms> made = adoptions.runBefore(() -> createAll(members, snapshot, highest, seeds));
+    return new ClonedVmGroup(
+        IntStream.range(0, made.size())
+            .mapToObj(i -> made.get(i).withAdoption(adoptions.of(members.get(i).vm())))
+            .toList());
+  }
+
+  private List<ClonedVms> createAll(
+      List<CloneVm> members, String snapshot, int highest, @Nullable Seeds seeds) {
+    List<String> vms = members.stream().map(CloneVm::vm).toList();
     if (request.snapshot() == null) {
       context
           .internals()
           .groups()
-          .snapshot(request.vms(), snapshot, VmSnapshotSpec.PLAIN, SnapshotRemark.NONE);
+          .snapshot(vms, snapshot, VmSnapshotSpec.PLAIN, SnapshotRemark.NONE);
     } else {
-      VmLists.warnUnlessTogether(request.vms(), snapshot, context);
+      VmLists.warnUnlessTogether(vms, snapshot, context);
     }
     List<ClonedVms> made = new ArrayList<>();
     try {
@@ -77,14 +91,13 @@ record GroupCloning(CloneVmGroup request, OperationContext context) {
       }
     } finally {
       if (request.snapshot() == null && (request.full() || request.instant() || made.isEmpty())) {
-        request.vms().forEach(vm -> deleteSnapshot(vm, snapshot));
+        vms.forEach(vm -> deleteSnapshot(vm, snapshot));
       }
     }
-    return new ClonedVmGroup(made);
+    return made;
   }
 
-  private List<CloneVm> members(String snapshot) {
-    List<String> vms = request.vms();
+  private List<CloneVm> members(List<String> vms, String snapshot) {
     List<String> names = request.names();
     if (names.size() != 1 && names.size() != vms.size()) {
       throw ApiException.usage(
@@ -113,11 +126,24 @@ record GroupCloning(CloneVmGroup request, OperationContext context) {
   }
 
   /// Refuses what would otherwise stop the command at a later VM.
-  private void check(List<CloneVm> members, int highest) {
+  private void check(List<CloneVm> members, int highest, DomainAdoptions adoptions) {
     Varve varve = context.varve();
     Set<String> taken = new HashSet<>();
     Internals.of(varve).vmDirectory().list().forEach(vm -> taken.add(vm.name()));
     for (CloneVm member : members) {
+      List<String> names = CloneSeries.of(member, highest).added();
+      for (String name : names) {
+        if (!taken.add(Names.check("VM", name))) {
+          throw new AlreadyExistsException(
+              ProblemCode.VM_EXISTS,
+              "the name '%s' is taken".formatted(name),
+              "Choose another name.");
+        }
+      }
+      if (adoptions.isPending(member.vm())) {
+        adoptions.requireClonable(member, request.snapshot(), names);
+        continue;
+      }
       VmView vm = VmHandlers.audited(Internals.of(varve).rollbacks().inspect(member.vm()), context);
       String snapshot = request.snapshot();
       if (snapshot != null
@@ -136,20 +162,15 @@ record GroupCloning(CloneVmGroup request, OperationContext context) {
             "Omit --start, and start them yourself.");
       }
       String pool = request.targetPool();
+      if (pool == null) {
+        new BackupPoolGuard(context).checkClone(vm.name(), request.instant());
+      }
       if (pool != null
           && (request.instant() || !request.full())
           && !VmResults.pools(vm).equals(List.of(pool))) {
         throw ApiException.usage(
             "only a full clone of VM '%s' can be in pool '%s'".formatted(vm.name(), pool),
             "use --full, without --instant");
-      }
-      for (String name : CloneSeries.of(member, highest).added()) {
-        if (!taken.add(Names.check("VM", name))) {
-          throw new AlreadyExistsException(
-              ProblemCode.VM_EXISTS,
-              "the name '%s' is taken".formatted(name),
-              "Choose another name.");
-        }
       }
     }
   }

@@ -57,18 +57,22 @@ public final class GroupHandlers {
     handlers.add(VmGroupOperations.PREVIEW_DELETE_SNAPSHOT, GroupHandlers::previewDelete);
   }
 
-  private static TakenGroupSnapshot snapshot(SnapshotVmGroup request, OperationContext context) {
+  private static TakenGroupSnapshot snapshot(SnapshotVmGroup request, OperationContext context)
+      throws IOException {
     VmLists.check(request.vms());
     SnapshotRemark remark = Remarks.parse(context, request.expires(), request.description());
     Duration timeout = FreezeTimeouts.parse(request.freezeTimeout(), request.quiesce());
     VmSnapshotSpec spec = new VmSnapshotSpec(request.quiesce(), false, timeout, request.force());
+    DomainAdoptions adoptions = DomainAdoptions.plan(request.vms(), request.adopt(), context);
+    adoptions.requireFreeSnapshot(request.name());
     VmGroups.Outcome taken =
-        context.internals().groups().snapshot(request.vms(), request.name(), spec, remark);
+        adoptions.runBefore(() ->
+            context.internals().groups().snapshot(adoptions.vms(), request.name(), spec, remark));
     return new TakenGroupSnapshot(
         request.name(),
         taken.pause().toNanos() / 1000,
         taken.members().stream()
-            .map(each -> VmSnapshotResults.of(each, spec, remark, context))
+            .map(each -> VmSnapshotResults.of(each, spec, remark, adoptions.of(each.vm()), context))
             .toList());
   }
 

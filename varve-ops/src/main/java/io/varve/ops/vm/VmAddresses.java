@@ -34,6 +34,17 @@ public final class VmAddresses {
     return address.startsWith(LIBVIRT);
   }
 
+  /// The `NAME` or `URI#NAME` in a libvirt address.
+  public static String domain(String address) {
+    return address.substring(LIBVIRT.length());
+  }
+
+  /// True if an address is that of a domain with this name, on any connection.
+  static boolean isAt(String address, String domain) {
+    return address.equals(LIBVIRT + domain)
+        || (address.contains("://") && address.substring(address.indexOf('#') + 1).equals(domain));
+  }
+
   /// The `virsh` command line that applies a subcommand to the domain at this address.
   public static String virsh(String address, String subcommand) {
     int uri = address.indexOf('#');

@@ -23,6 +23,7 @@ import io.varve.ops.disk.DiskResults;
 import io.varve.ops.export.ExportHandlers;
 import io.varve.ops.job.JobResults;
 import io.varve.ops.machine.VmResults;
+import io.varve.ops.pool.BackupPoolGuard;
 import io.varve.ops.seed.Seeds;
 import io.varve.ops.seed.Sysprep;
 import java.io.IOException;
@@ -38,12 +39,22 @@ import org.jspecify.annotations.Nullable;
 final class VmCloning {
   private VmCloning() {}
 
-  static ClonedVms create(CloneVm request, OperationContext context) {
+  static ClonedVms create(CloneVm request, OperationContext context) throws IOException {
     if (request.targetPool() != null) {
       Authorization.requirePool(context.caller(), request.targetPool());
     }
     CloneSeries series = CloneSeries.of(request, context);
-    return create(request, series.added(), seeds(request, series.all(), context), context);
+    Seeds seeds = seeds(request, series.all(), context);
+    DomainAdoptions adoptions =
+        DomainAdoptions.plan(List.of(request.vm()), request.adopt(), context);
+    CloneVm named = request.withVm(adoptions.vms().getFirst());
+    if (request.targetPool() == null) {
+      new BackupPoolGuard(context).checkClone(named.vm(), request.instant());
+    }
+    adoptions.requireClonable(named, named.snapshot(), series.added());
+    return adoptions
+        .runBefore(() -> create(named, series.added(), seeds, context))
+        .withAdoption(adoptions.of(named.vm()));
   }
 
   /// Checks the seeds of all these clones; null if they are exact copies.
@@ -92,7 +103,7 @@ final class VmCloning {
               clone.incomplete()));
     }
     return new ClonedVms(
-        clones, shared(seeds), request.instant() ? jobs(clones, context) : List.of());
+        clones, shared(seeds), request.instant() ? jobs(clones, context) : List.of(), null);
   }
 
   /// The unfinished jobs that flatten the clones.

@@ -40,6 +40,7 @@ import io.varve.ops.failover.ClusterVms;
 import io.varve.ops.failover.VmMoves;
 import io.varve.ops.hook.HookCoverage;
 import io.varve.ops.machine.VmResults;
+import io.varve.ops.pool.BackupPoolGuard;
 import io.varve.ops.recovery.VerificationHandlers;
 import io.varve.ops.sharing.OwnerHosts;
 import io.varve.ops.snapshot.Remarks;
@@ -77,6 +78,7 @@ public final class VmHandlers {
                 q.vm(),
                 q.snapshot(),
                 context.internals().rollbacks().definition(q.vm(), q.snapshot())));
+    handlers.add(VmOperations.PREVIEW_ADOPTIONS, DomainAdoptions::preview);
     handlers.add(VmOperations.START, VmHandlers::start);
     handlers.add(VmOperations.STOP, VmHandlers::stop);
     handlers.add(VmOperations.RESUME, VmHandlers::resume);
@@ -102,6 +104,10 @@ public final class VmHandlers {
 
   private static Vm add(AddVm request, OperationContext context) {
     String address = VmAddresses.parse(request.address());
+    if (VmAddresses.isLibvirt(address)) {
+      address =
+          VmAddresses.LIBVIRT + new LibvirtDomains(context).qualify(VmAddresses.domain(address));
+    }
     VmDirectory directory = context.internals().vmDirectory();
     List<VmDirectory.Suspended> suspended = directory.suspended();
     VmView vm = audited(context.varve().vms().add(request.name(), address), context);
@@ -163,7 +169,8 @@ public final class VmHandlers {
         .toList();
   }
 
-  private static TakenVmSnapshot snapshot(SnapshotVm request, OperationContext context) {
+  private static TakenVmSnapshot snapshot(SnapshotVm request, OperationContext context)
+      throws IOException {
     SnapshotRemark remark = Remarks.parse(context, request.expires(), request.description());
     Duration timeout = FreezeTimeouts.parse(request.freezeTimeout(), request.quiesce());
     VmSnapshotSpec spec =
@@ -175,10 +182,16 @@ public final class VmHandlers {
             Enums.convert(
                 Objects.requireNonNullElse(request.kind(), RequestedKind.AUTO),
                 SnapshotKindChoice.class));
-    VmMoves.fetch(context, request.vm(), false);
+    DomainAdoptions adoptions =
+        DomainAdoptions.plan(List.of(request.vm()), request.adopt(), context);
+    adoptions.requireFreeSnapshot(request.name());
+    String vm = adoptions.vms().getFirst();
     VmSnapshotOutcome taken =
-        context.varve().vms().snapshot(request.vm(), request.name(), spec, Set.of(), remark);
-    return VmSnapshotResults.of(taken, spec, remark, context);
+        adoptions.runBefore(() -> {
+          VmMoves.fetch(context, vm, false);
+          return context.varve().vms().snapshot(vm, request.name(), spec, Set.of(), remark);
+        });
+    return VmSnapshotResults.of(taken, spec, remark, adoptions.of(vm), context);
   }
 
   private static VmRevertPreview previewRevert(RevertVm request, OperationContext context)
@@ -234,10 +247,14 @@ public final class VmHandlers {
 
   private static DefinedVm define(DefineVm request, OperationContext context) {
     context.internals().poolsOfVm(request.vm()).forEach(context::concerns);
-    return new DefinedVm(
-        request.vm(),
-        VmResults.changes(
-            context.internals().rollbacks().define(request.vm(), request.trustDefinition())));
+    Optional<String> warning = new BackupPoolGuard(context).ofMirrors(request.vm());
+    DefinedVm defined =
+        new DefinedVm(
+            request.vm(),
+            VmResults.changes(
+                context.internals().rollbacks().define(request.vm(), request.trustDefinition())));
+    warning.ifPresent(context::warn);
+    return defined;
   }
 
   private static Vm resume(VmRequest request, OperationContext context) {

@@ -2,7 +2,6 @@
 package io.varve.ops.vm;
 
 import io.varve.api.ApiException;
-import io.varve.api.Permission;
 import io.varve.api.Problem;
 import io.varve.api.vm.ResolveVmList;
 import io.varve.api.vm.VmNames;
@@ -45,7 +44,7 @@ public final class VmLists {
       return new VmNames(List.of(isVm ? text : registeredAs(text, context).orElse(text)));
     }
     Optional<String> registered = registeredAs(text, context);
-    if (registered.isPresent() || isUnregistered(text, context)) {
+    if (registered.isPresent() || !new LibvirtDomains(context).unregistered(text).isEmpty()) {
       String reason = "'%s' is the name of a libvirt domain".formatted(text);
       if (registered.isEmpty() && !request.domains()) {
         throw new NotFoundException(
@@ -62,13 +61,16 @@ public final class VmLists {
   }
 
   /// The name in Varve of the domain with this name.
-  private static Optional<String> registeredAs(String domain, OperationContext context) {
+  static Optional<String> registeredAs(String domain, OperationContext context) {
     VmDirectory directory = context.internals().vmDirectory();
     List<String> vms =
         directory.list().stream()
             .map(VmDirectory.Listing::name)
             .filter(vm ->
-                directory.guest(vm).filter(guest -> isAt(guest.address(), domain)).isPresent())
+                directory
+                    .guest(vm)
+                    .filter(guest -> VmAddresses.isAt(guest.address(), domain))
+                    .isPresent())
             .toList();
     if (vms.size() > 1) {
       throw new RefusedException(
@@ -77,21 +79,6 @@ public final class VmLists {
           "Name one of: " + String.join(", ", vms) + ".");
     }
     return vms.stream().findFirst();
-  }
-
-  private static boolean isUnregistered(String domain, OperationContext context) {
-    if (!context.caller().has(Permission.ADMINISTER)) {
-      return false;
-    }
-    return domain.contains("#")
-        ? context.internals().mirrors().domain(VmAddresses.LIBVIRT + domain).isPresent()
-        : context.internals().hypervisors().unregistered().stream()
-            .anyMatch(address -> isAt(address, domain));
-  }
-
-  private static boolean isAt(String address, String domain) {
-    return address.equals(VmAddresses.LIBVIRT + domain)
-        || (address.contains("://") && address.substring(address.indexOf('#') + 1).equals(domain));
   }
 
   /// Warns if the snapshots of one name were taken separately.

@@ -2,6 +2,7 @@
 package io.varve.ops.vm;
 
 import io.varve.api.vm.Consistency;
+import io.varve.api.vm.DomainAdoption;
 import io.varve.api.vm.TakenVmSnapshot;
 import io.varve.engine.model.SnapshotRemark;
 import io.varve.engine.model.VmSnapshotOutcome;
@@ -11,6 +12,7 @@ import io.varve.ops.Enums;
 import io.varve.ops.OperationContext;
 import io.varve.ops.machine.VmResults;
 import io.varve.ops.snapshot.SnapshotResults;
+import org.jspecify.annotations.Nullable;
 
 /// Converts a new snapshot of a VM to its result.
 final class VmSnapshotResults {
@@ -20,6 +22,7 @@ final class VmSnapshotResults {
       VmSnapshotOutcome taken,
       VmSnapshotSpec spec,
       SnapshotRemark remark,
+      @Nullable DomainAdoption adoption,
       OperationContext context) {
     taken.disks().forEach(each -> context.concerns(Addresses.pool(each.disk())));
     return new TakenVmSnapshot(
@@ -32,6 +35,7 @@ final class VmSnapshotResults {
         taken.left(),
         VmResults.excluded(taken.excluded()),
         taken.troubles(),
-        context.internals().mirrors().settings(taken.vm()).isPresent() ? true : null);
+        context.internals().mirrors().settings(taken.vm()).isPresent() ? true : null,
+        adoption);
   }
 }

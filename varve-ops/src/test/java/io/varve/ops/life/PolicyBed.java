@@ -23,6 +23,7 @@ import io.varve.image.storage.FileAccess;
 import io.varve.image.storage.FileStorage;
 import io.varve.image.storage.LockMode;
 import io.varve.ops.OpsBed;
+import io.varve.ops.cluster.Membership;
 import io.varve.ops.json.ApiJson;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -44,10 +45,19 @@ final class PolicyBed implements AutoCloseable {
   private int images;
 
   PolicyBed(Path folder) throws IOException {
-    this.folder = folder;
-    ops = new OpsBed(folder, () -> now);
+    this(folder, false);
     List.of("main", "usb", "spare").forEach(ops::pool);
+  }
+
+  /// Without pools.
+  ///
+  /// @param isDefault its libvirt is virsh's default connection
+  PolicyBed(Path folder, boolean isDefault) throws IOException {
+    this.folder = folder;
     libvirt = new SimulatedLibvirt.Daemon(folder.resolve("libvirt"), UUID::randomUUID);
+    Map<String, String> variables = new HashMap<>(System.getenv());
+    variables.put("LIBVIRT_DEFAULT_URI", isDefault ? libvirt.uri() : "");
+    ops = new OpsBed(folder, () -> now, Membership.NONE, variables);
   }
 
   /// Defines a domain with the image `vda` outside the pools.

@@ -486,7 +486,7 @@ class ReplaceTest {
     assertThat(varve.disks().list("fast")).isEmpty();
     varve.disks().delete(DiskAddress.parse("main/clone"), true, Duration.ofDays(graceDays));
     upkeep(Duration.ofDays(1));
-    assertThatThrownBy(() -> replace("vault", null)).hasMessageContaining("there is no VM");
+    assertThatThrownBy(() -> replace("vault", null)).hasMessageContaining("is not a registered VM");
 
     web = libvirt.define("web", null);
     varve.disks().create("main", "a", DiskSpec.of(1 << 19));

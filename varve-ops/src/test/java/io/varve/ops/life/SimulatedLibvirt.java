@@ -24,6 +24,7 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.TreeMap;
 import java.util.UUID;
 import java.util.concurrent.ConcurrentHashMap;
@@ -34,6 +35,7 @@ import org.jspecify.annotations.Nullable;
 
 /// The driver for `libvirt:URI#DOMAIN`, with daemons in this process whose domains are all off.
 public final class SimulatedLibvirt implements VmLink {
+  private static final String SYSTEM = "";
   private static final Map<String, Daemon> DAEMONS = new ConcurrentHashMap<>();
 
   /// The domains of one host.
@@ -80,14 +82,20 @@ public final class SimulatedLibvirt implements VmLink {
           .orElse(null);
     }
 
+    /// Makes it the daemon of the addresses without a URI too.
+    void becomeSystem() {
+      DAEMONS.put(SYSTEM, this);
+    }
+
     @Override
     public void close() {
+      DAEMONS.remove(SYSTEM, this);
       DAEMONS.remove(uri());
     }
   }
 
   private static Daemon daemon(String where) throws VmException {
-    Daemon daemon = DAEMONS.get(where.replaceFirst("#.*", ""));
+    Daemon daemon = DAEMONS.get(where.contains("#") ? where.replaceFirst("#.*", "") : SYSTEM);
     if (daemon == null) {
       throw new VmException("no daemon listens at " + where, "");
     }
@@ -130,6 +138,11 @@ public final class SimulatedLibvirt implements VmLink {
   @Override
   public boolean storesDefinitions() {
     return true;
+  }
+
+  @Override
+  public Optional<String> defaultConnection(Map<String, String> environment) {
+    return Optional.ofNullable(environment.get("LIBVIRT_DEFAULT_URI")).filter(DAEMONS::containsKey);
   }
 
   @Override

@@ -42,6 +42,7 @@ final class GuideHost implements GuideIT.Host, Closeable {
   private final Path root;
   private TypedServer server;
   private Path mounted;
+  private boolean started;
 
   /// @param name of its directory below [LibvirtDaemon#images()]; short, because of socket paths
   GuideHost(LibvirtDaemon libvirt, String name) throws IOException {
@@ -129,6 +130,13 @@ final class GuideHost implements GuideIT.Host, Closeable {
                 "^varve vm (restore|protect --all) .*", "$0 --libvirt '" + libvirt.uri() + "'")
             .replace("--group libvirt-qemu", "--group " + group)
             .replace("-m 2G -accel kvm", "-m 128M -accel tcg");
+    if (!started) {
+      // A later command finds the VM by its name in Varve.
+      command =
+          command.replaceFirst(
+              "^varve vm snapshot (\\w+)", "varve vm snapshot '" + libvirt.uri() + "#$1'");
+    }
+    started |= command.startsWith("varve vm ");
     return DISK_PATH
         .matcher(command)
         .replaceAll(disk -> cli(VM_HOST).ok("disk", "path", disk.group(1)).out().strip());

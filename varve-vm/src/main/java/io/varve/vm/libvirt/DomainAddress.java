@@ -38,13 +38,18 @@ record DomainAddress(String uri, String domain) {
       throw new VmException("'" + where + "' names no domain", FORMS);
     }
     String uri = where.substring(0, end);
-    if (!uri.startsWith("qemu:///") && !uri.startsWith("qemu+unix:///")) {
+    if (!isLocal(uri)) {
       throw new VmException(
           "'" + uri + "' is not the URI of a local libvirt QEMU driver",
           "Run Varve on the host where the VM runs, with an address such as"
               + " libvirt:qemu:///system#shop.");
     }
     return new DomainAddress(uri, where.substring(end + 1));
+  }
+
+  /// True for the QEMU driver on this host.
+  static boolean isLocal(String uri) {
+    return uri.startsWith("qemu:///") || uri.startsWith("qemu+unix:///");
   }
 
   /// True if [#domain] has the form of a UUID. As in virsh, it then names the domain with that

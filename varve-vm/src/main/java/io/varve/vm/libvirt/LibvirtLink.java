@@ -14,6 +14,7 @@ import io.varve.engine.vm.VmNetwork;
 import io.varve.ffi.libvirt.LibvirtConnection;
 import io.varve.ffi.libvirt.LibvirtDomain;
 import io.varve.ffi.libvirt.LibvirtException;
+import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
@@ -135,6 +136,11 @@ public final class LibvirtLink implements VmLink {
   @Override
   public boolean storesDefinitions() {
     return true;
+  }
+
+  @Override
+  public Optional<String> defaultConnection(Map<String, String> environment) throws IOException {
+    return DefaultUri.of(environment);
   }
 
   @Override

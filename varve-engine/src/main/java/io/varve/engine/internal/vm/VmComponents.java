@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.vm;
 
-import io.varve.engine.Relocations;
 import io.varve.engine.integrity.Integrity;
 import io.varve.engine.internal.access.AccessComponents;
 import io.varve.engine.internal.access.job.OperationRunner;
@@ -257,7 +256,7 @@ public final class VmComponents {
         disk.merges.reaper());
   }
 
-  public Relocations relocations() {
+  public RelocationsImpl relocations() {
     return new RelocationsImpl(
         store.context,
         store.journal,

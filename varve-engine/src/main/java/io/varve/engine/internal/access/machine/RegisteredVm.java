@@ -110,7 +110,7 @@ public record RegisteredVm(
           ProblemCode.VM_REFUSED,
           "VM '%s' keeps its own disks, so Varve cannot %s".formatted(name, action),
           (instead.isEmpty() ? "" : instead + " ")
-              + "For a copy of an earlier state: varve vm clone %s@SNAPSHOT NEW-NAME. To let Varve manage its disks, see: varve vm adopt --help"
+              + "For a copy of an earlier state: varve vm clone %s@SNAPSHOT NEW-NAME --full --pool POOL. To let Varve manage its disks, see: varve vm adopt --help"
                   .formatted(name));
     }
   }

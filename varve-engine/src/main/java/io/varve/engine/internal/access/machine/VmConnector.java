@@ -23,6 +23,7 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -59,6 +60,14 @@ public final class VmConnector {
   /// Every VM of the hypervisor that an address refers to.
   public static List<VmIdentity> identities(String address) throws VmException {
     return VmLinks.identities(address);
+  }
+
+  /// See [VmLink#defaultConnection].
+  public static Optional<String> defaultConnection(String address, Map<String, String> environment)
+      throws IOException {
+    return VmLinks.storesDefinitions(address)
+        ? VmLinks.of(address).defaultConnection(environment)
+        : Optional.empty();
   }
 
   /// See [io.varve.engine.vm.VmLink#definedFiles].

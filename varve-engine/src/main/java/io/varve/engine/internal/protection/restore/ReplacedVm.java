@@ -86,7 +86,7 @@ final class ReplacedVm implements DiskOwner {
     if (!known || catalog.disks(name).isEmpty() || catalog.id(name).isEmpty()) {
       throw new NotFoundException(
           ProblemCode.VM_NOT_FOUND,
-          "there is no VM '%s' with disks in a pool to replace".formatted(name),
+          "'%s' is not a registered VM with disks in a pool to replace".formatted(name),
           "Restore it with --pool POOL instead of --replace.");
     }
     return catalog.require(name);

@@ -37,7 +37,11 @@ public record FreeSpaceGuard(Path folder, long free, long kept) {
   /// Refuses a new disk, snapshot or clone on a nearly full file system. The layer itself is small,
   /// but a VM that used to write in place would now allocate clusters, and soon be paused.
   public static void requireForLayer(Context context, PoolDirectory poolDir) {
-    Path folder = poolDir.folder();
+    requireForLayer(context, poolDir.folder());
+  }
+
+  /// The same for the file system of a directory.
+  public static void requireForLayer(Context context, Path folder) {
     long total = folder.toFile().getTotalSpace();
     if (!Files.isDirectory(folder) || reserve(context, folder).of(total) == 0) {
       return;

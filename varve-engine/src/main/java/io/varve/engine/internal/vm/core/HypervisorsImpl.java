@@ -34,11 +34,13 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.HashMap;
 import java.util.HashSet;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
+import org.jspecify.annotations.Nullable;
 
 /// Implements [Hypervisors].
 public record HypervisorsImpl(Context context, VmConnector connector, VmDisks disks)
@@ -46,7 +48,7 @@ public record HypervisorsImpl(Context context, VmConnector connector, VmDisks di
   private static final Duration POLL = Duration.ofMillis(200);
 
   @Override
-  public List<String> unregistered() {
+  public List<String> unregistered(@Nullable String uri) {
     return Problems.guard(() -> {
       Set<String> hypervisors = DomainLayers.daemons(connector.catalog().all());
       if (DomainLayers.SYSTEM_SOCKETS.stream().noneMatch(Files::isWritable)
@@ -64,9 +66,21 @@ public record HypervisorsImpl(Context context, VmConnector connector, VmDisks di
         }
       }
       // Two addresses may lead to one hypervisor.
-      Map<String, String> found = new HashMap<>();
+      Map<String, List<VmIdentity>> domains = new LinkedHashMap<>();
       for (String hypervisor : hypervisors) {
-        for (VmIdentity vm : VmConnector.identities(hypervisor)) {
+        domains.put(hypervisor, VmConnector.identities(hypervisor));
+      }
+      String extra = "libvirt:" + uri + "#*";
+      if (uri != null && !domains.containsKey(extra)) {
+        try {
+          domains.put(extra, VmConnector.identities(extra));
+        } catch (VmException e) {
+          context.warn("the domains of " + uri + " are left out", e);
+        }
+      }
+      Map<String, String> found = new HashMap<>();
+      for (String hypervisor : domains.keySet()) {
+        for (VmIdentity vm : Objects.requireNonNull(domains.get(hypervisor))) {
           String address = VmConnector.addressBeside(hypervisor, vm.name());
           if (!registered.contains(vm.id()) && !registered.contains(address)) {
             found.putIfAbsent(vm.id(), address);
@@ -75,6 +89,16 @@ public record HypervisorsImpl(Context context, VmConnector connector, VmDisks di
       }
       return found.values().stream().sorted().toList();
     });
+  }
+
+  @Override
+  public Optional<String> defaultUri(Map<String, String> environment) {
+    try {
+      return VmConnector.defaultConnection(DomainLayers.SYSTEM, environment);
+    } catch (IOException e) {
+      context.warn("libvirt's default connection is ignored", e);
+      return Optional.empty();
+    }
   }
 
   @Override

@@ -42,16 +42,23 @@ public record RelocationsImpl(
   @Override
   public Relocation adopt(VmAdoptSpec spec) {
     return Problems.guard(() -> {
-      Relocation result =
-          new VmAdoption(
-                  context, journal, resolver, operations, connector, vmDisks, vms, mirrors, spec)
-              .run();
+      Relocation result = adoption(spec).run();
       String vm = result.vm();
       if (result.done() && vm != null && !result.disks().isEmpty()) {
         refreshAdopted.accept(vm);
       }
       return result;
     });
+  }
+
+  /// See [io.varve.engine.view.Internals#previewAdoption].
+  public Relocation previewAdoption(VmAdoptSpec spec, Path parent) {
+    return Problems.guard(() -> adoption(spec).preview(parent));
+  }
+
+  private VmAdoption adoption(VmAdoptSpec spec) {
+    return new VmAdoption(
+        context, journal, resolver, operations, connector, vmDisks, vms, mirrors, spec);
   }
 
   @Override

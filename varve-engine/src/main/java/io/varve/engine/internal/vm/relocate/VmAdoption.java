@@ -35,6 +35,7 @@ import io.varve.engine.vm.VmDisk;
 import io.varve.engine.vm.VmGoneException;
 import io.varve.engine.vm.VmIdentity;
 import java.io.IOException;
+import java.nio.file.Path;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -112,6 +113,20 @@ record VmAdoption(
     }
     // The VM has new overlays, so the plan is made again.
     return run();
+  }
+
+  /// A dry run for a pool that would be created in the directory `parent`.
+  Relocation preview(Path parent) throws IOException {
+    try (VmSession session = connect(spec.address());
+        VmScan scan = new VmScan(context, parent, spec)) {
+      Handover.storageOf(session);
+      VmIdentity identity = Objects.requireNonNull(session.vm().identity());
+      String name = name(registered(identity), identity);
+      try (VmSession named = connect(name)) {
+        scan.scan(named);
+      }
+      return scan.report(name, false);
+    }
   }
 
   /// A record has no identity until its VM has been reached.

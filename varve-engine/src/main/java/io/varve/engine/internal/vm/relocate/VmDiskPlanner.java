@@ -4,7 +4,6 @@ package io.varve.engine.internal.vm.relocate;
 import static java.nio.file.attribute.PosixFilePermission.OWNER_WRITE;
 
 import io.varve.engine.internal.store.pool.Context;
-import io.varve.engine.internal.store.pool.PoolDirectory;
 import io.varve.engine.internal.store.tree.FreeNames;
 import io.varve.engine.vm.VmDisk;
 import io.varve.engine.vm.VmStorage;
@@ -68,9 +67,9 @@ final class VmDiskPlanner {
   /// can still be opened.
   ///
   /// @param shared files that something else reads, each with the reason
-  void keep(PoolDirectory poolDir, boolean copy, Map<FileKey, String> shared) throws IOException {
+  void keep(Path folder, boolean copy, Map<FileKey, String> shared) throws IOException {
     for (SourceImage image : tree.images().reversed()) {
-      String own = copy ? "a copy was requested" : reasonToKeep(poolDir, image, shared);
+      String own = copy ? "a copy was requested" : reasonToKeep(folder, image, shared);
       if (own != null) {
         kept.put(image, own);
       }
@@ -81,8 +80,8 @@ final class VmDiskPlanner {
     }
   }
 
-  private @Nullable String reasonToKeep(
-      PoolDirectory poolDir, SourceImage image, Map<FileKey, String> shared) throws IOException {
+  private @Nullable String reasonToKeep(Path folder, SourceImage image, Map<FileKey, String> shared)
+      throws IOException {
     if (image.isLayer()) {
       return image.needsConversion();
     }
@@ -91,7 +90,7 @@ final class VmDiskPlanner {
     if (other != null) {
       return other;
     }
-    if (!LayerTransfer.isOnFileSystemOf(file, poolDir.folder())) {
+    if (!LayerTransfer.isOnFileSystemOf(file, folder)) {
       return "it is not on the pool's file system";
     }
     if (Files.getAttribute(file, "unix:nlink") instanceof Integer links && links > 1) {

@@ -52,6 +52,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.UUID;
 import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
 
 /// Plans the adoption of a VM, and changes nothing. Until it is closed, it keeps the VM's files
 /// open so that they stay as planned.
@@ -60,7 +61,12 @@ public final class VmScan implements Closeable {
   record Item(VmDiskPlan plan, SourceTree tree, long copyBytes) {}
 
   private final Context context;
-  private final PoolDirectory poolDir;
+
+  /// Null if the pool does not exist yet.
+  private final @Nullable PoolDirectory poolDir;
+
+  private final Path folder;
+  private final String pool;
   private final VmAdoptSpec spec;
   private final List<SourceTree> trees = new ArrayList<>();
   private final List<Item> items = new ArrayList<>();
@@ -73,6 +79,17 @@ public final class VmScan implements Closeable {
   public VmScan(Context context, PoolDirectory poolDir, VmAdoptSpec spec) {
     this.context = context;
     this.poolDir = poolDir;
+    this.folder = poolDir.folder();
+    this.pool = poolDir.row().name();
+    this.spec = spec;
+  }
+
+  /// For a pool that would be created in the existing directory `parent`.
+  VmScan(Context context, Path parent, VmAdoptSpec spec) {
+    this.context = context;
+    this.poolDir = null;
+    this.folder = parent;
+    this.pool = spec.pool();
     this.spec = spec;
   }
 
@@ -203,7 +220,7 @@ public final class VmScan implements Closeable {
       List<VmStorage.Drive> drives)
       throws IOException {
     VmDiskPlanner planner = new VmDiskPlanner(context, tree, foreign);
-    planner.keep(poolDir, spec.copy(), shared);
+    planner.keep(folder, spec.copy(), shared);
     String device = tree.drive().disk().device();
     VmStorage.Drive first =
         drives.stream().filter(drive -> drive.obstacle() == null).findFirst().orElseThrow();
@@ -240,14 +257,16 @@ public final class VmScan implements Closeable {
   }
 
   private void requirePossible() {
-    Policy.require(context, poolDir, Verb.STORAGE_SNAPSHOT);
-    requireFreeNames();
-    FreeSpaceGuard.requireForLayer(context, poolDir);
+    if (poolDir != null) {
+      Policy.require(context, poolDir, Verb.STORAGE_SNAPSHOT);
+      requireFreeNames(poolDir);
+    }
+    FreeSpaceGuard.requireForLayer(context, folder);
     long bytes = items.stream().mapToLong(Item::copyBytes).sum();
-    FreeSpaceGuard.in(context, poolDir.folder()).require("the adoption", bytes);
+    FreeSpaceGuard.in(context, folder).require("the adoption", bytes);
   }
 
-  private void requireFreeNames() {
+  private void requireFreeNames(PoolDirectory poolDir) {
     for (Item item : items) {
       String name = item.plan.name();
       if (context.read(tx -> tx.disk(poolDir.row().id(), name)).isPresent()) {
@@ -307,7 +326,7 @@ public final class VmScan implements Closeable {
           new Relocation.Disk(
               plan.device(),
               plan.source().toString(),
-              poolDir.row().name() + "/" + plan.name(),
+              pool + "/" + plan.name(),
               plan.layers().stream().map(VmDiskPlan.Frozen::snapshot).toList(),
               item.copyBytes,
               plan.mirrored()));

@@ -1,0 +1,135 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.cli.command;
+
+import io.varve.api.ApiException;
+import io.varve.api.vm.DomainAdoption;
+import io.varve.api.vm.PreviewAdoptions;
+import io.varve.api.vm.VmOperations;
+import io.varve.api.vm.VmRequest;
+import io.varve.cli.Terminal;
+import io.varve.image.words.ShellWord;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.Set;
+import java.util.function.Function;
+import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
+import picocli.CommandLine.Model.CommandSpec;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Spec;
+
+/// `--adopt`, and the offer that replaces it in a terminal.
+final class AdoptOption {
+  @Option(
+      names = "--adopt",
+      description =
+          "first move the disks of a libvirt domain into a pool on their file system, without"
+              + " asking; creates the pool if there is none")
+  boolean given;
+
+  @Spec(Spec.Target.MIXEE)
+  @Nullable CommandSpec command;
+
+  private boolean shown;
+
+  /// Sends a request. If it is refused because of disks that an adoption would move, offers that.
+  ///
+  /// @param request takes the value of the field `adopt`
+  /// @return empty if the user declines
+  <R> Optional<R> call(Session session, List<String> vms, Function<Boolean, R> request)
+      throws IOException {
+    try {
+      return Optional.of(request.apply(given));
+    } catch (ApiException refusal) {
+      List<DomainAdoption> plans = given ? List.of() : preview(session, vms, refusal);
+      if (plans.isEmpty()) {
+        throw refusal;
+      }
+      Terminal.Tty tty = session.terminal().tty();
+      // In a script, --yes was written for other questions.
+      if (!tty.in() || !tty.err() || !session.asks() || session.json()) {
+        throw withCommand(refusal);
+      }
+      shown = true;
+      return session.confirmed(offer(session, plans))
+          ? Optional.of(request.apply(true))
+          : Optional.empty();
+    }
+  }
+
+  /// Throws the refusal of the adoption, which would otherwise follow as a second one.
+  private static List<DomainAdoption> preview(
+      Session session, List<String> vms, ApiException refusal) {
+    try {
+      if (!refusal.is("vm-not-found")
+          && !(refusal.is("not-allowed-here")
+              && vms.stream().anyMatch(vm -> hasNoDiskInPool(session, vm)))) {
+        return List.of();
+      }
+      return session.call(VmOperations.PREVIEW_ADOPTIONS, new PreviewAdoptions(vms));
+    } catch (ApiException e) {
+      // The caller may not adopt, there is no such domain, or an older server lacks the operation.
+      if (Set.of(403, 404, 405).contains(e.problem().status()) && !e.is("file-not-found")) {
+        return List.of();
+      }
+      throw e;
+    }
+  }
+
+  private static boolean hasNoDiskInPool(Session session, String vm) {
+    return session.call(VmOperations.SHOW, new VmRequest(vm)).vm().disks().stream()
+        .allMatch(disk -> disk.disk() == null);
+  }
+
+  private ApiException withCommand(ApiException refusal) {
+    List<String> words =
+        new ArrayList<>(
+            Objects.requireNonNull(command).root().commandLine().getParseResult().originalArgs());
+    words.add(words.contains("--") ? words.indexOf("--") : words.size(), "--adopt");
+    io.varve.api.Problem problem = refusal.problem();
+    return new ApiException(
+        io.varve.api.Problem.of(
+            problem.status(),
+            problem.code(),
+            problem.detail(),
+            "To move its disks into a pool first: varve "
+                + words.stream().map(ShellWord::of).collect(Collectors.joining(" ")),
+            problem.exitCode()),
+        refusal);
+  }
+
+  private static String offer(Session session, List<DomainAdoption> plans) {
+    List<String> lines = new ArrayList<>();
+    for (DomainAdoption plan : plans) {
+      lines.add(
+          "Varve can adopt %s, which moves its disks into pool %s:"
+              .formatted(plan.vm(), plan.pool()));
+      lines.addAll(details(session, plan));
+    }
+    lines.subList(0, lines.size() - 1).forEach(session::note);
+    return lines.getLast();
+  }
+
+  /// The output for an adoption that was done; empty for null.
+  List<String> lines(Session session, @Nullable DomainAdoption adoption) {
+    List<String> lines = new ArrayList<>();
+    if (adoption != null) {
+      lines.add("vm %s: adopted into pool %s".formatted(adoption.vm(), adoption.pool()));
+      lines.addAll(shown ? List.of() : details(session, adoption));
+    }
+    return lines;
+  }
+
+  private static List<String> details(Session session, DomainAdoption adoption) {
+    List<String> lines = new ArrayList<>();
+    if (adoption.newDirectory() != null) {
+      lines.add("  new pool in " + adoption.newDirectory());
+    }
+    lines.addAll(RelocationText.details(session, adoption.report()));
+    lines.add("  to undo it: " + adoption.undo());
+    return lines;
+  }
+}

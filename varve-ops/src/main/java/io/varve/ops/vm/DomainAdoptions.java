@@ -1,0 +1,333 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.ops.vm;
+
+import io.varve.api.ApiException;
+import io.varve.api.Problem;
+import io.varve.api.relocate.AdoptVm;
+import io.varve.api.relocate.RelocationReport;
+import io.varve.api.vm.CloneVm;
+import io.varve.api.vm.DomainAdoption;
+import io.varve.api.vm.PreviewAdoptions;
+import io.varve.engine.AlreadyExistsException;
+import io.varve.engine.Names;
+import io.varve.engine.NotFoundException;
+import io.varve.engine.ProblemCode;
+import io.varve.engine.RefusedException;
+import io.varve.engine.VarveException;
+import io.varve.engine.model.Relocation;
+import io.varve.engine.model.VmAdoptSpec;
+import io.varve.engine.model.VmStatus;
+import io.varve.engine.model.VmView;
+import io.varve.engine.view.Mirrors;
+import io.varve.engine.vm.VmBackup;
+import io.varve.image.words.ShellWord;
+import io.varve.ops.OperationContext;
+import io.varve.ops.Problems;
+import io.varve.ops.machine.UncoveredDisks;
+import io.varve.ops.machine.VmResults;
+import io.varve.ops.relocate.RelocateHandlers;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.HashSet;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.Set;
+import java.util.function.Supplier;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/// The adoptions that precede a snapshot or a clone with `adopt`. Planning changes nothing, so that
+/// a request is checked before its first disk moves.
+///
+/// The adoption of a VM that has disks in a pool is repeated, which completes an interrupted one.
+final class DomainAdoptions {
+  /// @param domain `NAME` or `URI#NAME`
+  private record Step(
+      String domain, AdoptionPool pool, List<String> exclude, DomainAdoption preview) {}
+
+  private final OperationContext context;
+  private final List<String> vms = new ArrayList<>();
+  private final List<Step> steps = new ArrayList<>();
+  private final Map<String, DomainAdoption> done = new LinkedHashMap<>();
+
+  private DomainAdoptions(OperationContext context) {
+    this.context = context;
+  }
+
+  /// @param adopt false for a plan without steps
+  static DomainAdoptions plan(List<String> names, boolean adopt, OperationContext context)
+      throws IOException {
+    DomainAdoptions plan = new DomainAdoptions(context);
+    if (!adopt) {
+      for (String name : names) {
+        plan.vms.add(
+            name.contains("://") ? VmLists.registeredAs(name, context).orElse(name) : name);
+      }
+      return plan;
+    }
+    context.varve().vms().recover();
+    return plan.addAll(names);
+  }
+
+  static List<DomainAdoption> preview(PreviewAdoptions request, OperationContext context)
+      throws IOException {
+    return new DomainAdoptions(context)
+        .addAll(request.vms()).steps.stream()
+            .map(Step::preview)
+            .filter(DomainAdoptions::moves)
+            .toList();
+  }
+
+  private DomainAdoptions addAll(List<String> names) throws IOException {
+    VmLists.check(names);
+    for (String name : names) {
+      vms.add(add(name));
+    }
+    VmLists.check(vms);
+    return this;
+  }
+
+  /// Returns the name that the VM will have.
+  private String add(String name) throws IOException {
+    if (context.internals().vmDirectory().find(name).isPresent()) {
+      return addRegistered(name);
+    }
+    LibvirtDomains domains = new LibvirtDomains(context);
+    List<String> unregistered = domains.search(name);
+    if (unregistered.size() == 1) {
+      return addDomain(VmAddresses.domain(unregistered.getFirst()), null, List.of());
+    }
+    if (!unregistered.isEmpty()) {
+      return addDomain(domains.qualify(name), null, List.of());
+    }
+    // A valid name may be the former one of a renamed VM, and does not select it.
+    Optional<String> registered =
+        Names.isValid(name)
+            ? Optional.empty()
+            : name.contains("://")
+                ? domains.find(name).map(Mirrors.Domain::vm)
+                : VmLists.registeredAs(name, context);
+    if (registered.isPresent()) {
+      return addRegistered(registered.get());
+    }
+    throw new NotFoundException(
+        ProblemCode.VM_NOT_FOUND,
+        "there is no VM '%s'".formatted(name),
+        "List the VMs and domains: varve vm list");
+  }
+
+  /// Leaves mirrored and served VMs, plain QEMU, and disks that were excluded as they are.
+  private String addRegistered(String name) throws IOException {
+    VmView vm = context.internals().rollbacks().inspect(name);
+    if (!VmAddresses.isLibvirt(vm.address())
+        || vm.status() == VmStatus.UNREACHABLE
+        || context.internals().mirrors().settings(name).isPresent()) {
+      return name;
+    }
+    String pool = VmResults.pools(vm).stream().findFirst().orElse(null);
+    if (pool != null
+        && context.internals().poolsWithoutSpace().stream()
+            .noneMatch(each -> each.name().equals(pool) && AdoptionPool.canAdopt(each))) {
+      return name;
+    }
+    return addDomain(
+        VmAddresses.domain(vm.address()),
+        pool == null ? null : new AdoptionPool(pool, null),
+        UncoveredDisks.withPaths(vm, UncoveredDisks.excluded(context, vm)));
+  }
+
+  /// @param own the pool that has its other disks, or null
+  private String addDomain(String domain, @Nullable AdoptionPool own, List<String> exclude)
+      throws IOException {
+    String address = VmAddresses.LIBVIRT + domain;
+    Path image = firstImage(address, exclude);
+    AdoptionPool pool = own;
+    if (pool == null) {
+      if (image == null) {
+        throw new RefusedException(
+            ProblemCode.IMPORT_REFUSED,
+            "domain '%s' has no writable image file, so `adopt` cannot choose a file system"
+                .formatted(domain),
+            ("To copy its disks into a pool: varve vm adopt %s --pool POOL. To leave them where"
+                    + " they are: varve vm protect %<s --leave-disks --pool POOL --keep 7d")
+                .formatted(ShellWord.of(domain)));
+      }
+      pool = AdoptionPool.choose(image, steps.stream().map(Step::pool).toList(), context);
+    }
+    VmAdoptSpec spec = new VmAdoptSpec(address, null, pool.name(), exclude, false, true);
+    Path directory = pool.newDirectory();
+    Relocation preview =
+        directory == null
+            ? context.varve().relocations().adopt(spec)
+            : context
+                .internals()
+                .previewAdoption(spec, Objects.requireNonNull(directory.getParent()));
+    String vm = Objects.requireNonNull(preview.vm());
+    String manager =
+        own != null
+            ? null
+            : new LibvirtDomains(context).find(domain).map(Mirrors.Domain::manager).orElse(null);
+    if (manager != null) {
+      context.warn(
+          "%s seems to manage %s, and expects its disks where they are; 'varve vm protect --leave-disks' does not move them"
+              .formatted(manager, vm));
+    }
+    String undo = "varve vm release %s --to %s".formatted(vm, releaseDirectory(image));
+    boolean creates = directory != null && steps.stream().map(Step::pool).noneMatch(pool::equals);
+    steps.add(
+        new Step(
+            domain,
+            pool,
+            exclude,
+            new DomainAdoption(
+                vm,
+                pool.name(),
+                creates ? String.valueOf(directory) : null,
+                RelocateHandlers.report(preview),
+                undo)));
+    return vm;
+  }
+
+  /// Where the images were, unless that is inside a pool.
+  private String releaseDirectory(@Nullable Path image) {
+    return image == null
+            || context.internals().poolsWithoutSpace().stream()
+                .anyMatch(pool -> image.startsWith(pool.path()))
+        ? "DIR"
+        : ShellWord.of(Objects.requireNonNull(image.getParent()));
+  }
+
+  private @Nullable Path firstImage(String address, List<String> exclude) throws IOException {
+    for (VmBackup.Source source : context.internals().mirrors().sources(address)) {
+      if (source.kind() == VmBackup.Kind.DISK
+          && !exclude.contains(source.device())
+          && source.description().startsWith("/")) {
+        Path file = Path.of(source.description()).toRealPath();
+        if (Files.isRegularFile(file)) {
+          return file;
+        }
+      }
+    }
+    return null;
+  }
+
+  private static boolean moves(DomainAdoption adoption) {
+    return !adoption.report().disks().isEmpty();
+  }
+
+  /// The names of the VMs after the adoptions, in the order of the request.
+  List<String> vms() {
+    return List.copyOf(vms);
+  }
+
+  /// True if a VM has no disk in a pool yet.
+  boolean isPending(String vm) {
+    return pending().anyMatch(each -> each.vm().equals(vm));
+  }
+
+  private Stream<DomainAdoption> pending() {
+    return steps.stream()
+        .map(Step::preview)
+        .filter(each -> context.internals().poolsOfVm(each.vm()).isEmpty());
+  }
+
+  /// Refuses a name that a new snapshot could not have after the adoptions.
+  void requireFreeSnapshot(String name) {
+    for (Step step : steps) {
+      Names.check("snapshot", name);
+      if (step.preview.report().disks().stream()
+          .anyMatch(disk -> disk.snapshots().contains(name))) {
+        throw new AlreadyExistsException(
+            ProblemCode.SNAPSHOT_EXISTS,
+            "the adoption of '%s' creates the snapshot '%s' itself"
+                .formatted(step.preview.vm(), name),
+            "Choose another name.");
+      }
+    }
+  }
+
+  /// Refuses clones that would be refused after the adoptions.
+  ///
+  /// @param snapshot null if the request takes one
+  void requireClonable(CloneVm request, @Nullable String snapshot, List<String> names) {
+    for (DomainAdoption original :
+        pending().filter(each -> each.vm().equals(request.vm())).toList()) {
+      if (snapshot != null
+          && !original.report().disks().stream()
+              .allMatch(disk -> disk.snapshots().contains(snapshot))) {
+        throw new NotFoundException(
+            ProblemCode.SNAPSHOT_NOT_FOUND,
+            "domain '%s' has no snapshot '%s'".formatted(original.vm(), snapshot),
+            "Omit the snapshot to clone its present state.");
+      }
+      String target = request.targetPool();
+      if (target != null && !target.equals(original.pool())) {
+        context.varve().pools().show(target);
+        if (request.instant() || !request.full()) {
+          throw ApiException.usage(
+              "only a full clone of '%s' can be in another pool than '%s'"
+                  .formatted(original.vm(), original.pool()),
+              "use `full`, without `instant`");
+        }
+      }
+      Set<String> taken = new HashSet<>(vms);
+      context.internals().vmDirectory().list().forEach(vm -> taken.add(vm.name()));
+      List<String> domains = new LibvirtDomains(context).unregistered();
+      for (String name : names) {
+        if (taken.contains(Names.check("VM", name))
+            || domains.stream().anyMatch(address -> VmAddresses.isAt(address, name))) {
+          throw new AlreadyExistsException(
+              ProblemCode.VM_EXISTS,
+              "the name '%s' is taken".formatted(name),
+              "Choose another name.");
+        }
+      }
+    }
+  }
+
+  /// Runs the adoptions, and then the request. A failure reports the adoptions that stay.
+  <R> R runBefore(Supplier<R> request) throws IOException {
+    try {
+      for (Step step : steps) {
+        adopt(step);
+      }
+      return request.get();
+    } catch (IOException | VarveException | ApiException e) {
+      if (done.isEmpty()) {
+        throw e;
+      }
+      Problem problem = Problems.of(e);
+      String adopted =
+          done.values().stream()
+              .map(each ->
+                  "%s was adopted into pool '%s' (to undo that: %s)"
+                      .formatted(each.vm(), each.pool(), each.undo()))
+              .collect(Collectors.joining("; "));
+      throw new ApiException(problem.withDetail(problem.detail() + ". Before that, " + adopted), e);
+    }
+  }
+
+  private void adopt(Step step) throws IOException {
+    step.pool.create(context);
+    RelocationReport report =
+        RelocateHandlers.adopt(
+            new AdoptVm(step.domain, step.pool.name(), null, step.exclude, false, false), context);
+    DomainAdoption plan = step.preview;
+    DomainAdoption result =
+        new DomainAdoption(plan.vm(), plan.pool(), plan.newDirectory(), report, plan.undo());
+    if (moves(result)) {
+      done.put(plan.vm(), result);
+    }
+  }
+
+  /// Null unless disks of this VM were moved.
+  @Nullable DomainAdoption of(String vm) {
+    return done.get(vm);
+  }
+}

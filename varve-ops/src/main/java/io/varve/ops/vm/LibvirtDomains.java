@@ -1,0 +1,100 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.ops.vm;
+
+import io.varve.api.Permission;
+import io.varve.engine.VarveException;
+import io.varve.engine.view.Mirrors;
+import io.varve.ops.OperationContext;
+import java.util.List;
+import java.util.Optional;
+import org.jspecify.annotations.Nullable;
+
+/// Finds the libvirt connection and the domain that a request means.
+///
+/// The system's libvirt comes first, because a name without a URI has always meant that one, and
+/// still does in stored addresses. virsh's default connection is used if the system's is
+/// unreachable or lacks the domain. Callers store the result, so that the timer and the server do
+/// not depend on the environment of the command.
+public record LibvirtDomains(OperationContext context) {
+  /// Null unless virsh has a local default connection other than the system's.
+  public @Nullable String defaultUri() {
+    return context.internals().hypervisors().defaultUri(context.environment()).orElse(null);
+  }
+
+  /// The addresses of the domains that are not registered.
+  public List<String> unregistered() {
+    return context.internals().hypervisors().unregistered(defaultUri());
+  }
+
+  /// The addresses of the unregistered domains that have this name, or `URI#NAME`. Empty for a
+  /// caller who may not list them.
+  List<String> unregistered(String domain) {
+    if (!context.caller().has(Permission.ADMINISTER)) {
+      return List.of();
+    }
+    if (domain.contains("://")) {
+      return find(domain).filter(found -> found.vm() == null).map(Mirrors.Domain::address).stream()
+          .toList();
+    }
+    return unregistered().stream().filter(address -> VmAddresses.isAt(address, domain)).toList();
+  }
+
+  /// Like [#unregistered(String)], for a name that is refused if there is no such domain. A libvirt
+  /// that is unreachable is only a warning then.
+  List<String> search(String domain) {
+    try {
+      return unregistered(domain);
+    } catch (VarveException e) {
+      context.warn("libvirt was not asked for a domain of that name: " + e.reason());
+      return List.of();
+    }
+  }
+
+  /// Puts the URI of the default connection before the name of a domain, if it is meant.
+  public String qualify(String domain) {
+    String uri = domain.isEmpty() || domain.contains("/") ? null : defaultUri();
+    if (uri == null) {
+      return domain;
+    }
+    String qualified = uri + "#" + domain;
+    if (!isReachable("")) {
+      return qualified;
+    }
+    return find(domain).isEmpty() && isReachable(uri + "#") && find(qualified).isPresent()
+        ? qualified
+        : domain;
+  }
+
+  /// Like [#qualify], but leaves the name of a registered VM as it is.
+  public String vmOrDomain(String name) {
+    return context.internals().vmDirectory().find(name).isPresent() ? name : qualify(name);
+  }
+
+  /// The connection for a request that names no domain; null for the system's.
+  public @Nullable String connection(@Nullable String requested) {
+    String uri = requested == null ? defaultUri() : null;
+    if (uri == null) {
+      return requested;
+    }
+    if (!isReachable("")) {
+      return uri;
+    }
+    context.warn("this uses qemu:///system, while virsh's default connection is " + uri);
+    return null;
+  }
+
+  /// @param domain `NAME` for the system's libvirt, or `URI#NAME`
+  Optional<Mirrors.Domain> find(String domain) {
+    return context.internals().mirrors().domain(VmAddresses.LIBVIRT + domain);
+  }
+
+  /// The operation that follows reports why the chosen connection fails.
+  private boolean isReachable(String prefix) {
+    try {
+      context.internals().mirrors().domains(VmAddresses.LIBVIRT + prefix + "*");
+      return true;
+    } catch (VarveException _) {
+      return false;
+    }
+  }
+}
