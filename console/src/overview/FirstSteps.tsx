@@ -3,6 +3,7 @@ import type { ReactNode } from "react";
 import { BackUpHostDialog } from "../host/BackUpHostDialog";
 import { RestoreHostDialog } from "../host/RestoreHostDialog";
 import { ProtectDialog } from "../protection/ProtectDialog";
+import { FirstSnapshotDialog } from "../relocate/FirstSnapshotDialog";
 import { CreatePoolDialog } from "../settings/poolDialogs";
 import { ActionButton } from "../ui/ActionButton";
 import { Card } from "../ui/page";
@@ -37,6 +38,9 @@ export function FirstSteps({ hasPool, inCluster }: { hasPool: boolean; inCluster
           title="Snapshot, revert and clone one VM"
           text="Its disks move into a pool, a directory that Varve manages, while it runs."
         >
+          <ActionButton needs="admin" dialog={<FirstSnapshotDialog />}>
+            Snapshot or clone
+          </ActionButton>
           {!hasPool && (
             <ActionButton needs="admin" dialog={<CreatePoolDialog />}>
               Create pool

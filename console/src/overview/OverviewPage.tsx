@@ -14,6 +14,7 @@ import { values } from "../host/rule";
 import { ProtectDialog } from "../protection/ProtectDialog";
 import { Replicas, useLocalReplicas } from "../protection/Replicas";
 import { RestoreDialog } from "../protection/RestoreDialog";
+import { FirstSnapshotDialog } from "../relocate/FirstSnapshotDialog";
 import { AdoptVmDialog } from "../relocate/relocateDialogs";
 import { useRoleBlock } from "../shell/session";
 import { ActionButton } from "../ui/ActionButton";
@@ -75,6 +76,9 @@ function Actions({
         </ActionButton>
       )}
       <ActionMenu size="sm" label="More ways to add a VM or disk">
+        <ActionItem needs="admin" dialog={<FirstSnapshotDialog />}>
+          Snapshot or clone a libvirt VM
+        </ActionItem>
         <ActionItem needs="admin" blocked={blocked} dialog={<AdoptVmDialog />}>
           Adopt a VM without protection
         </ActionItem>

@@ -6,7 +6,9 @@ import type { Schemas } from "../api/client";
 import { interval, retention } from "../format/policy";
 import { BootTestTag } from "../protection/BootTests";
 import { Destinations } from "../protection/Destinations";
+import { FirstSnapshotDialog } from "../relocate/FirstSnapshotDialog";
 import { ConsistencyTag, StatusTag } from "../subject/tags";
+import { ActionButton } from "../ui/ActionButton";
 import { Bytes, Tag, Time } from "../ui/page";
 import { exposure, isUnprotected, type Row, rowName } from "./rows";
 
@@ -79,6 +81,10 @@ export function SubjectRow({ row, copies, trouble, selected, onSelect }: Props) 
           <>
             <Time value={snapshot.created} /> <ConsistencyTag consistency={snapshot.consistency} />
           </>
+        ) : kind === "domain" ? (
+          <ActionButton needs="admin" dialog={<FirstSnapshotDialog given={row.name} />}>
+            Take the first
+          </ActionButton>
         ) : (
           <span className="muted">none</span>
         )}

@@ -64,7 +64,7 @@ export function SnapshotManyDialog({ rows }: Props) {
   const body = { name, expires: typedTime(expires) };
   const task: Task = (row) =>
     row.disks.length === 0 && !row.problem
-      ? "It has no disk in a pool. Protect it first."
+      ? "It has no disk in a pool. Take its first snapshot separately, or protect it."
       : async () => {
           const taken =
             row.kind === "vm"

@@ -13,7 +13,7 @@ export type Row = Omit<Schemas["OverviewRow"], "kind"> & {
 export const rowKey = ({ kind, name }: Row) => `${kind} ${name}`;
 
 /** Without the URI of a domain's libvirt. */
-export const rowName = ({ name }: Row) => name.replace(/^[\w+]+:\/\/[^#]*#/, "");
+export const rowName = ({ name }: Pick<Row, "name">) => name.replace(/^[\w+]+:\/\/[^#]*#/, "");
 
 const hasNoPolicy = ({ kind, protection }: Row) =>
   kind !== "disk" && !protection.keep && protection.to.length === 0;

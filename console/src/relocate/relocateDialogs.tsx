@@ -21,7 +21,7 @@ function remarks({ excluded, notes, warnings = [] }: Report): string[] {
   return [...excluded.map((each) => `Left as it is: ${each.source}`), ...notes, ...warnings];
 }
 
-function showPlan(report: Report) {
+export function showPlan(report: Report) {
   return (
     <>
       {report.disks.map(({ from, to, snapshots, copyBytes }) => (

@@ -10,9 +10,11 @@ import { poolsQuery } from "../api/queries";
 import { command, option } from "../format/command";
 import { message } from "../format/message";
 import { count } from "../format/units";
+import { poolOptions } from "../settings/poolOptions";
 import { ActionDialog } from "../ui/ActionDialog";
 import { useChoice } from "../ui/choice";
 import { useFlag, useText } from "../ui/state";
+import { Note } from "../ui/states";
 import { useCloneIdentity } from "./cloneIdentity";
 import { forbidden, type Subject, subjectName, usePool } from "./subject";
 
@@ -34,17 +36,24 @@ export function CloneDialog({
     (compute ? "A compute snapshot cannot back a clone." : undefined);
   const [name, nameInput] = useText(`${vm?.name ?? diskPath(disk).disk}-clone`);
   const [number, numberInput] = useText("1");
-  const [wanted, setKind] = useState("fast");
+  const all = useQuery(poolsQuery).data ?? [];
+  // No default runs a VM from a backup drive.
+  const backup = vm?.mirrored
+    ? all.find((each) => each.backup && each.name === pool?.name)
+    : undefined;
+  const [picked, setKind] = useState<string>();
+  const wanted = picked ?? (backup ? "full" : "fast");
   const kind = noFast ? "full" : wanted;
   const full = kind === "full";
   const instant = kind === "instant";
-  const pools = useQuery(poolsQuery).data?.map((each) => each.name) ?? [];
   const [chosenPool, poolField] = useChoice({
     label: "Pool",
     name: "targetPool",
-    options: [{ value: "", label: "Same as the original" }, ...pools],
+    options: backup
+      ? poolOptions(all)
+      : [{ value: "", label: "Same as the original" }, ...all.map((each) => each.name)],
   });
-  const targetPool = (vm && full && chosenPool) || undefined;
+  const targetPool = (vm && (full ? chosenPool : picked && backup?.name)) || undefined;
   const [continueSeries, continueInput] = useFlag();
   const identity = useCloneIdentity();
   const countable = Boolean(vm) || !full;
@@ -94,7 +103,13 @@ export function CloneDialog({
     identity.words,
   );
   return (
-    <ActionDialog title={`Clone ${source}`} submitLabel="Clone" command={line} run={run}>
+    <ActionDialog
+      title={`Clone ${source}`}
+      submitLabel="Clone"
+      command={line}
+      ready={!backup || Boolean(targetPool)}
+      run={run}
+    >
       <TextInput
         label="Name"
         required
@@ -124,7 +139,12 @@ export function CloneDialog({
           )}
         </Stack>
       </Radio.Group>
-      {vm && full && pools.length > 1 && poolField}
+      {vm && full && (all.length > 1 || backup) && poolField}
+      {backup && targetPool === backup.name && (
+        <Note tone="warn" title="The clone will run from the backup drive">
+          The pool {backup.name} is used for backups. A full clone can be in another pool.
+        </Note>
+      )}
       {countable && (
         <TextInput
           label="Number of clones"
