@@ -25,7 +25,7 @@ import io.varve.engine.view.Mirrors;
 import io.varve.ops.Enums;
 import io.varve.ops.OperationContext;
 import io.varve.ops.Problems;
-import io.varve.ops.vm.LibvirtDomains;
+import io.varve.ops.machine.LibvirtDomains;
 import io.varve.ops.vm.SelfTestNames;
 import io.varve.ops.vm.VmAddresses;
 import java.io.IOException;

@@ -6,8 +6,8 @@ import io.varve.api.protection.Domain;
 import io.varve.api.protection.ProtectionOperations;
 import io.varve.ops.Handlers;
 import io.varve.ops.OperationContext;
+import io.varve.ops.machine.LibvirtDomains;
 import io.varve.ops.system.Overviews;
-import io.varve.ops.vm.LibvirtDomains;
 import io.varve.ops.vm.VmAddresses;
 import java.util.List;
 

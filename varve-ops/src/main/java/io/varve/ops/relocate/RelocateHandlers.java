@@ -23,10 +23,9 @@ import io.varve.ops.Handlers;
 import io.varve.ops.OperationContext;
 import io.varve.ops.auth.Authorization;
 import io.varve.ops.hook.HookCoverage;
+import io.varve.ops.machine.LibvirtDomains;
 import io.varve.ops.machine.UncoveredDisks;
 import io.varve.ops.pool.CopyPlacement;
-import io.varve.ops.vm.LibvirtDomains;
-import io.varve.ops.vm.VmAddresses;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -48,7 +47,7 @@ public final class RelocateHandlers {
 
   public static RelocationReport adopt(AdoptVm request, OperationContext context)
       throws IOException {
-    String address = VmAddresses.LIBVIRT + new LibvirtDomains(context).qualify(request.domain());
+    String address = LibvirtDomains.SCHEME + new LibvirtDomains(context).qualify(request.domain());
     VmAdoptSpec spec =
         new VmAdoptSpec(
             address,

@@ -23,6 +23,7 @@ import io.varve.engine.vm.VmBackup;
 import io.varve.image.words.ShellWord;
 import io.varve.ops.OperationContext;
 import io.varve.ops.Problems;
+import io.varve.ops.machine.LibvirtDomains;
 import io.varve.ops.machine.UncoveredDisks;
 import io.varve.ops.machine.VmResults;
 import io.varve.ops.relocate.RelocateHandlers;
@@ -281,7 +282,7 @@ final class DomainAdoptions {
       List<String> domains = new LibvirtDomains(context).unregistered();
       for (String name : names) {
         if (taken.contains(Names.check("VM", name))
-            || domains.stream().anyMatch(address -> VmAddresses.isAt(address, name))) {
+            || domains.stream().anyMatch(address -> LibvirtDomains.isAt(address, name))) {
           throw new AlreadyExistsException(
               ProblemCode.VM_EXISTS,
               "the name '%s' is taken".formatted(name),

@@ -10,6 +10,7 @@ import io.varve.engine.VarveException;
 import io.varve.image.words.ShellWord;
 import io.varve.ops.OperationContext;
 import io.varve.ops.json.RecordFields;
+import io.varve.ops.machine.LibvirtDomains;
 import java.util.List;
 import java.util.Set;
 import java.util.stream.Stream;

@@ -3,13 +3,14 @@ package io.varve.ops.vm;
 
 import io.varve.api.ApiException;
 import io.varve.image.words.ShellWord;
+import io.varve.ops.machine.LibvirtDomains;
 import java.nio.file.Path;
 
 /// The addresses at which VMs are reached: `qmp:SOCKET`, `libvirt:[URI#]DOMAIN` and
 /// `serve:SOCKET#DISKS`.
 public final class VmAddresses {
   public static final String QMP = "qmp:";
-  public static final String LIBVIRT = "libvirt:";
+  public static final String LIBVIRT = LibvirtDomains.SCHEME;
 
   private VmAddresses() {}
 
@@ -37,12 +38,6 @@ public final class VmAddresses {
   /// The `NAME` or `URI#NAME` in a libvirt address.
   public static String domain(String address) {
     return address.substring(LIBVIRT.length());
-  }
-
-  /// True if an address is that of a domain with this name, on any connection.
-  static boolean isAt(String address, String domain) {
-    return address.equals(LIBVIRT + domain)
-        || (address.contains("://") && address.substring(address.indexOf('#') + 1).equals(domain));
   }
 
   /// The `virsh` command line that applies a subcommand to the domain at this address.

@@ -39,6 +39,7 @@ import io.varve.ops.OperationContext;
 import io.varve.ops.failover.ClusterVms;
 import io.varve.ops.failover.VmMoves;
 import io.varve.ops.hook.HookCoverage;
+import io.varve.ops.machine.LibvirtDomains;
 import io.varve.ops.machine.VmResults;
 import io.varve.ops.pool.BackupPoolGuard;
 import io.varve.ops.recovery.VerificationHandlers;

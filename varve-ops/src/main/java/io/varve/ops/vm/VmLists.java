@@ -12,6 +12,7 @@ import io.varve.engine.view.VmDirectory;
 import io.varve.engine.view.VmGroups;
 import io.varve.ops.OperationContext;
 import io.varve.ops.Problems;
+import io.varve.ops.machine.LibvirtDomains;
 import java.util.Collections;
 import java.util.List;
 import java.util.Optional;
@@ -69,7 +70,7 @@ public final class VmLists {
             .filter(vm ->
                 directory
                     .guest(vm)
-                    .filter(guest -> VmAddresses.isAt(guest.address(), domain))
+                    .filter(guest -> LibvirtDomains.isAt(guest.address(), domain))
                     .isPresent())
             .toList();
     if (vms.size() > 1) {

@@ -30,7 +30,7 @@ class RolesTest extends ApiTest {
       words(
           """
           adoptVm releaseVm serveVm setDisk protectVm unprotectVm protectHost unprotectHost listDomains
-          showPolicy listHostRules
+          showPolicy listHostRules previewAdoptions
           addHost addVm addWitness adoptDisk applyChanges collectPool compactPool copyFiles
           createPool createToken detachWord examine examinePool exportDisk exportSnapshot forgetPool
           relayRequest syncClusterSettings runSnapshotHooks

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-package io.varve.ops.vm;
+package io.varve.ops.machine;
 
 import io.varve.api.Permission;
 import io.varve.engine.VarveException;
@@ -16,6 +16,14 @@ import org.jspecify.annotations.Nullable;
 /// unreachable or lacks the domain. Callers store the result, so that the timer and the server do
 /// not depend on the environment of the command.
 public record LibvirtDomains(OperationContext context) {
+  public static final String SCHEME = "libvirt:";
+
+  /// True if an address is that of a domain with this name, on any connection.
+  public static boolean isAt(String address, String domain) {
+    return address.equals(SCHEME + domain)
+        || (address.contains("://") && address.substring(address.indexOf('#') + 1).equals(domain));
+  }
+
   /// Null unless virsh has a local default connection other than the system's.
   public @Nullable String defaultUri() {
     return context.internals().hypervisors().defaultUri(context.environment()).orElse(null);
@@ -28,7 +36,7 @@ public record LibvirtDomains(OperationContext context) {
 
   /// The addresses of the unregistered domains that have this name, or `URI#NAME`. Empty for a
   /// caller who may not list them.
-  List<String> unregistered(String domain) {
+  public List<String> unregistered(String domain) {
     if (!context.caller().has(Permission.ADMINISTER)) {
       return List.of();
     }
@@ -36,12 +44,12 @@ public record LibvirtDomains(OperationContext context) {
       return find(domain).filter(found -> found.vm() == null).map(Mirrors.Domain::address).stream()
           .toList();
     }
-    return unregistered().stream().filter(address -> VmAddresses.isAt(address, domain)).toList();
+    return unregistered().stream().filter(address -> isAt(address, domain)).toList();
   }
 
   /// Like [#unregistered(String)], for a name that is refused if there is no such domain. A libvirt
   /// that is unreachable is only a warning then.
-  List<String> search(String domain) {
+  public List<String> search(String domain) {
     try {
       return unregistered(domain);
     } catch (VarveException e) {
@@ -84,14 +92,14 @@ public record LibvirtDomains(OperationContext context) {
   }
 
   /// @param domain `NAME` for the system's libvirt, or `URI#NAME`
-  Optional<Mirrors.Domain> find(String domain) {
-    return context.internals().mirrors().domain(VmAddresses.LIBVIRT + domain);
+  public Optional<Mirrors.Domain> find(String domain) {
+    return context.internals().mirrors().domain(SCHEME + domain);
   }
 
   /// The operation that follows reports why the chosen connection fails.
   private boolean isReachable(String prefix) {
     try {
-      context.internals().mirrors().domains(VmAddresses.LIBVIRT + prefix + "*");
+      context.internals().mirrors().domains(SCHEME + prefix + "*");
       return true;
     } catch (VarveException _) {
       return false;
