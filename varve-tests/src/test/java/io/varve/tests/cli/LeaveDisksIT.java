@@ -235,7 +235,7 @@ class LeaveDisksIT {
         .doesNotContain("vm own");
     bed.define("after");
     bed.host.upkeep();
-    assertThat(bed.ok("vm list")).doesNotContain("after");
+    assertThat(bed.ok("vm list -H")).doesNotContain("after");
   }
 
   @Test

@@ -442,7 +442,7 @@ class MirrorFaultsIT {
       String protect = "vm protect %s --leave-disks --pool small --keep 7d";
       String refusal = bed.fails(protect.formatted(bed.address("big")));
       assertThat(refusal).contains("need about 60", "available", "--pool OTHER");
-      assertThat(bed.ok("disk list") + bed.ok("vm list")).doesNotContain("big");
+      assertThat(bed.ok("disk list") + bed.ok("vm list -H")).doesNotContain("big");
 
       // Its data fits, but the space for the guest's writes does not.
       assertThat(bed.fails(protect.formatted(bed.address("thin"))))

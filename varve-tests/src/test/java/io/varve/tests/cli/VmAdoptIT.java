@@ -136,7 +136,7 @@ class VmAdoptIT {
     byte[] shared = Files.readAllBytes(template);
 
     assertThat(adopt("shop", "--dry-run")).contains("would be adopted", "p/shop-vdb", "it is raw");
-    assertThat(cli.ok("vm", "list").out()).doesNotContain("shop");
+    assertThat(cli.ok("vm", "list", "-H").out()).doesNotContain("shop");
     assertThat(adopt("shop")).contains("template, adopted", "VM 'other' also uses it");
 
     assertThat(system).doesNotExist();

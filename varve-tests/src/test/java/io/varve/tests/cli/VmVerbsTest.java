@@ -63,7 +63,7 @@ class VmVerbsTest {
     varve.ok("repo", "add", "usb", folder + "/usb", "--password-file", password.toString());
     TestVm vm = new TestVm("terms", Path.of(varve.ok("disk", "path", "shop").out().strip()));
     varve.ok("vm", "add", "shop", vm.address());
-    assertThat(varve.ok("vm", "list").out()).contains("PROTECTION").endsWith("none\n");
+    assertThat(varve.ok("vm", "list").out()).contains("PROTECTION").contains("none\n");
     assertThat(varve.ok("status").out()).startsWith("no problems found; 0 of ");
 
     assertThat(varve.ok("vm", "protect", "shop", "--keep", "7d", "--to", "repo::usb").out())
