@@ -89,7 +89,7 @@ final class VmSnapshots {
       footer = {
         "  varve vm snapshot shop",
         "  varve vm snapshot shop@before-upgrade",
-        "  varve vm snapshot legacy@first --adopt",
+        "  varve vm snapshot shop@first --adopt",
         "  varve vm snapshot shop@nightly --quiesce",
         "  varve vm snapshot shop@lunch --memory",
         "  varve vm snapshot app,db@release-7",
