@@ -6,6 +6,8 @@ import io.varve.cli.UsageException;
 import io.varve.cli.selftest.Accelerator;
 import io.varve.cli.selftest.Report;
 import io.varve.cli.selftest.SelfTest;
+import io.varve.engine.model.TimeSpan;
+import io.varve.ops.AmbiguousUnits;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
@@ -59,7 +61,7 @@ final class SelfTestAction extends Action {
       paramLabel = "TIME",
       converter = SpanConverter.class,
       description = "fail a check that takes longer (default: 60s)")
-  Duration timeout = Duration.ofSeconds(60);
+  String timeoutText = "60s";
 
   @Option(
       names = "--clean-up",
@@ -69,6 +71,8 @@ final class SelfTestAction extends Action {
   @Override
   void run(Session session) throws Exception {
     session.requireLocal();
+    AmbiguousUnits.ofDuration(timeoutText).ifPresent(session::warn);
+    Duration timeout = TimeSpan.parse(timeoutText);
     if (!timeout.isPositive()) {
       throw new UsageException("each check needs a time limit", "use --timeout 5min");
     }

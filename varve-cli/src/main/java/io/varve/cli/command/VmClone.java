@@ -43,7 +43,7 @@ import picocli.CommandLine.Parameters;
       "",
       "If the original is a libvirt domain whose disks are in no pool, Varve offers to",
       "adopt it; scripts give --adopt. If its disks are mirrored to a backup pool, the",
-      "clone needs --pool, so that it does not run from the backup drive by default.",
+      "clone would run from that drive too, and Varve warns; use --full --pool POOL.",
       "",
       "A libvirt clone is defined in libvirt and added to Varve. It gets its own UUID,",
       "MAC addresses, VM generation ID, TPM, ports, sockets and log files. Devices that",

@@ -171,7 +171,8 @@ public final class SelfTest {
     return new RefusedException(
         ProblemCode.VM_REFUSED,
         what + ": " + String.valueOf(reason).strip().replaceAll("\\s+", " "),
-        "Check that libvirtd or virtqemud is running, and that you may use it.",
+        "Check that libvirtd or virtqemud is running, and that you may use it. For another"
+            + " connection, give --libvirt URI.",
         e);
   }
 

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.ops.pool;
 
-import io.varve.api.ApiException;
 import io.varve.engine.model.PoolKind;
 import io.varve.engine.model.PoolView;
 import io.varve.ops.OperationContext;
@@ -9,11 +8,9 @@ import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
 
-/// Keeps defaults from putting new VMs and disks into a pool that is used for backups. A request
-/// that names the pool is not checked.
+/// Warns if a default puts a new VM or disk into a pool that is used for backups. A request that
+/// names the pool is not checked. It does not refuse, because released scripts rely on the default.
 public record BackupPoolGuard(OperationContext context) {
-  /// Refuses clones beside mirrors. If the original itself runs from such a pool, the user has
-  /// chosen it before, and only gets a warning.
   public void checkClone(String vm, boolean instant) {
     List<PoolView> all = context.internals().poolsWithoutSpace();
     CopyPlacement placement = new CopyPlacement(context, all);
@@ -25,11 +22,6 @@ public record BackupPoolGuard(OperationContext context) {
     if (pool == null) {
       return;
     }
-    if (context.internals().mirrors().settings(vm).isEmpty()) {
-      context.warn(
-          "the clone of %s runs from pool %s, which is used for backups".formatted(vm, pool));
-      return;
-    }
     String other =
         all.stream()
             .filter(each -> each.problem() == null && each.kind() == PoolKind.VIRTUAL)
@@ -37,15 +29,14 @@ public record BackupPoolGuard(OperationContext context) {
             .max(Comparator.comparing(PoolView::disks))
             .map(PoolView::name)
             .orElse(null);
-    throw ApiException.usage(
-        "a clone of VM '%s' would run from pool '%s', which is used for backups"
-            .formatted(vm, pool),
-        "%s%s --full --pool %s; to run it from the backup drive, add --pool %s"
+    context.warn(
+        "the clone of %s will run from pool %s, which is used for backups; to put it elsewhere, %s%s --full --pool %s"
             .formatted(
+                vm,
+                pool,
                 other == null ? "create another pool with 'varve pool create NAME DIR', and " : "",
                 instant ? "replace --instant by" : "add",
-                other == null ? "NAME" : other,
-                pool));
+                other == null ? "NAME" : other));
   }
 
   /// The warning for a request that turns the mirrors of a VM into its disks, which it can do only

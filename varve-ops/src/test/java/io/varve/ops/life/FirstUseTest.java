@@ -294,28 +294,48 @@ class FirstUseTest {
   }
 
   @Test
-  void aCloneOfMirrorsOnABackupDriveNeedsItsPoolNamed() throws IOException {
+  void aCloneOfMirrorsOnABackupDriveGetsAWarning() throws IOException {
     mirrorToDrive();
     bed.ops.pool("ssd");
     assertThat(snapshot("web", "one").adoption()).isNull();
 
     for (boolean full : List.of(false, true)) {
-      Problem refusal =
-          problem(VmOperations.CLONE, Map.of("vm", "web", "name", "new", "full", full));
-      assertThat(refusal.code()).isEqualTo("usage");
-      assertThat(refusal.cure()).contains("--full --pool ssd", "--pool usb");
+      assertThat(
+              cloneWarnings(VmOperations.CLONE, Map.of("vm", "web", "name", "new", "full", full)))
+          .anyMatch(warning -> warning.endsWith("--full --pool ssd"));
     }
     assertThat(
-            problem(
-                    VmGroupOperations.CLONE,
-                    Map.of("vms", List.of("web"), "snapshot", "one", "names", List.of("new")))
-                .code())
-        .isEqualTo("usage");
-    // It gets as far as the definition, which a simulated domain cannot copy.
+            cloneWarnings(
+                VmGroupOperations.CLONE,
+                Map.of("vms", List.of("web"), "snapshot", "one", "names", List.of("new"))))
+        .anyMatch(warning -> warning.endsWith("--full --pool ssd"));
     assertThat(
-            problem(VmOperations.CLONE, Map.of("vm", "web", "name", "new", "targetPool", "usb"))
-                .code())
-        .isEqualTo("vm-refused");
+            cloneWarnings(
+                VmOperations.CLONE, Map.of("vm", "web", "name", "new", "targetPool", "usb")))
+        .isEmpty();
+  }
+
+  /// A clone gets as far as the definition, which a simulated domain cannot copy.
+  private <Q extends Record> List<String> cloneWarnings(
+      Operation<Q, ?> operation, Map<String, ?> fields) {
+    List<String> warnings = new ArrayList<>();
+    Observer observer =
+        new Observer() {
+          @Override
+          public void progress(String phase, long doneBytes, long totalBytes) {}
+
+          @Override
+          public void warning(String message) {
+            warnings.add(message);
+          }
+        };
+    Q request = ApiJson.mapper().convertValue(fields, operation.requestType());
+    ApiException failure =
+        catchThrowableOfType(
+            ApiException.class,
+            () -> bed.ops.dispatcher().client(OpsBed.ADMIN).call(operation, request, observer));
+    assertThat(failure.problem().code()).isEqualTo("vm-refused");
+    return warnings;
   }
 
   @Test
