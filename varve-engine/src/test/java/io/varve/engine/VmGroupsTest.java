@@ -17,7 +17,6 @@ import io.varve.engine.model.VmStatus;
 import io.varve.engine.model.VmView;
 import io.varve.engine.view.Internals;
 import io.varve.engine.vm.FakeVm;
-import io.varve.engine.vm.VmRollbacks;
 import io.varve.testkit.Effort;
 import io.varve.testkit.MemoryFolder;
 import java.io.IOException;
@@ -132,86 +131,6 @@ class VmGroupsTest {
 
     assertThat(disksWith("s")).containsExactly("db", "logs");
     assertSettled();
-  }
-
-  /// Plain QEMU changes the disks of a paused guest one at a time.
-  private FakeVm addPlain() throws IOException {
-    bed.withDisk("plain", 4L * BLOCK);
-    FakeVm vm = new FakeVm("plain-" + root.getFileName(), file("plain"));
-    bed.varve.vms().add("plain", vm.address());
-    return vm;
-  }
-
-  private VmStatus status(String vm) {
-    return bed.varve.vms().show(vm).status();
-  }
-
-  @Test
-  void aKillDuringAChangeLeavesNoGuestPaused() throws IOException {
-    try (FakeVm _ = addPlain()) {
-      for (String victim : List.of("app", "plain")) {
-        assertThatThrownBy(() ->
-                Internals.of(bed.varve)
-                    .groups()
-                    .whilePaused(
-                        List.of(victim, "db"),
-                        _ -> {
-                          throw new UnknownError();
-                        }))
-            .isInstanceOf(UnknownError.class);
-        assertThat(List.of(status("app"), status("db"))).containsOnly(VmStatus.RUNNING);
-      }
-      // Its disks must be recovered first.
-      assertThat(status("plain")).isEqualTo(VmStatus.PAUSED);
-
-      bed.varve.vms().recover();
-
-      assertThat(status("plain")).isEqualTo(VmStatus.RUNNING);
-      assertThat(new PoolContents(bed).intents()).isEmpty();
-    }
-  }
-
-  @Test
-  void aRevertThatIsKilledAtAnyStepLeavesNoGuestPaused() throws IOException {
-    try (FakeVm plain = addPlain()) {
-      List<String> vms = List.of("plain", "cold");
-      Internals.of(bed.varve)
-          .groups()
-          .snapshot(vms, "s", VmSnapshotSpec.PLAIN, SnapshotRemark.NONE);
-      VmRollbacks.Spec restart = new VmRollbacks.Spec(null, false, true, false, false);
-      boolean died = true;
-      for (int cut = 0; died; cut++) {
-        died =
-            bed.diesAt(
-                cut,
-                varve ->
-                    Internals.of(varve)
-                        .groups()
-                        .whilePaused(
-                            vms, vm -> Internals.of(varve).rollbacks().run(vm, "s", restart)));
-
-        bed.varve.vms().recover();
-
-        assertThat(status("plain")).isEqualTo(VmStatus.RUNNING);
-        assertThat(plain.file("vda")).isEqualTo(file("plain"));
-      }
-    }
-  }
-
-  @Test
-  void aFailedChangeResumesTheGuests() throws IOException {
-    try (FakeVm _ = addPlain()) {
-      assertThatThrownBy(() ->
-              Internals.of(bed.varve)
-                  .groups()
-                  .whilePaused(
-                      List.of("plain", "db"),
-                      vm -> bed.varve.vms().delete(vm, "none", Duration.ZERO)))
-          .isInstanceOf(NotFoundException.class);
-
-      assertThat(List.of(status("plain"), status("db"))).containsOnly(VmStatus.RUNNING);
-      assertThat(new PoolContents(bed).intents()).isEmpty();
-    }
   }
 
   private void schedule(String vm, String rule) {

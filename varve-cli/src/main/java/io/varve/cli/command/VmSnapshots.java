@@ -244,8 +244,9 @@ final class VmSnapshots {
             + " is renewed. --resume checks the definition before it stops the guest, and then sets"
             + " the guest's clock through its agent.",
         "",
-        "With a list such as app,db, all VMs are checked first, and no guest runs on its old state"
-            + " once the first is reverted.",
+        "With a list such as app,db, all VMs are checked first, and no guest runs until all are"
+            + " reverted. If it is interrupted, the guests stay paused or off, and 'varve status'"
+            + " fails until you repeat it.",
       },
       footerHeading = "%nExamples:%n",
       footer = {

@@ -4,9 +4,13 @@ package io.varve.engine.view;
 import io.varve.engine.model.SnapshotRemark;
 import io.varve.engine.model.VmSnapshotOutcome;
 import io.varve.engine.model.VmSnapshotSpec;
+import io.varve.engine.vm.VmRollbacks;
 import java.time.Duration;
 import java.util.List;
-import java.util.function.Consumer;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.UUID;
 
 /// Operations on several VMs at one instant. Every method may be called from any thread and throws
 /// [io.varve.engine.VarveException].
@@ -29,9 +33,20 @@ public interface VmGroups {
   /// True if the VMs got this snapshot at one instant.
   boolean isGroupSnapshot(List<String> vms, String name);
 
-  /// Runs an action for each VM while all guests are paused. Those that were running are resumed
-  /// afterwards, also after a failure or a crash. If the interrupted action may have changed only
-  /// some disks of a guest, the next operation on that VM, or upkeep, recovers them and then
-  /// resumes it.
-  void whilePaused(List<String> vms, Consumer<String> action);
+  /// @param jobs the merges that the revert has queued
+  record Reverted(VmRollbacks.Outcome outcome, List<UUID> jobs, Duration duration) {}
+
+  /// Reverts all these VMs, and lets their guests run only after the last one is reverted.
+  ///
+  /// After a crash or a failure that leaves some VMs changed, the guests stay paused or off, and
+  /// each VM reports a problem, until another call for all of them completes the revert.
+  ///
+  /// @param targets the local name of the snapshot for each VM, in the order of the request
+  List<Reverted> revert(String snapshot, Map<String, String> targets, VmRollbacks.Spec spec);
+
+  /// Present if a revert of these VMs would continue an earlier one, with those that it then
+  /// starts.
+  ///
+  /// @throws io.varve.engine.BusyException if that has further members
+  Optional<Set<String>> unfinishedRevert(List<String> vms);
 }

@@ -75,6 +75,9 @@ public final class FakeVm implements AutoCloseable {
   /// Its guest waits for the end of a restart.
   private boolean stands;
 
+  /// Paused by a request, which a restart and its recovery do not undo.
+  private boolean suspended;
+
   /// The targets of its block copies, by device.
   final Map<String, Path> copies = new LinkedHashMap<>();
 
@@ -220,6 +223,7 @@ public final class FakeVm implements AutoCloseable {
     }
     disks.clear();
     stands = false;
+    suspended = false;
     if (exports != null) {
       exports.release();
     }
@@ -232,6 +236,22 @@ public final class FakeVm implements AutoCloseable {
       startDefined(List.of());
       told.add("boot");
     }
+  }
+
+  /// False if it is paused or off.
+  public boolean isRunning() {
+    return runs() && !stands && !suspended;
+  }
+
+  /// The byte that the guest reads.
+  public int read(String device, long at) {
+    ByteBuffer one = ByteBuffer.allocate(1);
+    try {
+      disks.get(device).read(GuestOffset.of(at), one);
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
+    }
+    return one.get(0);
   }
 
   /// Hot-plugs a file.
@@ -388,7 +408,7 @@ public final class FakeVm implements AutoCloseable {
 
     @Override
     public VmState state() {
-      return !runs() ? VmState.OFF : stands ? VmState.PAUSED : VmState.RUNNING;
+      return !runs() ? VmState.OFF : stands || suspended ? VmState.PAUSED : VmState.RUNNING;
     }
 
     @Override
@@ -434,7 +454,13 @@ public final class FakeVm implements AutoCloseable {
     }
 
     @Override
+    public void suspend() {
+      suspended = true;
+    }
+
+    @Override
     public void resume() {
+      suspended = false;
       stands = false;
     }
 

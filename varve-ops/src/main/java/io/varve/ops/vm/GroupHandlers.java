@@ -18,22 +18,16 @@ import io.varve.api.vm.VmDeletion;
 import io.varve.api.vm.VmDeletionPreview;
 import io.varve.api.vm.VmGroupOperations;
 import io.varve.api.vm.VmRevertPreview;
-import io.varve.api.vm.VmStatus;
 import io.varve.engine.NotFoundException;
 import io.varve.engine.ProblemCode;
-import io.varve.engine.Varve;
 import io.varve.engine.VarveException;
 import io.varve.engine.model.SnapshotRemark;
 import io.varve.engine.model.VmSnapshotSpec;
-import io.varve.engine.model.VmView;
-import io.varve.engine.view.Internals;
 import io.varve.engine.view.VmGroups;
 import io.varve.ops.BitmapWarnings;
-import io.varve.ops.Enums;
 import io.varve.ops.Handlers;
 import io.varve.ops.OperationContext;
 import io.varve.ops.failover.VmMoves;
-import io.varve.ops.job.QueuedJobs;
 import io.varve.ops.snapshot.Remarks;
 import java.io.IOException;
 import java.time.Duration;
@@ -41,7 +35,8 @@ import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Objects;
+import java.util.Optional;
+import java.util.Set;
 
 /// The handlers of [VmGroupOperations]. Each checks all VMs before it changes one.
 public final class GroupHandlers {
@@ -76,12 +71,11 @@ public final class GroupHandlers {
             .toList());
   }
 
-  /// The merges wait until all guests run again.
   private static RevertVm revertOf(String vm, RevertVmGroup group) {
     return RevertVm.of(vm, group.snapshot())
         .restart(group.restart())
         .keepAs(group.keepAs())
-        .background(true)
+        .background(group.background())
         .restoreDefinition(group.restoreDefinition())
         .trustDefinition(group.trustDefinition())
         .fetchFrom(group.fetchFrom())
@@ -91,10 +85,15 @@ public final class GroupHandlers {
   private static GroupRevertPreview previewRevert(RevertVmGroup request, OperationContext context)
       throws IOException {
     VmLists.check(request.vms());
+    Optional<Set<String>> unfinished = context.internals().groups().unfinishedRevert(request.vms());
     List<VmRevertPreview> previews = new ArrayList<>();
     for (String vm : request.vms()) {
       VmMoves.requireReachable(context, vm);
-      previews.add(new VmReverts(revertOf(vm, request), context).preview());
+      boolean starts = unfinished.filter(vms -> vms.contains(vm)).isPresent();
+      previews.add(new VmReverts(revertOf(vm, request), context).preview(starts));
+    }
+    if (unfinished.isPresent()) {
+      context.warn("this continues an unfinished revert of these VMs");
     }
     VmLists.warnUnlessTogether(request.vms(), request.snapshot(), context);
     return new GroupRevertPreview(previews);
@@ -107,56 +106,32 @@ public final class GroupHandlers {
     }
   }
 
-  /// A guest that has been reverted must not meet one that has not, so all are paused meanwhile.
   private static RevertedVmGroup revert(RevertVmGroup request, OperationContext context)
       throws IOException {
     VmLists.check(request.vms());
-    context.varve().vms().recover();
-    previewRevert(request, context).vms().forEach(GroupHandlers::requireAllowed);
-    Map<String, VmReverts> reverts = new LinkedHashMap<>();
-    for (String vm : request.vms()) {
-      VmReverts revert = new VmReverts(revertOf(vm, request), context).withSnapshot();
-      // A snapshot that had to be fetched can only be checked now.
-      requireAllowed(revert.preview());
-      reverts.put(vm, revert);
+    VmGroups groups = context.internals().groups();
+    // Recovery could end an unfinished revert, whose `keepAs` would then be refused.
+    if (groups.unfinishedRevert(request.vms()).isEmpty()) {
+      context.varve().vms().recover();
     }
-    Map<String, RevertedVm> done = new LinkedHashMap<>();
-    context
-        .internals()
-        .groups()
-        .whilePaused(
-            request.vms(),
-            vm -> {
-              try {
-                VmReverts revert = Objects.requireNonNull(reverts.get(vm));
-                BitmapWarnings bitmaps = revert.bitmaps();
-                done.put(vm, revert.run());
-                bitmaps.report(context);
-              } catch (VarveException | ApiException e) {
-                throw VmLists.stoppedAt(vm, e, List.copyOf(done.keySet()), "were reverted");
-              }
-            });
-    return new RevertedVmGroup(
-        done.values().stream().map(each -> resumed(each, request.background(), context)).toList());
-  }
-
-  /// Runs the merges of a revert, and updates its result for the guest that runs again.
-  private static RevertedVm resumed(
-      RevertedVm paused, boolean background, OperationContext context) {
-    Varve varve = context.varve();
-    VmView now = Internals.of(varve).rollbacks().inspect(paused.vm().name());
-    return new RevertedVm(
-        paused.vm().withStatus(Enums.convert(now.status(), VmStatus.class)),
-        paused.jobs(),
-        QueuedJobs.run(varve, paused.jobs(), background),
-        paused.effect(),
-        paused.resumable(),
-        paused.externalStorage(),
-        paused.activeFiles(),
-        paused.recoverable(),
-        paused.durationMicros(),
-        paused.definitionChanges(),
-        List.of());
+    previewRevert(request, context).vms().forEach(GroupHandlers::requireAllowed);
+    List<VmReverts> reverts = new ArrayList<>();
+    Map<String, String> targets = new LinkedHashMap<>();
+    for (String vm : request.vms()) {
+      reverts.add(new VmReverts(revertOf(vm, request), context).withSnapshot());
+      targets.put(vm, reverts.getLast().snapshot());
+    }
+    List<BitmapWarnings> bitmaps = reverts.stream().map(VmReverts::bitmaps).toList();
+    List<VmGroups.Reverted> done =
+        groups.revert(request.snapshot(), targets, reverts.getFirst().spec());
+    bitmaps.forEach(each -> each.report(context));
+    List<RevertedVm> results = new ArrayList<>();
+    for (int i = 0; i < done.size(); i++) {
+      VmGroups.Reverted each = done.get(i);
+      results.add(
+          reverts.get(i).result(each.outcome(), each.jobs(), each.duration().toNanos() / 1000));
+    }
+    return new RevertedVmGroup(results);
   }
 
   private static VmDeleting deleting(

@@ -96,7 +96,11 @@ final class VmReverts {
     return VmResults.resumableSnapshots(vm).contains(request.snapshot());
   }
 
-  private VmRollbacks.Spec spec() {
+  String snapshot() {
+    return request.snapshot();
+  }
+
+  VmRollbacks.Spec spec() {
     return new VmRollbacks.Spec(
         request.keepAs(),
         request.resume(),
@@ -112,13 +116,21 @@ final class VmReverts {
   }
 
   VmRevertPreview preview() throws IOException {
+    return preview(false);
+  }
+
+  /// @param starts an interrupted revert of its group has powered the VM off
+  VmRevertPreview preview(boolean starts) throws IOException {
     StateFetch fetch = StateFetch.of(context, request, before);
     if (fetch != null) {
       return fetch.preview(disks.stream().anyMatch(DiskView::changedSince), state.recoverableFor());
     }
     VmRollbacks.Preview plan =
         Internals.of(varve).rollbacks().preview(request.vm(), request.snapshot(), spec());
-    VmRevertEffect effect = VmRevertEffect.valueOf(plan.effect().name());
+    VmRevertEffect effect =
+        starts && plan.effect() == VmRollbacks.Effect.NONE
+            ? VmRevertEffect.RESTART
+            : VmRevertEffect.valueOf(plan.effect().name());
     boolean discards = request.keepAs() == null && disks.stream().anyMatch(DiskView::changedSince);
     boolean confirm =
         effect != VmRevertEffect.REFUSED
@@ -146,16 +158,18 @@ final class VmReverts {
     Stopwatch time = Stopwatch.start();
     OwnJobs.Queued<VmRollbacks.Outcome> queued =
         Internals.of(varve).ownJobs().collect(this::revert);
-    VmRollbacks.Outcome outcome = queued.result();
+    return result(queued.result(), queued.jobs(), time.micros());
+  }
+
+  /// Runs the merges of a revert, and describes it.
+  RevertedVm result(VmRollbacks.Outcome outcome, List<UUID> jobs, long micros) {
     VmView after = outcome.vm();
-    long micros = time.micros();
     List<DiskView> reverted = disks(after);
     Map<String, String> files = new LinkedHashMap<>();
     reverted.stream()
         .filter(disk -> disk.poolKind() == PoolKind.VIRTUAL && !isCompute())
         .forEach(disk -> files.put(disk.address(), disk.file().toString()));
     List<DeletedSnapshot> recoverable = state.recoverable();
-    List<UUID> jobs = queued.jobs();
     return new RevertedVm(
         VmResults.of(after),
         jobs,

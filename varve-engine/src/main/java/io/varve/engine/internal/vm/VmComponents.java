@@ -17,6 +17,7 @@ import io.varve.engine.internal.store.tree.Resolver;
 import io.varve.engine.internal.vm.core.CloneVm;
 import io.varve.engine.internal.vm.core.ColdRevert;
 import io.varve.engine.internal.vm.core.ComputeVmSnapshots;
+import io.varve.engine.internal.vm.core.GroupRevertJournal;
 import io.varve.engine.internal.vm.core.HypervisorsImpl;
 import io.varve.engine.internal.vm.core.PreparedLayers;
 import io.varve.engine.internal.vm.core.SeedDisks;
@@ -181,7 +182,8 @@ public final class VmComponents {
                 compute,
                 coldRevert,
                 views,
-                snapshotter),
+                snapshotter,
+                journal.register(new GroupRevertJournal(context, journal, operations, connector))),
             revert,
             new VmClones(
                 context,

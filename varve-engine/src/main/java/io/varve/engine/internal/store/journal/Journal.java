@@ -7,6 +7,7 @@ import io.varve.engine.ProblemCode;
 import io.varve.engine.StoreException;
 import io.varve.engine.VarveException;
 import io.varve.engine.catalog.IntentRow;
+import io.varve.engine.catalog.PoolRow;
 import io.varve.engine.internal.store.pool.Context;
 import io.varve.engine.internal.store.pool.EngineCall;
 import io.varve.engine.internal.store.pool.Fence;
@@ -197,6 +198,46 @@ public final class Journal {
     context.write(tx -> tx.insert(row));
   }
 
+  /// The intents of one family.
+  public record Stored<I>(PoolDirectory poolDir, UUID family, List<I> intents) {}
+
+  /// The intents that this home has stored for an operation that [JournaledOperation#reachesOut].
+  public <I extends Record> List<Stored<I>> stored(JournaledOperation operation, Class<I> type)
+      throws IOException {
+    Map<UUID, Stored<I>> families = new LinkedHashMap<>();
+    for (PoolRow pool : context.respondingPools()) {
+      PoolDirectory poolDir = new PoolDirectory(pool);
+      for (IntentRow row : context.read(tx -> tx.intents(pool.id()))) {
+        if (row.verb().equals(operation.name())) {
+          String args = poolDir.virtual() ? localIntents.args(row.id()) : row.args();
+          if (args != null) {
+            families
+                .computeIfAbsent(row.family(), id -> new Stored<>(poolDir, id, new ArrayList<>()))
+                .intents
+                .add(IntentCodec.read(type, Args.decode(args)));
+          }
+        }
+      }
+    }
+    return List.copyOf(families.values());
+  }
+
+  /// Replaces all intents of a family without disks in one transaction, for an operation that a
+  /// later command continues. The caller holds the family's lock.
+  public void replace(JournaledOperation operation, Stored<? extends Record> next)
+      throws IOException {
+    List<IntentRow> old = context.read(tx -> tx.intents(next.poolDir.row().id(), next.family));
+    List<IntentRow> rows = new ArrayList<>();
+    for (Record intent : next.intents) {
+      rows.add(row(operation, new Part(next.poolDir, next.family, IntentCodec.write(intent))));
+    }
+    context.write(tx -> {
+      old.forEach(row -> tx.deleteIntent(row.id()));
+      rows.forEach(tx::insert);
+    });
+    old.forEach(row -> localIntents.forget(row.id()));
+  }
+
   private static boolean isNamedByCaller(IntentRow row) {
     Args args = Args.decode(row.args());
     return EngineCall.means(args.id("disk")) || EngineCall.means(args.text("vm"));
@@ -256,7 +297,12 @@ public final class Journal {
         });
   }
 
-  private static VarveException interrupted(PoolDirectory poolDir, IntentRow row) {
+  private VarveException interrupted(PoolDirectory poolDir, IntentRow row) throws IOException {
+    JournaledOperation operation = operations.get(row.verb());
+    VarveException own = operation == null ? null : operation.interrupted(row.family());
+    if (own != null) {
+      return own;
+    }
     return new BusyException(
         ProblemCode.BUSY,
         row.verb(),

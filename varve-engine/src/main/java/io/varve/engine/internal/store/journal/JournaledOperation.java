@@ -1,8 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.store.journal;
 
+import io.varve.engine.VarveException;
 import io.varve.engine.internal.store.pool.PoolDirectory;
 import java.io.IOException;
+import java.util.UUID;
+import org.jspecify.annotations.Nullable;
 
 /// An operation of several idempotent steps. Its intent is journaled before it touches a file, and
 /// its last transaction deletes the intent.
@@ -36,6 +39,11 @@ public interface JournaledOperation {
   /// True if recovery waits for a command that names its `disk` or `vm`.
   default boolean waitsForItsOwn() {
     return false;
+  }
+
+  /// What a read-only command reports about an interrupted run; null for the general text.
+  default @Nullable VarveException interrupted(UUID family) throws IOException {
+    return null;
   }
 
   /// Inspects the files, completes the operation or rolls it back, and deletes the intent. Runs

@@ -270,7 +270,7 @@ public final class ColdRevert extends StepListOperation<ColdRevert.Reverting> {
   }
 
   /// Also waits until the server has closed the disks. If it keeps one, the revert refuses.
-  private void powerOff(Machine machine, List<Step> done) throws IOException {
+  void powerOff(Machine machine, List<Step> done) throws IOException {
     try (VmSession guest = connector.hypervisor(machine.name())) {
       guest.vm().powerOff();
     }

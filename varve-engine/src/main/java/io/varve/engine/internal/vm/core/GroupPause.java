@@ -209,29 +209,6 @@ final class GroupPause implements Closeable {
     }
   }
 
-  /// Pauses a guest until [#close], for work that needs the connection to its hypervisor.
-  void hold(Guest guest, RunningVm hypervisor) throws IOException {
-    mark(guest, hypervisor, false);
-    suspend(guest, hypervisor);
-  }
-
-  /// Runs work on a held guest. libvirt powers a guest off before it changes its files, so one that
-  /// is still paused can always be resumed. Any other guest is left to the recovery of `journaled`.
-  void change(Guest guest, Machine machine, PausedChange journaled, Runnable work)
-      throws IOException {
-    if (!guest.running || (machine.defined() && machine.exports().isEmpty())) {
-      work.run();
-      return;
-    }
-    journaled.run(
-        machine,
-        () -> {
-          guest.marker.clear();
-          work.run();
-          guest.marker.set(guest.address, EnumSet.of(Duty.RESUME));
-        });
-  }
-
   /// Releases the guests that still need it, and leaves those that do not respond to the watchdog.
   /// The caller has closed its connections to them.
   @Override

@@ -6,15 +6,12 @@ import io.varve.engine.DiskAddress;
 import io.varve.engine.NotFoundException;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.internal.access.job.OperationRunner;
-import io.varve.engine.internal.access.machine.Machine;
 import io.varve.engine.internal.access.machine.VmConnector;
 import io.varve.engine.internal.access.machine.VmSession;
 import io.varve.engine.internal.store.journal.Journal;
 import io.varve.engine.internal.store.journal.StepListOperation;
 import io.varve.engine.internal.store.journal.Steps;
 import io.varve.engine.internal.store.pool.Context;
-import io.varve.engine.internal.store.pool.PoolDirectory;
-import io.varve.engine.internal.store.pool.PoolLocks;
 import io.varve.engine.vm.VmException;
 import io.varve.engine.vm.VmGoneException;
 import io.varve.engine.vm.VmState;
@@ -22,9 +19,8 @@ import java.io.IOException;
 import java.util.List;
 import java.util.UUID;
 
-/// The journal entry of a change to a paused guest whose disks are replaced one at a time. After a
-/// crash or a failure, the guest must not run before its disks are recovered, so recovery resumes
-/// it, and the [GuestWatchdog] does not.
+/// Recovers the entry that a group revert of Varve 0.3 wrote while it changed the disks of a paused
+/// guest: the disks are recovered, and then the guest is resumed.
 final class PausedChange extends StepListOperation<PausedChange.Paused> {
   record Paused(String vm, List<UUID> disks) {}
 
@@ -46,17 +42,6 @@ final class PausedChange extends StepListOperation<PausedChange.Paused> {
   @Override
   public boolean locksOtherFamilies() {
     return true;
-  }
-
-  /// The caller resumes the guest if the work succeeds.
-  void run(Machine machine, Steps.Work work) throws IOException {
-    PoolDirectory poolDir = machine.found().getFirst().poolDir();
-    Paused paused =
-        new Paused(machine.name(), machine.found().stream().map(disk -> disk.disk().id()).toList());
-    UUID family = context.newId();
-    try (PoolLocks.Held _ = context.locks().exclusive(poolDir, family)) {
-      run(poolDir, family, paused, steps -> steps.step(null, work));
-    }
   }
 
   @Override

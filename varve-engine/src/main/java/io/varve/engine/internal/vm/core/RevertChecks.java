@@ -118,7 +118,7 @@ record RevertChecks(
     }
     new AttachmentGuard(context, connector.writers()).requireThisHost(disk);
     if (keepAs != null) {
-      new FreeNames(context).require(disk, keepAs);
+      new FreeNames(context).require(disk, keepAs, "Choose another name for --keep-as.");
       if (disk.poolDir().virtual()) {
         FreeSpaceGuard.requireForLayer(context, disk.poolDir());
       }

@@ -8,7 +8,6 @@ import io.varve.engine.RefusedException;
 import io.varve.engine.internal.access.attach.OwnerRows;
 import io.varve.engine.internal.access.machine.Machine;
 import io.varve.engine.internal.access.machine.RegisteredVm;
-import io.varve.engine.internal.access.machine.VmSession;
 import io.varve.engine.internal.store.journal.Journal;
 import io.varve.engine.internal.store.lifecycle.PendingRemark;
 import io.varve.engine.internal.store.lifecycle.RemarkRow;
@@ -22,6 +21,7 @@ import io.varve.engine.model.SnapshotRemark;
 import io.varve.engine.model.VmSnapshotSpec;
 import io.varve.engine.shared.DiskOwner;
 import io.varve.engine.view.VmGroups;
+import io.varve.engine.vm.VmRollbacks;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -31,7 +31,6 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.UUID;
-import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.stream.Collectors;
 
@@ -41,7 +40,6 @@ public final class VmGroupsImpl implements VmGroups {
   private final VmsImpl vms;
   private final VmSnapshotter snapshotter;
   private final SnapshotGroup operation;
-  private final PausedChange change;
 
   /// Registers its operations with the journal.
   public VmGroupsImpl(VmsImpl vms, Journal journal) {
@@ -49,9 +47,8 @@ public final class VmGroupsImpl implements VmGroups {
     this.vms = vms;
     this.snapshotter = vms.snapshotter();
     this.operation = new SnapshotGroup(context, journal, vms.deletes());
-    this.change = new PausedChange(context, journal, snapshotter.operations(), vms.connector());
     journal.register(operation);
-    journal.register(change);
+    journal.register(new PausedChange(context, journal, snapshotter.operations(), vms.connector()));
   }
 
   @Override
@@ -233,29 +230,21 @@ public final class VmGroupsImpl implements VmGroups {
   }
 
   @Override
-  public void whilePaused(List<String> names, Consumer<String> action) {
-    Problems.guard(() -> {
-      List<Machine> machines = machines(names);
-      try (GroupPause pause = new GroupPause(context)) {
-        Map<String, GroupPause.Guest> held = new HashMap<>();
-        for (Machine machine : machines.stream().filter(Machine::runs).toList()) {
-          try (VmSession session = vms.connector().hypervisor(machine.name())) {
-            GroupPause.Guest guest = pause.add(machine, session.vm());
-            pause.hold(guest, session.vm());
-            held.put(machine.name(), guest);
-          }
-        }
-        for (Machine machine : machines) {
-          String name = machine.name();
-          GroupPause.Guest guest = held.get(name);
-          if (guest == null) {
-            action.accept(name);
-          } else {
-            pause.change(guest, machine, change, () -> action.accept(name));
-          }
-        }
-      }
-      return true;
-    });
+  public List<Reverted> revert(
+      String snapshot, Map<String, String> targets, VmRollbacks.Spec spec) {
+    return Problems.guard(() ->
+        new GroupRevert(vms, snapshot, targets, spec)
+            .run(() -> machines(List.copyOf(targets.keySet()))));
+  }
+
+  @Override
+  public Optional<Set<String>> unfinishedRevert(List<String> names) {
+    return Problems.guard(() ->
+        Optional.ofNullable(GroupRevert.unfinished(vms.rollbacks().groups(), names))
+            .map(revert ->
+                revert.members().stream()
+                    .filter(GroupRevertJournal.Member::active)
+                    .map(GroupRevertJournal.Member::vm)
+                    .collect(Collectors.toSet())));
   }
 }

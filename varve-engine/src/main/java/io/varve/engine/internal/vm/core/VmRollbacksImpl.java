@@ -39,7 +39,8 @@ public record VmRollbacksImpl(
     ComputeVmSnapshots compute,
     ColdRevert cold,
     VmViews views,
-    VmSnapshotter snapshotter)
+    VmSnapshotter snapshotter,
+    GroupRevertJournal groups)
     implements VmRollbacks {
   @Override
   public String definition(String vm, String snapshot) {
@@ -196,17 +197,33 @@ public record VmRollbacksImpl(
   @Override
   public Outcome run(String vm, String snapshot, Spec spec) {
     requireName(spec);
-    return run(vm, snapshot, spec, Consistency.OFF);
+    return Problems.guard(() -> {
+      if (groups.of(List.of(vm)).isEmpty()) {
+        return run(vm, snapshot, spec, Consistency.OFF);
+      }
+      disks.settle(vm);
+      groups.requireNotPartOf(vm, snapshot);
+      Outcome outcome = run(vm, snapshot, spec, Consistency.OFF);
+      groups.leave(vm);
+      return outcome;
+    });
+  }
+
+  /// Plans a revert, and throws what would refuse it.
+  RevertPlan checked(Machine machine, String snapshot, Spec spec) throws IOException {
+    requireName(spec);
+    RevertPlan plan = plan(machine, snapshot, spec);
+    plan.requireAllowed();
+    checks().require(machine, plan, snapshot, spec);
+    cold.check(plan, snapshot, spec);
+    return plan;
   }
 
   /// @param atRest the consistency of the disks if the VM is off
-  private Outcome run(String vm, String snapshot, Spec spec, Consistency atRest) {
+  Outcome run(String vm, String snapshot, Spec spec, Consistency atRest) {
     return Problems.guard(() -> {
       Machine machine = disks.of(vm);
-      RevertPlan plan = plan(machine, snapshot, spec);
-      plan.requireAllowed();
-      checks().require(machine, plan, snapshot, spec);
-      cold.check(plan, snapshot, spec);
+      RevertPlan plan = checked(machine, snapshot, spec);
       List<VmCloneChange> changes = new ArrayList<>();
       Consistency stopped = machine.runs() ? Consistency.CRASH : atRest;
       ColdRevert.OfflineRevert offline =

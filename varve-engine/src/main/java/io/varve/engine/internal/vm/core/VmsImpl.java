@@ -134,10 +134,11 @@ public record VmsImpl(
   public void remove(String name) {
     Problems.guard(() -> {
       connector.catalog().requireListed(name);
-      disks.requireFinished(name);
       if (context.rows().isRestricted()) {
         catalog().requirePools(name);
       }
+      rollbacks.groups().leave(name);
+      disks.requireFinished(name);
       RegisteredVm entry = catalog().requireListed(name);
       if (entry.mirrors() != null && entry.mirrors().bitmaps()) {
         MirrorRelease.cleanDomain(context, connector, entry);

@@ -1,0 +1,345 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.engine.internal.vm.core;
+
+import io.varve.engine.RefusedException;
+import io.varve.engine.VarveException;
+import io.varve.engine.internal.access.job.JobCollector;
+import io.varve.engine.internal.access.machine.Machine;
+import io.varve.engine.internal.access.machine.VmSession;
+import io.varve.engine.internal.store.journal.Steps;
+import io.varve.engine.internal.store.pool.Context;
+import io.varve.engine.internal.store.pool.PoolDirectory;
+import io.varve.engine.internal.store.pool.PoolLocks;
+import io.varve.engine.internal.store.pool.Problems;
+import io.varve.engine.internal.store.tree.DiskChanges;
+import io.varve.engine.internal.store.tree.FreeNames;
+import io.varve.engine.internal.store.tree.ResolvedDisk;
+import io.varve.engine.internal.vm.core.GroupRevertJournal.Member;
+import io.varve.engine.internal.vm.core.GroupRevertJournal.Pending;
+import io.varve.engine.internal.vm.core.RevertPlan.Step;
+import io.varve.engine.model.Consistency;
+import io.varve.engine.model.SnapshotKindChoice;
+import io.varve.engine.model.VmSnapshotSpec;
+import io.varve.engine.model.VmView;
+import io.varve.engine.view.VmGroups;
+import io.varve.engine.vm.VmRollbacks.Effect;
+import io.varve.engine.vm.VmRollbacks.Outcome;
+import io.varve.engine.vm.VmRollbacks.Spec;
+import io.varve.engine.vm.VmState;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import java.util.UUID;
+import org.jspecify.annotations.Nullable;
+
+/// One run of a revert of several VMs, which is new or continues an interrupted one.
+///
+/// All guests are paused, all VMs are reverted, and only then does any guest run. A VM that needs a
+/// new QEMU is powered off here and reverted offline, because its own revert, and the recovery of
+/// that, would start it. A repeat reverts every member again, so no progress is recorded apart from
+/// the commit point in the [GroupRevertJournal].
+final class GroupRevert {
+  /// @param spec with the name under which this run keeps the member's state
+  private record Planned(Machine machine, RevertPlan plan, Spec spec, Member member) {
+    boolean powersOff() {
+      return plan.steps().contains(Step.POWER_OFF)
+          || (plan.steps().contains(Step.SWITCH) && machine.defined());
+    }
+  }
+
+  private final Context context;
+  private final VmsImpl vms;
+  private final VmRollbacksImpl rollbacks;
+  private final GroupRevertJournal journal;
+  private final String snapshot;
+  private final Map<String, String> targets;
+  private final List<String> names;
+  private final Spec spec;
+  private final Map<String, VmGroups.Reverted> results = new HashMap<>();
+
+  /// See [VmGroups#revert].
+  GroupRevert(VmsImpl vms, String snapshot, Map<String, String> targets, Spec spec) {
+    this.context = vms.context();
+    this.vms = vms;
+    this.rollbacks = vms.rollbacks();
+    this.journal = rollbacks.groups();
+    this.snapshot = snapshot;
+    this.targets = targets;
+    this.names = List.copyOf(targets.keySet());
+    this.spec = spec;
+  }
+
+  /// Resolves the members, which recovers them.
+  interface Machines {
+    List<Machine> resolve() throws IOException;
+  }
+
+  List<VmGroups.Reverted> run(Machines machines) throws IOException {
+    Pending lock = unfinished(journal, names);
+    List<Machine> resolved = null;
+    if (lock == null) {
+      resolved = machines.resolve();
+      PoolDirectory poolDir = resolved.getFirst().found().getFirst().poolDir();
+      poolDir.requirePresent();
+      context.rows().requireWritable(poolDir);
+      lock = new Pending(poolDir, context.newId(), List.of());
+    }
+    // The lock also keeps recovery from ending the revert that this one continues.
+    try (PoolLocks.Held _ = context.locks().exclusive(lock.poolDir(), lock.family())) {
+      Pending before = journal.find(lock.family()).orElse(lock.with(List.of()));
+      boolean onlyStarts =
+          before.vms().size() == names.size()
+              && before.isCommitted()
+              && before.snapshot().equals(snapshot);
+      Pending committed =
+          onlyStarts ? before : revert(before, resolved == null ? machines.resolve() : resolved);
+      end(committed);
+      return results(committed);
+    }
+  }
+
+  /// The revert that a request for these VMs continues or replaces; null if there is none.
+  ///
+  /// @throws io.varve.engine.BusyException if the request lacks one of its members
+  static @Nullable Pending unfinished(GroupRevertJournal journal, List<String> names)
+      throws IOException {
+    List<Pending> found = journal.of(names);
+    for (Pending each : found) {
+      if (found.size() > 1 || !names.containsAll(each.vms())) {
+        throw each.unfinished();
+      }
+    }
+    return found.isEmpty() ? null : found.getFirst();
+  }
+
+  /// Returns the committed revert.
+  private Pending revert(Pending before, List<Machine> machines) throws IOException {
+    try (GroupPause pause = new GroupPause(context)) {
+      List<Planned> plans = new ArrayList<>();
+      for (Machine machine : machines) {
+        plans.add(plan(machine, before, pause));
+      }
+      Pending revert = before.with(plans.stream().map(Planned::member).toList());
+      journal.store(revert);
+      for (Pending other : journal.of(names)) {
+        if (!other.family().equals(revert.family())) {
+          journal.store(before);
+          throw other.unfinished();
+        }
+      }
+      for (Planned each : plans) {
+        attempt(revert, each, "pause", () -> pause(each));
+      }
+      for (Planned each : plans) {
+        attempt(revert, each, "revert", () -> revertMember(each));
+      }
+      context.step(GroupRevertJournal.NAME, "commit");
+      Pending committed = revert.with(revert.members().stream().map(Member::committed).toList());
+      journal.store(committed);
+      return committed;
+    }
+  }
+
+  private Planned plan(Machine machine, Pending before, GroupPause pause) throws IOException {
+    String vm = machine.name();
+    boolean running = false;
+    if (machine.runs()) {
+      try (VmSession guest = vms.connector().hypervisor(vm)) {
+        // A group snapshot would resume the guest that it has paused.
+        pause.add(machine, guest.vm());
+        running = guest.vm().state() == VmState.RUNNING;
+      }
+    }
+    Member earlier = before.member(vm).orElse(null);
+    String keepAs = spec.keepAs();
+    if (earlier != null && keepAs != null && keepAs.equals(earlier.keep())) {
+      keepAs = keepAgain(machine, keepAs);
+    }
+    Spec own = new Spec(keepAs, false, spec.restart(), spec.definition(), spec.trusted());
+    RevertPlan plan = rollbacks.checked(machine, target(vm), own);
+    List<ResolvedDisk> disks = plan.machine().found();
+    List<UUID> ids = disks.stream().map(disk -> disk.disk().id()).toList();
+    boolean compute = new SnapshotKinds(context).isCompute(disks, target(vm));
+    List<UUID> layers = compute ? List.of() : GroupRevertJournal.activeLayers(disks);
+    if (earlier != null && !earlier.reverted()) {
+      layers = earlier.layers();
+    }
+    return new Planned(
+        machine,
+        plan,
+        own,
+        new Member(
+            vm,
+            names.indexOf(vm),
+            snapshot,
+            spec.keepAs(),
+            spec.restart(),
+            spec.definition(),
+            spec.trusted(),
+            ids,
+            layers,
+            (machine.runs() && machine.defined()) || (earlier != null && earlier.active()),
+            running || (earlier != null && earlier.running()),
+            false));
+  }
+
+  private String target(String vm) {
+    return Objects.requireNonNull(targets.get(vm));
+  }
+
+  /// The name under which a repeat keeps a member's state; null if the first run has kept it.
+  /// Somebody may have let the guest run since, and those writes get a snapshot of their own.
+  private @Nullable String keepAgain(Machine machine, String name) throws IOException {
+    Set<String> taken = new HashSet<>();
+    vms.snapshots().of(machine.found(), new HashMap<>()).forEach(each -> taken.add(each.name()));
+    List<ResolvedDisk> covered =
+        vms.snapshots().coverage(machine.name(), machine.found(), target(machine.name())).disks();
+    covered.forEach(disk ->
+        context.read(tx -> tx.snapshots(disk.disk().id())).forEach(row -> taken.add(row.name())));
+    if (!taken.contains(name)) {
+      return name;
+    }
+    for (ResolvedDisk disk : covered) {
+      // A running guest may write until it is paused.
+      if (machine.state() == VmState.RUNNING
+          || (vms.vmRevert().unchangedSince(disk) == null
+              && !DiskChanges.isUnchanged(context, disk))) {
+        String other = FreeNames.derive(name, taken);
+        context
+            .config()
+            .progress()
+            .warning(
+                "VM '%s' has run since @%s was taken, so its present state is kept as @%s"
+                    .formatted(machine.name(), name, other));
+        return other;
+      }
+    }
+    return null;
+  }
+
+  private void pause(Planned it) throws IOException {
+    if (it.machine.runs()) {
+      try (VmSession guest = vms.connector().hypervisor(it.machine.name())) {
+        if (guest.vm().state() == VmState.RUNNING) {
+          guest.vm().suspend();
+        }
+      }
+    }
+  }
+
+  private void revertMember(Planned it) throws IOException {
+    String vm = it.machine.name();
+    long start = System.nanoTime();
+    Set<UUID> jobs = new LinkedHashSet<>();
+    Outcome outcome = JobCollector.into(jobs, () -> Problems.guard(() -> revertDisks(it)));
+    Duration time = Duration.ofNanos(System.nanoTime() - start);
+    results.put(vm, new VmGroups.Reverted(outcome, List.copyOf(jobs), time));
+  }
+
+  private Outcome revertDisks(Planned it) throws IOException {
+    String vm = it.machine.name();
+    String keepAs = it.spec.keepAs();
+    if (keepAs != null && it.plan.steps().contains(Step.KEEP)) {
+      vms.snapshotter()
+          .take(vm, keepAs, VmSnapshotSpec.FORCED.withKind(SnapshotKindChoice.STORAGE));
+      keepAs = null;
+    }
+    if (it.powersOff()) {
+      context.step(GroupRevertJournal.NAME, "power-off");
+      rollbacks.cold().powerOff(it.plan.machine(), new ArrayList<>());
+    }
+    return rollbacks.run(
+        vm,
+        target(vm),
+        new Spec(keepAs, false, spec.restart(), spec.definition(), spec.trusted()),
+        it.member.active() ? Consistency.CRASH : Consistency.OFF);
+  }
+
+  /// After a failure, the guests run again only if no disk has changed.
+  private void attempt(Pending revert, Planned it, String step, Steps.Work work)
+      throws IOException {
+    try {
+      context.step(GroupRevertJournal.NAME, step);
+      work.run();
+    } catch (IOException | VarveException e) {
+      VarveException why = Problems.of(e);
+      String reason = "VM '%s': %s. ".formatted(it.machine.name(), why.reason());
+      if (rollBack(revert, e)) {
+        throw new RefusedException(why.code(), reason + "No VM was reverted", why.cure(), e);
+      }
+      throw new RefusedException(
+          why.code(),
+          reason + "The revert is unfinished, and the guests stay paused or off",
+          "%s Then continue it: %s"
+              .formatted(why.cure().isEmpty() ? "Remove the cause." : why.cure(), revert.command()),
+          e);
+    }
+  }
+
+  /// Rolls back a revert that has failed before it changed a disk, and returns true if it has.
+  private boolean rollBack(Pending revert, Exception failure) {
+    try {
+      if (journal.hasChanged(revert)) {
+        return false;
+      }
+      journal
+          .end(revert)
+          .forEach((vm, why) -> context.warn("VM '%s' stays off".formatted(vm), why));
+      return true;
+    } catch (IOException | VarveException e) {
+      failure.addSuppressed(e);
+      return false;
+    }
+  }
+
+  private void end(Pending committed) throws IOException {
+    Map<String, VarveException> failures = journal.end(committed);
+    if (!failures.isEmpty()) {
+      VarveException first = failures.values().iterator().next();
+      throw new RefusedException(
+          first.code(),
+          "all VMs are reverted to @%s, but %s did not start: %s"
+              .formatted(snapshot, String.join(", ", failures.keySet()), first.reason()),
+          first.cure(),
+          first);
+    }
+  }
+
+  /// The results, with the state of the guests now.
+  private List<VmGroups.Reverted> results(Pending committed) throws IOException {
+    List<VmGroups.Reverted> all = new ArrayList<>();
+    for (String vm : names) {
+      VmView now = vms.views().inspect(vms.connector().catalog().require(vm));
+      VmGroups.Reverted done =
+          results.getOrDefault(
+              vm,
+              new VmGroups.Reverted(
+                  new Outcome(now, Effect.NONE, List.of()), List.of(), Duration.ZERO));
+      Outcome paused = done.outcome();
+      boolean booted =
+          paused.effect() == Effect.NONE && committed.member(vm).filter(Member::active).isPresent();
+      all.add(
+          new VmGroups.Reverted(
+              new Outcome(
+                  paused.vm().withStatus(now.status()),
+                  booted ? Effect.RESTART : paused.effect(),
+                  paused.changes()),
+              done.jobs().stream()
+                  .filter(id ->
+                      context
+                          .read(tx -> tx.job(id))
+                          .filter(job -> !job.state().ended())
+                          .isPresent())
+                  .toList(),
+              done.duration()));
+    }
+    return all;
+  }
+}
