@@ -29,6 +29,9 @@ import picocli.CommandLine.Parameters;
       "creates a job and runs it at once. With --background the job is queued for 'varve job",
       "run' or 'varve upkeep'. An interrupted job resumes on its next run.",
       "",
+      "A command that leaves a job enables the upkeep timer. If that would also run other"
+          + " schedules or expiries, it starts only its job. If it can do neither, it warns.",
+      "",
       "JOB is an id from 'varve job list', or a unique prefix of one.",
     },
     subcommands = {

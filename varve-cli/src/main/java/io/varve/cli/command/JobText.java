@@ -112,7 +112,7 @@ final class JobText {
   /// operation's own result is printed first, because its jobs may take long.
   static void finish(Session session, List<Job> queued, boolean background) {
     List<Job> jobs = queued;
-    if (!background && !queued.isEmpty()) {
+    if (!background && !session.isRemote() && !queued.isEmpty()) {
       session.terminal().flush();
       List<String> ids = queued.stream().map(job -> job.id().toString()).toList();
       jobs = session.call(JobOperations.RUN_MANY, new RunJobs(ids, null, true)).jobs();

@@ -5,6 +5,7 @@ import io.varve.api.Channel;
 import io.varve.api.Client;
 import io.varve.api.Operation;
 import io.varve.api.Response;
+import io.varve.api.job.JobOperations;
 import io.varve.cli.ExitCode;
 import io.varve.cli.Terminal;
 import io.varve.cli.UsageException;
@@ -45,6 +46,7 @@ final class Session implements AutoCloseable {
   private @Nullable ProgressLine progress;
   private String progressPhase = "";
   private final Interrupt interrupt;
+  private boolean runsJobsNext;
   private int exitCode = ExitCode.OK;
 
   private Session(Root root) {
@@ -94,11 +96,19 @@ final class Session implements AutoCloseable {
     return call(isRemote() ? client() : HomeServer.start(this, home()), operation, request);
   }
 
+  /// The `background` of a request whose jobs [JobText#finish] runs after the result is printed. A
+  /// server cannot know that, and would look for another runner, so it runs them in the request.
+  boolean queuesJobs(boolean background) {
+    runsJobsNext = !background;
+    return background || !isRemote();
+  }
+
   Path home() {
     return VarveHome.resolve(root.home, terminal.environment());
   }
 
   private <Q extends Record, R> R call(Client target, Operation<Q, R> operation, Q request) {
+    runsJobsNext &= !operation.equals(JobOperations.RUN_MANY);
     Response<R> response = target.call(operation, request, observer);
     warnings.addAll(response.warnings());
     return response.result();
@@ -157,7 +167,9 @@ final class Session implements AutoCloseable {
           new Dispatcher(
                   new Dispatcher.Environment(
                       this::varve, home, terminal.clock(), terminal.environment(), membership))
-              .client(Caller.trusted(System.getProperty("user.name", ""), Channel.COMMAND));
+              .client(
+                  Caller.trusted(System.getProperty("user.name", ""), Channel.COMMAND),
+                  () -> runsJobsNext || Interrupt.stopping());
     }
     return client;
   }

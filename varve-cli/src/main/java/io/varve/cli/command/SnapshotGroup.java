@@ -336,7 +336,12 @@ final class SnapshotGroup {
     void run(Session session) throws Exception {
       DiskAddress address = address(snapshot, name);
       RevertDisk request =
-          new RevertDisk(address.pool(), address.disk(), nameOf(address), keepAs, true);
+          new RevertDisk(
+              address.pool(),
+              address.disk(),
+              nameOf(address),
+              keepAs,
+              session.queuesJobs(background));
       if (keepAs == null && session.asks()) {
         RevertPreview preview = session.call(SnapshotOperations.PREVIEW_REVERT, request);
         if (preview.discardsChanges() && !session.confirmed(question(preview))) {

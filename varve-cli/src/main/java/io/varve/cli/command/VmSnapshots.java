@@ -331,7 +331,7 @@ final class VmSnapshots {
           RevertVm.of(point.vm(), point.snapshot())
               .restart(restart)
               .keepAs(keepAs)
-              .background(true)
+              .background(session.queuesJobs(background))
               .resume(resume)
               .restoreDefinition(definition)
               .trustDefinition(trust)
@@ -360,7 +360,14 @@ final class VmSnapshots {
       list.refuse(allowDamage, "--allow-damage");
       RevertVmGroup request =
           new RevertVmGroup(
-              list.vms(), snapshotName, restart, keepAs, true, definition, trust, fetchFrom);
+              list.vms(),
+              snapshotName,
+              restart,
+              keepAs,
+              session.queuesJobs(background),
+              definition,
+              trust,
+              fetchFrom);
       GroupRevertPreview preview = session.call(VmGroupOperations.PREVIEW_REVERT, request);
       List<String> planned = preview.vms().stream().flatMap(vm -> planned(vm).stream()).toList();
       if (dryRun) {

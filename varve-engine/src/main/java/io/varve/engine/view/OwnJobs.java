@@ -28,6 +28,24 @@ public interface OwnJobs {
   /// Runs one job, regardless of its time window. Waits for it if it is running elsewhere.
   JobView runNow(UUID job);
 
+  /// Work that waits for upkeep.
+  ///
+  /// @param id of the job, of the layer, or of the snapshot
+  /// @param startable a job that has not been tried, and has no time window
+  record Deferred(Kind kind, UUID id, String pool, boolean startable) {
+    public enum Kind {
+      JOB,
+      POSTPONED_MERGE,
+      EXPIRY,
+      /// A deleted snapshot whose space is freed after its undelete period.
+      UNDELETE_PERIOD
+    }
+  }
+
+  /// What waits for upkeep in the pools that can be read. Omits the jobs that are running, need the
+  /// user, or belong to a served disk, whose server runs them.
+  List<Deferred> deferred();
+
   /// The layers of a disk's chain that are merged as soon as it nears libvirt's limit.
   int postponedLayers(DiskAddress disk);
 }

@@ -7,6 +7,8 @@ import io.varve.api.Observer;
 import io.varve.api.Operation;
 import io.varve.api.Problem;
 import io.varve.api.Response;
+import io.varve.api.schedule.ScheduleOperations;
+import io.varve.engine.CancelledException;
 import io.varve.engine.Varve;
 import io.varve.engine.VarveException;
 import io.varve.ops.Handler;
@@ -18,6 +20,7 @@ import io.varve.ops.auth.Authorization;
 import io.varve.ops.auth.Caller;
 import io.varve.ops.cluster.Cluster;
 import io.varve.ops.cluster.Membership;
+import io.varve.ops.health.DeferredWork;
 import io.varve.ops.sharing.Router;
 import io.varve.ops.vm.DomainRefusals;
 import java.io.IOException;
@@ -26,6 +29,8 @@ import java.time.InstantSource;
 import java.util.List;
 import java.util.Map;
 import java.util.UUID;
+import java.util.concurrent.CancellationException;
+import java.util.function.BooleanSupplier;
 import java.util.function.Supplier;
 
 /// Runs requests: the one path from the command line and from HTTP to a handler. Thread-safe.
@@ -86,11 +91,17 @@ public final class Dispatcher {
 
   /// A client that makes all its requests as `caller`.
   public Client client(Caller caller) {
+    return client(caller, () -> false);
+  }
+
+  /// @param ownsJobs true after a request whose jobs the caller runs itself, or has interrupted
+  public Client client(Caller caller, BooleanSupplier ownsJobs) {
     return new Client() {
       @Override
       public <Q extends Record, R> Response<R> call(
           Operation<Q, R> operation, Q request, Observer observer) {
-        return dispatch(operation, request, caller, UUID.randomUUID().toString(), observer);
+        return dispatch(
+            operation, request, caller, UUID.randomUUID().toString(), observer, ownsJobs);
       }
     };
   }
@@ -123,7 +134,23 @@ public final class Dispatcher {
   /// @throws ApiException if it is refused or fails
   public <Q extends Record, R> Response<R> dispatch(
       Operation<Q, R> operation, Q request, Caller caller, String requestId, Observer observer) {
+    return dispatch(operation, request, caller, requestId, observer, () -> false);
+  }
+
+  private <Q extends Record, R> Response<R> dispatch(
+      Operation<Q, R> operation,
+      Q request,
+      Caller caller,
+      String requestId,
+      Observer observer,
+      BooleanSupplier ownsJobs) {
     RequestContext context = new RequestContext(environment, audit, caller, observer);
+    DeferredWork left = new DeferredWork(context);
+    if (operation.audited()
+        && !operation.method().equals("GET")
+        && !operation.equals(ScheduleOperations.UPKEEP)) {
+      context.onOpen(left::begin);
+    }
     RequestAudit trail = new RequestAudit(operation, request, requestId, context, limits);
     limits.admit(caller, operation);
     try {
@@ -147,6 +174,7 @@ public final class Dispatcher {
                       ? handler.handle(request, context)
                       : new Router(cluster, context, requestId).run(operation, request, handler));
       trail.ended(null);
+      left.end(!ownsJobs.getAsBoolean());
       return new Response<>(result, context.warnings());
     } catch (IOException | RuntimeException | OutOfMemoryError e) {
       ApiException failure =
@@ -155,6 +183,9 @@ public final class Dispatcher {
               request,
               context);
       trail.ended(failure.problem());
+      left.end(
+          !ownsJobs.getAsBoolean()
+              && !(e instanceof CancelledException || e instanceof CancellationException));
       throw failure;
     }
   }

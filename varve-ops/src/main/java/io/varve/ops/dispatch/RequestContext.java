@@ -48,6 +48,7 @@ final class RequestContext implements OperationContext, ProgressListener {
   private final Set<String> pools;
   private final Map<Set<String>, Varve> restricted = new HashMap<>();
   private @Nullable Varve view;
+  private Runnable onOpen = () -> {};
 
   RequestContext(Dispatcher.Environment host, AuditLog audit, Caller caller, Observer observer) {
     this.host = host;
@@ -74,6 +75,11 @@ final class RequestContext implements OperationContext, ProgressListener {
     return new RequestContext(this, listener);
   }
 
+  /// Sets what runs when the request first uses the engine.
+  synchronized void onOpen(Runnable action) {
+    onOpen = action;
+  }
+
   @Override
   public Caller caller() {
     return caller;
@@ -87,6 +93,7 @@ final class RequestContext implements OperationContext, ProgressListener {
       if (cluster != null) {
         Router.connect(view, cluster);
       }
+      onOpen.run();
     }
     return view;
   }

@@ -5,6 +5,7 @@ import io.varve.api.Permission;
 import io.varve.api.hook.Hook;
 import io.varve.api.hook.HookEvent;
 import io.varve.api.hook.HookOperations;
+import io.varve.api.job.JobOperations;
 import io.varve.api.system.FindingCode;
 import io.varve.api.system.Fix;
 import io.varve.api.system.SubjectKind;
@@ -13,6 +14,7 @@ import io.varve.engine.ProblemCode;
 import io.varve.engine.model.FailureCause;
 import io.varve.engine.model.FailureCause.Step;
 import io.varve.engine.model.ScheduleSubject;
+import io.varve.engine.view.OwnJobs.Deferred;
 import io.varve.ops.OperationContext;
 import io.varve.ops.hook.Failure;
 import io.varve.ops.hook.HookCoverage;
@@ -32,7 +34,7 @@ record UpkeepChecks(OperationContext context, Inventory inventory, Findings foun
   static final String UNREADABLE_HOOK = "unreadable-hook";
 
   /// An hourly cron job, with some slack.
-  private static final Duration SILENCE = Duration.ofHours(2);
+  static final Duration SILENCE = Duration.ofHours(2);
 
   private static final Set<FindingCode> OVERDUE =
       Set.of(
@@ -194,23 +196,45 @@ record UpkeepChecks(OperationContext context, Inventory inventory, Findings foun
   }
 
   void timer() throws IOException {
-    if (!inventory.promises().any()) {
+    timer(UpkeepTimer.of(context.home()));
+  }
+
+  void timer(UpkeepTimer timer) throws IOException {
+    List<Deferred> deferred = context.internals().ownJobs().deferred();
+    boolean scheduled = inventory.promises().any();
+    if (!scheduled && deferred.isEmpty()) {
       return;
     }
-    SystemdUnit timer = SystemdUnit.UPKEEP_TIMER;
+    UpkeepTimer.State state = timer.state();
+    List<Deferred> waiting =
+        switch (state) {
+          case RUNNING -> List.of();
+          case STOPPED -> deferred;
+          case ABSENT -> DeferredWork.withoutCron(context, deferred);
+        };
+    String unit = SystemdUnit.UPKEEP_TIMER.unit();
     List<Finding> overdue = overdue();
     String effect =
         overdue.isEmpty()
             ? ""
             : "; work is overdue for "
                 + Findings.some(overdue.stream().map(each -> each.subject).distinct().toList());
+    if (!waiting.isEmpty()) {
+      effect += "; nothing will process " + DeferredWork.describe(waiting);
+    }
+    Fix upkeep = FixCommand.upkeep().to("Run this now, and every 15 minutes from a timer or cron");
     UpkeepRecord last = UpkeepRecord.read(context).orElse(null);
-    if (timer.existsFor(context.home()) && !timer.systemctl("is-active")) {
-      stopped(
-              timer.unit() + " is not running" + effect,
-              FixCommand.shell("systemctl enable --now " + timer.unit()).to("Start it"))
-          .replacing(overdue);
-    } else if (last != null
+    if (state == UpkeepTimer.State.STOPPED) {
+      Finding finding =
+          stopped(
+                  unit + " is not running" + effect,
+                  FixCommand.shell("systemctl enable --now " + unit).to("Start it"))
+              .replacing(overdue);
+      if (DeferredWork.hasJobs(waiting)) {
+        finding.or(FixCommand.of(JobOperations.RUN_MANY, "job run").to("Run only the jobs"));
+      }
+    } else if (scheduled
+        && last != null
         && !inventory.isRecent(last.time(), overdue.size() > 1 ? ScheduleChecks.DELAY : SILENCE)) {
       String silence =
           inventory.isFuture(last.time())
@@ -218,11 +242,12 @@ record UpkeepChecks(OperationContext context, Inventory inventory, Findings foun
               : "upkeep has not run for more than "
                   + (inventory.isRecent(last.time(), SILENCE) ? "30 minutes" : "two hours");
       // A long interval may be intended.
-      stopped(
-              silence + effect,
-              FixCommand.upkeep().to("Run this now, and every 15 minutes from a timer or cron"))
+      stopped(silence + effect, upkeep)
           .replacing(overdue)
-          .urgentIf(!overdue.isEmpty());
+          .urgentIf(!overdue.isEmpty() || !waiting.isEmpty());
+    } else if (!waiting.isEmpty()) {
+      stopped(
+          "no timer runs upkeep; nothing will process " + DeferredWork.describe(waiting), upkeep);
     }
   }
 

@@ -21,7 +21,15 @@ public record UpkeepRecord(Instant time, boolean ran) {
 
   /// Empty if there is none, or if it cannot be read.
   public static Optional<UpkeepRecord> read(OperationContext context) {
-    Path file = context.home().resolve(FILE);
+    return read(context, context.home().resolve(FILE));
+  }
+
+  /// The last upkeep that included a pool.
+  static Optional<UpkeepRecord> read(OperationContext context, String pool) {
+    return read(context, context.home().resolve(FILE + "." + pool));
+  }
+
+  private static Optional<UpkeepRecord> read(OperationContext context, Path file) {
     try {
       String text = Files.readString(file).strip();
       return Optional.of(
@@ -36,7 +44,15 @@ public record UpkeepRecord(Instant time, boolean ran) {
 
   /// A failure is only a warning, because retention must run on a full file system.
   public static void write(OperationContext context, boolean ran) {
-    Path file = context.home().resolve(FILE);
+    write(context, context.home().resolve(FILE), ran);
+  }
+
+  /// Records an upkeep that includes a pool.
+  public static void write(OperationContext context, String pool) {
+    write(context, context.home().resolve(FILE + "." + pool), true);
+  }
+
+  private static void write(OperationContext context, Path file, boolean ran) {
     try {
       AtomicFile.of(file)
           .withoutFlush()

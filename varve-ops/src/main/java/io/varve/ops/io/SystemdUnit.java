@@ -26,10 +26,14 @@ public enum SystemdUnit {
 
   /// False also if the administrator has masked it.
   public boolean existsFor(Path home) throws IOException {
+    return mayExistFor(home) && systemctl("cat");
+  }
+
+  /// The part of [#existsFor] that starts no process.
+  public boolean mayExistFor(Path home) throws IOException {
     return home.equals(SYSTEM_HOME)
         && Files.isDirectory(Path.of("/run/systemd/system"))
-        && !isMasked()
-        && systemctl("cat");
+        && !isMasked();
   }
 
   private boolean isMasked() throws IOException {
@@ -42,6 +46,23 @@ public enum SystemdUnit {
     List<String> command = new ArrayList<>(List.of("systemctl", "--quiet"));
     command.addAll(List.of(arguments));
     command.add(unit);
+    return succeeds(command);
+  }
+
+  /// Starts `varve ARGUMENTS` for the system's home as a transient service, which outlives the
+  /// login session. Returns true if it has started.
+  public static boolean startTransient(String description, List<String> arguments)
+      throws IOException {
+    List<String> command =
+        new ArrayList<>(
+            List.of("systemd-run", "--quiet", "--no-ask-password", "--collect", "--nice=10"));
+    command.add("--description=" + description);
+    command.addAll(List.of("/usr/bin/varve", "--home", SYSTEM_HOME.toString()));
+    command.addAll(arguments);
+    return succeeds(command);
+  }
+
+  private static boolean succeeds(List<String> command) throws IOException {
     Process process =
         new ProcessBuilder(command)
             .redirectErrorStream(true)

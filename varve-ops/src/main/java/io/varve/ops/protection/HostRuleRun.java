@@ -134,6 +134,10 @@ public final class HostRuleRun {
     return rules;
   }
 
+  public static boolean hasRules(OperationContext context) throws IOException {
+    return !HostRules.all(context.home()).isEmpty();
+  }
+
   /// Applies the stored rules to the domains that need it.
   public static void upkeep(OperationContext context, boolean dryRun, Consumer<UpkeepEvent> events)
       throws IOException {

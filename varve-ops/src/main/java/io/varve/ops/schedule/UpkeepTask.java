@@ -168,6 +168,10 @@ final class UpkeepTask {
     if (!dryRun && pool == null) {
       UpkeepRecord.write(context, true);
     }
+    if (!dryRun) {
+      (pool == null ? Internals.of(varve).poolNames() : List.of(pool))
+          .forEach(each -> UpkeepRecord.write(context, each));
+    }
     return events;
   }
 

@@ -19,6 +19,7 @@ import io.varve.engine.internal.store.pool.PoolDirectory;
 import io.varve.engine.internal.store.pool.PoolLocks;
 import io.varve.engine.internal.store.pool.Problems;
 import io.varve.engine.internal.store.pool.Waits;
+import io.varve.engine.internal.store.tree.ResolvedDisk;
 import io.varve.engine.internal.store.tree.Resolver;
 import io.varve.engine.model.JobState;
 import io.varve.engine.model.NodeRole;
@@ -426,6 +427,12 @@ public final class JobRunner {
         .read(tx -> tx.layer(top))
         .filter(layer -> layer.role() == NodeRole.ACTIVE)
         .isPresent();
+  }
+
+  /// True if a server has a disk of the job's family attached, and therefore runs the job.
+  public boolean isServed(PoolDirectory poolDir, JobRow row) {
+    return context.read(tx -> tx.disksOfFamily(row.family())).stream()
+        .anyMatch(disk -> writers.rows().live(new ResolvedDisk(poolDir, disk)) != null);
   }
 
   /// True if the process that was running the job has died.

@@ -23,6 +23,7 @@ import io.varve.engine.internal.disk.snapshot.SnapshotTrash;
 import io.varve.engine.internal.disk.space.HeldAccounts;
 import io.varve.engine.internal.disk.space.MergedFiles;
 import io.varve.engine.internal.store.pool.Context;
+import io.varve.engine.internal.store.pool.EngineCall;
 import io.varve.engine.internal.store.pool.PoolDirectory;
 import io.varve.engine.internal.store.pool.Problems;
 import io.varve.engine.internal.store.pool.Waits;
@@ -178,6 +179,12 @@ public final class JobsImpl implements Jobs, OwnJobs {
             Problems.of(e));
       }
     }
+  }
+
+  @Override
+  public List<Deferred> deferred() {
+    return Problems.reading(
+        () -> EngineCall.withCachedRows(new DeferredWorkScan(context, runner)::all));
   }
 
   @Override
