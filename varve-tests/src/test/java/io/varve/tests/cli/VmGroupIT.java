@@ -2,7 +2,14 @@
 package io.varve.tests.cli;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.varve.catalog.SqliteCatalog;
+import io.varve.engine.EngineConfig;
+import io.varve.engine.StepHook;
+import io.varve.engine.Varve;
+import io.varve.engine.view.Internals;
+import io.varve.engine.vm.VmRollbacks;
 import io.varve.testkit.LibvirtDaemon;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -11,12 +18,16 @@ import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
 import java.util.Map;
+import java.util.TreeMap;
+import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 import tools.jackson.databind.JsonNode;
 
 /// The commands that take a list, on libvirt domains without a guest operating system.
@@ -104,6 +115,56 @@ class VmGroupIT {
     varve.ok("vm", "delete", "app,db@one", "--yes");
     assertThat(List.of(snapshots("app"), snapshots("db"), snapshots("test-db")))
         .allMatch(JsonNode::isEmpty);
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void anInterruptedRevertFailsTheStatusUntilItIsRepeated(boolean served) throws IOException {
+    try (TypedServer _ = served ? bed.serve("--group", bed.group()) : null) {
+      if (served) {
+        varve.ok("vm", "serve", "app");
+      }
+      bed.virsh("start", "app");
+      bed.virsh("start", "db");
+      varve.ok("vm", "snapshot", "app,db@one");
+      crashBeforeSecondMember();
+
+      assertThat(varve.run("upkeep").code()).isOne();
+      varve.refused(1, "vm", "start", "app");
+      assertThat(List.of(state("app"), state("db")))
+          .containsExactly(served ? "paused" : "shut off", "paused");
+      Cli.Result status = varve.run("status");
+      String repeat = "vm revert app,db@one --restart --keep-as broken";
+      assertThat(status.code()).isOne();
+      assertThat(status.out()).contains("varve " + repeat);
+
+      varve.ok((repeat + " --yes").split(" "));
+      awaitReconnect("app");
+      assertThat(state("db")).isEqualTo("running");
+      assertThat(List.of(snapshots("app"), snapshots("db"))).allMatch(all -> all.size() == 2);
+      varve.ok("status");
+      bed.virsh("destroy", "app");
+    }
+  }
+
+  private void crashBeforeSecondMember() {
+    AtomicInteger members = new AtomicInteger();
+    StepHook crash =
+        (operation, step) -> {
+          if (operation.equals("vm-group-revert")
+              && step.equals("revert")
+              && members.incrementAndGet() == 2) {
+            throw new UnknownError();
+          }
+        };
+    Path home = bed.folder.resolve("home");
+    Map<String, String> targets = new TreeMap<>(Map.of("app", "one", "db", "one"));
+    VmRollbacks.Spec spec = new VmRollbacks.Spec("broken", false, true, false, false);
+    try (Varve engine =
+        Varve.open(EngineConfig.of(home, SqliteCatalog.ofHome(home)).withSteps(crash))) {
+      assertThatThrownBy(() -> Internals.of(engine).groups().revert("one", targets, spec))
+          .isInstanceOf(UnknownError.class);
+    }
   }
 
   @Test
