@@ -84,6 +84,12 @@ final class FindingBed implements AutoCloseable {
     cli.run("upkeep");
   }
 
+  /// Records a recent upkeep of `p`, so that work which a row leaves there is no finding of its
+  /// own.
+  void simulateCron() throws IOException {
+    Files.writeString(home.resolve("last-upkeep.p"), clock.instant() + "\n");
+  }
+
   void passHours(int hours) {
     offset = offset.plusHours(hours);
   }

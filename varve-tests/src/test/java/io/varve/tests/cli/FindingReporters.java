@@ -68,6 +68,7 @@ record FindingReporters(FindingBed bed, FindingCode expected) {
   }
 
   List<AttentionItem> overview() throws IOException {
+    bed.simulateCron();
     return relevant(call(ADMIN, SystemOperations.OVERVIEW, ALL).attention());
   }
 
