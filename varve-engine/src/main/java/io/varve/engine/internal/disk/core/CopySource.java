@@ -76,6 +76,8 @@ public record CopySource(Context context) {
         }
       }
       requireFreeSpace(from, file);
+      // Writeback then overlaps the copy, which does not evict the cached data of running VMs.
+      file.passCache();
       return copy(from, options, file, phase);
     };
   }
