@@ -41,7 +41,7 @@ public enum FindingCode {
   /// the prune, such as a lock or the snapshots of another program.
   PRUNE_BLOCKED(AttentionKind.LOW_SPACE),
   /// The timer is not running, or upkeep has not run for two hours. Without the timer, advice until
-  /// work is overdue, or a job, a postponed merge or an expiry has nothing to run it.
+  /// work is overdue, or a job has nothing to run it.
   UPKEEP_STOPPED(AttentionKind.SCHEDULE_FAILED),
   /// A step of the last upkeep failed for a reason that no other finding gives.
   UPKEEP_FAILED(AttentionKind.SCHEDULE_FAILED),

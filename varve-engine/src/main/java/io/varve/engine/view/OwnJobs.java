@@ -32,7 +32,8 @@ public interface OwnJobs {
   ///
   /// @param id of the job, of the layer, or of the snapshot
   /// @param startable a job that has not been tried, and has no time window
-  record Deferred(Kind kind, UUID id, String pool, boolean startable) {
+  /// @param due a job, or a time that has passed. A postponed merge is never due
+  record Deferred(Kind kind, UUID id, String pool, boolean startable, boolean due) {
     public enum Kind {
       JOB,
       POSTPONED_MERGE,

@@ -222,6 +222,7 @@ record UpkeepChecks(OperationContext context, Inventory inventory, Findings foun
     if (!waiting.isEmpty()) {
       effect += "; nothing will process " + DeferredWork.describe(waiting);
     }
+    boolean due = waiting.stream().anyMatch(Deferred::due);
     Fix upkeep = FixCommand.upkeep().to("Run this now, and every 15 minutes from a timer or cron");
     UpkeepRecord last = UpkeepRecord.read(context).orElse(null);
     if (state == UpkeepTimer.State.STOPPED) {
@@ -229,7 +230,8 @@ record UpkeepChecks(OperationContext context, Inventory inventory, Findings foun
           stopped(
                   unit + " is not running" + effect,
                   FixCommand.shell("systemctl enable --now " + unit).to("Start it"))
-              .replacing(overdue);
+              .replacing(overdue)
+              .urgentIf(scheduled || due);
       if (DeferredWork.hasJobs(waiting)) {
         finding.or(FixCommand.of(JobOperations.RUN_MANY, "job run").to("Run only the jobs"));
       }
@@ -242,12 +244,12 @@ record UpkeepChecks(OperationContext context, Inventory inventory, Findings foun
               : "upkeep has not run for more than "
                   + (inventory.isRecent(last.time(), SILENCE) ? "30 minutes" : "two hours");
       // A long interval may be intended.
-      stopped(silence + effect, upkeep)
-          .replacing(overdue)
-          .urgentIf(!overdue.isEmpty() || !waiting.isEmpty());
+      stopped(silence + effect, upkeep).replacing(overdue).urgentIf(!overdue.isEmpty() || due);
     } else if (!waiting.isEmpty()) {
       stopped(
-          "no timer runs upkeep; nothing will process " + DeferredWork.describe(waiting), upkeep);
+              "no timer runs upkeep; nothing will process " + DeferredWork.describe(waiting),
+              upkeep)
+          .urgentIf(due);
     }
   }
 

@@ -202,7 +202,7 @@ class DeferredWorkTest {
   void withoutATimerARecentUpkeepCountsAsCron(String pool) throws IOException {
     timer.state = State.ABSENT;
     assertThat(command(this::leaveExpiry)).hasSize(1);
-    assertThat(statusFails()).isTrue();
+    assertThat(statusFails()).as("before the expiry").isFalse();
 
     bed.call(ScheduleOperations.UPKEEP, new RunUpkeep(pool, false));
     assertThat(command(this::leaveJob)).isEmpty();
@@ -212,7 +212,7 @@ class DeferredWorkTest {
     assertThat(statusFails()).as("with the job").isTrue();
     bed.varve().jobs().runAll(null);
     assertThat(statusFails()).isFalse();
-    now = now.plus(Duration.ofDays(1));
+    now = now.plus(Duration.ofDays(30));
     assertThat(statusFails()).as("with the expiry").isTrue();
   }
 
@@ -224,6 +224,8 @@ class DeferredWorkTest {
         .create(PoolSpec.external("external", Files.createDirectory(root.resolve("external"))));
     bed.varve().disks().create(pool, "new", DiskSpec.of(8 << 20));
     bed.call(SnapshotOperations.CREATE, new CreateSnapshot(pool, "new", "x", null, null, "72h"));
+    assertThat(statusFails()).isFalse();
+    now = now.plus(Duration.ofHours(72));
     assertThat(statusFails()).isTrue();
 
     bed.call(SnapshotOperations.DELETE, new DeleteSnapshot(pool, "new", "x", null, false));

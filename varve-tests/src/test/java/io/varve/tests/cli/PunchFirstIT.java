@@ -330,7 +330,6 @@ class PunchFirstIT {
     assertThat(refreshes).isEqualTo(1);
     assertThat(most).isBetween(20L, 26L);
     bed.assertVmReads("web", 26, 27);
-    bed.ok("upkeep");
     bed.ok("status");
   }
 

@@ -15,6 +15,7 @@ import io.varve.engine.model.JobState;
 import io.varve.engine.view.OwnJobs.Deferred;
 import io.varve.engine.view.OwnJobs.Deferred.Kind;
 import java.io.IOException;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
@@ -47,22 +48,26 @@ record DeferredWorkScan(Context context, JobRunner runner) {
       boolean waits = job.state() == JobState.WAITING && !JobRunner.waitsForServer(job);
       if ((waits || job.state() == JobState.QUEUED || runner.abandoned(job))
           && !runner.isServed(poolDir, job)) {
-        all.add(new Deferred(Kind.JOB, job.id(), pool.name(), !waits && job.window() == null));
+        all.add(
+            new Deferred(Kind.JOB, job.id(), pool.name(), !waits && job.window() == null, true));
       }
     }
     for (UUID layer : PostponedMerges.layers(jobs)) {
       if (context.read(tx -> tx.layer(layer)).isPresent()) {
-        all.add(new Deferred(Kind.POSTPONED_MERGE, layer, pool.name(), false));
+        all.add(new Deferred(Kind.POSTPONED_MERGE, layer, pool.name(), false, false));
       }
     }
     Set<UUID> deleted = new HashSet<>();
     for (DeletedRow row : context.read(tx -> tx.deletedSnapshots(pool.id()))) {
       deleted.add(row.snapshot());
-      all.add(new Deferred(Kind.UNDELETE_PERIOD, row.snapshot(), pool.name(), false));
+      boolean due = row.untilMillis() <= context.now();
+      all.add(new Deferred(Kind.UNDELETE_PERIOD, row.snapshot(), pool.name(), false, due));
     }
     for (RemarkRow row : context.read(tx -> RemarkRow.ROWS.in(tx, pool.id()).list())) {
-      if (row.expiry() != null && !deleted.contains(row.snapshot())) {
-        all.add(new Deferred(Kind.EXPIRY, row.snapshot(), pool.name(), false));
+      Instant expiry = row.expiry();
+      if (expiry != null && !deleted.contains(row.snapshot())) {
+        boolean due = expiry.toEpochMilli() <= context.now();
+        all.add(new Deferred(Kind.EXPIRY, row.snapshot(), pool.name(), false, due));
       }
     }
     return all;
