@@ -2,7 +2,7 @@
 package io.varve.cli.command;
 
 import io.varve.engine.model.TimeSpan;
-import io.varve.ops.AmbiguousUnits;
+import io.varve.ops.json.AmbiguousUnits;
 import java.time.Duration;
 import picocli.CommandLine.ITypeConverter;
 import picocli.CommandLine.TypeConversionException;

@@ -3,7 +3,7 @@ package io.varve.cli.command;
 
 import io.varve.cli.UsageException;
 import io.varve.engine.model.PointInTime;
-import io.varve.ops.AmbiguousUnits;
+import io.varve.ops.json.AmbiguousUnits;
 import java.time.Instant;
 import java.time.ZoneId;
 import java.time.temporal.ChronoUnit;

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-package io.varve.ops;
+package io.varve.ops.json;
 
 import io.varve.engine.model.Count;
 import java.util.Locale;
