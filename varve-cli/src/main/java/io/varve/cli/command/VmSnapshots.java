@@ -52,7 +52,8 @@ final class VmSnapshots {
       String[] parts = (second == null ? first : first + "@" + second).split("@", -1);
       if (parts.length != 2) {
         throw new UsageException(
-            "'%s' is not a VM snapshot".formatted(first), "write VM@NAME, such as shop@monday");
+            "'%s' is not a VM snapshot".formatted(second == null ? first : first + " " + second),
+            "write VM@NAME, such as shop@monday");
       }
       return new Point(parts[0], parts[1]);
     }
