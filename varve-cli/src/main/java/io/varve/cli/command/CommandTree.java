@@ -78,6 +78,7 @@ public final class CommandTree {
   public static int run(Terminal terminal, String... arguments) {
     Root root = new Root(terminal);
     try {
+      UnquotedTimes.refuse(arguments);
       int code = commandLine(root, arguments).execute(arguments);
       terminal.flush();
       return code;
