@@ -193,9 +193,15 @@ class OverviewTest {
     snapshot("a");
     write(1);
     bed.varve().snapshots().delete(SHOP.at("a"));
-    assertThat(attention()).isEmpty();
+    assertThat(attention())
+        .extracting(AttentionItem::code)
+        .containsExactly(FindingCode.UPKEEP_STOPPED);
     pass(Duration.ofHours(2));
-    applyFix(onlyItem(AttentionKind.MERGE_BACKLOG));
+    applyFix(
+        attention().stream()
+            .filter(item -> item.kind() == AttentionKind.MERGE_BACKLOG)
+            .findFirst()
+            .orElseThrow());
     assertThat(attention()).isEmpty();
   }
 
