@@ -34,6 +34,12 @@ public record ScratchFileSystem(Path root) implements Closeable {
     return mount(root, "-o", "loop", file.toString());
   }
 
+  /// A second mount of a new directory in `folder`.
+  public static ScratchFileSystem bind(Path folder) throws IOException {
+    Path root = Files.createDirectories(folder.resolve("bound"));
+    return mount(root, "--bind", root.toString());
+  }
+
   /// A FUSE file system (`bindfs`) that shows the folder `beneath`.
   public static ScratchFileSystem fuse(Path folder) throws IOException {
     Path beneath = Files.createDirectories(folder.resolve("beneath"));

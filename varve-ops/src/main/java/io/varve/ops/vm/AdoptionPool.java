@@ -9,9 +9,12 @@ import io.varve.ops.pool.CopyPlacement;
 import io.varve.ops.pool.PoolHandlers;
 import java.io.IOException;
 import java.io.UncheckedIOException;
+import java.nio.file.AtomicMoveNotSupportedException;
+import java.nio.file.FileSystemException;
 import java.nio.file.Files;
 import java.nio.file.LinkOption;
 import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
 import java.nio.file.attribute.PosixFileAttributeView;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.nio.file.attribute.UserPrincipal;
@@ -22,12 +25,13 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Objects;
 import java.util.Set;
+import java.util.UUID;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /// The pool into which `adopt` moves the disks of a domain.
 ///
-/// It is on the file system of the first disk, so that nothing is copied. A pool elsewhere is never
+/// It is on the mount of the first disk, so that nothing is copied. A pool elsewhere is never
 /// chosen: it may be a backup drive that has no backups yet.
 ///
 /// @param newDirectory null if the pool exists. It is below the directory of the image, where
@@ -42,7 +46,7 @@ record AdoptionPool(String name, @Nullable Path newDirectory) {
     List<PoolView> usable = new ArrayList<>();
     for (PoolView pool : all) {
       if (canAdopt(pool)
-          && isSameFileSystem(pool.path(), parent)
+          && isSameMount(pool.path(), parent)
           && !placement.isBackupPool(pool.name())) {
         usable.add(pool);
       }
@@ -58,8 +62,7 @@ record AdoptionPool(String name, @Nullable Path newDirectory) {
     Set<String> names = new HashSet<>(context.internals().poolNames());
     for (AdoptionPool other : planned) {
       Path directory = other.newDirectory;
-      if (directory != null
-          && isSameFileSystem(Objects.requireNonNull(directory.getParent()), parent)) {
+      if (directory != null && isSameMount(Objects.requireNonNull(directory.getParent()), parent)) {
         return other;
       }
       names.add(other.name);
@@ -99,8 +102,19 @@ record AdoptionPool(String name, @Nullable Path newDirectory) {
     }
   }
 
-  private static boolean isSameFileSystem(Path one, Path other) throws IOException {
-    return Files.getAttribute(one, "unix:dev").equals(Files.getAttribute(other, "unix:dev"));
+  /// Hard links cannot cross two bind mounts of one file system. `rename` compares the mounts
+  /// before it looks for the file, so a missing file shows that without changing anything.
+  private static boolean isSameMount(Path one, Path other) throws IOException {
+    if (!Files.getAttribute(one, "unix:dev").equals(Files.getAttribute(other, "unix:dev"))) {
+      return false;
+    }
+    String missing = "." + UUID.randomUUID();
+    try {
+      Files.move(one.resolve(missing), other.resolve(missing), StandardCopyOption.ATOMIC_MOVE);
+      return true;
+    } catch (FileSystemException e) {
+      return !(e instanceof AtomicMoveNotSupportedException);
+    }
   }
 
   /// Creates the pool, unless it exists. It belongs to the owner of the images' directory.

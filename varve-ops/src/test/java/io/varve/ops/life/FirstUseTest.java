@@ -28,6 +28,7 @@ import io.varve.engine.model.PoolSpec;
 import io.varve.engine.model.PoolView;
 import io.varve.ops.OpsBed;
 import io.varve.ops.json.ApiJson;
+import io.varve.testkit.ScratchFileSystem;
 import java.io.IOException;
 import java.lang.reflect.RecordComponent;
 import java.nio.file.Files;
@@ -137,6 +138,15 @@ class FirstUseTest {
             .vms();
 
     assertThat(taken).extracting(each -> each.adoption().pool()).containsExactly("main", "main");
+  }
+
+  @Test
+  void aPoolOnAnotherMountOfTheFileSystemIsNotUsed() throws IOException {
+    try (ScratchFileSystem mount = ScratchFileSystem.bind(folder)) {
+      bed.ops.varve().pools().create(PoolSpec.virtual("bound", mount.root().resolve("pool")));
+
+      assertThat(snapshot("web", "one").adoption().pool()).isEqualTo("main");
+    }
   }
 
   @Test

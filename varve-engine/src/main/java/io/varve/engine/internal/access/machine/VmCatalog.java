@@ -154,7 +154,8 @@ public final class VmCatalog {
     return new NotFoundException(
         ProblemCode.VM_NOT_FOUND,
         "there is no VM '" + name + "'",
-        "List the VMs, or register it: varve vm add NAME --qmp SOCKET, or --libvirt DOMAIN.");
+        "List the VMs and libvirt domains with 'varve vm list'. To register a plain QEMU: varve vm"
+            + " add NAME --qmp SOCKET");
   }
 
   private VmConnection connection(String name) throws IOException {

@@ -274,8 +274,8 @@ public final class VmScan implements Closeable {
             ProblemCode.DISK_EXISTS,
             "%s would become disk '%s/%s', which already exists"
                 .formatted(item.plan.device(), poolDir.row().name(), name),
-            "Rename that disk with 'varve disk rename', or give the VM another name with 'varve vm"
-                + " adopt DOMAIN --name NAME'.");
+            "Give the VM another name with 'varve vm adopt DOMAIN --name NAME', or rename that disk: varve disk rename %s/%s %<s-old"
+                .formatted(poolDir.row().name(), name));
       }
     }
   }
