@@ -7,6 +7,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.varve.engine.model.SnapshotRemark;
+import io.varve.engine.model.UpkeepEvent;
 import io.varve.engine.model.VmRevertSpec;
 import io.varve.engine.model.VmSnapshotSpec;
 import io.varve.engine.model.VmView;
@@ -19,6 +20,9 @@ import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -79,11 +83,15 @@ class GroupRevertTest {
   }
 
   private static void revert(Varve varve, List<String> vms) {
+    revert(varve, vms, "broken");
+  }
+
+  private static void revert(Varve varve, List<String> vms, String keepAs) {
     Map<String, String> targets = new LinkedHashMap<>();
     vms.forEach(vm -> targets.put(vm, "s"));
     Internals.of(varve)
         .groups()
-        .revert("s", targets, new VmRollbacks.Spec("broken", false, true, false, false));
+        .revert("s", targets, new VmRollbacks.Spec(keepAs, false, true, false, false));
   }
 
   private static void revert(Varve varve) {
@@ -244,6 +252,50 @@ class GroupRevertTest {
     assertThat(running()).isEqualTo(RUNNING);
     assertThat(states()).containsOnly(LATER);
     assertThat(withProblem()).isEmpty();
+  }
+
+  @Test
+  void theTargetStaysUntilTheRevertIsComplete() {
+    failAfterFirst();
+
+    assertThatThrownBy(() -> bed.varve.snapshots().delete(at("db").at("s")))
+        .isInstanceOf(BusyException.class);
+    assertThatThrownBy(() -> bed.varve.vms().delete("db", "s", null))
+        .isInstanceOf(BusyException.class);
+    assertThatThrownBy(() -> bed.varve.snapshots().rename(at("db").at("s"), "other"))
+        .isInstanceOf(BusyException.class);
+
+    revert(bed.varve);
+    assertComplete();
+    bed.varve.snapshots().delete(at("db").at("s"));
+  }
+
+  @Test
+  void theTargetExpiresOnlyAfterTheRevert() {
+    failAfterFirst();
+    Instant taken = bed.varve.snapshots().list(at("db")).getFirst().created();
+    VMS.forEach(vm -> bed.varve.schedules().expire(at(vm).at("s"), taken.plusSeconds(3600)));
+    bed.passes(Duration.ofHours(2));
+
+    List<UpkeepEvent> events = new ArrayList<>();
+    bed.varve.schedules().run(null, false, events::add);
+
+    assertThat(events).noneMatch(event -> event.snapshots().contains("s"));
+    revert(bed.varve);
+    assertComplete();
+    bed.varve.schedules().run(null, false, events::add);
+    assertThat(bed.varve.snapshots().list(at("db"))).hasSize(1);
+  }
+
+  @Test
+  void mixedStatesGetNoGroupSnapshot() {
+    failAfterFirst();
+
+    assertThatThrownBy(() ->
+            Internals.of(bed.varve)
+                .groups()
+                .snapshot(List.of("app", "db"), "mixed", VmSnapshotSpec.PLAIN, SnapshotRemark.NONE))
+        .isInstanceOf(BusyException.class);
   }
 
   @Test

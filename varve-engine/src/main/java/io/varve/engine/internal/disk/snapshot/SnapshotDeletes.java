@@ -11,6 +11,7 @@ import io.varve.engine.internal.disk.merge.PunchFirst;
 import io.varve.engine.internal.disk.merge.Reaper;
 import io.varve.engine.internal.disk.snapshot.compute.ComputeService;
 import io.varve.engine.internal.disk.snapshot.compute.OfflineComputeSnapshot;
+import io.varve.engine.internal.store.journal.RevertTargets;
 import io.varve.engine.internal.store.pool.Context;
 import io.varve.engine.internal.store.pool.Fence;
 import io.varve.engine.internal.store.pool.LayerFiles;
@@ -194,7 +195,9 @@ public record SnapshotDeletes(
             .filter(row -> row.kind() == SnapshotKind.STORAGE)
             .collect(Collectors.toMap(SnapshotRow::name, Function.identity()));
     Selected selected = new Selected(found, new ArrayList<>(), new ArrayList<>());
+    Set<String> targets = context.read(tx -> RevertTargets.of(tx, found.disk()));
     for (DiskAddress snapshot : snapshots) {
+      RevertTargets.requireUnneeded(targets, found.address(), Resolver.snapshotName(snapshot));
       SnapshotRow row = known.get(Resolver.snapshotName(snapshot));
       if (row == null) {
         selected.compute().add(snapshot);

@@ -22,6 +22,7 @@ import io.varve.engine.internal.disk.snapshot.storage.RevertDisk;
 import io.varve.engine.internal.disk.space.DiskViews;
 import io.varve.engine.internal.disk.space.SnapshotViews;
 import io.varve.engine.internal.disk.space.TreeViews;
+import io.varve.engine.internal.store.journal.RevertTargets;
 import io.varve.engine.internal.store.lifecycle.PendingRemark;
 import io.varve.engine.internal.store.lifecycle.RestoreRow;
 import io.varve.engine.internal.store.pool.Context;
@@ -361,6 +362,10 @@ public final class SnapshotsImpl implements Snapshots {
             found -> {
               SnapshotRow row = requireStorage(found, snapshot);
               names.require(found, newName);
+              RevertTargets.requireUnneeded(
+                  context.read(tx -> RevertTargets.of(tx, found.disk())),
+                  found.address(),
+                  row.name());
               boolean held = Holds.find(context, found.poolDir(), row).isPresent();
               label.rename(found.poolDir(), found.disk().family(), row, newName, held);
               return snapshotViews.show(found, snapshot.diskOnly().at(newName));

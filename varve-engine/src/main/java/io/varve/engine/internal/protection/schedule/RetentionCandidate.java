@@ -3,6 +3,7 @@ package io.varve.engine.internal.protection.schedule;
 
 import io.varve.engine.catalog.CatalogTx;
 import io.varve.engine.catalog.SnapshotRow;
+import io.varve.engine.internal.store.journal.RevertTargets;
 import io.varve.engine.internal.store.lifecycle.RemarkRow;
 import io.varve.engine.internal.store.lifecycle.ReplicaRow;
 import io.varve.engine.internal.store.lifecycle.ReplicationRow;
@@ -23,7 +24,7 @@ import java.util.stream.Stream;
 
 /// A snapshot as retention sees it. In a virtual pool it comes from the metadata alone.
 ///
-/// @param needed it is held, has a clone, or is the base of a replica
+/// @param needed it is held, has a clone, or is the base of a replica or the target of a revert
 /// @param compute it is a compute snapshot
 record RetentionCandidate(
     UUID id, String name, Instant taken, boolean needed, RemarkRow remark, boolean compute) {
@@ -36,6 +37,7 @@ record RetentionCandidate(
             : services.snapshotLister().listComplete(ScheduleTarget.address(disk));
     return context.read(tx -> {
       Set<UUID> bases = replicationBases(tx, disk.disk().pool());
+      Set<String> targets = RevertTargets.of(tx, disk.disk());
       if (!disk.poolDir().virtual()) {
         return inImage.stream()
             .map(view ->
@@ -43,7 +45,7 @@ record RetentionCandidate(
                     view.id(),
                     view.name(),
                     view.created(),
-                    bases.contains(view.id()),
+                    bases.contains(view.id()) || targets.contains(view.name()),
                     remark(tx, disk, view.id()),
                     true))
             .toList();
@@ -54,7 +56,7 @@ record RetentionCandidate(
                   row.id(),
                   row.name(),
                   Instant.ofEpochMilli(row.createdMillis()),
-                  bases.contains(row.id()) || isInUse(tx, row),
+                  bases.contains(row.id()) || targets.contains(row.name()) || isInUse(tx, row),
                   remark(tx, disk, row.id()),
                   row.kind() == SnapshotKind.COMPUTE))
           .toList();

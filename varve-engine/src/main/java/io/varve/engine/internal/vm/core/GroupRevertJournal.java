@@ -12,6 +12,7 @@ import io.varve.engine.internal.access.machine.VmSession;
 import io.varve.engine.internal.store.journal.Intent;
 import io.varve.engine.internal.store.journal.Journal;
 import io.varve.engine.internal.store.journal.JournaledOperation;
+import io.varve.engine.internal.store.journal.RevertTargets;
 import io.varve.engine.internal.store.pool.Context;
 import io.varve.engine.internal.store.pool.PoolDirectory;
 import io.varve.engine.internal.store.pool.PoolLocks;
@@ -43,7 +44,7 @@ import org.jspecify.annotations.Nullable;
 public record GroupRevertJournal(
     Context context, Journal journal, OperationRunner operations, VmConnector connector)
     implements JournaledOperation {
-  static final String NAME = "vm-group-revert";
+  static final String NAME = RevertTargets.OPERATION;
 
   /// @param position in the request
   /// @param layers the active layers of `disks` before the revert. Empty for a revert to a compute
@@ -259,6 +260,15 @@ public record GroupRevertJournal(
   void requireNotPartOf(String vm, String snapshot) throws IOException {
     for (Pending revert : of(List.of(vm))) {
       if (revert.members.size() > 1 && revert.snapshot().equals(snapshot)) {
+        throw revert.unfinished();
+      }
+    }
+  }
+
+  /// Refuses to treat several members as one state while only some of them may be reverted.
+  void requireNotMixed(List<String> vms) throws IOException {
+    for (Pending revert : of(vms)) {
+      if (!revert.isCommitted() && revert.vms().stream().filter(vms::contains).count() > 1) {
         throw revert.unfinished();
       }
     }

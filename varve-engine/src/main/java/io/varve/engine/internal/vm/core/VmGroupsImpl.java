@@ -74,6 +74,7 @@ public final class VmGroupsImpl implements VmGroups {
     return Problems.guard(() ->
         EngineCall.withCachedRows(() -> {
           List<Machine> machines = machines(names);
+          vms.rollbacks().groups().requireNotMixed(names);
           for (Machine machine : machines) {
             requireSnapshot(machine, spec, remarks.apply(machine.name()).isUnattended());
           }
