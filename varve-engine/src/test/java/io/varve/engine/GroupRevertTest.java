@@ -298,6 +298,56 @@ class GroupRevertTest {
         .isInstanceOf(BusyException.class);
   }
 
+  private void failAfterFirstStart() {
+    AtomicInteger starts = new AtomicInteger();
+    Varve failing =
+        bed.again((operation, step) -> {
+          if (operation.equals("vm-group-revert")
+              && step.equals("start")
+              && starts.incrementAndGet() == 2) {
+            throw new StoreException(ProblemCode.CATALOG, "the file system is full", "");
+          }
+        });
+    assertThatThrownBy(() -> revert(failing)).isInstanceOf(VarveException.class);
+    guests.get("app").write("vda", 0, 3, BLOCK);
+  }
+
+  @Test
+  void aRepeatThatOnlyStartsGuestsNamesThoseThatHaveRun() {
+    failAfterFirstStart();
+    List<String> warnings = new ArrayList<>();
+
+    revert(bed.warningTo(warnings));
+
+    assertThat(running()).isEqualTo(RUNNING);
+    assertThat(guests.get("app").read("vda", 0)).isEqualTo(3);
+    assertThat(warnings).singleElement().asString().contains("app").doesNotContain("db");
+  }
+
+  @Test
+  void aRepeatWithNothingLeftToDoDoesNotClaimToRevertLaterWrites() throws IOException {
+    assertThat(bed.diesBefore("end", GroupRevertTest::revert)).isTrue();
+    guests.get("app").write("vda", 0, 3, BLOCK);
+    guests.get("app").shutDown();
+    guests.get("app").start();
+
+    assertThatThrownBy(() -> revert(bed.varve)).isInstanceOf(RefusedException.class);
+
+    assertThat(guests.get("app").read("vda", 0)).isEqualTo(3);
+    assertThat(withProblem()).isEmpty();
+  }
+
+  @Test
+  void aRepeatWithAnotherKeepAsRevertsTheGuestsThatHaveStarted() {
+    failAfterFirstStart();
+
+    revert(bed.varve, VMS, "again");
+
+    assertThat(running()).isEqualTo(RUNNING);
+    assertThat(states()).containsOnly(SNAPSHOT);
+    assertThat(List.of(kept("app", "broken"), kept("app", "again"))).containsExactly(LATER, 3);
+  }
+
   @Test
   void theOthersContinueWithoutARemovedMember() {
     failAfterFirst();

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.vm.core;
 
+import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
 import io.varve.engine.VarveException;
 import io.varve.engine.internal.access.job.JobCollector;
@@ -20,6 +21,7 @@ import io.varve.engine.internal.vm.core.RevertPlan.Step;
 import io.varve.engine.model.Consistency;
 import io.varve.engine.model.SnapshotKindChoice;
 import io.varve.engine.model.VmSnapshotSpec;
+import io.varve.engine.model.VmStatus;
 import io.varve.engine.model.VmView;
 import io.varve.engine.view.VmGroups;
 import io.varve.engine.vm.VmRollbacks.Effect;
@@ -94,14 +96,60 @@ final class GroupRevert {
     // The lock also keeps recovery from ending the revert that this one continues.
     try (PoolLocks.Held _ = context.locks().exclusive(lock.poolDir(), lock.family())) {
       Pending before = journal.find(lock.family()).orElse(lock.with(List.of()));
-      boolean onlyStarts =
-          before.vms().size() == names.size()
-              && before.isCommitted()
-              && before.snapshot().equals(snapshot);
-      Pending committed =
-          onlyStarts ? before : revert(before, resolved == null ? machines.resolve() : resolved);
+      if (hasReverted(before)) {
+        startRest(before);
+        return results(before);
+      }
+      Pending committed = revert(before, resolved == null ? machines.resolve() : resolved);
       end(committed);
       return results(committed);
+    }
+  }
+
+  /// True if an interrupted run has done all that this one asks for, apart from starting guests.
+  private boolean hasReverted(Pending before) {
+    return before.vms().size() == names.size()
+        && before.isCommitted()
+        && before.snapshot().equals(snapshot)
+        && before.members().stream()
+            .allMatch(each ->
+                (spec.keepAs() == null || spec.keepAs().equals(each.keep()))
+                    && (!spec.definition() || each.definition()));
+  }
+
+  /// Ends a committed revert. Guests that it has started may have run for days, so their writes
+  /// stay, and the caller must not take the result for a new revert.
+  private void startRest(Pending committed) throws IOException {
+    List<String> started = new ArrayList<>();
+    boolean waiting = false;
+    boolean written = false;
+    for (Member member : committed.members()) {
+      VmStatus status =
+          vms.views().inspect(vms.connector().catalog().require(member.vm())).status();
+      boolean runs = status == VmStatus.RUNNING;
+      waiting |= member.running() ? !runs : member.active() && status == VmStatus.OFF;
+      // The image of a running guest does not show whether it differs from a compute snapshot.
+      boolean changed =
+          member.layers().isEmpty()
+              ? runs
+              : isWritten(covered(member.vm(), CloneVm.find(context, member.disks())));
+      written |= changed;
+      if (runs || changed) {
+        started.add(member.vm());
+      }
+    }
+    end(committed);
+    String text =
+        "the interrupted revert to @%s had reverted all disks, and the later writes of %s stay"
+            .formatted(snapshot, String.join(", ", started));
+    if (written && !waiting) {
+      throw new RefusedException(
+          ProblemCode.VM_REFUSED,
+          text,
+          "That revert is complete now. To revert the VMs again, repeat the command.");
+    }
+    if (!started.isEmpty()) {
+      context.config().progress().warning(text);
     }
   }
 
@@ -199,29 +247,38 @@ final class GroupRevert {
   private @Nullable String keepAgain(Machine machine, String name) throws IOException {
     Set<String> taken = new HashSet<>();
     vms.snapshots().of(machine.found(), new HashMap<>()).forEach(each -> taken.add(each.name()));
-    List<ResolvedDisk> covered =
-        vms.snapshots().coverage(machine.name(), machine.found(), target(machine.name())).disks();
+    List<ResolvedDisk> covered = covered(machine.name(), machine.found());
     covered.forEach(disk ->
         context.read(tx -> tx.snapshots(disk.disk().id())).forEach(row -> taken.add(row.name())));
     if (!taken.contains(name)) {
       return name;
     }
-    for (ResolvedDisk disk : covered) {
-      // A running guest may write until it is paused.
-      if (machine.state() == VmState.RUNNING
-          || (vms.vmRevert().unchangedSince(disk) == null
-              && !DiskChanges.isUnchanged(context, disk))) {
-        String other = FreeNames.derive(name, taken);
-        context
-            .config()
-            .progress()
-            .warning(
-                "VM '%s' has run since @%s was taken, so its present state is kept as @%s"
-                    .formatted(machine.name(), name, other));
-        return other;
+    // A running guest may write until it is paused.
+    if (machine.state() != VmState.RUNNING && !isWritten(covered)) {
+      return null;
+    }
+    String other = FreeNames.derive(name, taken);
+    context
+        .config()
+        .progress()
+        .warning(
+            "VM '%s' has run since @%s was taken, so its present state is kept as @%s"
+                .formatted(machine.name(), name, other));
+    return other;
+  }
+
+  private List<ResolvedDisk> covered(String vm, List<ResolvedDisk> disks) throws IOException {
+    return vms.snapshots().coverage(vm, disks, target(vm)).disks();
+  }
+
+  /// True if a disk has been written since its last snapshot or revert.
+  private boolean isWritten(List<ResolvedDisk> disks) throws IOException {
+    for (ResolvedDisk disk : disks) {
+      if (vms.vmRevert().unchangedSince(disk) == null && !DiskChanges.isUnchanged(context, disk)) {
+        return true;
       }
     }
-    return null;
+    return false;
   }
 
   private void pause(Planned it) throws IOException {
