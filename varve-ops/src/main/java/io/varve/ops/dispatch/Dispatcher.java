@@ -145,7 +145,7 @@ public final class Dispatcher {
       Observer observer,
       BooleanSupplier ownsJobs) {
     RequestContext context = new RequestContext(environment, audit, caller, observer);
-    DeferredWork left = new DeferredWork(context);
+    DeferredWork left = new DeferredWork(context, request);
     if (operation.audited()
         && !operation.method().equals("GET")
         && !operation.equals(ScheduleOperations.UPKEEP)) {

@@ -11,6 +11,7 @@ import io.varve.engine.view.OwnJobs.Deferred.Kind;
 import io.varve.ops.OperationContext;
 import io.varve.ops.Problems;
 import io.varve.ops.io.SystemdUnit;
+import io.varve.ops.json.RecordFields;
 import io.varve.ops.protection.HostRuleRun;
 import io.varve.ops.repository.RepositoryAccess;
 import java.io.IOException;
@@ -40,16 +41,18 @@ public final class DeferredWork {
 
   private final OperationContext command;
   private final UpkeepTimer timer;
+  private final boolean setsExpiry;
 
   /// Null if the command's work needs no check.
   private volatile @Nullable List<Deferred> before;
 
-  public DeferredWork(OperationContext command) {
-    this(command, UpkeepTimer.of(command.home()));
+  public DeferredWork(OperationContext command, Record request) {
+    this(command, UpkeepTimer.of(command.home()), RecordFields.value(request, "expires") != null);
   }
 
-  DeferredWork(OperationContext command, UpkeepTimer timer) {
+  DeferredWork(OperationContext command, UpkeepTimer timer, boolean setsExpiry) {
     this.command = command;
+    this.setsExpiry = setsExpiry;
     this.timer = timer;
   }
 
@@ -106,7 +109,9 @@ public final class DeferredWork {
           "no timer serves this home. Run 'varve upkeep' every 15 minutes from cron");
     } else if (state == UpkeepTimer.State.STOPPED) {
       boolean otherExpiry =
-          all.stream().anyMatch(each -> isExpiry(each) && known.contains(identity(each)));
+          all.stream()
+              .anyMatch(
+                  each -> isExpiry(each) && (known.contains(identity(each)) || isInherited(each)));
       withStoppedTimer(left, otherExpiry);
     }
   }
@@ -118,6 +123,12 @@ public final class DeferredWork {
 
   private static boolean isExpiry(Deferred work) {
     return work.kind() == Kind.EXPIRY || work.kind() == Kind.UNDELETE_PERIOD;
+  }
+
+  /// True for an expiry that the command has not set, but found in a rescanned pool or restored
+  /// with a snapshot. The timer would delete what the user has just recovered.
+  private boolean isInherited(Deferred expiry) {
+    return expiry.kind() == Kind.EXPIRY ? !setsExpiry : expiry.due();
   }
 
   private void withStoppedTimer(List<Deferred> left, boolean otherExpiry) throws IOException {

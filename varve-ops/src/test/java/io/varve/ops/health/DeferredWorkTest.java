@@ -73,6 +73,7 @@ class DeferredWorkTest {
 
   private final FakeTimer timer = new FakeTimer();
   private Instant now = Instant.parse("2027-01-15T08:00:00Z");
+  private boolean setsExpiry = true;
   private OpsBed bed;
 
   @BeforeEach
@@ -113,7 +114,7 @@ class DeferredWorkTest {
   /// Returns the warnings.
   private List<String> command(Caller caller, Runnable work) {
     OperationContext context = bed.contextOf(caller);
-    DeferredWork left = new DeferredWork(context, timer);
+    DeferredWork left = new DeferredWork(context, timer, setsExpiry);
     left.begin();
     work.run();
     left.end(true);
@@ -176,6 +177,25 @@ class DeferredWorkTest {
 
     assertThat(timer.state).isEqualTo(State.STOPPED);
     assertThat(timer.alone).isEqualTo(jobs());
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"expiry", "undelete period"})
+  void whatARecoveredPoolBringsDoesNotEnableTheTimer(String kind) {
+    if (kind.equals("expiry")) {
+      leaveExpiry();
+    } else {
+      bed.call(SnapshotOperations.DELETE, new DeleteSnapshot("p", "shop", "b", "1h", false));
+    }
+    Path directory = bed.varve().pools().show("p").path();
+    bed.varve().pools().forget("p", true);
+    now = now.plus(Duration.ofDays(1));
+    setsExpiry = false;
+
+    List<String> warnings = command(() -> bed.varve().pools().rescan(directory));
+
+    assertThat(timer.state).isEqualTo(State.STOPPED);
+    assertThat(warnings).singleElement().asString().startsWith("nothing will");
   }
 
   @Test
