@@ -4,11 +4,13 @@ package io.varve.ops.vm;
 import io.varve.api.ApiException;
 import io.varve.api.Problem;
 import io.varve.api.relocate.AdoptVm;
+import io.varve.api.relocate.RelocatedDisk;
 import io.varve.api.relocate.RelocationReport;
 import io.varve.api.vm.CloneVm;
 import io.varve.api.vm.DomainAdoption;
 import io.varve.api.vm.PreviewAdoptions;
 import io.varve.engine.AlreadyExistsException;
+import io.varve.engine.DiskAddress;
 import io.varve.engine.Names;
 import io.varve.engine.NotFoundException;
 import io.varve.engine.ProblemCode;
@@ -29,6 +31,7 @@ import io.varve.ops.machine.VmResults;
 import io.varve.ops.relocate.RelocateHandlers;
 import java.io.IOException;
 import java.nio.file.Files;
+import java.nio.file.LinkOption;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.HashSet;
@@ -49,8 +52,13 @@ import org.jspecify.annotations.Nullable;
 /// The adoption of a VM that has disks in a pool is repeated, which completes an interrupted one.
 final class DomainAdoptions {
   /// @param domain `NAME` or `URI#NAME`
+  /// @param image the file of its first disk
   private record Step(
-      String domain, AdoptionPool pool, List<String> exclude, DomainAdoption preview) {}
+      String domain,
+      @Nullable Path image,
+      AdoptionPool pool,
+      List<String> exclude,
+      DomainAdoption preview) {}
 
   private final OperationContext context;
   private final List<String> vms = new ArrayList<>();
@@ -179,29 +187,42 @@ final class DomainAdoptions {
           "%s seems to manage %s, and expects its disks where they are; 'varve vm protect --leave-disks' does not move them"
               .formatted(manager, vm));
     }
-    String undo = "varve vm release %s --to %s".formatted(vm, releaseDirectory(image));
+    RelocationReport report = RelocateHandlers.report(preview);
     boolean creates = directory != null && steps.stream().map(Step::pool).noneMatch(pool::equals);
     steps.add(
         new Step(
             domain,
+            image,
             pool,
             exclude,
             new DomainAdoption(
                 vm,
                 pool.name(),
                 creates ? String.valueOf(directory) : null,
-                RelocateHandlers.report(preview),
-                undo)));
+                report,
+                undo(vm, image, report))));
     return vm;
   }
 
-  /// Where the images were, unless that is inside a pool.
-  private String releaseDirectory(@Nullable Path image) {
-    return image == null
-            || context.internals().poolsWithoutSpace().stream()
-                .anyMatch(pool -> image.startsWith(pool.path()))
-        ? "DIR"
-        : ShellWord.of(Objects.requireNonNull(image.getParent()));
+  /// Releases the VM to where its images were, unless that is inside a pool. An image that stays
+  /// there may have the name of a released file, and may back other domains.
+  private String undo(String vm, @Nullable Path image, RelocationReport report) {
+    String release = "varve vm release " + vm + " --to ";
+    if (image == null
+        || context.internals().poolsWithoutSpace().stream()
+            .anyMatch(pool -> image.startsWith(pool.path()))) {
+      return release + "DIR";
+    }
+    for (RelocatedDisk disk : report.disks()) {
+      Path file = image.resolveSibling(DiskAddress.parseDisk(disk.to()).disk() + ".qcow2");
+      boolean moves =
+          !report.done() && disk.copyBytes() == 0 && disk.from().equals(file.toString());
+      if (!moves && Files.exists(file, LinkOption.NOFOLLOW_LINKS)) {
+        String other = ShellWord.of(image.resolveSibling(vm + "-released"));
+        return "mkdir -p " + other + " && " + release + other;
+      }
+    }
+    return release + ShellWord.of(Objects.requireNonNull(image.getParent()));
   }
 
   private @Nullable Path firstImage(String address, List<String> exclude) throws IOException {
@@ -321,7 +342,12 @@ final class DomainAdoptions {
             new AdoptVm(step.domain, step.pool.name(), null, step.exclude, false, false), context);
     DomainAdoption plan = step.preview;
     DomainAdoption result =
-        new DomainAdoption(plan.vm(), plan.pool(), plan.newDirectory(), report, plan.undo());
+        new DomainAdoption(
+            plan.vm(),
+            plan.pool(),
+            plan.newDirectory(),
+            report,
+            undo(plan.vm(), step.image, report));
     if (moves(result)) {
       done.put(plan.vm(), result);
     }

@@ -129,6 +129,19 @@ class FirstUseTest {
   }
 
   @Test
+  void theUndoAvoidsAnImageThatStaysInPlace() throws IOException {
+    Files.move(bed.image(), folder.resolve("web.qcow2"));
+    Path released = folder.toRealPath().resolve("web-released");
+
+    assertThat(snapshot("web", "one").adoption().undo())
+        .isEqualTo("mkdir -p %s && varve vm release web --to %<s".formatted(released));
+
+    bed.define("db").files.put("vda", Files.move(bed.image(), folder.resolve("db.qcow2")));
+    assertThat(snapshot("db", "one").adoption().undo())
+        .isEqualTo("varve vm release db --to " + folder.toRealPath());
+  }
+
+  @Test
   void aGroupSharesTheNewPool() throws IOException {
     bed.define("db");
     List<TakenVmSnapshot> taken =
