@@ -45,7 +45,7 @@ public final class PointInTime {
   private static final Pattern DAY_TIME_ZONE =
       Pattern.compile(
           "(?i)(?:(?<day>yesterday|today|tomorrow|\\d+[-/.]\\d+[-/.]\\d+)(?:,?\\s+(?:at\\s+)?|T))?"
-              + "(?<time>noon|midnight|\\d[\\d:.]*+(?:\\s*[ap]\\.?m\\.?)?)"
+              + "(?<time>noon|\\d[\\d:.]*+(?:\\s*[ap]\\.?m\\.?)?)"
               + "\\s*(?<zone>Z|UTC|GMT|[+-][\\d:]+|[a-z]+/[\\w/+-]+)?");
 
   private static final Pattern SECONDS =
