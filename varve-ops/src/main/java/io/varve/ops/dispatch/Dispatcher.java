@@ -21,6 +21,7 @@ import io.varve.ops.auth.Caller;
 import io.varve.ops.cluster.Cluster;
 import io.varve.ops.cluster.Membership;
 import io.varve.ops.health.DeferredWork;
+import io.varve.ops.protection.HostRuleRun;
 import io.varve.ops.sharing.Router;
 import io.varve.ops.vm.DomainRefusals;
 import java.io.IOException;
@@ -145,7 +146,7 @@ public final class Dispatcher {
       Observer observer,
       BooleanSupplier ownsJobs) {
     RequestContext context = new RequestContext(environment, audit, caller, observer);
-    DeferredWork left = new DeferredWork(context, request);
+    DeferredWork left = new DeferredWork(context, request, HostRuleRun::hasRules);
     if (operation.audited()
         && !operation.method().equals("GET")
         && !operation.equals(ScheduleOperations.UPKEEP)) {

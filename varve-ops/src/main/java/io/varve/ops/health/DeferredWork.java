@@ -12,7 +12,6 @@ import io.varve.ops.OperationContext;
 import io.varve.ops.Problems;
 import io.varve.ops.io.SystemdUnit;
 import io.varve.ops.json.RecordFields;
-import io.varve.ops.protection.HostRuleRun;
 import io.varve.ops.repository.RepositoryAccess;
 import java.io.IOException;
 import java.time.Duration;
@@ -42,15 +41,26 @@ public final class DeferredWork {
   private final OperationContext command;
   private final UpkeepTimer timer;
   private final boolean setsExpiry;
+  private final Rules rules;
 
   /// Null if the command's work needs no check.
   private volatile @Nullable List<Deferred> before;
 
-  public DeferredWork(OperationContext command, Record request) {
-    this(command, UpkeepTimer.of(command.home()), RecordFields.value(request, "expires") != null);
+  /// The rules for all domains, whose package depends on this one.
+  public interface Rules {
+    boolean exist(OperationContext context) throws IOException;
   }
 
-  DeferredWork(OperationContext command, UpkeepTimer timer, boolean setsExpiry) {
+  public DeferredWork(OperationContext command, Record request, Rules rules) {
+    this(
+        command,
+        UpkeepTimer.of(command.home()),
+        RecordFields.value(request, "expires") != null,
+        rules);
+  }
+
+  DeferredWork(OperationContext command, UpkeepTimer timer, boolean setsExpiry, Rules rules) {
+    this.rules = rules;
     this.command = command;
     this.setsExpiry = setsExpiry;
     this.timer = timer;
@@ -165,7 +175,7 @@ public final class DeferredWork {
     if (inventory.promises().any()
         || !inventory.gaps().all().isEmpty()
         || inventory.usablePools().size() < inventory.pools().size()
-        || HostRuleRun.hasRules(command)) {
+        || rules.exist(command)) {
       return true;
     }
     Repositories repositories = RepositoryAccess.of(command);

@@ -24,6 +24,7 @@ import io.varve.ops.OperationContext;
 import io.varve.ops.OpsBed;
 import io.varve.ops.auth.Caller;
 import io.varve.ops.health.UpkeepTimer.State;
+import io.varve.ops.protection.HostRuleRun;
 import io.varve.testkit.MemoryFolder;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -114,7 +115,7 @@ class DeferredWorkTest {
   /// Returns the warnings.
   private List<String> command(Caller caller, Runnable work) {
     OperationContext context = bed.contextOf(caller);
-    DeferredWork left = new DeferredWork(context, timer, setsExpiry);
+    DeferredWork left = new DeferredWork(context, timer, setsExpiry, HostRuleRun::hasRules);
     left.begin();
     work.run();
     left.end(true);
