@@ -221,7 +221,9 @@ class VmGroupIT {
     varve.refused(2, "vm", "snapshot", "app,db@one", "--memory");
 
     daemon.define("app,db", bed.disk("both"));
-    varve.refused(1, "vm", "snapshot", "app,db@one");
+    Cli.Result unregistered = varve.run("vm", "snapshot", "app,db@one");
+    assertThat(unregistered.code()).isOne();
+    assertThat(unregistered.err()).contains("--adopt");
     varve.ok("vm", "add", "both", "--libvirt", daemon.uri() + "#app,db");
     varve.ok("vm", "snapshot", "app,db@one");
 
