@@ -13,6 +13,7 @@ import io.varve.engine.model.DoctorSpec;
 import io.varve.engine.model.ExportSpec;
 import io.varve.engine.model.PoolSpec;
 import io.varve.engine.model.SnapshotKindChoice;
+import io.varve.engine.model.SnapshotRemark;
 import io.varve.engine.model.VmAdoptSpec;
 import io.varve.engine.model.VmRevertSpec;
 import io.varve.engine.model.VmSnapshotSpec;
@@ -35,6 +36,8 @@ import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
 import java.util.UUID;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
@@ -185,6 +188,8 @@ final class StaleWriterScenarios {
     add(all, "take an image in", StaleWriterScenarios::takeIn);
     add(all, "release a VM", StaleWriterScenarios::releaseVm);
     add(all, "live revert", p -> p.vm().then(v -> v.vms().revert("vm", "s", restart)));
+    add(all, "group snapshot", p -> p.group().then(v -> snapshotGroup(v, "new")));
+    add(all, "group revert", StaleWriterScenarios::revertGroup);
     add(all, "revert with a definition", StaleWriterScenarios::revertDefinition);
     add(
         all,
@@ -432,6 +437,29 @@ final class StaleWriterScenarios {
     varve.vms().snapshot("vm", "s", VmSnapshotSpec.PLAIN);
     write("a", 1, 1, 2).vm.define("vda", image);
     return v -> Internals.of(v).intakes().takeIn("vm", VmIntakes.Mode.LOSSLESS);
+  }
+
+  /// Two VMs that are off.
+  private StaleWriterScenarios group() throws IOException {
+    for (String name : List.of("a", "b")) {
+      vm = new FakeVm("member-" + name, disk(name).file(name)).persistent();
+      off().varve.vms().add(name, vm.address());
+    }
+    return this;
+  }
+
+  private static void snapshotGroup(Varve engine, String name) {
+    Internals.of(engine)
+        .groups()
+        .snapshot(List.of("a", "b"), name, VmSnapshotSpec.PLAIN, SnapshotRemark.NONE);
+  }
+
+  private Consumer<Varve> revertGroup() throws IOException {
+    snapshotGroup(group().varve, "s");
+    write("a", 1, 1, 2).write("b", 1, 1, 3);
+    Map<String, String> targets = new TreeMap<>(Map.of("a", "s", "b", "s"));
+    VmRollbacks.Spec spec = new VmRollbacks.Spec(null, false, false, false, false);
+    return v -> Internals.of(v).groups().revert("s", targets, spec);
   }
 
   /// The released file is outside the pool, where no fence applies.

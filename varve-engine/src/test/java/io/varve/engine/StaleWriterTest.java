@@ -70,6 +70,8 @@ class StaleWriterTest {
   private void assertAllCovered() {
     try (TestBed bed = new TestBed(folder.resolve("empty"))) {
       Engine engine = new Engine(MetadataLogs.context(bed.config));
+      // Only 0.3.0 has written this intent.
+      suspendedOperations.add("vm-group-change");
       assertThat(suspendedOperations).containsAll(engine.journal().registered());
       assertThat(suspendedCopies).containsAll(engine.jobRunner().registered());
     }
@@ -283,6 +285,10 @@ class StaleWriterTest {
       contents.pools().forEach(name -> bed.varve.disks().create(name, PoolContents.IGNORED, DISK));
       if (contents.intents().anyMatch("vm-revert"::equals)) {
         bed.varve.vms().recover();
+      }
+      if (contents.intents().anyMatch("vm-group-revert"::equals)) {
+        // Only a repeat completes it.
+        operation.accept(bed.varve);
       }
       for (String disk : contents.disks()) {
         try {
