@@ -32,6 +32,9 @@ import org.jspecify.annotations.Nullable;
 
 /// Finds snapshots across disks by pattern and age.
 final class SnapshotSearch {
+  private static final Instant EARLIEST = Instant.parse("0001-01-01T00:00:00Z");
+  private static final Instant LATEST = Instant.parse("9999-12-31T00:00:00Z");
+
   private SnapshotSearch() {}
 
   static SnapshotMatchList find(FindSnapshots request, OperationContext context) {
@@ -54,7 +57,7 @@ final class SnapshotSearch {
             .sorted(order(Objects.requireNonNullElse(request.by(), SnapshotOrder.AGE)))
             .toList();
     Page<SnapshotMatch> page = Page.of(matches, request.limit(), request.offset());
-    return new SnapshotMatchList(page.items(), page.total(), before);
+    return new SnapshotMatchList(page.items(), page.total(), forJson(before));
   }
 
   private static SnapshotMatch match(List<FoundSnapshot> group, Accounts accounts) {
@@ -122,7 +125,7 @@ final class SnapshotSearch {
         }
       }
     }
-    return new SnapshotSelection(selected, skipped, before);
+    return new SnapshotSelection(selected, skipped, forJson(before));
   }
 
   /// Qualifies a word as a pool, a disk or a VM. It is refused if two of those have the name.
@@ -145,6 +148,14 @@ final class SnapshotSearch {
 
   private static boolean isOlder(FoundSnapshot snapshot, @Nullable Instant limit) {
     return limit == null || snapshot.view().created().isBefore(limit);
+  }
+
+  /// RFC 3339 has years of four digits. A time beyond them selects the same snapshots as the limit.
+  private static @Nullable Instant forJson(@Nullable Instant time) {
+    if (time == null) {
+      return null;
+    }
+    return time.isBefore(EARLIEST) ? EARLIEST : time.isAfter(LATEST) ? LATEST : time;
   }
 
   private static @Nullable Instant olderThan(@Nullable String text, OperationContext context) {
