@@ -164,7 +164,7 @@ class SelfTestIT {
     try (PrivateLibvirt host = new PrivateLibvirt(folder)) {
       host.sh(
           """
-          mkdir %s
+          mkdir -p %s
           echo "<domain type='qemu'><name>payroll</name><memory>65536</memory>
             <os><type>hvm</type></os></domain>" | virsh define /dev/stdin
           """
