@@ -69,7 +69,10 @@ final class PolicyBed implements AutoCloseable {
   }
 
   Path image() throws IOException {
-    Path file = folder.resolve("image-" + images++);
+    return createImage(folder.resolve("image-" + images++));
+  }
+
+  static Path createImage(Path file) throws IOException {
     try (FileStorage storage =
         FileStorage.open(Files.createFile(file), FileAccess.READ_WRITE, LockMode.NONE)) {
       Qcow2Create.create(storage, Qcow2CreateOptions.ofSize(128 << 10));
