@@ -2,6 +2,7 @@
 package io.varve.backup;
 
 import io.varve.engine.model.Keep;
+import io.varve.engine.replica.ReplicaState;
 import java.time.Instant;
 import java.time.ZoneId;
 import java.util.ArrayList;
@@ -12,11 +13,23 @@ import java.util.Objects;
 import java.util.Set;
 import java.util.UUID;
 import java.util.function.Function;
+import java.util.function.Predicate;
 
 /// Decides which backups of one source a rule deletes.
 ///
-/// @param detached the ids of disks that have left the VM. The last backup of each stays
-public record BackupExpiry(Keep keep, Set<UUID> detached, ZoneId zone) {
+/// Whatever the rule, the last good backup stays: the newest one that is not known to be damaged,
+/// to lack a disk or to have failed its boot test.
+public record BackupExpiry(Keep keep, Safeguards safeguards, ZoneId zone) {
+  /// What only the host knows about a VM.
+  ///
+  /// @param detached the ids of disks that have left it. The last backup of each stays
+  /// @param unbootable the names of its snapshots that have failed a boot test
+  /// @param booted when its periodic boot tests last passed. The backup that was the newest then
+  ///   stays, because the later ones are untested or have failed
+  public record Safeguards(Set<UUID> detached, Set<String> unbootable, Set<Instant> booted) {
+    public static final Safeguards NONE = new Safeguards(Set.of(), Set.of(), Set.of());
+  }
+
   private static long generation(Backup backup) {
     return backup.manifest().disks().stream().mapToLong(Manifest.Disk::generation).max().orElse(0);
   }
@@ -26,7 +39,7 @@ public record BackupExpiry(Keep keep, Set<UUID> detached, ZoneId zone) {
   /// VM whose backups would displace them.
   ///
   /// @param history oldest first
-  public List<Backup> expired(List<Backup> history, Instant now) {
+  public List<Backup> expired(List<Backup> history, Predicate<Backup> damaged, Instant now) {
     Map<Backup, Instant> dates = new HashMap<>();
     history.forEach(each -> dates.put(each, each.date(history)));
     Function<Backup, Instant> date = each -> Objects.requireNonNull(dates.get(each));
@@ -47,12 +60,32 @@ public record BackupExpiry(Keep keep, Set<UUID> detached, ZoneId zone) {
       }
     }
     expired.removeIf(each -> each.equals(history.getLast()));
-    for (UUID disk : detached) {
-      history.reversed().stream()
-          .filter(each -> each.manifest().disks().stream().anyMatch(one -> one.id().equals(disk)))
-          .findFirst()
-          .ifPresent(expired::remove);
+    for (Predicate<Backup> kind : neededKinds(damaged.negate())) {
+      history.reversed().stream().filter(kind).findFirst().ifPresent(expired::remove);
     }
     return expired;
+  }
+
+  /// The newest backup of each kind stays.
+  private List<Predicate<Backup>> neededKinds(Predicate<Backup> intact) {
+    Predicate<Backup> whole = intact.and(BackupExpiry::hasAllDisks);
+    Predicate<Backup> good =
+        whole.and(each -> !safeguards.unbootable.contains(each.manifest().snapshot()));
+    // If no backup is good, the best that there is stays.
+    List<Predicate<Backup>> kinds = new ArrayList<>(List.of(intact, whole, good));
+    for (Instant time : safeguards.booted) {
+      kinds.add(good.and(each -> !each.manifest().taken().isAfter(time)));
+    }
+    for (UUID disk : safeguards.detached) {
+      Predicate<Backup> hasDisk =
+          each -> each.manifest().disks().stream().anyMatch(one -> one.id().equals(disk));
+      kinds.addAll(List.of(hasDisk, hasDisk.and(intact)));
+    }
+    return kinds;
+  }
+
+  private static boolean hasAllDisks(Backup backup) {
+    ReplicaState state = backup.manifest().state();
+    return state == null || state.missingDisks().isEmpty();
   }
 }

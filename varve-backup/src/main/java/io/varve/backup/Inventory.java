@@ -120,7 +120,7 @@ public final class Inventory {
   /// The rule of the source's newest backup, even if that is gone; null if it never had one.
   ///
   /// @param newest of those that the repository still has
-  @Nullable Rule rule(UUID source, @Nullable Backup newest) throws IOException {
+  public @Nullable Rule rule(UUID source, @Nullable Backup newest) throws IOException {
     Rule kept = read(rules, source.toString(), Inventory::decodeRule);
     return newest == null || (kept != null && kept.sequence > newest.manifest().sequence())
         ? kept
@@ -132,6 +132,15 @@ public final class Inventory {
     Rule kept = rule == null ? null : rule(rule.source, null);
     if (rule != null && (kept == null || kept.sequence <= rule.sequence)) {
       rules.write(rule.source.toString(), encode(rule).toString());
+    }
+  }
+
+  /// Keeps the rule of a source's newest backup until the next one, so that [#rule] returns it
+  /// without the repository.
+  public void keepRuleOf(Backup newest) throws IOException {
+    Rule rule = Rule.of(newest);
+    if (!rule.equals(rule(rule.source, null))) {
+      keepRule(rule);
     }
   }
 

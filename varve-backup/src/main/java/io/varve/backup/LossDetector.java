@@ -4,6 +4,8 @@ package io.varve.backup;
 import io.varve.backup.restic.Id;
 import io.varve.backup.restic.Json;
 import io.varve.backup.restic.ResticRepository;
+import io.varve.engine.ProblemCode;
+import io.varve.engine.StoreException;
 import java.io.IOException;
 import java.time.Duration;
 import java.time.Instant;
@@ -51,10 +53,22 @@ record LossDetector(
     home.unusedSpace(entry).invalidate(false);
     boolean own = inventory().isOwn(backup.tree());
     inventory().forget(backup.tree());
+    Id file = Id.parse(backup.id());
     if (!own) {
-      files.write(TOMBSTONES, Json.bytes(Json.object().put("tree", backup.tree())));
+      byte[] tombstone = Json.bytes(Json.object().put("tree", backup.tree()));
+      try {
+        files.write(TOMBSTONES, tombstone);
+      } catch (StoreException e) {
+        if (e.code() != ProblemCode.NO_SPACE) {
+          throw e;
+        }
+        // The tombstone takes the space of the snapshot file.
+        files.delete(ResticRepository.SNAPSHOTS, file);
+        files.write(TOMBSTONES, tombstone);
+        return;
+      }
     }
-    files.delete(ResticRepository.SNAPSHOTS, Id.parse(backup.id()));
+    files.delete(ResticRepository.SNAPSHOTS, file);
   }
 
   /// Records this host's backups if the repository was added by a release without inventories,

@@ -59,9 +59,8 @@ public final class Repository implements AutoCloseable {
     /// @return null to keep all
     @Nullable Keep choose(Inventory.@Nullable Rule current);
 
-    /// See [BackupExpiry#detached].
-    default Set<UUID> detachedDisks() {
-      return Set.of();
+    default BackupExpiry.Safeguards safeguards() {
+      return BackupExpiry.Safeguards.NONE;
     }
   }
 
@@ -387,8 +386,9 @@ public final class Repository implements AutoCloseable {
         open.locksWereExtended();
       }
       requireNotArchived();
-      if (keep != null) {
-        expired.addAll(expire(history, new BackupExpiry(keep, rule.detachedDisks(), zone)));
+      // The user may have changed the retention during the upload.
+      if (keep != null && keep.equals(rule.choose(current))) {
+        expired.addAll(expire(history, new BackupExpiry(keep, rule.safeguards(), zone)));
       }
       // A measurement counts the packs of an unfinished first backup as unused.
       UnusedSpace space = home.unusedSpace(entry);
@@ -442,9 +442,40 @@ public final class Repository implements AutoCloseable {
     return byDisk;
   }
 
+  /// Applies the retention after a backup did not fit, and returns the backups that it has deleted.
+  /// The failed backup displaces none. While a check has found damage, nothing is deleted.
+  public List<Backup> expireWhenFull(BackupTarget.Source source, Retention rule, ZoneId zone)
+      throws IOException {
+    BackupList list = list();
+    UUID id = Succession.identity(source, list);
+    List<Backup> history = list.of(id);
+    if (history.isEmpty() || home.checkProblem(entry) != null) {
+      return List.of();
+    }
+    // It refuses a source that was superseded.
+    Succession.of(source, history.getLast(), entry.name());
+    Keep keep = rule.choose(inventory.rule(id, history.getLast()));
+    // A lock may not fit. Deleting a snapshot file cannot make a prune delete too much.
+    return keep == null
+        ? List.of()
+        : expire(history, new BackupExpiry(keep, rule.safeguards(), zone));
+  }
+
+  /// The backups that a retention would delete now.
+  ///
+  /// @param history of one source, oldest first
+  public List<Backup> expired(List<Backup> history, BackupExpiry expiry) {
+    return expiry.expired(history, inventory::isIncomplete, environment.clock.instant());
+  }
+
+  /// The retention that the backups of a source record; null if it never had a backup.
+  public Inventory.@Nullable Rule rule(UUID source, List<Backup> history) throws IOException {
+    return inventory.rule(source, history.isEmpty() ? null : history.getLast());
+  }
+
   /// Deletes the backups that the rule does not keep, and returns them.
   private List<Backup> expire(List<Backup> history, BackupExpiry expiry) throws IOException {
-    List<Backup> expired = expiry.expired(history, environment.clock.instant());
+    List<Backup> expired = expired(history, expiry);
     for (Backup each : expired) {
       losses.delete(each);
     }

@@ -74,7 +74,13 @@ public interface Verifications {
   ///
   /// @param last when it last ran
   /// @param problem why that run failed
-  record Schedule(Spec spec, Cadence every, @Nullable Instant last, @Nullable String problem) {}
+  /// @param passed when it last ran and passed; null if that is not known
+  record Schedule(
+      Spec spec,
+      Cadence every,
+      @Nullable Instant last,
+      @Nullable String problem,
+      @Nullable Instant passed) {}
 
   /// Boots a temporary clone without a network, and records the result. A guest that does not boot
   /// is a result, not an exception. A backup is restored first; its disks and its result are then

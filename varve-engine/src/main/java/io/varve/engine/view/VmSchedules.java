@@ -10,6 +10,7 @@ import io.varve.engine.model.UpkeepEvent;
 import io.varve.engine.model.VmView;
 import java.time.Instant;
 import java.util.List;
+import java.util.Optional;
 import java.util.Set;
 import java.util.function.Consumer;
 import java.util.stream.Collectors;
@@ -39,6 +40,9 @@ public interface VmSchedules extends Schedules {
   /// Like [#stored()], without the schedules of other VMs, which it does not read.
   List<Schedule> stored(String vm);
 
+  /// The schedule of one VM; empty if it has none that is readable. It reads no other schedule.
+  Optional<Schedule> ofVm(String vm);
+
   /// The names of the VMs with [io.varve.engine.model.HistoryPolicy#offload].
   default Set<String> offloading() {
     return stored().stream()
@@ -46,6 +50,13 @@ public interface VmSchedules extends Schedules {
         .map(each -> each.subject().name())
         .collect(Collectors.toSet());
   }
+
+  /// The destinations that have yet to record a retention which a command has named. Empty unless
+  /// the VM's schedule has this retention for its destinations.
+  List<String> named(String vm, Keep destKeep);
+
+  /// Replaces [#named]. It does nothing unless the VM's schedule has this retention.
+  void setNamed(String vm, Keep destKeep, List<String> destinations);
 
   /// What a retention does to the scheduled snapshots that exist now.
   ///

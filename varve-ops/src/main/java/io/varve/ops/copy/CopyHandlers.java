@@ -118,7 +118,17 @@ public final class CopyHandlers {
       round.takeOver();
     }
     try (ReplicationRound.Session session = round.connect(to, backups)) {
-      session.send(disks, results);
+      String vm =
+          ScheduleSubject.nameOf(ScheduleSubject.Kind.VM, request.what()).orElse(request.what());
+      if (to.isLocalPool() && context.internals().vmDirectory().find(vm).isPresent()) {
+        ReplicaSchedules schedules = new ReplicaSchedules(context, vm, to);
+        if (request.takeOver()) {
+          schedules.cancelNaming();
+        }
+        schedules.around(() -> session.send(disks, results), disks, schedules.stored());
+      } else {
+        session.send(disks, results);
+      }
     }
 
     Collection<VarveException> failures = results.failures().values();

@@ -4,14 +4,11 @@ package io.varve.ops.copy;
 import io.varve.api.Problem;
 import io.varve.engine.Copies;
 import io.varve.engine.ProblemCode;
-import io.varve.engine.StoreException;
 import io.varve.engine.VarveException;
 import io.varve.engine.model.CopyOutcome;
 import io.varve.engine.model.CopyView;
 import io.varve.engine.model.FailureCause;
 import io.varve.engine.model.FailureCause.Step;
-import io.varve.engine.model.HistoryPolicy;
-import io.varve.engine.model.Keep;
 import io.varve.engine.model.ScheduleSubject;
 import io.varve.engine.model.UpkeepEvent;
 import io.varve.engine.model.UpkeepEvent.Kind;
@@ -258,34 +255,28 @@ public final class FollowedReplication {
         if (session == null) {
           session = route.round.connect(route.to, RepositoryTarget.Options.SCHEDULED);
         }
-        Reporter reporter = new Reporter(route.to, events);
-        session.send(List.copyOf(disks), reporter);
-        try {
-          reporter.updated.forEach(this::applyRetention);
-        } catch (StoreException e) {
-          // The drive has just been removed. Its next transfer sets the retention.
-          if (LocalDrive.absent(context, route.to).isEmpty()) {
-            throw e;
-          }
-        }
+        send(session, List.copyOf(disks), group.vm());
       }
     }
 
-    /// `vm protect` cannot set the retention of a replica in a pool that is away.
-    private void applyRetention(String disk) {
-      Destination to = route.to;
-      Keep rule =
-          !to.isLocalPool()
-              ? null
-              : route.round.ifMayBeAway(disk, to).map(HistoryPolicy::destKeep).orElse(null);
-      if (rule != null) {
-        if (retention == null) {
-          retention =
-              new ReplicaRetention(context.varve(), context.internals().vmSchedules().stored());
-        }
-        if (retention.set(retention.address(disk, to), rule)) {
-          changedRetention = true;
-        }
+    private void send(ReplicationRound.Session open, List<String> disks, @Nullable VmView vm) {
+      Reporter reporter = new Reporter(route.to, events);
+      if (vm == null || !route.to.isLocalPool()) {
+        open.send(disks, reporter);
+        return;
+      }
+      if (retention == null) {
+        retention =
+            new ReplicaRetention(context.varve(), context.internals().vmSchedules().stored());
+      }
+      ReplicaSchedules schedules = new ReplicaSchedules(context, vm.name(), route.to);
+      if (schedules.around(() -> open.send(disks, reporter), disks, retention)) {
+        changedRetention = true;
+      }
+      if (!reporter.updated.isEmpty()) {
+        schedules
+            .notice(disks, retention)
+            .ifPresent(text -> events.accept(route.to.toString(), note("VM " + vm.name(), text)));
       }
     }
 
@@ -394,7 +385,7 @@ public final class FollowedReplication {
     return new UpkeepEvent(Kind.NOTE, subject, List.of(), text, "", 0, List.of());
   }
 
-  /// @param updated receives the disks that have a replica afterwards
+  /// @param updated receives the disks whose replicas have got a snapshot
   private record Reporter(
       Destination place, BiConsumer<String, UpkeepEvent> events, List<String> updated)
       implements Copies.Listener {
@@ -404,7 +395,7 @@ public final class FollowedReplication {
 
     @Override
     public void sent(CopyOutcome outcome) {
-      if (outcome.snapshot() != null) {
+      if (!outcome.sent().isEmpty()) {
         updated.add(outcome.disk());
       }
       String problem = outcome.problem();

@@ -3,13 +3,13 @@ package io.varve.ops.copy;
 
 import io.varve.engine.DiskAddress;
 import io.varve.engine.Varve;
-import io.varve.engine.model.Cadence;
 import io.varve.engine.model.Keep;
 import io.varve.engine.model.Schedule;
 import io.varve.engine.model.ScheduleSubject;
 import io.varve.engine.replica.Destination;
 import io.varve.engine.view.Internals;
 import io.varve.ops.Addresses;
+import io.varve.ops.retention.RetentionGate;
 import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
@@ -35,17 +35,12 @@ public record ReplicaRetention(Varve varve, List<Schedule> schedules) {
     return schedule(replica).map(Schedule::keep).orElse(Keep.NONE);
   }
 
-  /// Gives a replica a schedule of its own, unless it has this rule already.
-  ///
-  /// @return true if it has changed something
-  boolean set(String replica, Keep rule) {
-    if (rule(replica).equals(rule)) {
-      return false;
-    }
-    varve
-        .schedules()
-        .set(new Schedule(ScheduleSubject.disk(replica), rule, Cadence.of(rule), 100, false));
-    return true;
+  /// The rule that keeps whatever one of the replicas of these disks keeps.
+  public Keep longest(List<String> disks, Destination to) {
+    return disks.stream()
+        .map(disk -> rule(address(disk, to)))
+        .reduce(RetentionGate::either)
+        .orElse(Keep.NONE);
   }
 
   /// The schedule that has that rule.

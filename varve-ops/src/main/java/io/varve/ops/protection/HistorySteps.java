@@ -4,40 +4,55 @@ package io.varve.ops.protection;
 import io.varve.api.ApiException;
 import io.varve.api.protection.ProtectVm;
 import io.varve.api.protection.ProtectionPart;
-import io.varve.api.schedule.SetSchedule;
-import io.varve.backup.Backup;
-import io.varve.backup.Repository;
 import io.varve.engine.model.AwayLimits;
 import io.varve.engine.model.HistoryPolicy;
 import io.varve.engine.model.Keep;
-import io.varve.engine.model.ScheduleSubject;
+import io.varve.engine.model.Schedule;
 import io.varve.engine.replica.Destination;
 import io.varve.ops.OperationContext;
 import io.varve.ops.copy.LocalDrive;
 import io.varve.ops.copy.ReplicaRetention;
+import io.varve.ops.copy.ReplicaSchedules;
 import io.varve.ops.peer.Destinations;
-import io.varve.ops.repository.RepositoryAccess;
 import io.varve.ops.repository.RepositoryTarget;
-import io.varve.ops.schedule.ScheduleHandlers;
+import io.varve.ops.retention.RetentionGate;
 import java.io.IOException;
-import java.util.ArrayList;
 import java.util.List;
-import java.util.Objects;
-import java.util.UUID;
+import java.util.Map;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /// Checks and plans how a VM's history is divided between its chain and its destinations.
-///
-/// @param disks their addresses once they are all adopted
-/// @param destinations all that the VM will have
-record HistorySteps(
-    OperationContext context,
-    ProtectionPlan plan,
-    List<String> disks,
-    List<String> destinations,
-    AwayLimits away) {
+final class HistorySteps {
   static final String UNSET = "unset";
   private static final String SYNTAX = "write: `destKeep` 24h,30d,12mo, or all, or unset";
+
+  private final OperationContext context;
+  private final RetentionGate gate;
+  private final ProtectionPlan plan;
+  private final List<String> disks;
+  private final List<String> destinations;
+  private final AwayLimits away;
+
+  /// See [RetentionEffects#add].
+  private Map<Destination, Keep> longer = Map.of();
+
+  /// @param disks their addresses once they are all adopted
+  /// @param destinations all that the VM will have
+  HistorySteps(
+      RetentionGate gate,
+      ProtectionPlan plan,
+      List<String> disks,
+      List<String> destinations,
+      AwayLimits away) {
+    this.context = gate.context();
+    this.gate = gate;
+    this.plan = plan;
+    this.disks = disks;
+    this.destinations = destinations;
+    this.away = away;
+  }
 
   /// @param shortenedTo the number of snapshots that the VM keeps; null if its rule fits
   record Division(HistoryPolicy policy, @Nullable Long shortenedTo) {}
@@ -102,7 +117,8 @@ record HistorySteps(
   }
 
   private ReplicaRetention replicas() {
-    return new ReplicaRetention(context.varve(), context.internals().vmSchedules().stored());
+    return new ReplicaRetention(
+        context.varve(), context.internals().vmSchedules().stored(plan.vm()));
   }
 
   /// The rules that a destination applies to this VM now. Those of another host are not known.
@@ -111,10 +127,7 @@ record HistorySteps(
       return List.of();
     }
     if (to.isRepository()) {
-      List<Backup> history = backups(context, plan.vm(), to);
-      return history.isEmpty()
-          ? List.of()
-          : List.of(Objects.requireNonNullElse(history.getLast().manifest().keep(), Keep.NONE));
+      return Stream.ofNullable(StoredBackups.read(gate, to, null).recorded()).toList();
     }
     ReplicaRetention replicas = replicas();
     return !to.isLocalPool()
@@ -122,17 +135,14 @@ record HistorySteps(
         : disks.stream().map(disk -> replicas.rule(replicas.address(disk, to))).distinct().toList();
   }
 
-  /// The backups of a VM in a repository, oldest first.
-  static List<Backup> backups(OperationContext context, String vm, Destination to)
-      throws IOException {
-    UUID id = context.internals().vmDirectory().id(vm).orElse(null);
-    if (id == null) {
-      return List.of();
+  /// Reports what the retention deletes. Call it right after adding the step that stores `after`.
+  void addEffects(ProtectionRecords before, Schedule after) throws IOException {
+    Keep limit = after.history().limit();
+    List<Destination> places = destinations.stream().map(Destinations::parse).toList();
+    if (limit != null) {
+      plan.extendLastStep(() -> gate.storeNaming(places, limit));
     }
-    try (Repository repository =
-        RepositoryAccess.open(context, Destinations.repository(to), null)) {
-      return repository.list().of(id);
-    }
+    longer = new RetentionEffects(gate, plan, disks, before, after).add(places);
   }
 
   /// Adds a step for each destination. They follow the transfers, which create the replicas.
@@ -144,17 +154,15 @@ record HistorySteps(
         String text =
             destKeep == null
                 ? "%s is away, and keeps its own retention".formatted(to)
-                : "%s keeps %s once it is back".formatted(to, words(destKeep));
+                : "%s keeps %s once it is back".formatted(to, words(to, destKeep));
         plan.attempt(ProtectionPart.RETENTION, text, () -> text);
       } else if (destKeep != null) {
         String text =
             (to.isRemotePool() ? "print the command that makes %s keep %s" : "%s keeps %s")
-                .formatted(to, words(destKeep));
+                .formatted(to, words(to, destKeep));
         // A backup takes its rule from the VM's schedule.
         plan.attempt(
-            ProtectionPart.RETENTION,
-            text,
-            () -> to.isRepository() ? text : set(to, destKeep, text));
+            ProtectionPart.RETENTION, text, () -> to.isRepository() ? text : set(to, destKeep));
       } else if (division.shortenedTo != null) {
         String text =
             to.isRemotePool()
@@ -186,39 +194,36 @@ record HistorySteps(
     }
   }
 
-  private static String words(Keep rule) {
-    return rule.isNone() ? "everything" : rule.words();
+  private String words(Destination to, Keep destKeep) {
+    return words(longer.getOrDefault(to, destKeep));
   }
 
-  /// Gives each replica a schedule, so that the rule covers no other VM.
-  private String set(Destination to, Keep rule, String text) {
-    ReplicaRetention replicas = replicas();
-    List<String> commands = new ArrayList<>();
+  private static String words(Keep rule) {
+    return RetentionGate.words(rule);
+  }
+
+  private String set(Destination to, Keep rule) {
+    ReplicaSchedules schedules = new ReplicaSchedules(context, plan.vm(), to);
+    if (to.isLocalPool()) {
+      schedules.record(disks, rule, List.of());
+    }
     for (String disk : disks) {
-      // Until then, a disk of that name may be somebody else's.
-      if (context.internals().restores().histories().replicaName(disk, to.toString()).isEmpty()) {
+      if (!schedules.hasReplica(disk)) {
         throw ProtectionPlan.failure("%s has no replica in %s yet".formatted(disk, to), "");
       }
-      String replica = replicas.address(disk, to);
-      if (to.isRemotePool()) {
-        commands.add("varve schedule set %s --keep %s".formatted(replica, rule));
-      } else if (!rule.isNone() || !replicas.rule(replica).isNone()) {
-        ScheduleHandlers.set(
-            new SetSchedule(
-                ScheduleSubject.disk(replica).argument(),
-                rule.toString(),
-                null,
-                "100",
-                null,
-                null,
-                null),
-            context);
-      }
     }
-    if (commands.isEmpty() || !(to instanceof Destination.RemotePool remote)) {
-      return text;
+    ReplicaRetention replicas = replicas();
+    if (!(to instanceof Destination.RemotePool remote)) {
+      // Only the transfer has found the replicas of a restored disk.
+      Keep kept = replicas.longest(disks, to);
+      gate.notice(to, kept, rule).ifPresent(plan.notes::add);
+      return "%s keeps %s".formatted(to, words(kept));
     }
-    plan.notes.add("on %s, run: %s".formatted(remote.host(), String.join(" && ", commands)));
+    plan.notes.add(
+        disks.stream()
+            .map(disk ->
+                "varve schedule set %s --keep %s".formatted(replicas.address(disk, to), rule))
+            .collect(Collectors.joining(" && ", "on %s, run: ".formatted(remote.host()), "")));
     return "%s needs the command below, and its own upkeep timer".formatted(to);
   }
 }

@@ -56,6 +56,9 @@ public final class HostRuleRun {
   private final boolean dryRun;
   private final boolean inUpkeep;
 
+  /// The request edits a stored rule, and names its retention at the destinations.
+  private boolean namesRetention;
+
   private final List<ProtectionReport> covered = new ArrayList<>();
   private final List<ProtectionReport> ended = new ArrayList<>();
   private final List<String> skipped = new ArrayList<>();
@@ -76,6 +79,7 @@ public final class HostRuleRun {
     ProtectHost rule = HostRuleEdit.merge(request, store, context);
     ProtectionPlan shared = HostRuleEdit.check(rule, context);
     HostRuleRun run = new HostRuleRun(context, rule, request.dryRun(), false);
+    run.namesRetention = request.destKeep() != null && store.rule().isPresent();
     Map<String, String> domains = run.domains();
     if (!request.dryRun()) {
       store.store(rule);
@@ -346,7 +350,11 @@ public final class HostRuleRun {
     }
 
     PolicyChange change =
-        new PolicyChange(context, ProtectVm.of(name(domain)).dryRun(dryRun).build(), now);
+        new PolicyChange(context, ProtectVm.of(name(domain)).dryRun(dryRun).build(), now)
+            .namingRetention(
+                namesRetention
+                    && !now.records().isUnprotected()
+                    && !membership.own().contains(ProtectionSetting.DEST_KEEP));
     if (inUpkeep && member != null && member.rule() != null && change.isInherited(now.policy())) {
       settle(now, member);
     } else {

@@ -39,6 +39,7 @@ final class PolicyChange {
 
   private final Policy wanted;
   private Runnable beforeSnapshot = () -> {};
+  private boolean namesRetention;
 
   PolicyChange(OperationContext context, ProtectVm request, PolicyResolver.Resolved now) {
     this.context = context;
@@ -72,7 +73,15 @@ final class PolicyChange {
         new PolicyResolver(context).of(request.vm(), !request.unset().isEmpty());
     PolicyChange change = new PolicyChange(context, request, now);
     change.beforeSnapshot = beforeSnapshot;
-    return change.run(false);
+    return change.namingRetention(request.destKeep() != null).run(false);
+  }
+
+  /// @param names the user has named the retention at the destinations for this VM, so it may
+  ///   shorten the one that they record. Never true for a restore, or for a VM that is new to a
+  ///   rule
+  PolicyChange namingRetention(boolean names) {
+    namesRetention = names;
+    return this;
   }
 
   private static Set<ProtectionSetting> unset(
@@ -192,7 +201,8 @@ final class PolicyChange {
   }
 
   private ProtectionReport apply(boolean inUpkeep) throws IOException {
-    ProtectionPlan plan = new ProtectionPlanner(complete(), request, context, inUpkeep).plan();
+    ProtectionPlan plan =
+        new ProtectionPlanner(complete(), request, context, inUpkeep, namesRetention).plan();
     plan.beforeSnapshot = beforeSnapshot;
     PolicyResolver resolver = new PolicyResolver(context);
     // Only the planner may have found the VM of a domain.

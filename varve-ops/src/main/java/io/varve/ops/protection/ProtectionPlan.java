@@ -49,6 +49,18 @@ final class ProtectionPlan {
     steps.add(new Step(part, text, true, action));
   }
 
+  /// Makes an action a part of the step that was added last.
+  void extendLastStep(Runnable more) {
+    Step last = steps.removeLast();
+    Action both =
+        () -> {
+          String result = last.action.run();
+          more.run();
+          return result;
+        };
+    steps.add(new Step(last.part, last.text, last.essential, both));
+  }
+
   /// Adds a step whose failure is reported in the result.
   void attempt(ProtectionPart part, String text, Action action) {
     steps.add(new Step(part, text, false, action));

@@ -35,6 +35,7 @@ import io.varve.ops.machine.LibvirtDomains;
 import io.varve.ops.machine.VmResults;
 import io.varve.ops.pool.CopyPlacement;
 import io.varve.ops.relocate.RelocateHandlers;
+import io.varve.ops.retention.RetentionGate;
 import io.varve.ops.schedule.ScheduleHandlers;
 import io.varve.ops.scrub.ScrubHandlers;
 import io.varve.ops.sharing.SharedUpkeep;
@@ -73,12 +74,19 @@ final class ProtectionPlanner {
   private Map<String, String> sources = Map.of();
 
   private final boolean inUpkeep;
+  private final boolean namesRetention;
 
   /// @param request with every setting that changes; see [PolicyChange]
   /// @param typed what the user has asked for, which a fix repeats
   /// @param inUpkeep only store the settings, because the running upkeep does the work
+  /// @param namesRetention see [PolicyChange#namingRetention]
   ProtectionPlanner(
-      ProtectVm request, ProtectVm typed, OperationContext context, boolean inUpkeep) {
+      ProtectVm request,
+      ProtectVm typed,
+      OperationContext context,
+      boolean inUpkeep,
+      boolean namesRetention) {
+    this.namesRetention = namesRetention;
     this.typed = typed;
     this.exclusions = Exclusions.of(request.exclude());
     this.inUpkeep = inUpkeep;
@@ -187,15 +195,15 @@ final class ProtectionPlanner {
     RequestSettings.requireDestinations(RequestSettings.away(typed.away()), destinations);
     AwayLimits away =
         request.away().isEmpty() ? current.history().away() : RequestSettings.away(request.away());
-    HistorySteps history = new HistorySteps(context, plan, List.copyOf(disks), destinations, away);
+    RetentionGate gate = new RetentionGate(context, plan.vm(), namesRetention);
+    HistorySteps history = new HistorySteps(gate, plan, List.copyOf(disks), destinations, away);
     ReplicaSteps replicas = new ReplicaSteps(context, plan, pools(), disks.size(), away);
     HistorySteps.Division division =
         changesHistory(current, keep)
             ? history.divide(keep, request.destKeep(), current.history(), budget.get())
             : new HistorySteps.Division(current.history(), null);
     Schedule after = schedule(plan, current, keep, division);
-    new RetentionEffects(context, plan, List.copyOf(disks), after.every())
-        .add(current, keep, division.policy(), destinations);
+    history.addEffects(current, after);
     scrub(plan, current);
     if (inUpkeep) {
       replicas.follow(request.to());

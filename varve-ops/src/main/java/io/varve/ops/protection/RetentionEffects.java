@@ -3,14 +3,12 @@ package io.varve.ops.protection;
 
 import io.varve.api.protection.ProtectionPart;
 import io.varve.api.protection.RetentionEffect;
-import io.varve.backup.Backup;
-import io.varve.backup.BackupExpiry;
 import io.varve.engine.CancelledException;
 import io.varve.engine.VarveException;
-import io.varve.engine.model.Cadence;
 import io.varve.engine.model.Count;
 import io.varve.engine.model.HistoryPolicy;
 import io.varve.engine.model.Keep;
+import io.varve.engine.model.Schedule;
 import io.varve.engine.replica.Destination;
 import io.varve.engine.view.VmSchedules;
 import io.varve.ops.OperationContext;
@@ -18,27 +16,50 @@ import io.varve.ops.Problems;
 import io.varve.ops.copy.LocalDrive;
 import io.varve.ops.copy.ReplicaRetention;
 import io.varve.ops.peer.Destinations;
+import io.varve.ops.retention.RetentionGate;
 import io.varve.ops.schedule.RetentionTimeline;
 import java.io.IOException;
 import java.time.Duration;
 import java.time.Instant;
-import java.time.ZoneId;
 import java.util.ArrayList;
-import java.util.Comparator;
+import java.util.HashMap;
 import java.util.List;
-import java.util.Set;
-import java.util.UUID;
+import java.util.Map;
+import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
-/// Adds to a plan what its retention rules delete, and warns of destinations that keep too little.
-///
-/// @param disks the addresses of the VM's disks once they are all adopted
-/// @param every the interval of its snapshots
-record RetentionEffects(
-    OperationContext context, ProtectionPlan plan, List<String> disks, Cadence every) {
+/// Adds to a plan what its retention deletes, and warns of destinations that keep too little.
+final class RetentionEffects {
+  private final OperationContext context;
+  private final RetentionGate gate;
+  private final ProtectionPlan plan;
+  private final List<String> disks;
+  private final ProtectionRecords before;
+  private final Schedule after;
+  private final Keep keep;
+  private final Map<Destination, Keep> longer = new HashMap<>();
+
+  /// @param disks the addresses of the VM's disks once they are all adopted
+  RetentionEffects(
+      RetentionGate gate,
+      ProtectionPlan plan,
+      List<String> disks,
+      ProtectionRecords before,
+      Schedule after) {
+    this.context = gate.context();
+    this.gate = gate;
+    this.plan = plan;
+    this.disks = disks;
+    this.before = before;
+    this.after = after;
+    this.keep = after.keep();
+  }
+
   /// @param destinations all that the VM will have
-  void add(ProtectionRecords before, Keep keep, HistoryPolicy history, List<String> destinations) {
-    Keep destKeep = history.destKeep();
+  /// @return the retention of those that are known to keep more than the policy's
+  Map<Destination, Keep> add(List<Destination> destinations) throws IOException {
+    HistoryPolicy history = after.history();
+    Keep limit = history.limit();
     boolean newKeep = before.schedule() == null || !before.schedule().keep().equals(keep);
     // Without offloading, the snapshots that still wait for a destination expire.
     if (newKeep || (before.history().offload() && !history.offload())) {
@@ -47,100 +68,142 @@ record RetentionEffects(
         report(null, keep, own);
       }
     }
-    if (destKeep != null && !destinations.isEmpty() && isLess(destKeep, keep)) {
+    if (limit != null && !destinations.isEmpty() && isLess(limit, keep)) {
       plan.notes.add(
           "the destinations keep less than the VM: %s does not include %s; for both, use --dest-keep %s"
-              .formatted(destKeep.words(), keep.words(), destKeep.union(keep)));
+              .formatted(limit.words(), keep.words(), limit.union(keep)));
     }
-    for (String each : destinations) {
-      Destination to = Destinations.parse(each);
-      boolean isNew = !before.to().contains(each);
-      if (history.away().of(each).isPresent() && LocalDrive.absent(context, to).isPresent()) {
-        if (destKeep != null
-            && !destKeep.isNone()
-            && !destKeep.equals(before.history().destKeep())
-            && !isNew) {
-          String text =
-              "%s is away, so what retention %s deletes there cannot be counted"
-                  .formatted(to, destKeep);
-          add(new RetentionEffect(each, destKeep.toString(), 0, null, null, text));
-        }
-      } else if (!to.isRepository()) {
+    for (Destination to : destinations) {
+      boolean isNew = !before.to().contains(to.toString());
+      boolean away =
+          history.away().of(to.toString()).isPresent()
+              && LocalDrive.absent(context, to).isPresent();
+      if (limit != null && !to.isRemotePool()) {
+        limit(to, limit, isNew, away);
+      } else if (history.destKeep() == null && !away) {
         if (to.isLocalPool()) {
-          replica(to, keep, destKeep);
+          ownOfReplicas(to);
+        } else if (to.isRepository() && (isNew || newKeep)) {
+          ownOfRepository(to);
         }
-      } else if (destKeep == null
-          ? isNew || newKeep
-          : !destKeep.isNone() && (isNew || !destKeep.equals(before.history().destKeep()))) {
-        repository(to, keep, destKeep);
       }
     }
+    return longer;
   }
 
   private static boolean isLess(Keep rule, Keep keep) {
     return !rule.isNone() && !rule.covers(keep);
   }
 
-  private void replica(Destination to, Keep keep, @Nullable Keep destKeep) {
-    ReplicaRetention retention =
-        new ReplicaRetention(context.varve(), context.internals().vmSchedules().stored());
-    List<String> replicas = disks.stream().map(disk -> retention.address(disk, to)).toList();
-    if (destKeep == null) {
-      replicas.stream()
-          .flatMap(replica -> retention.schedule(replica).stream())
-          .filter(each -> isLess(each.keep(), keep))
-          .forEach(each ->
-              warn(
-                  to,
-                  each.keep(),
-                  "varve schedule set %s --keep %s"
-                      .formatted(each.subject().argument(), each.keep().union(keep))));
-    } else if (!destKeep.isNone()
-        && !replicas.stream().map(retention::rule).allMatch(destKeep::equals)) {
-      report(to, destKeep, context.internals().vmSchedules().expiry(replicas, destKeep));
+  private void limit(Destination to, Keep limit, boolean isNew, boolean away) throws IOException {
+    Keep seen = to.isRepository() ? gate.lastSeen(to) : null;
+    boolean changes =
+        !limit.equals(before.history().destKeep()) || (seen != null && !seen.equals(limit));
+    if (away) {
+      if (!gate.isNamed(to, limit)) {
+        keeps(to, gate.retention(to, seen, limit), limit);
+      } else if (changes && !isNew) {
+        uncounted(
+            to,
+            limit,
+            "%s is away, so what retention %s deletes there cannot be counted"
+                .formatted(to, limit));
+      }
+    } else if (to.isLocalPool()) {
+      limitReplicas(to, limit);
+    } else if (changes || isNew || gate.naming()) {
+      limitRepository(to, limit, changes || isNew);
     }
   }
 
-  private void repository(Destination to, Keep keep, @Nullable Keep destKeep) {
-    List<Backup> history;
+  private void keeps(Destination to, Keep retention, Keep limit) {
+    gate.notice(to, retention, limit)
+        .ifPresent(notice -> {
+          longer.put(to, retention);
+          plan.notes.add(notice);
+        });
+  }
+
+  private ReplicaRetention replicas() {
+    return new ReplicaRetention(
+        context.varve(), context.internals().vmSchedules().stored(plan.vm()));
+  }
+
+  private void limitReplicas(Destination to, Keep limit) {
+    ReplicaRetention stored = replicas();
+    List<String> replicas = disks.stream().map(disk -> stored.address(disk, to)).toList();
+    if (replicas.stream().map(stored::rule).allMatch(limit::equals)) {
+      return;
+    }
+    VmSchedules schedules = context.internals().vmSchedules();
+    VmSchedules.Expiry expiry = schedules.expiry(replicas, limit);
+    Keep retention =
+        gate.retention(to, expiry.stored() == 0 ? null : stored.longest(disks, to), limit);
+    if (retention.equals(limit)) {
+      report(to, limit, expiry);
+    } else {
+      keeps(to, retention, limit);
+    }
+  }
+
+  /// @param changes the policy is new to this repository, as far as this host knows
+  private void limitRepository(Destination to, Keep limit, boolean changes) {
     try {
-      history = HistorySteps.backups(context, plan.vm(), to);
+      StoredBackups backups = StoredBackups.read(gate, to, limit);
+      Keep retention = Objects.requireNonNull(backups.retention());
+      if (!retention.equals(limit)) {
+        keeps(to, retention, limit);
+      } else if (changes || !limit.equals(Objects.requireNonNullElse(backups.recorded(), limit))) {
+        report(to, limit, backups.expiry());
+      }
     } catch (CancelledException e) {
       throw e;
     } catch (IOException | VarveException e) {
       // The transfer reports the fix.
-      String reason = Problems.of(e).detail();
-      if (destKeep == null) {
-        plan.notes.add("%s has its own retention, which cannot be read: %s".formatted(to, reason));
+      String text =
+          "%s: the backups that retention %s deletes cannot be counted: %s"
+              .formatted(to, limit, Problems.of(e).detail());
+      if (changes && gate.isNamed(to, limit)) {
+        uncounted(to, limit, text);
       } else {
-        String text =
-            "%s: the backups that retention %s deletes cannot be counted: %s"
-                .formatted(to, destKeep, reason);
-        add(new RetentionEffect(to.toString(), destKeep.toString(), 0, null, null, text));
+        plan.notes.add(text);
       }
-      return;
     }
-    if (destKeep != null) {
-      Set<UUID> detached = context.internals().vmDirectory().detachedDisks(plan.vm()).keySet();
-      List<Backup> expired =
-          new BackupExpiry(destKeep, detached, ZoneId.systemDefault())
-              .expired(history, context.clock().instant());
-      Instant oldest =
-          history.stream()
-              .filter(each -> !expired.contains(each))
-              .map(each -> each.manifest().taken())
-              .min(Comparator.naturalOrder())
-              .orElse(null);
-      report(to, destKeep, new VmSchedules.Expiry(history.size(), expired.size(), oldest));
-      return;
-    }
-    Keep own = history.isEmpty() ? null : history.getLast().manifest().keep();
-    if (own != null && isLess(own, keep)) {
-      warn(
-          to,
-          own,
-          "varve backup create vm:%s %s --keep %s"
-              .formatted(plan.vm(), Destinations.repository(to), own.union(keep)));
+  }
+
+  private void uncounted(Destination to, Keep limit, String text) {
+    add(new RetentionEffect(to.toString(), limit.toString(), 0, null, null, text));
+  }
+
+  private void ownOfReplicas(Destination to) {
+    ReplicaRetention stored = replicas();
+    disks.stream()
+        .flatMap(disk -> stored.schedule(stored.address(disk, to)).stream())
+        .filter(each -> isLess(each.keep(), keep))
+        .forEach(each ->
+            warn(
+                to,
+                each.keep(),
+                "varve schedule set %s --keep %s"
+                    .formatted(each.subject().argument(), each.keep().union(keep))));
+  }
+
+  private void ownOfRepository(Destination to) {
+    try {
+      Keep own = StoredBackups.read(gate, to, null).recorded();
+      if (own != null && isLess(own, keep)) {
+        warn(
+            to,
+            own,
+            "varve backup create vm:%s %s --keep %s"
+                .formatted(plan.vm(), Destinations.repository(to), own.union(keep)));
+      }
+    } catch (CancelledException e) {
+      throw e;
+    } catch (IOException | VarveException e) {
+      plan.notes.add(
+          "%s has its own retention, which cannot be read: %s"
+              .formatted(to, Problems.of(e).detail()));
     }
   }
 
@@ -165,7 +228,7 @@ record RetentionEffects(
                   Count.of(expiry.stored(), noun),
                   age(Duration.between(oldest, now))));
     }
-    Duration reach = RetentionTimeline.reach(rule, every, now);
+    Duration reach = RetentionTimeline.reach(rule, after.every(), now);
     String one =
         "will keep one scheduled " + noun + (backups ? ", and counts manual ones separately" : "");
     facts.add(reach.isZero() ? one : "will reach back about " + age(reach));

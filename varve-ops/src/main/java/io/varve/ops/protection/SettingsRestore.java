@@ -235,8 +235,11 @@ public final class SettingsRestore {
           new SetSchedule(ProtectionRecords.subject(vm), null, every, null, null, null, null),
           context);
     }
+    ProtectVm untested = change.toBuilder().testBoot(null).pattern(null).build();
     ProtectionReport report =
-        PolicyChange.protect(change.toBuilder().testBoot(null).pattern(null).build(), context);
+        new PolicyChange(
+                context, untested, new PolicyResolver(context).of(vm, !change.unset().isEmpty()))
+            .run(false);
     requireOk(report);
     report.notes().stream().filter(ProtectionPlanner.NO_TIMER::equals).forEach(context::warn);
     joinGroup(vm, old.group());

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.ops.repository;
 
+import io.varve.backup.Backup;
+import io.varve.backup.BackupExpiry;
 import io.varve.backup.Inventory;
 import io.varve.backup.Repositories;
 import io.varve.backup.Repository;
@@ -11,16 +13,15 @@ import io.varve.engine.RefusedException;
 import io.varve.engine.StoreException;
 import io.varve.engine.model.Keep;
 import io.varve.engine.model.Schedule;
-import io.varve.engine.model.ScheduleSubject;
 import io.varve.engine.replica.BackupTarget;
 import io.varve.engine.replica.Destination;
 import io.varve.ops.OperationContext;
+import io.varve.ops.retention.RetentionGate;
 import java.io.IOException;
 import java.time.ZoneId;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
-import java.util.Set;
-import java.util.UUID;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
@@ -32,8 +33,7 @@ public final class RepositoryTarget implements BackupTarget, AutoCloseable {
   private final Repositories.Entry entry;
   private Repository repository;
   private final Options options;
-  private final String label;
-  private @Nullable List<Schedule> schedules;
+  private final Destination to;
 
   /// @param keep a retention rule or [#KEEP_ALL]; null for that of the previous backup
   /// @param rate null for the repository's
@@ -57,7 +57,7 @@ public final class RepositoryTarget implements BackupTarget, AutoCloseable {
     Long rate = options.rate;
     this.context = context;
     this.options = options;
-    this.label = Destination.repository(name).toString();
+    this.to = Destination.repository(name);
     this.entry = rate == null ? stored : stored.with(stored.settings().withRate(rate));
     this.repository = RepositoryAccess.connect(context, entry, true);
   }
@@ -67,10 +67,29 @@ public final class RepositoryTarget implements BackupTarget, AutoCloseable {
     try {
       return write(source);
     } catch (StoreException e) {
-      if (e.code() != ProblemCode.NO_SPACE || !pruneAfter(e)) {
+      if (e.code() != ProblemCode.NO_SPACE) {
+        throw e;
+      }
+      boolean expired = expireAfter(e, source);
+      if (!pruneAfter(e) && !expired) {
         throw e;
       }
       return write(source);
+    }
+  }
+
+  /// Returns true if it has deleted backups.
+  private boolean expireAfter(StoreException full, Source source) throws IOException {
+    try {
+      List<Backup> expired =
+          repository.expireWhenFull(source, retention(source), ZoneId.systemDefault());
+      expired.forEach(each ->
+          context.warn("%s is full; deleted the expired backup %s".formatted(to, each.label())));
+      return !expired.isEmpty();
+    } catch (StoreException e) {
+      context.warn("%s has backups that could not expire: %s".formatted(to, e.reason()));
+      full.addSuppressed(e);
+      return false;
     }
   }
 
@@ -82,7 +101,7 @@ public final class RepositoryTarget implements BackupTarget, AutoCloseable {
         return false;
       }
     } catch (StoreException | DamagedException e) {
-      context.warn("%s was not pruned: %s".formatted(label, e.reason()));
+      context.warn("%s was not pruned: %s".formatted(to, e.reason()));
       full.addSuppressed(e);
       return false;
     }
@@ -97,7 +116,34 @@ public final class RepositoryTarget implements BackupTarget, AutoCloseable {
     Repository.Written written =
         repository.write(source, retention(source), options.repair, ZoneId.systemDefault());
     options.results.accept(written);
-    return written.stored();
+    Stored stored = written.stored();
+    Keep policy = policy(scheduleOf(source));
+    if (policy == null) {
+      return stored;
+    }
+    RetentionGate gate = new RetentionGate(context, source.name());
+    Keep recorded = Objects.requireNonNullElse(written.backup().manifest().keep(), Keep.NONE);
+    // A retention that was named during the upload is still to be recorded.
+    if (recorded.equals(policy) || source.takeOver()) {
+      gate.recorded(to, policy);
+    }
+    List<String> notes = new ArrayList<>(stored.notes());
+    String notice = gate.notice(to, recorded, policy).orElse(null);
+    if (notice != null) {
+      RepositoryAccess.of(context).inventory(entry).keepRuleOf(written.backup());
+      if (stored.isNew()) {
+        notes.add(notice);
+      }
+    }
+    return new Stored(
+        stored.isNew(), stored.bytes(), notes, stored.generation(), stored.snapshots());
+  }
+
+  /// The retention that a VM's policy has for this repository; null for none.
+  private @Nullable Keep policy(@Nullable Schedule schedule) {
+    return schedule == null || schedule.history().destKeep() == null || !isFollowed(schedule)
+        ? null
+        : schedule.history().destKeep();
   }
 
   private Repository.Retention retention(Source source) {
@@ -108,30 +154,38 @@ public final class RepositoryTarget implements BackupTarget, AutoCloseable {
       }
 
       @Override
-      public Set<UUID> detachedDisks() {
+      public BackupExpiry.Safeguards safeguards() {
         return source.state() == null
-            ? Set.of()
-            : context.internals().vmDirectory().detachedDisks(source.name()).keySet();
+            ? BackupExpiry.Safeguards.NONE
+            : new RetentionGate(context, source.name()).safeguards(to);
       }
     };
   }
 
-  /// The rule is stored in the backups, so that it follows a VM to another host. One from `vm
-  /// protect` takes precedence, because the VM's own retention relies on it.
+  /// The rule is stored in the backups, so that it follows a VM to another host. That of `vm
+  /// protect` is a minimum, because the VM's own retention relies on it.
   private @Nullable Keep keep(Source source, Inventory.@Nullable Rule previous) {
-    Schedule schedule = source.state() == null ? null : scheduleOf(source.name());
+    Schedule schedule = scheduleOf(source);
     String text = options.keep;
     Keep given = text == null || text.equals(KEEP_ALL) ? null : Keep.parse(text);
-    if (schedule != null && schedule.history().destKeep() != null && isFollowed(schedule)) {
-      Keep set = schedule.history().limit();
-      if (text != null && !Objects.equals(given, set)) {
+    Keep policy = policy(schedule);
+    if (policy != null) {
+      if (text != null && !policy.equals(Objects.requireNonNullElse(given, Keep.NONE))) {
         throw new RefusedException(
             ProblemCode.CONFLICT,
             "the protection of VM '%s' sets the retention of its backups".formatted(source.name()),
             "Change it there: varve vm protect %s --dest-keep %s"
                 .formatted(source.name(), Objects.toString(given, KEEP_ALL)));
       }
-      return set;
+      Keep recorded =
+          previous == null ? null : Objects.requireNonNullElse(previous.keep(), Keep.NONE);
+      // The other host may have extended the retention since a command named this one.
+      Keep keep =
+          source.takeOver() && text == null && recorded != null
+              ? RetentionGate.either(recorded, policy)
+              : new RetentionGate(context, source.name(), text != null)
+                  .retention(to, recorded, policy);
+      return keep.isNone() ? null : keep;
     }
     Keep needed =
         schedule != null && schedule.history().offload() && isFollowed(schedule)
@@ -158,17 +212,14 @@ public final class RepositoryTarget implements BackupTarget, AutoCloseable {
     return context
         .internals()
         .replicas()
-        .isFollowed(new Copies.Followed(schedule.subject().argument(), label, List.of()));
+        .isFollowed(new Copies.Followed(schedule.subject().argument(), to.toString(), List.of()));
   }
 
-  private @Nullable Schedule scheduleOf(String vm) {
-    if (schedules == null) {
-      schedules = context.internals().vmSchedules().stored();
-    }
-    return schedules.stream()
-        .filter(each -> each.subject().equals(ScheduleSubject.vm(vm)))
-        .findFirst()
-        .orElse(null);
+  /// It is read each time, because a run may take hours.
+  private @Nullable Schedule scheduleOf(Source source) {
+    return source.state() == null
+        ? null
+        : context.internals().vmSchedules().ofVm(source.name()).orElse(null);
   }
 
   @Override

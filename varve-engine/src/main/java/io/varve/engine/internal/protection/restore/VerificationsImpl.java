@@ -147,7 +147,7 @@ public final class VerificationsImpl implements Verifications {
     for (Schedule each : schedules()) {
       if (each.spec().subject().equals(subject) && each.problem() != null) {
         store(
-            new Schedule(each.spec(), each.every(), each.last(), null),
+            new Schedule(each.spec(), each.every(), each.last(), null, each.passed()),
             labels.scheduledId(each.spec()));
       }
     }
@@ -257,7 +257,13 @@ public final class VerificationsImpl implements Verifications {
         resolver.pool(Objects.requireNonNull(spec.pool()));
         backups.select(spec, null);
       }
-      Schedule schedule = new Schedule(spec, every, null, null);
+      Instant passed =
+          schedules().stream()
+              .filter(each -> each.spec().subject().equals(spec.subject()))
+              .findFirst()
+              .map(Schedule::passed)
+              .orElse(null);
+      Schedule schedule = new Schedule(spec, every, null, null, passed);
       store(schedule, labels.currentId(spec));
       return schedule;
     });
@@ -278,10 +284,13 @@ public final class VerificationsImpl implements Verifications {
             .with("repository", spec.repository())
             .with("every", schedule.every())
             .with("last", schedule.last() == null ? null : schedule.last().toEpochMilli())
+            .with("passed", schedule.passed() == null ? null : schedule.passed().toEpochMilli())
             .with("problem", schedule.problem()));
   }
 
   static Schedule decode(Args args) {
+    Instant last = time(args, "last");
+    String problem = args.textOrNull("problem");
     return new Schedule(
         new Spec(
             args.textOrNull("pool"),
@@ -292,8 +301,14 @@ public final class VerificationsImpl implements Verifications {
             args.textOrNull("exclude") == null ? List.of() : args.list("exclude"),
             args.textOrNull("repository")),
         Cadence.parse(args.text("every")),
-        args.textOrNull("last") == null ? null : Instant.ofEpochMilli(args.number("last")),
-        args.textOrNull("problem"));
+        last,
+        problem,
+        // Earlier releases did not record it.
+        problem == null && args.textOrNull("passed") == null ? last : time(args, "passed"));
+  }
+
+  private static @Nullable Instant time(Args args, String name) {
+    return args.textOrNull(name) == null ? null : Instant.ofEpochMilli(args.number(name));
   }
 
   @Override
@@ -350,6 +365,7 @@ public final class VerificationsImpl implements Verifications {
       Consumer<UpkeepEvent> events)
       throws IOException {
     Spec spec = schedule.spec();
+    Instant start = Instant.ofEpochMilli(context.now());
     boolean passed = false;
     String text;
     String cure =
@@ -385,7 +401,12 @@ public final class VerificationsImpl implements Verifications {
     // The schedule may have been changed or removed during the test.
     if (schedules().contains(schedule)) {
       store(
-          new Schedule(spec, schedule.every(), now, passed ? null : text),
+          new Schedule(
+              spec,
+              schedule.every(),
+              now,
+              passed ? null : text,
+              passed ? start : schedule.passed()),
           labels.scheduledId(spec));
     }
   }

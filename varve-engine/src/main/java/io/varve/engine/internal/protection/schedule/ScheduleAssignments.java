@@ -109,11 +109,17 @@ final class ScheduleAssignments {
   static List<Schedule> stored(Context context, String vm) throws IOException {
     ScheduleAssignments all = new ScheduleAssignments(context);
     context.read(CatalogTx::pools).stream().map(PoolDirectory::new).forEach(all::readPool);
+    ofVm(context, vm).ifPresent(all.schedules::add);
+    return all.schedules;
+  }
+
+  static Optional<Schedule> ofVm(Context context, String vm) throws IOException {
+    ScheduleAssignments all = new ScheduleAssignments(context);
     VmCatalog catalog = new VmCatalog(context);
     if (catalog.isVisible(vm)) {
       catalog.schedule(vm).ifPresent(rule -> all.add(rule, ScheduleSubject.vm(vm), Set.of()));
     }
-    return all.schedules;
+    return all.schedules.stream().findFirst();
   }
 
   /// The pools that could be read.

@@ -39,6 +39,7 @@ import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.UUID;
 import java.util.function.Consumer;
@@ -112,11 +113,35 @@ public final class SchedulesImpl implements VmSchedules {
   @Override
   public Schedule set(Schedule schedule) {
     return Problems.guard(() -> {
+      String rule = ScheduleRule.encode(schedule, CreatorRights.of(context));
       if (schedule.subject().kind() == ScheduleSubject.Kind.VM) {
-        services.vms().show(schedule.subject().name());
+        String vm = schedule.subject().name();
+        services.vms().show(vm);
+        Keep destKeep = schedule.history().limit();
+        if (destKeep != null) {
+          rule = ScheduleRule.withNamed(rule, destKeep, named(vm, destKeep));
+        }
       }
-      store(schedule.subject(), ScheduleRule.encode(schedule, CreatorRights.of(context)));
+      store(schedule.subject(), rule);
       return schedule;
+    });
+  }
+
+  @Override
+  public List<String> named(String vm, Keep destKeep) {
+    return Problems.reading(
+        () -> vms.schedule(vm).map(rule -> ScheduleRule.named(rule, destKeep)).orElse(List.of()));
+  }
+
+  @Override
+  public void setNamed(String vm, Keep destKeep, List<String> destinations) {
+    Problems.guard(() -> {
+      String rule = vms.schedule(vm).orElse("");
+      String changed = ScheduleRule.withNamed(rule, destKeep, destinations);
+      if (!changed.equals(rule)) {
+        vms.setSchedule(vm, changed);
+      }
+      return true;
     });
   }
 
@@ -233,6 +258,11 @@ public final class SchedulesImpl implements VmSchedules {
   @Override
   public List<Schedule> stored(String vm) {
     return Problems.reading(() -> ScheduleAssignments.stored(context, vm));
+  }
+
+  @Override
+  public Optional<Schedule> ofVm(String vm) {
+    return Problems.reading(() -> ScheduleAssignments.ofVm(context, vm));
   }
 
   @Override

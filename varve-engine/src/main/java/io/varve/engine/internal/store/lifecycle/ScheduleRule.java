@@ -12,11 +12,15 @@ import java.time.LocalTime;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
 
 /// The stored form of a schedule: `keep=24h,7d every=1h stop=90 quiesce=yes freeze-timeout=60`.
 ///
 /// Rules are parsed on use, so one that this version cannot read stops only its own disks.
 public final class ScheduleRule {
+  private static final String NAMED = "named";
+
   private ScheduleRule() {}
 
   public static String encode(Schedule schedule, CreatorRights rights) {
@@ -36,6 +40,35 @@ public final class ScheduleRule {
             schedule.group() == null ? "" : " group=" + schedule.group(),
             away.isEmpty() ? "" : " away=" + String.join(",", away),
             rights.pools() == null ? "" : " pools=" + rights.encode());
+  }
+
+  /// See [io.varve.engine.view.VmSchedules#named]. It also accepts a rule that cannot be parsed.
+  public static List<String> named(String rule, Keep destKeep) {
+    return !hasDestKeep(rule, destKeep)
+        ? List.of()
+        : words(rule)
+            .filter(word -> word.startsWith(NAMED + "="))
+            .flatMap(word -> Stream.of(word.substring(NAMED.length() + 1).split(",", -1)))
+            .toList();
+  }
+
+  /// Changes nothing but [#named], and only if the rule has this retention for its destinations.
+  public static String withNamed(String rule, Keep destKeep, List<String> destinations) {
+    if (!hasDestKeep(rule, destKeep)) {
+      return rule;
+    }
+    return words(rule)
+            .filter(word -> !word.startsWith(NAMED + "="))
+            .collect(Collectors.joining(" "))
+        + (destinations.isEmpty() ? "" : " " + NAMED + "=" + String.join(",", destinations));
+  }
+
+  private static boolean hasDestKeep(String rule, Keep destKeep) {
+    return words(rule).anyMatch(("dest-keep=" + destKeep)::equals);
+  }
+
+  private static Stream<String> words(String rule) {
+    return Stream.of(rule.split(" ", -1));
   }
 
   private static Map<String, String> settings(String rule) {
