@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.backup;
 
+import io.varve.engine.replica.ManualBackups;
 import java.time.Instant;
 import java.util.Comparator;
 import java.util.List;
@@ -31,6 +32,11 @@ public record Backup(String id, Instant time, String tree, Manifest manifest) {
             .anyMatch(other ->
                 ORDER.compare(other, this) < 0 && other.manifest.taken().isAfter(manifest.taken()));
     return outdated ? manifest.taken() : date();
+  }
+
+  /// True unless a schedule or upkeep took its snapshot.
+  boolean isManual() {
+    return !manifest.scheduled() && !ManualBackups.isFromUpkeep(manifest.snapshot());
   }
 
   /// The eight digits that restic prints.

@@ -2,6 +2,7 @@
 package io.varve.backup;
 
 import io.varve.engine.model.Keep;
+import io.varve.engine.replica.ManualBackups;
 import io.varve.engine.replica.ReplicaState;
 import java.time.Instant;
 import java.time.ZoneId;
@@ -19,7 +20,14 @@ import java.util.function.Predicate;
 ///
 /// Whatever the rule, the last good backup stays: the newest one that is not known to be damaged,
 /// to lack a disk or to have failed its boot test.
-public record BackupExpiry(Keep keep, Safeguards safeguards, ZoneId zone) {
+///
+/// @param explicit the command that writes a backup names the rule, which then counts each manual
+///   backup separately. See [ManualBackups]
+public record BackupExpiry(Keep keep, Safeguards safeguards, ZoneId zone, boolean explicit) {
+  public BackupExpiry(Keep keep, Safeguards safeguards, ZoneId zone) {
+    this(keep, safeguards, zone, false);
+  }
+
   /// What only the host knows about a VM.
   ///
   /// @param detached the ids of disks that have left it. The last backup of each stays
@@ -46,6 +54,9 @@ public record BackupExpiry(Keep keep, Safeguards safeguards, ZoneId zone) {
     List<Backup> expired =
         new ArrayList<>(
             keep.past(history.reversed(), each -> each.manifest().scheduled(), date, now, zone));
+    if (!explicit) {
+      expired.removeAll(ManualBackups.kept(keep, history, Backup::isManual, date, now, zone));
+    }
     Map<Boolean, Backup> lastOfKind = new HashMap<>();
     for (int i = 1; i < history.size(); i++) {
       Backup previous = history.get(i - 1);

@@ -59,6 +59,11 @@ public final class Repository implements AutoCloseable {
     /// @return null to keep all
     @Nullable Keep choose(Inventory.@Nullable Rule current);
 
+    /// See [BackupExpiry#explicit].
+    default boolean isExplicit() {
+      return false;
+    }
+
     default BackupExpiry.Safeguards safeguards() {
       return BackupExpiry.Safeguards.NONE;
     }
@@ -388,7 +393,8 @@ public final class Repository implements AutoCloseable {
       requireNotArchived();
       // The user may have changed the retention during the upload.
       if (keep != null && keep.equals(rule.choose(current))) {
-        expired.addAll(expire(history, new BackupExpiry(keep, rule.safeguards(), zone)));
+        expired.addAll(
+            expire(history, new BackupExpiry(keep, rule.safeguards(), zone, rule.isExplicit())));
       }
       // A measurement counts the packs of an unfinished first backup as unused.
       UnusedSpace space = home.unusedSpace(entry);
@@ -458,7 +464,7 @@ public final class Repository implements AutoCloseable {
     // A lock may not fit. Deleting a snapshot file cannot make a prune delete too much.
     return keep == null
         ? List.of()
-        : expire(history, new BackupExpiry(keep, rule.safeguards(), zone));
+        : expire(history, new BackupExpiry(keep, rule.safeguards(), zone, rule.isExplicit()));
   }
 
   /// The backups that a retention would delete now.

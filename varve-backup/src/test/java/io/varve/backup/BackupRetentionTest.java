@@ -155,9 +155,22 @@ class BackupRetentionTest {
         null);
   }
 
+  /// Counts each manual backup separately, as `--keep` does.
   private Repository.Written write(BackupTarget.Source source, Repository.Retention rule) {
+    Repository.Retention explicit =
+        new Repository.Retention() {
+          @Override
+          public Keep choose(Inventory.Rule current) {
+            return rule.choose(current);
+          }
+
+          @Override
+          public boolean isExplicit() {
+            return true;
+          }
+        };
     try (Repository repository = open()) {
-      return repository.write(source, rule, false, ZoneOffset.UTC);
+      return repository.write(source, explicit, false, ZoneOffset.UTC);
     } catch (IOException e) {
       throw new UncheckedIOException(e);
     }

@@ -65,7 +65,8 @@ final class BackupGroup {
         "",
         "The retention is stored in the backup, and applies until --keep changes it. The first"
             + " backup of a VM uses the retention of its schedule; without a schedule, all backups"
-            + " are kept. Only scheduled backups expire a scheduled backup.",
+            + " are kept. Only scheduled backups expire a scheduled backup. The manual backups of"
+            + " one day count as one, except in a run with --keep.",
       },
       footerHeading = "%nExamples:%n",
       footer = {

@@ -95,7 +95,7 @@ public final class BackupHandlers {
       StoredBackup backup = each.backup();
       if (each.created() && backup.keep() != null && !backup.snapshot().matches("(auto|copy)-.*")) {
         warnings.add(
-            "the retention also applies to %s@%s, so a later unscheduled backup may replace it"
+            "the retention also applies to %s@%s, so it expires like any other backup"
                 .formatted(backup.name(), backup.snapshot()));
       }
     }

@@ -154,6 +154,11 @@ public final class RepositoryTarget implements BackupTarget, AutoCloseable {
       }
 
       @Override
+      public boolean isExplicit() {
+        return options.keep != null;
+      }
+
+      @Override
       public BackupExpiry.Safeguards safeguards() {
         return source.state() == null
             ? BackupExpiry.Safeguards.NONE

@@ -160,21 +160,21 @@ class AdditionalBackupTest {
 
   @Test
   @Tag("slow")
-  void manualBackupsExpireOnlyEachOtherUntilTheirDayHasLeftTheRetention() throws IOException {
+  void manualBackupsStayUntilTheirDayHasLeftTheRetention() throws IOException {
     String first = protect(1, "2d", REPOSITORY);
     bed.varve().snapshots().rename(DiskAddress.parse("main/a@" + first), "good");
     upkeep();
     work();
-    backUp();
+    String earlier = backUp();
     work();
     String manual = backUp();
     work();
     upkeep();
-    assertThat(backups()).containsExactly("good", manual);
+    assertThat(backups()).containsExactly("good", earlier, manual);
 
     work(Duration.ofDays(1));
     upkeep();
-    assertThat(backups()).hasSize(3).startsWith("good", manual);
+    assertThat(backups()).hasSize(4).startsWith("good", earlier, manual);
 
     work(Duration.ofDays(1));
     upkeep();
@@ -228,8 +228,8 @@ class AdditionalBackupTest {
     }
     upkeep();
 
-    assertThat(snapshots("usb/a")).hasSize(2).startsWith(scheduled);
-    assertThat(snapshots("main/a")).hasSize(2).startsWith(scheduled);
+    assertThat(snapshots("usb/a")).hasSize(3).startsWith(scheduled);
+    assertThat(snapshots("main/a")).hasSize(3).startsWith(scheduled);
   }
 
   @Test

@@ -150,7 +150,7 @@ final class ReplicationRun implements Copies.Run {
     GroupBackup backup =
         new GroupBackup(dependencies, services, stateIndex, group, to, takeOver, settings);
     backup.prepare();
-    SourceSnapshots snapshots = new SourceSnapshots(dependencies.context(), services, group);
+    SourceSnapshots snapshots = snapshotsOf(group);
     SourceSnapshots.Selection selection =
         snapshots.pin(pin, to, () -> select(group, snapshots, to, false));
     List<CopyOutcome> outcomes =
@@ -164,6 +164,11 @@ final class ReplicationRun implements Copies.Run {
       throw incomplete.get();
     }
     return outcomes;
+  }
+
+  private SourceSnapshots snapshotsOf(SourceGroup group) {
+    boolean manual = policy != Copies.Snapshotting.UNLESS_SCHEDULED;
+    return new SourceSnapshots(dependencies.context(), services, group, manual, storedSchedules());
   }
 
   private SourceSnapshots.Selection select(
@@ -383,7 +388,7 @@ final class ReplicationRun implements Copies.Run {
       this.to = to;
       this.renamed = as != null;
       this.former = new FormerDisks(dependencies, services, stateIndex, sender, group, to);
-      this.snapshots = new SourceSnapshots(dependencies.context(), services, group);
+      this.snapshots = snapshotsOf(group);
       for (ResolvedDisk disk : batch.members) {
         String name = as == null ? disk.disk().name() : as;
         transfers.put(

@@ -11,6 +11,7 @@ import io.varve.engine.model.Cadence;
 import io.varve.engine.model.Keep;
 import io.varve.engine.model.Schedule;
 import io.varve.engine.model.ScheduleSubject.Kind;
+import io.varve.engine.replica.ManualBackups;
 import java.time.Duration;
 import java.time.Instant;
 import java.time.ZoneId;
@@ -146,6 +147,14 @@ final class Retention {
                   each -> ordered.getOrDefault(each, each.taken()),
                   Instant.MAX,
                   zone)));
+      expendable.removeAll(
+          ManualBackups.kept(
+              rule,
+              present,
+              each -> ManualBackups.isManual(each.name()),
+              RetentionCandidate::taken,
+              now,
+              zone));
     }
     return expendable.stream()
         .map(RetentionCandidate::id)

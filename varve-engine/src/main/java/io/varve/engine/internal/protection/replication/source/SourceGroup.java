@@ -5,11 +5,14 @@ import io.varve.engine.DiskAddress;
 import io.varve.engine.internal.store.tree.ResolvedDisk;
 import io.varve.engine.internal.store.tree.Resolver;
 import io.varve.engine.model.ExcludedDisk;
+import io.varve.engine.model.Schedule;
+import io.varve.engine.model.ScheduleSubject;
 import io.varve.engine.model.VmDiskView;
 import io.varve.engine.model.VmView;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /// Disks that are replicated from one snapshot: the selected disks of a VM, or a single disk.
@@ -57,6 +60,19 @@ public record SourceGroup(
         all.stream().distinct().filter(each -> selected.contains(each.address())).toList();
     return new SourceGroup(
         vm, disks, disks.size() > 1 ? all.stream().distinct().toList() : disks, leftOut);
+  }
+
+  /// The schedules that apply to the disks: for each its own, else its VM's, else its pool's.
+  List<Schedule> schedules(List<Schedule> stored) {
+    return disks.stream()
+        .flatMap(disk ->
+            Stream.of(
+                    ScheduleSubject.disk(disk.address()),
+                    vm == null ? null : ScheduleSubject.vm(vm.name()),
+                    ScheduleSubject.pool(disk.poolDir().row().name()))
+                .flatMap(subject -> stored.stream().filter(each -> each.subject().equals(subject)))
+                .limit(1))
+        .toList();
   }
 
   /// The VM that is snapshotted as a whole; null for a disk without a VM, or for one of several.

@@ -1,8 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.protection.replication.source;
 
+import io.varve.engine.AlreadyExistsException;
+import io.varve.engine.BusyException;
+import io.varve.engine.CancelledException;
 import io.varve.engine.Copies;
 import io.varve.engine.DiskAddress;
+import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
 import io.varve.engine.Schedules;
 import io.varve.engine.VarveException;
@@ -23,16 +27,23 @@ import io.varve.engine.internal.store.state.SavedVmState;
 import io.varve.engine.internal.store.state.VmStates;
 import io.varve.engine.internal.store.tree.AutomaticNames;
 import io.varve.engine.internal.store.tree.ResolvedDisk;
+import io.varve.engine.model.Consistency;
+import io.varve.engine.model.HistoryPolicy;
+import io.varve.engine.model.Schedule;
 import io.varve.engine.model.SnapshotKindChoice;
 import io.varve.engine.model.SnapshotView;
 import io.varve.engine.model.VmSnapshotOutcome;
 import io.varve.engine.model.VmSnapshotSpec;
 import io.varve.engine.model.VmSnapshotView;
+import io.varve.engine.model.VmStatus;
 import io.varve.engine.model.VmView;
+import io.varve.engine.replica.ManualBackups;
 import io.varve.image.storage.ImageUse;
 import java.io.IOException;
 import java.time.Duration;
 import java.time.Instant;
+import java.time.LocalDate;
+import java.time.ZoneId;
 import java.time.format.DateTimeFormatter;
 import java.util.ArrayList;
 import java.util.HashSet;
@@ -44,6 +55,7 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.UUID;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.Function;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
@@ -56,6 +68,9 @@ public final class SourceSnapshots {
   /// A daily schedule that has not run for longer is failing or paused.
   private static final Duration RECENT = Duration.ofHours(25);
 
+  /// The most snapshots of today's manual transfers that a VM keeps. Each is a layer of its chain.
+  private static final int MAX_MANUAL = 5;
+
   /// By the id of a group's first disk. A cleanup must not see a new snapshot before it is pinned.
   private static final Map<UUID, Object> MONITORS = new ConcurrentHashMap<>();
 
@@ -63,6 +78,8 @@ public final class SourceSnapshots {
   private final EngineServices services;
   private final ReplicationState replication;
   private final SourceGroup group;
+  private final boolean manual;
+  private final List<Schedule> schedules;
 
   /// @param snapshots by the address of their disk; a disk without snapshots is missing
   /// @param upToDate they have the content that the disks had when they were selected
@@ -73,7 +90,16 @@ public final class SourceSnapshots {
       List<String> warnings,
       @Nullable VarveException failure) {}
 
-  public SourceSnapshots(Context context, EngineServices services, SourceGroup group) {
+  /// @param manual a command asked for the transfer, and not upkeep
+  /// @param stored the schedules of the host
+  public SourceSnapshots(
+      Context context,
+      EngineServices services,
+      SourceGroup group,
+      boolean manual,
+      List<Schedule> stored) {
+    this.manual = manual;
+    this.schedules = group.schedules(stored);
     this.context = context;
     this.services = services;
     this.replication = new ReplicationState(context);
@@ -153,13 +179,22 @@ public final class SourceSnapshots {
               standing, upToDate && standing.equals(existing), lacksOf(standing), null);
         }
       }
-      if (!force && upToDate && hasVmState(existing)) {
+      if (!force && upToDate && hasVmState(existing) && !(manual && isShortLived(existing))) {
         return new Selection(existing, upToDate, warnings, null);
       }
       return take(hooks);
     } catch (VarveException e) {
       return new Selection(existing, false, warnings, e);
     }
+  }
+
+  /// True if upkeep took these snapshots, and its next ones may displace them on the same day.
+  private boolean isShortLived(Map<String, SnapshotView> snapshots) {
+    boolean frequent = schedules.stream().anyMatch(each -> each.every().unit().isTimeBased());
+    return snapshots.values().stream()
+        .map(SnapshotView::name)
+        .anyMatch(name ->
+            ManualBackups.isFromUpkeep(name) || (frequent && Schedule.isSnapshotName(name)));
   }
 
   /// True if the destination may have other content under the id of one of these snapshots.
@@ -341,8 +376,9 @@ public final class SourceSnapshots {
       services.snapshots().list(address(disk)).forEach(view -> names.add(view.name()));
     }
     Instant now = Instant.ofEpochMilli(context.now());
+    String stem = NAME.format(now.atZone(context.config().zone()));
     String name =
-        AutomaticNames.free(NAME.format(now.atZone(context.config().zone())), names::contains);
+        AutomaticNames.free(manual ? stem : stem + ManualBackups.UPKEEP_SUFFIX, names::contains);
     VmView vm = group.vm();
     List<String> disks = group.all().stream().map(ResolvedDisk::address).toList();
     return hooks.around(
@@ -358,8 +394,7 @@ public final class SourceSnapshots {
     String vm = group.atomicVm();
     if (vm != null) {
       try {
-        VmSnapshotOutcome outcome =
-            services.vmSnapshotter().take(vm, name, VmSnapshotSpec.PLAIN, Set.of(), remark);
+        VmSnapshotOutcome outcome = takeVm(vm, name, remark, warnings);
         outcome.disks().forEach(view -> taken.put(view.disk(), view));
         warnings.addAll(outcome.troubles());
       } catch (VarveException e) {
@@ -377,6 +412,9 @@ public final class SourceSnapshots {
         }
       }
     }
+    if (vm == null && wantsQuiesce()) {
+      warnings.add(notQuiesced(name, "that needs all disks of the VM"));
+    }
     for (ResolvedDisk disk : group.disks()) {
       // Also a disk that the VM only reads, which its snapshot leaves out.
       taken.computeIfAbsent(
@@ -390,6 +428,51 @@ public final class SourceSnapshots {
       throw vmFailure;
     }
     return new Selection(taken, true, warnings, null);
+  }
+
+  private boolean wantsQuiesce() {
+    VmView vm = group.vm();
+    return manual
+        && vm != null
+        && vm.status() == VmStatus.RUNNING
+        && schedules.stream().anyMatch(Schedule::quiesce);
+  }
+
+  /// Like a scheduled snapshot, it is crash-consistent if the guest cannot be quiesced.
+  private VmSnapshotOutcome takeVm(
+      String vm, String name, PendingRemark remark, List<String> warnings) {
+    Function<VmSnapshotSpec, VmSnapshotOutcome> take =
+        spec -> services.vmSnapshotter().take(vm, name, spec, Set.of(), remark);
+    if (!wantsQuiesce()) {
+      return take.apply(VmSnapshotSpec.PLAIN);
+    }
+    Duration timeout =
+        schedules.stream()
+            .map(Schedule::freezeTimeout)
+            .filter(Objects::nonNull)
+            .max(Duration::compareTo)
+            .orElse(null);
+    VmSnapshotOutcome outcome;
+    String why = "the guest's file systems were not frozen";
+    try {
+      outcome = take.apply(new VmSnapshotSpec(true, false, timeout));
+    } catch (AlreadyExistsException | BusyException | CancelledException e) {
+      throw e;
+    } catch (VarveException e) {
+      if (e.code() == ProblemCode.NO_SPACE) {
+        throw e;
+      }
+      why = e.reason();
+      outcome = take.apply(VmSnapshotSpec.PLAIN);
+    }
+    if (outcome.reached() == Consistency.CRASH) {
+      warnings.add(notQuiesced(name, why));
+    }
+    return outcome;
+  }
+
+  private static String notQuiesced(String name, String why) {
+    return "@%s is only crash-consistent, the guest was not quiesced: %s".formatted(name, why);
   }
 
   private boolean isAtRest() throws IOException {
@@ -410,6 +493,27 @@ public final class SourceSnapshots {
     synchronized (monitor()) {
       return deleteUnneeded(keepOldest, TransferPin.all());
     }
+  }
+
+  /// The names of today's newest manual snapshots, if the disk keeps a history. It must have a
+  /// followed destination, whose transfers delete them on a later day.
+  ///
+  /// @param temporary oldest first
+  private List<String> retainedManual(ResolvedDisk disk, List<SnapshotView> temporary) {
+    if (schedules.stream().allMatch(each -> each.keep().isNone())
+        || replication.all(disk.poolDir()).stream()
+            .noneMatch(row -> row.followed() && row.disk().equals(disk.disk().id()))) {
+      return List.of();
+    }
+    ZoneId zone = context.config().zone();
+    LocalDate today = LocalDate.ofInstant(context.config().clock().instant(), zone);
+    boolean offloads = schedules.stream().anyMatch(each -> each.history().offload());
+    return temporary.reversed().stream()
+        .filter(view -> LocalDate.ofInstant(view.created(), zone).equals(today))
+        .map(SnapshotView::name)
+        .filter(ManualBackups::isManual)
+        .limit(offloads ? HistoryPolicy.SPARE_LAYERS - HistoryPolicy.MIN_SPARE_LAYERS : MAX_MANUAL)
+        .toList();
   }
 
   private List<UUID> deleteUnneeded(boolean keepOldest, Set<UUID> pinned) {
@@ -435,6 +539,7 @@ public final class SourceSnapshots {
           needed.add(view.name());
         }
       }
+      needed.addAll(retainedManual(disk, views));
       temporary.put(disk, views);
     }
     List<UUID> jobs = new ArrayList<>();
