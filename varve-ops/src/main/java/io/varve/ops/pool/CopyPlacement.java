@@ -10,15 +10,13 @@ import io.varve.engine.StoreException;
 import io.varve.engine.VarveException;
 import io.varve.engine.model.PoolView;
 import io.varve.engine.replica.Destination;
+import io.varve.engine.view.FileSystemIds;
 import io.varve.engine.view.Mirrors;
 import io.varve.ops.Addresses;
 import io.varve.ops.OperationContext;
 import io.varve.ops.peer.Destinations;
 import io.varve.ops.repository.RepositoryAccess;
 import java.io.IOException;
-import java.nio.file.FileStore;
-import java.nio.file.Files;
-import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.HashMap;
@@ -38,9 +36,7 @@ public final class CopyPlacement {
   private final Map<String, PoolView> pools = new HashMap<>();
   private final Map<String, Mirrors.Contents> contents = new HashMap<>();
   private final Map<String, Optional<String>> destinations = new HashMap<>();
-
-  /// By device number.
-  private final Map<Object, String> fileSystems = new HashMap<>();
+  private final FileSystemIds fileSystems = new FileSystemIds();
 
   private @Nullable Set<String> followedPools;
 
@@ -166,30 +162,7 @@ public final class CopyPlacement {
     }
   }
 
-  /// Empty for a block device, a network disk and a missing file.
   private Optional<String> ofPath(String text) {
-    Path path = text.startsWith("/") ? Path.of(text) : null;
-    if (path == null || !(Files.isRegularFile(path) || Files.isDirectory(path))) {
-      return Optional.empty();
-    }
-    try {
-      Object device = Files.getAttribute(path, "unix:dev");
-      if (!fileSystems.containsKey(device)) {
-        fileSystems.put(device, identity(path, device));
-      }
-      return Optional.ofNullable(fileSystems.get(device));
-    } catch (IOException _) {
-      return Optional.empty();
-    }
-  }
-
-  /// Each btrfs subvolume and ZFS dataset has a device number of its own.
-  private static String identity(Path path, Object device) throws IOException {
-    FileStore store = Files.getFileStore(path);
-    return switch (store.type()) {
-      case "btrfs" -> store.name();
-      case "zfs" -> "zfs " + store.name().replaceFirst("/.*", "");
-      default -> device.toString();
-    };
+    return fileSystems.of(text);
   }
 }

@@ -2,6 +2,7 @@
 package io.varve.ops.relocate;
 
 import io.varve.engine.Copies;
+import io.varve.engine.DiskAddress;
 import io.varve.engine.model.Relocation;
 import io.varve.engine.model.ScheduleSubject;
 import io.varve.ops.Addresses;
@@ -16,26 +17,36 @@ final class MovedReplications {
 
   /// If this is interrupted, or a limited token is involved, upkeep reports that the replication
   /// has stopped.
-  static Relocation keep(Relocation moved, OperationContext context) {
-    if (!moved.done() || !context.caller().pools().isEmpty()) {
-      return moved;
+  ///
+  /// @param before the former addresses of the disks
+  /// @param replicas the pools in which they have left replicas, which are sent on in their place
+  static void keep(
+      Relocation moved, List<String> before, List<String> replicas, OperationContext context) {
+    if (!moved.done() || before.isEmpty() || !context.caller().pools().isEmpty()) {
+      return;
     }
     Copies copies = context.varve().copies();
     List<Copies.Followed> all = copies.followed();
     for (Copies.Followed source : all) {
+      String pool = ScheduleSubject.nameOf(ScheduleSubject.Kind.POOL, source.what()).orElse(null);
+      if (pool == null || !source.pools().isEmpty()) {
+        continue;
+      }
       List<String> disks =
           moved.disks().stream()
-              .filter(disk ->
-                  source.pools().isEmpty()
-                      && source
-                          .what()
-                          .equals(ScheduleSubject.pool(Addresses.pool(disk.from())).argument()))
               .map(Relocation.Disk::to)
+              .filter(disk ->
+                  before.contains(pool + "/" + DiskAddress.parseDisk(disk).disk())
+                      && !Addresses.pool(disk).equals(source.to()))
               .filter(disk ->
                   all.stream()
                       .noneMatch(
                           each -> each.to().equals(source.to()) && each.disks().contains(disk)))
               .toList();
+      if (replicas.contains(pool)) {
+        disks.forEach(disk -> copies.forget(DiskAddress.parseDisk(disk), source.to()));
+        continue;
+      }
       for (String what : subjects(copies, moved.vm(), disks)) {
         copies.follow(what, source.to(), true);
         context.warn(
@@ -43,7 +54,6 @@ final class MovedReplications {
                 .formatted(what, source.what(), source.to()));
       }
     }
-    return moved;
   }
 
   /// A whole VM is followed as one, which includes the disks that it gets later.

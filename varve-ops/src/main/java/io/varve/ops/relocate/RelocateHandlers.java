@@ -16,6 +16,7 @@ import io.varve.engine.model.DiskView;
 import io.varve.engine.model.Relocation;
 import io.varve.engine.model.VmAdoptSpec;
 import io.varve.engine.view.Mirrors;
+import io.varve.engine.view.VmDirectory;
 import io.varve.image.words.ShellWord;
 import io.varve.ops.Addresses;
 import io.varve.ops.BitmapWarnings;
@@ -56,6 +57,7 @@ public final class RelocateHandlers {
             request.exclude(),
             request.copy(),
             request.dryRun());
+    List<String> mirrors = mirrorsOf(address, context);
     Relocation adopted = context.varve().relocations().adopt(spec);
     if (adopted.done()) {
       // Those of a VM that had mirrors stay excluded.
@@ -65,7 +67,37 @@ public final class RelocateHandlers {
           .forEach(disk -> devices.add(disk.device()));
       UncoveredDisks.exclude(context, Objects.requireNonNull(adopted.vm()), devices, false);
     }
-    return report(adopted);
+    return report(keepCopies(adopted, mirrors, context));
+  }
+
+  /// Empty unless the domain is that of a VM with mirrors.
+  private static List<String> mirrorsOf(String address, OperationContext context) {
+    Mirrors mirrors = context.internals().mirrors();
+    VmDirectory directory = context.internals().vmDirectory();
+    // Asks libvirt only if it has to.
+    return directory.list().stream().noneMatch(vm -> mirrors.settings(vm.name()).isPresent())
+        ? List.of()
+        : mirrors
+            .domain(address)
+            .map(Mirrors.Domain::vm)
+            .filter(vm -> mirrors.settings(vm).isPresent())
+            .flatMap(directory::find)
+            .map(VmDirectory.Listing::disks)
+            .orElse(List.of());
+  }
+
+  /// @param before the former addresses of the disks that may have changed their pool
+  private static Relocation keepCopies(
+      Relocation moved, List<String> before, OperationContext context) throws IOException {
+    RemainingReplicas replicas = RemainingReplicas.of(moved, context);
+    MovedReplications.keep(moved, before, replicas.pools(), context);
+    replicas.complete();
+    return moved;
+  }
+
+  private static Relocation keepCopies(Relocation moved, OperationContext context)
+      throws IOException {
+    return keepCopies(moved, moved.disks().stream().map(Relocation.Disk::from).toList(), context);
   }
 
   private static String pool(AdoptVm request, String address, OperationContext context) {
@@ -121,20 +153,22 @@ public final class RelocateHandlers {
     return leftPools(released, context);
   }
 
-  private static RelocationReport moveVm(MoveVm request, OperationContext context) {
+  private static RelocationReport moveVm(MoveVm request, OperationContext context)
+      throws IOException {
     Relocations relocations = towards(request.to(), context);
     return leftPools(
-        MovedReplications.keep(
+        keepCopies(
             relocations.moveVm(request.vm(), request.to(), request.withClones(), request.dryRun()),
             context),
         context);
   }
 
-  private static RelocationReport moveDisk(MoveDisk request, OperationContext context) {
+  private static RelocationReport moveDisk(MoveDisk request, OperationContext context)
+      throws IOException {
     DiskAddress disk = Addresses.disk(request.pool(), request.disk());
     Relocations relocations = towards(request.to(), context);
     return leftPools(
-        MovedReplications.keep(
+        keepCopies(
             relocations.moveDisk(disk, request.to(), request.withClones(), request.dryRun()),
             context),
         context);

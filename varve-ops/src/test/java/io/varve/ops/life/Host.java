@@ -9,6 +9,7 @@ import io.varve.api.system.Fix;
 import io.varve.api.system.SystemRequest;
 import io.varve.engine.EngineConfig;
 import io.varve.engine.ProgressListener;
+import io.varve.engine.StepHook;
 import io.varve.engine.Varve;
 import io.varve.engine.catalog.MemoryCatalog;
 import io.varve.engine.model.PoolSpec;
@@ -48,6 +49,8 @@ final class Host implements AutoCloseable {
   /// Those of the last successful command.
   List<String> warnings = List.of();
 
+  volatile StepHook steps = StepHook.NONE;
+
   private final SimulatedSsh ssh;
   private final Dispatcher dispatcher;
 
@@ -65,6 +68,7 @@ final class Host implements AutoCloseable {
             EngineConfig.of(home, new MemoryCatalog())
                 .withClock(clock)
                 .withIds(ids)
+                .withSteps((operation, step) -> steps.before(operation, step))
                 .withProgress(QUIET));
     this.dispatcher =
         new Dispatcher(

@@ -228,7 +228,7 @@ public final class VmComponents {
 
     adopt = journal.register(new AdoptDisks(context, journal));
     journal.register(new AdoptVmDisks(context, journal, connector));
-    journal.register(new MoveFamily(context, journal, connector));
+    journal.register(new MoveFamily(context, journal, connector, protection));
     journal.register(new ReleaseDisks(context, journal, connector));
     journal.register(new ReopenChain(context, journal, connector));
     journal.register(new AddSnapshot(context, journal));

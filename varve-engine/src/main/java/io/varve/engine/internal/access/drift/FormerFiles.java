@@ -10,20 +10,23 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Optional;
 import java.util.UUID;
+import org.jspecify.annotations.Nullable;
 
 /// The images that a disk's VM has had in its place, such as the one from before its adoption. The
 /// disk's own former layers are recognized by their names.
 ///
 /// @param files oldest first
-public record FormerFiles(UUID disk, List<String> files) {
+/// @param mirrored the image whose mirror the disk was, or null
+public record FormerFiles(UUID disk, List<String> files, @Nullable String mirrored) {
   private static final int MAX_FILES = 32;
   private static final RowType<FormerFiles> ROWS =
       RowType.<FormerFiles>of(
               "former-files",
               FormerFiles::disk,
-              (row, out) -> out.id(row.disk).texts(row.files),
-              in -> new FormerFiles(in.id(), in.texts()))
+              (row, out) -> out.id(row.disk).texts(row.files).text(row.mirrored),
+              in -> new FormerFiles(in.id(), in.texts(), in.textOrNull()))
           .ownedBy(FormerFiles::disk);
 
   public static List<Path> of(Context context, DiskRow disk) {
@@ -52,7 +55,20 @@ public record FormerFiles(UUID disk, List<String> files) {
         files.remove(1);
       }
       files.add(file.normalize().toString());
-      ROWS.in(tx, pool).put(new FormerFiles(disk, files));
+      ROWS.in(tx, pool).put(new FormerFiles(disk, files, mirrored(tx, pool, disk).orElse(null)));
     }
+  }
+
+  public static Optional<String> mirrored(Context context, DiskRow disk) {
+    return context.read(tx -> mirrored(tx, disk.pool(), disk.id()));
+  }
+
+  private static Optional<String> mirrored(CatalogTx tx, UUID pool, UUID disk) {
+    return ROWS.in(tx, pool).get(disk).map(FormerFiles::mirrored);
+  }
+
+  public static void setMirrored(CatalogTx tx, DiskRow disk, String image) {
+    ROWS.in(tx, disk.pool())
+        .put(new FormerFiles(disk.id(), stored(tx, disk.pool(), disk.id()), image));
   }
 }

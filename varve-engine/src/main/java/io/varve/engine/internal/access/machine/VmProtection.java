@@ -15,6 +15,9 @@ public interface VmProtection {
   /// Where this home replicates the VM as a whole.
   List<String> destinations(String vm) throws IOException;
 
+  /// Adds one of the [#destinations]. Idempotent.
+  void follow(String vm, String destination) throws IOException;
+
   /// Ends all [#parts] except the VM's schedule, which ends with its record. It releases the
   /// replicas' holds, and deletes no snapshot, replica or backup. The caller must hold no lock on a
   /// disk. Idempotent.

@@ -11,6 +11,7 @@ import io.varve.engine.internal.access.machine.VmProtection;
 import io.varve.engine.internal.disk.snapshot.ReplicaHolds;
 import io.varve.engine.internal.protection.replication.source.FollowFiles;
 import io.varve.engine.internal.protection.restore.BootTestLabels;
+import io.varve.engine.internal.store.lifecycle.CreatorRights;
 import io.varve.engine.internal.store.lifecycle.FollowerRow;
 import io.varve.engine.internal.store.lifecycle.RemarkRow;
 import io.varve.engine.internal.store.lifecycle.ReplicationRow;
@@ -73,6 +74,16 @@ public final class VmProtectionImpl implements VmProtection {
   @Override
   public List<String> destinations(String vm) throws IOException {
     return follows(vm, List.of()).stream().map(FollowFiles.Follow::destination).toList();
+  }
+
+  @Override
+  public void follow(String vm, String destination) throws IOException {
+    UUID id = vms.id(vm).orElse(null);
+    if (id != null && !destinations(vm).contains(destination)) {
+      follows.put(
+          new FollowFiles.Follow(
+              ScheduleSubject.vm(vm).argument(), destination, null, id, CreatorRights.of(context)));
+    }
   }
 
   @Override

@@ -45,6 +45,12 @@ final class BlockChecksums {
     this.checksums = checksums;
   }
 
+  /// The same checksums for a layer that has got another ID.
+  BlockChecksums withIds(UUID layer, @Nullable UUID base) {
+    return new BlockChecksums(
+        new Header(layer, base, header.size), starts, ends, firsts, checksums);
+  }
+
   Header header() {
     return header;
   }

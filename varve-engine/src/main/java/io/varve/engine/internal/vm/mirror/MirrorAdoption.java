@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.vm.mirror;
 
-import io.varve.engine.DiskAddress;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
 import io.varve.engine.catalog.LayerRow;
@@ -39,7 +38,17 @@ import java.util.Objects;
 ///
 /// The change of the definition is the commit point. Repeating the adoption completes it.
 public record MirrorAdoption(MirrorDisks mirrors, RegisteredVm vm, VmAdoptSpec spec) {
+  /// The mirrors must be in the pool of the request.
   public Relocation run() throws IOException {
+    return run(spec.dryRun());
+  }
+
+  /// A dry run, wherever the mirrors are.
+  public Relocation preview() throws IOException {
+    return run(true);
+  }
+
+  private Relocation run(boolean dryRun) throws IOException {
     try (PoolLocks.Held lock = mirrors.release().lock(vm);
         VmSession session = mirrors.connector().hypervisor(vm.name())) {
       List<Relocation.Disk> disks = new ArrayList<>();
@@ -58,7 +67,7 @@ public record MirrorAdoption(MirrorDisks mirrors, RegisteredVm vm, VmAdoptSpec s
                 notes.add(
                     "%s is not adopted; it keeps its snapshots, and gets no new ones"
                         .formatted(mirror)));
-        if (!spec.dryRun()) {
+        if (!dryRun) {
           MirrorRelease.cleanDomain(mirrors.context(), mirrors.connector(), vm);
           new MirrorPull(mirrors, session, lock.fence())
               .run(
@@ -68,7 +77,7 @@ public record MirrorAdoption(MirrorDisks mirrors, RegisteredVm vm, VmAdoptSpec s
                   () -> switchDefinition(session));
         }
       }
-      if (!spec.dryRun()) {
+      if (!dryRun) {
         mirrors.context().step("vm-adopt", "mirrors");
         mirrors.release().finish(mirrors.connector().catalog().require(vm.name()));
       }
@@ -76,7 +85,7 @@ public record MirrorAdoption(MirrorDisks mirrors, RegisteredVm vm, VmAdoptSpec s
           excludedDevices(session).stream()
               .map(device -> new ExcludedDisk(device, Mirrors.EXCLUDED, true))
               .toList();
-      return new Relocation(vm.name(), !spec.dryRun(), disks, excluded, notes);
+      return new Relocation(vm.name(), !dryRun, disks, excluded, notes);
     }
   }
 
@@ -127,11 +136,6 @@ public record MirrorAdoption(MirrorDisks mirrors, RegisteredVm vm, VmAdoptSpec s
             "Undefine the domain, and define it on its last snapshot: varve vm define "
                 + vm.name());
       }
-    }
-    String pool = DiskAddress.parseDisk(planned.getFirst().mirror()).pool();
-    if (!spec.pool().equals(pool)) {
-      throw refusal(
-          "they are in another pool", "Use --pool %s, and move the VM afterwards.".formatted(pool));
     }
     return planned;
   }

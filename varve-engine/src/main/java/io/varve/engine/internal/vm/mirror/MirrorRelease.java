@@ -4,7 +4,9 @@ package io.varve.engine.internal.vm.mirror;
 import io.varve.engine.BusyException;
 import io.varve.engine.DiskAddress;
 import io.varve.engine.ProblemCode;
+import io.varve.engine.catalog.DiskRow;
 import io.varve.engine.catalog.LayerRow;
+import io.varve.engine.internal.access.drift.FormerFiles;
 import io.varve.engine.internal.access.job.OperationRunner;
 import io.varve.engine.internal.access.machine.RegisteredVm;
 import io.varve.engine.internal.access.machine.VmConnector;
@@ -16,6 +18,7 @@ import io.varve.engine.internal.store.pool.Context;
 import io.varve.engine.internal.store.pool.PoolLocks;
 import io.varve.engine.internal.store.pool.Problems;
 import io.varve.engine.internal.store.pool.Waits;
+import io.varve.engine.internal.store.row.RowTable;
 import io.varve.engine.internal.store.tree.DiskChanges;
 import io.varve.engine.internal.store.tree.Layers;
 import io.varve.engine.internal.store.tree.ResolvedDisk;
@@ -192,7 +195,15 @@ public record MirrorRelease(
 
   public static void unmark(Context context, Collection<ResolvedDisk> mirrors) {
     for (ResolvedDisk mirror : mirrors) {
-      context.write(tx -> MirrorRow.ROWS.in(tx, mirror.disk().pool()).delete(mirror.disk().id()));
+      DiskRow disk = mirror.disk();
+      context.write(tx -> {
+        RowTable<MirrorRow> rows = MirrorRow.ROWS.in(tx, disk.pool());
+        rows.get(disk.id())
+            .filter(row -> !row.medium())
+            .map(MirrorRow::source)
+            .ifPresent(image -> FormerFiles.setMirrored(tx, disk, image));
+        rows.delete(disk.id());
+      });
     }
   }
 

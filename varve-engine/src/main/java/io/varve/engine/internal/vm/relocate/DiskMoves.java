@@ -3,12 +3,19 @@ package io.varve.engine.internal.vm.relocate;
 
 import io.varve.engine.DiskAddress;
 import io.varve.engine.NotFoundException;
+import io.varve.engine.ProblemCode;
+import io.varve.engine.RefusedException;
+import io.varve.engine.catalog.DiskRow;
 import io.varve.engine.internal.access.job.OperationRunner;
 import io.varve.engine.internal.access.machine.Machine;
+import io.varve.engine.internal.access.machine.RegisteredVm;
 import io.varve.engine.internal.access.machine.VmConnector;
 import io.varve.engine.internal.access.machine.VmDisks;
 import io.varve.engine.internal.access.machine.VmMembership;
+import io.varve.engine.internal.access.machine.VmProtection;
 import io.varve.engine.internal.store.journal.Journal;
+import io.varve.engine.internal.store.lifecycle.MirrorRow;
+import io.varve.engine.internal.store.lifecycle.ReplicationRow;
 import io.varve.engine.internal.store.lifecycle.ScheduleRow;
 import io.varve.engine.internal.store.pool.Context;
 import io.varve.engine.internal.store.pool.FreeSpaceGuard;
@@ -17,6 +24,7 @@ import io.varve.engine.internal.store.tree.ResolvedDisk;
 import io.varve.engine.internal.store.tree.Resolver;
 import io.varve.engine.model.ExcludedDisk;
 import io.varve.engine.model.Relocation;
+import io.varve.engine.model.ScheduleSubject;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.HashSet;
@@ -27,6 +35,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.UUID;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /// Moves disks to another pool, one family after the other. All are checked before the first moves.
@@ -36,6 +45,7 @@ final class DiskMoves {
   private final OperationRunner operations;
   private final VmConnector connector;
   private final VmDisks vmDisks;
+  private final VmProtection protection;
   private final MoveFamily operation;
   private final String pool;
   private final boolean withClones;
@@ -48,6 +58,7 @@ final class DiskMoves {
       OperationRunner operations,
       VmConnector connector,
       VmDisks vmDisks,
+      VmProtection protection,
       String pool,
       boolean withClones,
       boolean dryRun) {
@@ -56,19 +67,36 @@ final class DiskMoves {
     this.operations = operations;
     this.connector = connector;
     this.vmDisks = vmDisks;
-    this.operation = new MoveFamily(context, journal, connector);
+    this.protection = protection;
+    this.operation = new MoveFamily(context, journal, connector, protection);
     this.pool = pool;
     this.withClones = withClones;
     this.dryRun = dryRun;
   }
 
-  Relocation moveVm(String vm) throws IOException {
+  /// @param adopting its mirrors are about to become its disks
+  Relocation moveVm(String vm, boolean adopting) throws IOException {
     connector.catalog().requireListed(vm);
     PoolDirectory to = RelocationsImpl.virtualPool(resolver, pool);
     recover(to);
     RelocationsImpl.requireFinished(vmDisks, vm, dryRun);
     Machine machine = dryRun ? vmDisks.look(vm) : vmDisks.of(vm);
-    return move(vm, machine.found(), to, machine.excluded());
+    RegisteredVm known = connector.catalog().find(vm).orElse(null);
+    List<ResolvedDisk> former =
+        known != null && known.isMirrored()
+            ? new VmMembership(context).formerMirrors(known)
+            : List.of();
+    // Former mirrors move first, because they are found only in the pool of the present ones.
+    return move(
+        vm,
+        Stream.concat(former.stream(), machine.found().stream()).toList(),
+        to,
+        machine.excluded(),
+        new BackupRetainer(
+            context,
+            Stream.concat(machine.found().stream(), former.stream()).toList(),
+            to,
+            adopting));
   }
 
   Relocation moveDisk(DiskAddress address) throws IOException {
@@ -83,18 +111,32 @@ final class DiskMoves {
       }
       found = resolver.disk(DiskAddress.disk(pool, address.disk()));
     }
-    return move(null, List.of(found), to, List.of());
+    BackupRetainer backups = new BackupRetainer(context, List.of(found), to, false);
+    List<String> vms = new VmMembership(context).vmsOf(found.disk().id());
+    if (!vms.isEmpty() && backups.leavesBackups(found.poolDir())) {
+      throw new RefusedException(
+          ProblemCode.NOT_ALLOWED_HERE,
+          "disk '%s' has the backups of VM '%s', which would leave their drive"
+              .formatted(found.address(), vms.getFirst()),
+          "Move the VM, which leaves a replica there: varve vm move %s --pool %s"
+              .formatted(vms.getFirst(), pool));
+    }
+    return move(null, List.of(found), to, List.of(), backups);
   }
 
   /// Returns true if a move to that pool was interrupted.
-  private boolean recover(PoolDirectory to) throws IOException {
+  boolean recover(PoolDirectory to) throws IOException {
     List<PoolDirectory> poolDirs =
         context.respondingPools().stream().map(PoolDirectory::new).toList();
     return !dryRun && operation.recoverMovesTo(to, poolDirs);
   }
 
   private Relocation move(
-      @Nullable String vm, List<ResolvedDisk> named, PoolDirectory to, List<ExcludedDisk> excluded)
+      @Nullable String vm,
+      List<ResolvedDisk> named,
+      PoolDirectory to,
+      List<ExcludedDisk> excluded,
+      BackupRetainer backups)
       throws IOException {
     Set<UUID> wanted = named.stream().map(found -> found.disk().id()).collect(Collectors.toSet());
     Set<String> notes = new LinkedHashSet<>();
@@ -103,7 +145,11 @@ final class DiskMoves {
       if (found.poolDir().row().id().equals(to.row().id())) {
         notes.add("%s is already in pool %s".formatted(found.disk().name(), pool));
       } else {
+        requireNoDestination(vm, found);
         families.putIfAbsent(found.disk().family(), found);
+        if (vm != null && backups.leavesBackups(found.poolDir())) {
+          notes.add(backups.note(vm, found));
+        }
         if (new MovedSchedules(context, to).needed(found.disk()) == null) {
           noteSchedule(found.poolDir(), notes);
         } else {
@@ -117,7 +163,11 @@ final class DiskMoves {
           new MovePlan(context, resolver, operations, connector, found, to)
               .check(wanted, withClones));
     }
-    requirePossible(disks, to, notes);
+    requirePossible(disks, to);
+    if (disks.stream().anyMatch(disk -> disk.device() == null)
+        && named.stream().allMatch(found -> MirrorRow.of(context, found.disk()).isEmpty())) {
+      notes.add("without a registered libvirt VM, look up the new file with 'varve disk path'");
+    }
     VmMembership membership = new VmMembership(context);
 
     for (Relocation.Disk disk : disks) {
@@ -132,9 +182,37 @@ final class DiskMoves {
       new MovedSchedules(context, to).keep(vm, named);
     }
     for (ResolvedDisk found : dryRun ? List.<ResolvedDisk>of() : families.values()) {
-      moveFamily(found, to, wanted);
+      boolean leaves = backups.leavesBackups(found.poolDir());
+      moveFamily(found, to, wanted, vm != null && leaves ? backups.plan(vm, found) : null);
     }
     return new Relocation(vm, !dryRun, disks, excluded, List.copyOf(notes));
+  }
+
+  /// A disk would be its own only copy there, and its transfers would fail.
+  private void requireNoDestination(@Nullable String vm, ResolvedDisk found) throws IOException {
+    DiskRow disk = found.disk();
+    String subject = null;
+    for (String name : vm == null ? new VmMembership(context).vmsOf(disk.id()) : List.of(vm)) {
+      if (protection.destinations(name).contains(pool)) {
+        subject = ScheduleSubject.vm(name).argument();
+      }
+    }
+    if (subject == null
+        && context
+            .read(tx ->
+                ReplicationRow.ROWS.in(tx, disk.pool()).get(ReplicationRow.key(disk.id(), pool)))
+            .filter(ReplicationRow::followed)
+            .isPresent()) {
+      subject = found.address();
+    }
+    if (subject != null) {
+      throw new RefusedException(
+          ProblemCode.NOT_ALLOWED_HERE,
+          "disk '%s' is replicated to pool %s, where it would be lost together with its replica"
+              .formatted(found.address(), pool),
+          "Choose another pool, or end that replication first: varve replica forget %s %s"
+              .formatted(subject, pool));
+    }
   }
 
   private void noteSchedule(PoolDirectory from, Set<String> notes) {
@@ -145,21 +223,22 @@ final class DiskMoves {
     }
   }
 
-  private void requirePossible(List<Relocation.Disk> disks, PoolDirectory to, Set<String> notes) {
+  private void requirePossible(List<Relocation.Disk> disks, PoolDirectory to) {
     Set<String> names = new HashSet<>();
     for (Relocation.Disk disk : disks) {
       if (!names.add(disk.to())) {
         throw MovePlan.nameTaken(to, DiskAddress.parse(disk.to()).disk(), disk.from());
-      }
-      if (disk.device() == null) {
-        notes.add("without a registered libvirt VM, look up the new file with 'varve disk path'");
       }
     }
     long bytes = disks.stream().mapToLong(Relocation.Disk::copyBytes).sum();
     FreeSpaceGuard.in(context, to.folder()).require("the move", bytes);
   }
 
-  private void moveFamily(ResolvedDisk first, PoolDirectory to, Set<UUID> wanted) {
+  private void moveFamily(
+      ResolvedDisk first,
+      PoolDirectory to,
+      Set<UUID> wanted,
+      MoveFamily.@Nullable Replicas replicas) {
     List<DiskAddress> all =
         context.read(tx -> tx.disksOfFamily(first.disk().family())).stream()
             .map(disk -> DiskAddress.disk(first.poolDir().row().name(), disk.name()))
@@ -171,15 +250,16 @@ final class DiskMoves {
             found -> {
               ResolvedDisk disk = found.getFirst();
               return operations.inPool(
-                  to, disk.disk().family(), () -> moveLocked(disk, to, wanted));
+                  to, disk.disk().family(), () -> moveLocked(disk, to, wanted, replicas));
             });
   }
 
-  private boolean moveLocked(ResolvedDisk disk, PoolDirectory to, Set<UUID> wanted)
+  private boolean moveLocked(
+      ResolvedDisk disk, PoolDirectory to, Set<UUID> wanted, MoveFamily.@Nullable Replicas replicas)
       throws IOException {
     MovePlan plan = new MovePlan(context, resolver, operations, connector, disk, to);
     plan.check(wanted, withClones);
-    operation.move(disk.poolDir(), to, disk.disk(), plan.members());
+    operation.move(disk.poolDir(), to, disk.disk(), plan.members(), replicas);
     return true;
   }
 }

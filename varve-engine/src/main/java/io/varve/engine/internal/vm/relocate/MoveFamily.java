@@ -3,18 +3,21 @@ package io.varve.engine.internal.vm.relocate;
 
 import io.varve.engine.BusyException;
 import io.varve.engine.ProblemCode;
+import io.varve.engine.catalog.CatalogTx;
 import io.varve.engine.catalog.DiskRow;
 import io.varve.engine.catalog.IntentRow;
 import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.internal.access.machine.RecordedDisk;
 import io.varve.engine.internal.access.machine.RegisteredVm;
 import io.varve.engine.internal.access.machine.VmConnector;
+import io.varve.engine.internal.access.machine.VmProtection;
 import io.varve.engine.internal.disk.integrity.ChecksumTransfer;
 import io.varve.engine.internal.store.journal.Args;
 import io.varve.engine.internal.store.journal.Intent;
 import io.varve.engine.internal.store.journal.Journal;
 import io.varve.engine.internal.store.journal.StepListOperation;
 import io.varve.engine.internal.store.journal.Steps;
+import io.varve.engine.internal.store.lifecycle.ReplicationRow;
 import io.varve.engine.internal.store.pool.Context;
 import io.varve.engine.internal.store.pool.Fence;
 import io.varve.engine.internal.store.pool.LayerFiles;
@@ -35,6 +38,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.UUID;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /// Moves a family to another pool, with the same ids (ADR 47).
@@ -42,7 +46,8 @@ import org.jspecify.annotations.Nullable;
 /// 1. The target gets the frozen layers, the VM states and a copy of each active layer.
 /// 2. Each disk switches: its VM, if it has one, and then by the deletion of its source active
 ///    layer. The first switch is the commit point.
-/// 3. The target gets the rows. The source loses its files, and then its rows.
+/// 3. The target gets the rows. The source loses its files, and then its rows. If the intent says
+///    so, the files become replicas instead; see [ReplicaConversion].
 ///
 /// Both pools have an intent, so that neither uses the family before recovery. The source's does
 /// the work, and the target's waits for it.
@@ -53,7 +58,32 @@ public final class MoveFamily extends StepListOperation<MoveFamily.Moved> {
   /// @param to the id of the target pool
   /// @param disk the first one, which listings mark as unfinished
   /// @param vm likewise
-  record Moved(UUID from, UUID to, UUID disk, @Nullable String vm, List<Member> members) {}
+  /// @param seed null unless [Replicas] stay; the other components are theirs
+  record Moved(
+      UUID from,
+      UUID to,
+      UUID disk,
+      @Nullable String vm,
+      List<Member> members,
+      @Nullable UUID seed,
+      @Nullable String replicaVm,
+      @Nullable UUID replicaVmId,
+      @Nullable List<UUID> replicaDisks,
+      @Nullable String replicaRule) {
+    @Nullable Replicas replicas() {
+      return seed == null || replicaVm == null || replicaDisks == null
+          ? null
+          : new Replicas(seed, replicaVm, replicaVmId, replicaDisks, replicaRule);
+    }
+  }
+
+  /// The replicas that stay in the source pool.
+  ///
+  /// @param seed for their IDs
+  /// @param disks those of the VM, also in other families
+  /// @param rule their schedule; null if the VM has none, and upkeep does not update them
+  record Replicas(
+      UUID seed, String vm, @Nullable UUID vmId, List<UUID> disks, @Nullable String rule) {}
 
   /// A disk of the family.
   ///
@@ -64,10 +94,13 @@ public final class MoveFamily extends StepListOperation<MoveFamily.Moved> {
       UUID layer, @Nullable String vm, @Nullable String device, @Nullable Path file) {}
 
   private final VmConnector connector;
+  private final VmProtection protection;
 
-  public MoveFamily(Context context, Journal journal, VmConnector connector) {
+  public MoveFamily(
+      Context context, Journal journal, VmConnector connector, VmProtection protection) {
     super(NAME, Moved.class, context, journal);
     this.connector = connector;
+    this.protection = protection;
   }
 
   @Override
@@ -81,10 +114,30 @@ public final class MoveFamily extends StepListOperation<MoveFamily.Moved> {
   }
 
   /// Moves it, under its lock in both pools.
-  public void move(PoolDirectory from, PoolDirectory to, DiskRow disk, List<Member> members)
+  void move(
+      PoolDirectory from,
+      PoolDirectory to,
+      DiskRow disk,
+      List<Member> members,
+      @Nullable Replicas replicas)
       throws IOException {
     String vm = members.stream().map(Member::vm).filter(Objects::nonNull).findFirst().orElse(null);
-    Moved it = new Moved(from.row().id(), to.row().id(), disk.id(), vm, members);
+    UUID source = from.row().id();
+    UUID target = to.row().id();
+    Moved it =
+        replicas == null
+            ? new Moved(source, target, disk.id(), vm, members, null, null, null, null, null)
+            : new Moved(
+                source,
+                target,
+                disk.id(),
+                vm,
+                members,
+                replicas.seed,
+                replicas.vm,
+                replicas.vmId,
+                replicas.disks,
+                replicas.rule);
     runAll(this, List.of(part(from, disk.family(), it), part(to, disk.family(), it)), _ -> {});
   }
 
@@ -159,16 +212,31 @@ public final class MoveFamily extends StepListOperation<MoveFamily.Moved> {
     }
     steps
         .step("arrive", () -> arrive(steps.poolDir(), target, rows))
-        .step("vms", () -> recordVms(rows, to))
-        .step("unlink", states::complete);
+        .step("vms", () -> recordVms(rows, to));
+    Replicas replicas = it.replicas();
+    ReplicaConversion conversion =
+        replicas == null
+            ? null
+            : new ReplicaConversion(context, steps.fence(), rows, it.to, replicas);
+    if (replicas != null) {
+      steps.step("follow", () -> follow(replicas, rows, steps.poolDir(), to));
+    }
+    steps.step("unlink", states::complete);
     for (LayerRow layer : rows.frozen()) {
-      steps.step(
-          "unlink", () -> deleteCopy(steps.fence(), steps.poolDir().file(layer), to.file(layer)));
+      if (conversion != null && conversion.keeps(layer)) {
+        steps.step("replica", () -> conversion.convert(layer));
+      } else {
+        steps.step(
+            "unlink", () -> deleteCopy(steps.fence(), steps.poolDir().file(layer), to.file(layer)));
+      }
+    }
+    if (conversion != null) {
+      steps.step("replica", conversion::createOverlays);
     }
     steps
         .step(null, () -> Directories.flush(steps.poolDir().folder()))
         .lost(rows.layers().stream().map(LayerRow::id).toList())
-        .step("commit", () -> leave(steps, it, rows))
+        .step("commit", () -> leave(steps, it, rows, conversion))
         .step(null, () -> forgetIntent(to, family));
   }
 
@@ -270,7 +338,29 @@ public final class MoveFamily extends StepListOperation<MoveFamily.Moved> {
     }
   }
 
-  private void leave(Steps steps, Moved it, FamilyRows rows) throws IOException {
+  /// Makes the source pool a destination. The VM's first disk records that the replicas are
+  /// incomplete, until a transfer has sent the VM states.
+  private void follow(Replicas replicas, FamilyRows rows, PoolDirectory from, PoolDirectory to)
+      throws IOException {
+    String destination = from.row().name();
+    if (replicas.rule != null) {
+      protection.follow(replicas.vm, destination);
+    }
+    for (DiskRow disk : rows.disks()) {
+      if (disk.id().equals(replicas.disks.getFirst())) {
+        ReplicationRow row =
+            ReplicationRow.empty(disk.id(), destination)
+                .withName(disk.name())
+                .withProblem("the replica lacks the VM's definition", null);
+        FamilyRows.only(context, to)
+            .write(tx -> ReplicationRow.ROWS.in(tx, to.row().id()).put(row));
+      }
+    }
+  }
+
+  private void leave(Steps steps, Moved it, FamilyRows rows, @Nullable ReplicaConversion conversion)
+      throws IOException {
+    Consumer<CatalogTx> replicas = conversion == null ? _ -> {} : conversion.prepareCommit();
     for (UUID disk : rows.diskIds()) {
       RenameMarkers.forget(steps.fence(), disk);
     }
@@ -278,6 +368,7 @@ public final class MoveFamily extends StepListOperation<MoveFamily.Moved> {
     FamilyRows.only(context, steps.poolDir())
         .write(tx -> {
           rows.delete(tx, it.from);
+          replicas.accept(tx);
           intents.forEach(row -> tx.deleteIntent(row.id()));
         });
   }

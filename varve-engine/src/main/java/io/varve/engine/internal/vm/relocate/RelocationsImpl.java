@@ -58,7 +58,16 @@ public record RelocationsImpl(
 
   private VmAdoption adoption(VmAdoptSpec spec) {
     return new VmAdoption(
-        context, journal, resolver, operations, connector, vmDisks, vms, mirrors, spec);
+        context,
+        journal,
+        resolver,
+        operations,
+        connector,
+        vmDisks,
+        vms,
+        mirrors,
+        moves(spec.pool(), false, spec.dryRun()),
+        spec);
   }
 
   @Override
@@ -79,34 +88,26 @@ public record RelocationsImpl(
 
   @Override
   public Relocation moveDisk(DiskAddress disk, String pool, boolean withClones, boolean dryRun) {
-    return Problems.guard(() ->
-        new DiskMoves(
-                context,
-                journal,
-                resolver,
-                operations,
-                connector,
-                vmDisks,
-                pool,
-                withClones,
-                dryRun)
-            .moveDisk(disk));
+    return Problems.guard(() -> moves(pool, withClones, dryRun).moveDisk(disk));
   }
 
   @Override
   public Relocation moveVm(String vm, String pool, boolean withClones, boolean dryRun) {
-    return Problems.guard(() ->
-        new DiskMoves(
-                context,
-                journal,
-                resolver,
-                operations,
-                connector,
-                vmDisks,
-                pool,
-                withClones,
-                dryRun)
-            .moveVm(vm));
+    return Problems.guard(() -> moves(pool, withClones, dryRun).moveVm(vm, false));
+  }
+
+  private DiskMoves moves(String pool, boolean withClones, boolean dryRun) {
+    return new DiskMoves(
+        context,
+        journal,
+        resolver,
+        operations,
+        connector,
+        vmDisks,
+        protection,
+        pool,
+        withClones,
+        dryRun);
   }
 
   /// @throws RefusedException if the pool is on external storage

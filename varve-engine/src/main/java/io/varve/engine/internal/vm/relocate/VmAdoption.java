@@ -6,6 +6,7 @@ import io.varve.engine.DiskAddress;
 import io.varve.engine.Names;
 import io.varve.engine.NotFoundException;
 import io.varve.engine.ProblemCode;
+import io.varve.engine.RefusedException;
 import io.varve.engine.VarveException;
 import io.varve.engine.Vms;
 import io.varve.engine.internal.access.guard.StartRecords;
@@ -13,6 +14,7 @@ import io.varve.engine.internal.access.job.OperationRunner;
 import io.varve.engine.internal.access.machine.RegisteredVm;
 import io.varve.engine.internal.access.machine.VmConnector;
 import io.varve.engine.internal.access.machine.VmDisks;
+import io.varve.engine.internal.access.machine.VmMembership;
 import io.varve.engine.internal.access.machine.VmSession;
 import io.varve.engine.internal.store.journal.Journal;
 import io.varve.engine.internal.store.pool.Context;
@@ -36,12 +38,14 @@ import io.varve.engine.vm.VmGoneException;
 import io.varve.engine.vm.VmIdentity;
 import java.io.IOException;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.UUID;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /// Registers a libvirt VM, adopts its disks, and takes over libvirt's records of their snapshots.
@@ -55,6 +59,7 @@ record VmAdoption(
     VmDisks vmDisks,
     Vms vms,
     MirrorDisks mirrors,
+    DiskMoves moves,
     VmAdoptSpec spec) {
 
   Relocation run() throws IOException {
@@ -69,9 +74,10 @@ record VmAdoption(
       name = name(known, identity);
     }
     if (known != null) {
+      moves.recover(poolDir);
       RelocationsImpl.requireFinished(vmDisks, name, spec.dryRun());
       if (known.isMirrored()) {
-        Relocation adopted = new MirrorAdoption(mirrors, known, spec).run();
+        Relocation adopted = adoptMirrors(known);
         if (adopted.done()) {
           new StartRecords(context, connector).publish(name);
         }
@@ -113,6 +119,44 @@ record VmAdoption(
     }
     // The VM has new overlays, so the plan is made again.
     return run();
+  }
+
+  /// Mirrors in another pool move first, once the adoption has passed its checks.
+  private Relocation adoptMirrors(RegisteredVm vm) throws IOException {
+    MirrorAdoption adoption = new MirrorAdoption(mirrors, vm, spec);
+    if (new VmMembership(context)
+        .mirrors(vm).values().stream()
+            .allMatch(mirror -> mirror.poolDir().row().name().equals(spec.pool()))) {
+      return adoption.run();
+    }
+    Relocation planned = adoption.preview();
+    Relocation moved;
+    try {
+      moved = moves.moveVm(vm.name(), true);
+    } catch (RefusedException e) {
+      throw new RefusedException(
+          e.code(),
+          "the mirrors of VM '%s' must move first (varve vm move %s --pool %s), but %s"
+              .formatted(vm.name(), vm.name(), spec.pool(), e.reason()),
+          e.cure(),
+          e);
+    }
+    Relocation adopted = spec.dryRun() ? planned : adoption.run();
+    List<Relocation.Disk> disks = new ArrayList<>();
+    for (Relocation.Disk disk : adopted.disks()) {
+      String to = spec.pool() + "/" + DiskAddress.parseDisk(disk.to()).disk();
+      Relocation.Disk mirror =
+          moved.disks().stream().filter(each -> each.to().equals(to)).findFirst().orElse(disk);
+      disks.add(
+          new Relocation.Disk(
+              disk.device(), disk.from(), to, mirror.snapshots(), mirror.copyBytes(), false));
+    }
+    return new Relocation(
+        vm.name(),
+        adopted.done(),
+        disks,
+        adopted.excluded(),
+        Stream.concat(adopted.notes().stream(), moved.notes().stream()).toList());
   }
 
   /// A dry run for a pool that would be created in the directory `parent`.
