@@ -16,6 +16,9 @@ module io.varve.engine {
       io.varve.ops,
       io.varve.server,
       io.varve.vm;
+  exports io.varve.engine.history to
+      io.varve.backup,
+      io.varve.ops;
   exports io.varve.engine.integrity to
       io.varve.cli,
       io.varve.ops,

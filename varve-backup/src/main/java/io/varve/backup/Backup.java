@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.backup;
 
+import io.varve.engine.history.Timestamps;
 import io.varve.engine.replica.ManualBackups;
 import java.time.Instant;
 import java.util.Comparator;
@@ -18,10 +19,15 @@ public record Backup(String id, Instant time, String tree, Manifest manifest) {
           .thenComparing(Backup::time)
           .thenComparing(Backup::id);
 
+  /// When its snapshot was taken; see [Timestamps#corrected].
+  public Instant taken() {
+    return Timestamps.corrected(manifest.taken(), time);
+  }
+
   /// The time that retention goes by. A scheduled backup belongs to the period of its snapshot,
   /// even if it was written later, as after a revert.
   Instant date() {
-    return manifest.scheduled() ? manifest.taken() : time;
+    return manifest.scheduled() ? taken() : time;
   }
 
   /// Like [#date()]. A backup of a restored or reverted state also belongs to the period of its
@@ -29,9 +35,8 @@ public record Backup(String id, Instant time, String tree, Manifest manifest) {
   Instant date(List<Backup> history) {
     boolean outdated =
         history.stream()
-            .anyMatch(other ->
-                ORDER.compare(other, this) < 0 && other.manifest.taken().isAfter(manifest.taken()));
-    return outdated ? manifest.taken() : date();
+            .anyMatch(other -> ORDER.compare(other, this) < 0 && other.taken().isAfter(taken()));
+    return outdated ? taken() : date();
   }
 
   /// True unless a schedule or upkeep took its snapshot.

@@ -48,14 +48,24 @@ public record BackupExpiry(Keep keep, Safeguards safeguards, ZoneId zone, boolea
   ///
   /// @param history oldest first
   public List<Backup> expired(List<Backup> history, Predicate<Backup> damaged, Instant now) {
+    List<Backup> expired =
+        new BackupDates(history, now).expired(keep, zone, (rule, some) -> past(rule, some, now));
+    expired.removeIf(each -> each.equals(history.getLast()));
+    for (Predicate<Backup> kind : neededKinds(damaged.negate())) {
+      history.reversed().stream().filter(kind).findFirst().ifPresent(expired::remove);
+    }
+    return expired;
+  }
+
+  private List<Backup> past(Keep rule, List<Backup> history, Instant now) {
     Map<Backup, Instant> dates = new HashMap<>();
     history.forEach(each -> dates.put(each, each.date(history)));
     Function<Backup, Instant> date = each -> Objects.requireNonNull(dates.get(each));
     List<Backup> expired =
         new ArrayList<>(
-            keep.past(history.reversed(), each -> each.manifest().scheduled(), date, now, zone));
+            rule.past(history.reversed(), each -> each.manifest().scheduled(), date, now, zone));
     if (!explicit) {
-      expired.removeAll(ManualBackups.kept(keep, history, Backup::isManual, date, now, zone));
+      expired.removeAll(ManualBackups.kept(rule, history, Backup::isManual, date, now, zone));
     }
     Map<Boolean, Backup> lastOfKind = new HashMap<>();
     for (int i = 1; i < history.size(); i++) {
@@ -63,16 +73,12 @@ public record BackupExpiry(Keep keep, Safeguards safeguards, ZoneId zone, boolea
       lastOfKind.put(previous.manifest().scheduled(), previous);
       if (generation(previous) < generation(history.get(i))) {
         for (Backup last : lastOfKind.values()) {
-          if (!keep.past(history.reversed(), each -> !each.equals(last), date, now, zone)
+          if (!rule.past(history.reversed(), each -> !each.equals(last), date, now, zone)
               .contains(last)) {
             expired.remove(last);
           }
         }
       }
-    }
-    expired.removeIf(each -> each.equals(history.getLast()));
-    for (Predicate<Backup> kind : neededKinds(damaged.negate())) {
-      history.reversed().stream().filter(kind).findFirst().ifPresent(expired::remove);
     }
     return expired;
   }
@@ -85,7 +91,7 @@ public record BackupExpiry(Keep keep, Safeguards safeguards, ZoneId zone, boolea
     // If no backup is good, the best that there is stays.
     List<Predicate<Backup>> kinds = new ArrayList<>(List.of(intact, whole, good));
     for (Instant time : safeguards.booted) {
-      kinds.add(good.and(each -> !each.manifest().taken().isAfter(time)));
+      kinds.add(good.and(each -> !each.taken().isAfter(time)));
     }
     for (UUID disk : safeguards.detached) {
       Predicate<Backup> hasDisk =

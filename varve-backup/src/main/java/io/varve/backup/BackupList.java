@@ -209,7 +209,7 @@ public record BackupList(List<Backup> backups, List<String> damage, int others) 
               ? "the repository has backups of different VMs or disks named '%s'".formatted(name)
               : "'%s@%s' fits several backups".formatted(name, selector),
           newest.values().stream()
-              .map(each -> "%s@%s (of %s)".formatted(name, each.shortId(), each.manifest().taken()))
+              .map(each -> "%s@%s (of %s)".formatted(name, each.shortId(), each.taken()))
               .collect(Collectors.joining(", ", "Name one of: ", ".")));
     }
     return found.getLast();

@@ -8,6 +8,7 @@ import io.varve.backup.restic.Tree;
 import io.varve.engine.NotFoundException;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.StoreException;
+import io.varve.engine.history.Timestamps;
 import io.varve.engine.replica.ReplicaDisk;
 import io.varve.engine.replica.ReplicaInventory;
 import io.varve.engine.replica.ReplicaReader;
@@ -16,6 +17,7 @@ import io.varve.engine.replica.ReplicaState;
 import io.varve.engine.replica.SnapshotChanges;
 import java.io.IOException;
 import java.io.OutputStream;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.HashMap;
@@ -59,6 +61,7 @@ final class BackupReader implements ReplicaReader {
       Manifest manifest = backup.manifest();
       ReplicaState state = manifest.state();
       for (Manifest.Disk disk : manifest.disks()) {
+        Instant created = Timestamps.corrected(disk.snapshot().created(), backup.time());
         ReplicaDisk replica =
             disks.computeIfAbsent(
                 disk.id(),
@@ -73,13 +76,14 @@ final class BackupReader implements ReplicaReader {
                         state == null ? null : manifest.source(),
                         List.of(),
                         disk.generation(),
-                        disk.snapshot().created()));
+                        created));
         if (listed.add(disk.snapshot().id())) {
-          replica.snapshots().addFirst(disk.snapshot());
+          replica.snapshots().addFirst(disk.snapshot().withCreated(created));
         }
       }
       if (state != null) {
-        states.putIfAbsent(state.id(), state);
+        states.putIfAbsent(
+            state.id(), state.withTaken(Timestamps.corrected(state.taken(), backup.taken())));
       }
     }
     return new ReplicaInventory(

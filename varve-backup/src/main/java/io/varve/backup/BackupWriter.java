@@ -62,7 +62,8 @@ final class BackupWriter {
         for (Manifest.Disk stored : backup.manifest().disks()) {
           ReplicaSnapshot same = own.get(stored.snapshot().origin());
           if (same != null
-              && same.created().equals(stored.snapshot().created())
+              && (same.created().equals(stored.snapshot().created())
+                  || !backup.taken().equals(backup.manifest().taken()))
               && same.size() == stored.snapshot().size()
               && ChunkList.fits(disk.snapshot().size(), stored.chunkSize())) {
             bases.put(disk.name(), new Earlier(backup, stored, same.id()));

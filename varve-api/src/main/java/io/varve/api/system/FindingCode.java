@@ -49,6 +49,8 @@ public enum FindingCode {
   SCHEDULE_BLOCKED(AttentionKind.SCHEDULE_FAILED),
   /// A snapshot is more than 30 minutes overdue.
   SNAPSHOT_OVERDUE(AttentionKind.SCHEDULE_FAILED),
+  /// Advice: a snapshot is dated in the future.
+  FUTURE_DATE(AttentionKind.SCHEDULE_FAILED),
   /// A layer has not been read for two scrub intervals and a day.
   SCRUB_OVERDUE(AttentionKind.SCHEDULE_FAILED),
   /// A boot test is more than a day overdue.

@@ -8,13 +8,11 @@ import java.io.ByteArrayOutputStream;
 import java.nio.charset.StandardCharsets;
 import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
-import java.util.Comparator;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.UUID;
-import java.util.function.BinaryOperator;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
@@ -45,10 +43,7 @@ public final class Namesakes {
       if (size != null
           && size <= LARGEST_DEFINITION
           && !ReplicaState.INHERITED.equals(state.vmId())) {
-        newest.merge(
-            Objects.requireNonNullElse(state.vmId(), state.vm()),
-            state,
-            BinaryOperator.maxBy(Comparator.comparing(ReplicaState::taken)));
+        newest.put(Objects.requireNonNullElse(state.vmId(), state.vm()), state);
       }
     }
     ReplicaState own = newest.remove(id == null ? name : id);

@@ -29,6 +29,11 @@ public record ReplicaSnapshot(
         id, origin, name, changed, created, size, description, automatic, formerNames);
   }
 
+  public ReplicaSnapshot withCreated(Instant changed) {
+    return new ReplicaSnapshot(
+        id, origin, name, parent, changed, size, description, automatic, formerNames);
+  }
+
   /// True for its name, for a former name, and for `#` followed by its id.
   public boolean matches(String selector) {
     return name.equals(selector) || formerNames.contains(selector) || selector.equals("#" + id);

@@ -58,6 +58,11 @@ public record ReplicaState(
     return disks.stream().anyMatch(member -> member.snapshot().equals(snapshot));
   }
 
+  public ReplicaState withTaken(Instant changed) {
+    return new ReplicaState(
+        id, vm, name, changed, asked, reached, program, disks, missingDisks, files, vmId);
+  }
+
   /// The same state for a copy of its VM, whose replicas must not pass for the original's.
   public ReplicaState inheritedBy(String copy) {
     return new ReplicaState(

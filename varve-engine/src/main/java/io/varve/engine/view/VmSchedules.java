@@ -68,6 +68,16 @@ public interface VmSchedules extends Schedules {
   /// @param disks their addresses; those that do not exist are ignored
   Expiry expiry(List<String> disks, Keep keep);
 
+  /// A snapshot with a date in the future.
+  ///
+  /// @param disk its address
+  /// @param newest no other snapshot of the disk follows it
+  /// @param needed it is held, has a clone, or is the base of a replica
+  record FutureSnapshot(String disk, String name, Instant date, boolean newest, boolean needed) {}
+
+  /// Oldest first for each disk. Replicas are left out: their snapshots are those of their sources.
+  List<FutureSnapshot> datedAfter(String pool, Instant limit);
+
   /// Like [Schedules#run], for the disks of one VM. Snapshots do not expire in this run.
   void runFor(String vm, Consumer<UpkeepEvent> events, Schedules.Hooks hooks);
 

@@ -209,7 +209,7 @@ public final class BackupHandlers {
         backup.id(),
         manifest.name(),
         manifest.snapshot(),
-        manifest.taken(),
+        backup.taken(),
         backup.time(),
         manifest.disks().stream().map(Manifest.Disk::file).toList(),
         manifest.disks().stream().mapToLong(disk -> disk.snapshot().size()).sum(),

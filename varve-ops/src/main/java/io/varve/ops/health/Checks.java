@@ -73,6 +73,7 @@ public final class Checks {
             new Check("VMs", vms::coverage),
             new Check("hooks", upkeep::hooks),
             new Check("schedules", schedules::snapshots),
+            new Check("snapshots", new FutureDateCheck(context, inventory, found)::run),
             new Check("checksums", schedules::scrubs),
             new Check("recovery", schedules::bootTests),
             new Check("repositories", destinations::repositoryRecords),

@@ -236,7 +236,10 @@ record DestinationChecks(
         .forEach(each -> byName.put(each.name(), each));
     DiskView disk = inventory.disks().get(copy.disk());
     for (SnapshotView at = disk == null ? null : byName.remove(disk.parent());
-        at != null && (base == null || at.created().isAfter(base));
+        at != null
+            && (base == null
+                || at.created().isAfter(base)
+                || (inventory.isFuture(base) && !at.created().equals(base)));
         at = byName.remove(at.parent())) {
       if (!inventory.isRecent(at.created(), REPLICA_AGE)) {
         return true;

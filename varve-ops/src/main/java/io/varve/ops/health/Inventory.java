@@ -2,6 +2,7 @@
 package io.varve.ops.health;
 
 import io.varve.engine.Varve;
+import io.varve.engine.history.Timestamps;
 import io.varve.engine.model.CopyView;
 import io.varve.engine.model.DiskView;
 import io.varve.engine.model.JobView;
@@ -48,7 +49,6 @@ public record Inventory(
     Absences absences,
     Gaps gaps) {
   /// The clocks of a cluster's hosts may differ by this much.
-  private static final Duration SKEW = Duration.ofMinutes(5);
 
   public static Inventory read(OperationContext context, List<PoolView> pools) {
     Varve varve = context.varve();
@@ -98,7 +98,7 @@ public record Inventory(
   }
 
   boolean isFuture(Instant event) {
-    return event.isAfter(time.plus(SKEW));
+    return event.isAfter(time.plus(Timestamps.SKEW));
   }
 
   /// A time in the future is no evidence of a recent event.

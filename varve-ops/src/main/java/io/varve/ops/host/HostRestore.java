@@ -21,6 +21,7 @@ import io.varve.api.recovery.RestoredHost;
 import io.varve.api.recovery.RestoredVm;
 import io.varve.engine.CancelledException;
 import io.varve.engine.ProgressListener;
+import io.varve.engine.history.Timestamps;
 import io.varve.engine.recovery.PlannedRestores;
 import io.varve.engine.recovery.Restores;
 import io.varve.engine.view.Hypervisors;
@@ -118,7 +119,7 @@ public final class HostRestore {
         plan.entries().stream()
             .filter(entry -> !entry.own() && (entry.present() != null || !entry.vm().isTooNew()))
             .map(HostRestorePlan.Entry::vm)
-            .sorted(Comparator.comparing(HostRestore::taken).reversed())
+            .sorted(Comparator.comparing(this::taken).reversed())
             .map(HostSource.Vm::settings)
             .filter(Objects::nonNull)
             .toList();
@@ -178,9 +179,12 @@ public final class HostRestore {
             .toList());
   }
 
-  private static Instant taken(HostSource.Vm vm) {
+  /// A date in the future is no evidence of a recent transfer.
+  private Instant taken(HostSource.Vm vm) {
     Restores.Point point = vm.stored().point();
-    return point == null ? Instant.MIN : point.taken();
+    return point == null || point.taken().isAfter(context.clock().instant().plus(Timestamps.SKEW))
+        ? Instant.MIN
+        : point.taken();
   }
 
   private List<String> withheld() {

@@ -4,12 +4,14 @@ package io.varve.ops.host;
 import io.varve.api.ApiException;
 import io.varve.api.recovery.RestoreHost;
 import io.varve.backup.Backup;
+import io.varve.backup.BackupDates;
 import io.varve.backup.BackupList;
 import io.varve.backup.Manifest;
 import io.varve.backup.Repository;
 import io.varve.engine.NotFoundException;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.VarveException;
+import io.varve.engine.history.Chronology;
 import io.varve.engine.recovery.Restores;
 import io.varve.engine.replica.Destination;
 import io.varve.engine.replica.ReplicaReader;
@@ -152,15 +154,7 @@ record HostSource(String name, List<Vm> vms, List<String> skipped, List<String> 
       for (UUID id :
           list.backups().stream().map(each -> each.manifest().source()).distinct().toList()) {
         List<Backup> history = list.of(id);
-        Backup backup =
-            before == null
-                ? history.getLast()
-                : history.stream()
-                    .filter(each -> !each.manifest().taken().isAfter(before))
-                    .max(
-                        Comparator.comparing((Backup each) -> each.manifest().taken())
-                            .thenComparing(Backup.ORDER))
-                    .orElse(null);
+        Backup backup = before == null ? history.getLast() : select(history, before, context);
         if (backup == null) {
           survey(repository, history.getLast(), context).forEach(each -> vms.add(Vm.tooNew(each)));
           continue;
@@ -175,6 +169,14 @@ record HostSource(String name, List<Vm> vms, List<String> skipped, List<String> 
         }
       }
     }
+  }
+
+  private static @Nullable Backup select(
+      List<Backup> history, Instant before, OperationContext context) {
+    Chronology.Choice<Backup> choice =
+        new BackupDates(history, context.clock().instant()).before(before);
+    choice.warnings(Backup::label).forEach(context::warn);
+    return choice.state();
   }
 
   private List<Restores.Stored> survey(

@@ -23,6 +23,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.UUID;
+import java.util.stream.Stream;
 
 /// Lists the VMs that have replicas in a pool.
 final class RestorableVms {
@@ -86,6 +87,8 @@ final class RestorableVms {
         location,
         location + "/" + vm + (ambiguous ? "#" + id : ""),
         disks.stream().map(ReplicaDisk::name).toList(),
-        byState.values().stream().sorted(Comparator.comparing(RestorableSnapshot::taken)).toList());
+        inventory.states().stream()
+            .flatMap(state -> Stream.ofNullable(byState.get(state.id())))
+            .toList());
   }
 }

@@ -10,6 +10,8 @@ import io.varve.api.snapshot.SnapshotMatchList;
 import io.varve.api.snapshot.SnapshotOrder;
 import io.varve.api.snapshot.SnapshotSelection;
 import io.varve.engine.Varve;
+import io.varve.engine.history.Chronology;
+import io.varve.engine.history.Timestamps;
 import io.varve.engine.model.Keep;
 import io.varve.engine.model.PointInTime;
 import io.varve.engine.model.ScheduleSubject;
@@ -115,17 +117,25 @@ final class SnapshotSearch {
     List<String> selected = new ArrayList<>();
     List<String> skipped = new ArrayList<>();
     for (List<FoundSnapshot> all : byDisk.values()) {
-      List<FoundSnapshot> past =
-          keep == null
-              ? all
-              : keep.past(all, each -> each.view().created(), Instant.MAX, ZoneId.systemDefault());
-      for (FoundSnapshot each : past) {
-        if (isOlder(each, before)) {
+      Chronology<FoundSnapshot> dates =
+          new Chronology<>(
+              all, each -> each.view().created(), context.clock().instant().plus(Timestamps.SKEW));
+      for (FoundSnapshot each : keep == null ? all : expired(keep, dates)) {
+        if (before == null || dates.latest(each).isBefore(before)) {
           (each.held() || !each.view().clones().isEmpty() ? skipped : selected).add(each.address());
         }
       }
     }
     return new SnapshotSelection(selected, skipped, forJson(before));
+  }
+
+  private static List<FoundSnapshot> expired(Keep keep, Chronology<FoundSnapshot> dates) {
+    ZoneId zone = ZoneId.systemDefault();
+    return dates.expired(
+        keep,
+        _ -> true,
+        zone,
+        some -> keep.past(some, each -> each.view().created(), Instant.MAX, zone));
   }
 
   /// Qualifies a word as a pool, a disk or a VM. It is refused if two of those have the name.

@@ -11,6 +11,7 @@ import io.varve.engine.NotFoundException;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
 import io.varve.engine.VarveException;
+import io.varve.engine.history.Descent;
 import io.varve.engine.model.CopyView;
 import io.varve.engine.model.VmView;
 import io.varve.engine.recovery.Histories;
@@ -47,6 +48,9 @@ final class Timeline {
   private final Map<UUID, Entry> byId = new HashMap<>();
   private final List<TimelineSource> sources = new ArrayList<>();
 
+  /// The ids of the entries that each place has, oldest first.
+  private final List<List<String>> sequences = new ArrayList<>();
+
   /// A state at one destination.
   record Copy(Destination from, ReplicaInventory inventory, ReplicaState state) {}
 
@@ -66,7 +70,7 @@ final class Timeline {
     this.context = context;
     this.vm = vm;
     this.histories = context.internals().restores().histories();
-    histories.local(vm).forEach(this::entry);
+    sequences.add(histories.local(vm).stream().map(state -> entry(state).id()).toList());
     if (only != null) {
       read(place(only));
     } else {
@@ -127,12 +131,14 @@ final class Timeline {
   private void read(Destination from) throws IOException {
     try (ReplicaReader reader = ReplicaLinks.read(context, from, true)) {
       ReplicaInventory inventory = reader.list();
+      List<String> sequence = new ArrayList<>();
       for (Histories.State state : histories.stored(vm, inventory)) {
-        entry(state)
-            .copies
-            .put(
-                from.toString(), new Copy(from, inventory, Objects.requireNonNull(state.stored())));
+        Entry entry = entry(state);
+        entry.copies.put(
+            from.toString(), new Copy(from, inventory, Objects.requireNonNull(state.stored())));
+        sequence.add(entry.id());
       }
+      sequences.add(sequence);
     }
     sources.add(new TimelineSource(from.toString(), null, null));
   }
@@ -155,7 +161,7 @@ final class Timeline {
         entries.stream()
             .collect(Collectors.groupingBy(each -> each.state.name(), Collectors.counting()));
     List<TimelineState> states = new ArrayList<>();
-    for (Entry each : entries) {
+    for (Entry each : Descent.merge(entries, Entry::id, sequences, entry -> entry.state.taken())) {
       String name = each.state.name();
       String selector = each.isLocal() || uses.getOrDefault(name, 0L) == 1 ? name : each.id();
       states.add(
@@ -166,7 +172,7 @@ final class Timeline {
               each.isLocal(),
               List.copyOf(each.copies.keySet())));
     }
-    states.sort(Comparator.comparing(TimelineState::taken));
+
     return new VmTimeline(vm.name(), states, sources);
   }
 

@@ -88,6 +88,19 @@ final class UpkeepRows {
                   bed -> fill(bed, 60),
                   RUN.then(UpkeepRows::free))
               .with(Trait.ADVICE),
+          row(
+                  FindingCode.FUTURE_DATE,
+                  "a snapshot with a successor",
+                  bed -> {
+                    bed.disk();
+                    bed.passHours(2400);
+                    bed.ok("snapshot create p/lab@early");
+                    bed.passHours(-2399);
+                    bed.ok("snapshot create p/lab@later");
+                  },
+                  after(bed -> bed.passHours(2400)),
+                  RUN)
+              .with(Trait.ADVICE),
           row(FindingCode.SCRUB_OVERDUE, "not run", bed -> scrub(bed, 96), RUN)
               .with(Trait.CLEARED_BY_UPKEEP),
           row(FindingCode.SCRUB_OVERDUE, "dated in the future", bed -> scrub(bed, -96), RUN)

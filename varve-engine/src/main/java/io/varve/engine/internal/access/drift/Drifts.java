@@ -32,7 +32,6 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
-import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
 import java.util.UUID;
@@ -187,15 +186,14 @@ public record Drifts(Context context, List<UUID> recorded) {
 
   /// The disk's device in its newest VM snapshot; empty if it has none.
   private String lastDevice(ResolvedDisk disk) throws IOException {
-    return new VmStates(context)
-        .all().stream()
-            .map(SavedVmState::record)
-            .sorted(Comparator.comparingLong(StateRecord::takenMillis).reversed())
-            .flatMap(state -> state.disks().stream())
-            .filter(member -> member.disk().equals(disk.disk().id()) && !member.device().isEmpty())
-            .map(StateRecord.Member::device)
-            .findFirst()
-            .orElse("");
+    VmStates states = new VmStates(context);
+    return states.oldestFirst(states.all()).reversed().stream()
+        .map(SavedVmState::record)
+        .flatMap(state -> state.disks().stream())
+        .filter(member -> member.disk().equals(disk.disk().id()) && !member.device().isEmpty())
+        .map(StateRecord.Member::device)
+        .findFirst()
+        .orElse("");
   }
 
   /// Null for damage, for an operation in progress, and for a missing file that Varve never knew.

@@ -84,7 +84,9 @@ final class ActiveLayers {
     DiskRow disk = tree.disk(only.disk());
     if (disk == null
         || disk.activeLayer().equals(only.id())
-        || excluded.contains(disk.activeLayer())) {
+        || excluded.contains(disk.activeLayer())
+        || tree.headers().chain(only.id()).stream()
+            .anyMatch(each -> each.id().equals(disk.activeLayer()))) {
       return false;
     }
     LayerRow listed = tree.row(disk.activeLayer());

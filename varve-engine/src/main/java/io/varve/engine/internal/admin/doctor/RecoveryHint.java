@@ -11,7 +11,6 @@ import io.varve.engine.view.Inspection.Removal;
 import java.nio.file.Files;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
-import java.util.Comparator;
 import java.util.Deque;
 import java.util.List;
 import java.util.Optional;
@@ -117,7 +116,7 @@ final class RecoveryHint {
     return tx.snapshots(disk.id()).stream()
         .filter(each -> each.kind() == SnapshotKind.STORAGE)
         .filter(each -> each.equals(intactBelow(disk, each.layer())))
-        .max(Comparator.comparingLong(SnapshotRow::createdMillis))
+        .reduce((_, later) -> later)
         .orElse(null);
   }
 

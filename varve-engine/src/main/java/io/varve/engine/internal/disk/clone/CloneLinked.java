@@ -4,6 +4,7 @@ package io.varve.engine.internal.disk.clone;
 import io.varve.engine.catalog.CatalogTx;
 import io.varve.engine.catalog.DiskRow;
 import io.varve.engine.catalog.LayerRow;
+import io.varve.engine.history.Timestamps;
 import io.varve.engine.internal.access.open.LayerUse;
 import io.varve.engine.internal.store.journal.Journal;
 import io.varve.engine.internal.store.journal.StepListOperation;
@@ -65,7 +66,7 @@ public final class CloneLinked extends StepListOperation<CloneLinked.Batch> {
       info = layer.info();
     }
     List<UUID> layers = names.stream().map(_ -> context.newId()).toList();
-    long when = Math.max(context.now(), base.frozenMillis() + 1);
+    long when = Timestamps.next(context.now(), base.frozenMillis());
     Batch batch = new Batch(base.id(), info.virtualSize(), names, disks, layers, when);
     run(
         poolDir,

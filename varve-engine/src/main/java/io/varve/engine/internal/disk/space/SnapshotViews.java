@@ -5,6 +5,8 @@ import io.varve.engine.DiskAddress;
 import io.varve.engine.catalog.DiskRow;
 import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.catalog.SnapshotRow;
+import io.varve.engine.history.Descent;
+import io.varve.engine.internal.store.lifecycle.RemarkRow;
 import io.varve.engine.internal.store.pool.ConcurrentReadRetry;
 import io.varve.engine.internal.store.pool.Context;
 import io.varve.engine.internal.store.pool.LayerFiles;
@@ -26,10 +28,10 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Instant;
 import java.util.ArrayList;
-import java.util.Comparator;
 import java.util.List;
 import java.util.Objects;
 import java.util.function.Supplier;
+import java.util.stream.Stream;
 
 /// Builds snapshot views, including those of snapshots whose files are unreadable.
 public record SnapshotViews(Context context, LayerSpaces spaces) {
@@ -57,9 +59,13 @@ public record SnapshotViews(Context context, LayerSpaces spaces) {
     LayerRow active = family.layer(disk.activeLayer());
     if (active != null) {
       Path file = found.poolDir().file(active);
-      views.addAll(complete ? compute(found, family, file) : computeOrWarn(found, family, file));
+      views.addAll(
+          Descent.sort(
+              complete ? compute(found, family, file) : computeOrWarn(found, family, file),
+              SnapshotView::name,
+              view -> Stream.ofNullable(view.parent()).toList(),
+              SnapshotView::created));
     }
-    views.sort(Comparator.comparing(SnapshotView::created));
     return views;
   }
 
@@ -139,7 +145,7 @@ public record SnapshotViews(Context context, LayerSpaces spaces) {
         SnapshotKind.STORAGE,
         null,
         row.automatic(),
-        Instant.ofEpochMilli(row.createdMillis()),
+        context.read(tx -> RemarkRow.dateOf(tx, disk.pool(), row)),
         layer == null ? null : family.nameSeenFrom(disk.id(), family.namedBeneath(layer.parent())),
         true,
         current != null && current.id().equals(row.id()) && disk.computeParent() == null,

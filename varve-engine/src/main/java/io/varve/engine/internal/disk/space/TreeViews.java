@@ -5,6 +5,7 @@ import io.varve.engine.catalog.DeletedRow;
 import io.varve.engine.catalog.DiskRow;
 import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.catalog.SnapshotRow;
+import io.varve.engine.internal.store.lifecycle.RemarkRow;
 import io.varve.engine.internal.store.pool.ConcurrentReadRetry;
 import io.varve.engine.internal.store.pool.Context;
 import io.varve.engine.internal.store.pool.LayerFiles;
@@ -124,7 +125,9 @@ public record TreeViews(Context context, LayerSpaces spaces, DiskViews diskViews
         active && layer.id().equals(found.disk().activeLayer()),
         name != null && name.automatic(),
         family.children(layer.id()).size(),
-        Instant.ofEpochMilli(active ? layer.createdMillis() : layer.frozenMillis()),
+        name == null
+            ? Instant.ofEpochMilli(active ? layer.createdMillis() : layer.frozenMillis())
+            : context.read(tx -> RemarkRow.dateOf(tx, layer.pool(), name)),
         file,
         read == null ? SpaceView.NONE : read.space(),
         read != null && read.written() && !active ? modified(file) : null,

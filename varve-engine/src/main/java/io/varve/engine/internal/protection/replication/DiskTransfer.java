@@ -342,7 +342,9 @@ final class DiskTransfer {
                 generation.isSuperseded() ? null : source,
                 base == null || isResized(base) ? null : base,
                 next,
-                replication.taken(disk, next),
+                history
+                    .replacementDate(next, dependencies.context().config().clock().instant())
+                    .orElseGet(() -> replication.taken(disk, next)),
                 replication.isAutomatic(disk, next),
                 description));
     copy = done.snapshot();

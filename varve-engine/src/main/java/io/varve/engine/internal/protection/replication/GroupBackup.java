@@ -43,6 +43,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Optional;
 import java.util.Set;
 import java.util.UUID;
 import java.util.stream.Stream;
@@ -97,7 +98,7 @@ record GroupBackup(
     try (ReplicaReader reader =
         LocalReader.ofBackup(
             dependencies, group.disks(), states.values().stream().distinct().toList())) {
-      source = EngineCall.withCachedRows(() -> source(reader, selection));
+      source = EngineCall.withCachedRows(() -> source(reader, selection, last));
       stored = target.store(source);
     }
     for (int i = 0; i < group.disks().size(); i++) {
@@ -176,8 +177,8 @@ record GroupBackup(
     return outcomes;
   }
 
-  private BackupTarget.Source source(ReplicaReader reader, SourceSnapshots.Selection selection)
-      throws IOException {
+  private BackupTarget.Source source(
+      ReplicaReader reader, SourceSnapshots.Selection selection, boolean last) throws IOException {
     ReplicaInventory inventory = reader.list();
     Map<UUID, BackupTarget.Disk> bySnapshot = new LinkedHashMap<>();
     Set<String> names = new HashSet<>();
@@ -189,6 +190,15 @@ record GroupBackup(
               .snapshot(view == null ? null : view.id())
               .orElseThrow(() ->
                   refusal(selection, disk.address() + " has no readable snapshot to back up"));
+      if (!last && view != null) {
+        SourceHistory history = SourceHistory.of(services, address(disk));
+        snapshot =
+            Optional.ofNullable(history.find(view.id()))
+                .flatMap(own ->
+                    history.replacementDate(own, dependencies.context().config().clock().instant()))
+                .map(snapshot::withCreated)
+                .orElse(snapshot);
+      }
       // Disks of different pools may have one name.
       String name = AutomaticNames.free(disk.disk().name(), names::contains);
       names.add(name);

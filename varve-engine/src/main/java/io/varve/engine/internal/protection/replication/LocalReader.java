@@ -8,6 +8,7 @@ import io.varve.engine.RefusedException;
 import io.varve.engine.catalog.DiskRow;
 import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.catalog.SnapshotRow;
+import io.varve.engine.history.Timestamps;
 import io.varve.engine.internal.protection.replication.source.SourceHistory;
 import io.varve.engine.internal.store.lifecycle.FormerNamesRow;
 import io.varve.engine.internal.store.lifecycle.MirrorRow;
@@ -39,11 +40,11 @@ import java.io.IOException;
 import java.io.OutputStream;
 import java.time.Instant;
 import java.util.ArrayList;
-import java.util.Comparator;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
 import java.util.UUID;
@@ -127,11 +128,10 @@ final class LocalReader implements ReplicaReader {
       return disks;
     }
     Map<UUID, StateRecord> newest = new HashMap<>();
-    new VmStates(context)
-        .all().stream()
-            .map(SavedVmState::record)
-            .sorted(Comparator.comparingLong(StateRecord::takenMillis))
-            .forEach(state -> state.disks().forEach(member -> newest.put(member.disk(), state)));
+    VmStates states = new VmStates(context);
+    states.oldestFirst(states.all()).stream()
+        .map(SavedVmState::record)
+        .forEach(state -> state.disks().forEach(member -> newest.put(member.disk(), state)));
     List<Source> all = new ArrayList<>();
     for (Source each : disks) {
       MirrorRow mirror = mirrors.get(each.found.disk().id());
@@ -244,7 +244,7 @@ final class LocalReader implements ReplicaReader {
       try (Qcow2Layer layer = LayerFiles.openToInspect(disk.found.poolDir().file(stored))) {
         UUID origin = layer.identity().map(VarveIdentity::origin).orElse(null);
         if (disk.scope != Scope.RECEIVED || origin != null) {
-          Instant created = Instant.ofEpochMilli(row.createdMillis());
+          Instant created = date(disk, row);
           RemarkRow remark = remark(disk, row.id());
           ReplicaSnapshot snapshot =
               new ReplicaSnapshot(
@@ -299,6 +299,10 @@ final class LocalReader implements ReplicaReader {
     return FormerNamesRow.of(context, disk.found.disk().pool(), owner);
   }
 
+  private Instant date(Source disk, SnapshotRow snapshot) {
+    return context.read(tx -> RemarkRow.dateOf(tx, disk.found.disk().pool(), snapshot));
+  }
+
   private RemarkRow remark(Source disk, UUID snapshot) {
     return context.read(tx -> RemarkRow.of(tx, disk.found.disk(), snapshot));
   }
@@ -319,7 +323,7 @@ final class LocalReader implements ReplicaReader {
     Instant baseCreated =
         context.read(tx -> tx.snapshots(source.found.disk().id())).stream()
             .filter(each -> each.id().equals(base))
-            .map(each -> Instant.ofEpochMilli(each.createdMillis()))
+            .map(each -> date(source, each))
             .findFirst()
             .orElse(null);
     boolean exists = listed.contains(base) || baseCreated != null;
@@ -361,23 +365,29 @@ final class LocalReader implements ReplicaReader {
       throws IOException {
     List<SavedVmState> all = vmStates.run();
     Map<UUID, SavedVmState> best = StateIntake.bySnapshot(all);
+    List<SavedVmState> wanted =
+        all.stream()
+            .filter(state ->
+                state.record().disks().stream()
+                    .anyMatch(each ->
+                        listed.containsKey(each.snapshot())
+                            && state.equals(best.get(each.snapshot()))))
+            .toList();
     List<ReplicaState> offers = new ArrayList<>();
-    for (SavedVmState state : all) {
-      if (state.record().disks().stream()
-          .anyMatch(each ->
-              listed.containsKey(each.snapshot()) && state.equals(best.get(each.snapshot())))) {
-        byId.put(state.record().id(), state);
-        offers.add(
-            StateOffers.listed(
-                state,
-                member -> {
-                  Listed snapshot = listed.get(member.snapshot());
-                  return snapshot == null
-                      ? null
-                      : new ReplicaState.Member(
-                          snapshot.disk.name, member.snapshot(), member.device());
-                }));
-      }
+    for (SavedVmState state : new VmStates(context).oldestFirst(wanted)) {
+      byId.put(state.record().id(), state);
+      ReplicaState offer =
+          StateOffers.listed(
+              state,
+              member -> {
+                Listed snapshot = listed.get(member.snapshot());
+                return snapshot == null
+                    ? null
+                    : new ReplicaState.Member(
+                        snapshot.disk.name, member.snapshot(), member.device());
+              });
+      Listed first = Objects.requireNonNull(listed.get(offer.disks().getFirst().snapshot()));
+      offers.add(offer.withTaken(Timestamps.corrected(offer.taken(), first.snapshot.created())));
     }
     return offers;
   }

@@ -6,6 +6,7 @@ import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
 import io.varve.engine.catalog.DiskRow;
 import io.varve.engine.catalog.SnapshotRow;
+import io.varve.engine.history.Timestamps;
 import io.varve.engine.internal.protection.schedule.EngineServices;
 import io.varve.engine.internal.store.lifecycle.PendingRemark;
 import io.varve.engine.internal.store.lifecycle.RemarkRow;
@@ -14,6 +15,9 @@ import io.varve.engine.internal.store.lifecycle.SourceId;
 import io.varve.engine.internal.store.pool.Context;
 import io.varve.engine.internal.store.pool.PoolDirectory;
 import java.time.Instant;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.List;
 import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 
@@ -96,16 +100,21 @@ record ReplicaPool(
     if (claimed.isAfter(now) || claimed.isBefore(Instant.EPOCH)) {
       return now;
     }
-    Instant time = claimed;
+    List<Instant> earlier = new ArrayList<>();
     for (RemarkRow row : context.read(tx -> RemarkRow.ROWS.in(tx, poolDir.row().id()).list())) {
       Instant other =
           replica != null && row.disk().equals(replica.disk().id()) ? row.mark().taken() : null;
       // A time in the future was recorded while a clock was wrong.
-      if (other != null && other.isAfter(time) && !other.isAfter(now)) {
-        time = other;
+      if (other != null && !other.isAfter(now)) {
+        earlier.add(other);
       }
     }
-    return time;
+    // A sender whose clock is behind would displace the newest snapshot with each transfer.
+    if (!earlier.isEmpty() && claimed.isBefore(Collections.min(earlier).minus(Timestamps.JUMP))) {
+      return now;
+    }
+    earlier.add(claimed);
+    return Collections.max(earlier);
   }
 
   /// Records the snapshot that the source is on, and moves the replica there.

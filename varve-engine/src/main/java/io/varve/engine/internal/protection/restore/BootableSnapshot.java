@@ -140,10 +140,12 @@ record BootableSnapshot(SavedVmState state, String name, List<Member> disks) {
           "Name a snapshot that only one of them has: varve vm verify %s/%s@SNAPSHOT"
               .formatted(pools.getFirst(), spec.vm()));
     }
+    List<SavedVmState> order =
+        new VmStates(context).oldestFirst(all.stream().map(each -> each.state).toList());
     return all.stream()
         .max(
             Comparator.comparing((BootableSnapshot each) -> context.read(each::isOnCurrentBranch))
-                .thenComparingLong(each -> each.state.record().takenMillis()))
+                .thenComparingInt(each -> order.indexOf(each.state)))
         .orElseThrow(() ->
             new NotFoundException(
                 ProblemCode.SNAPSHOT_NOT_FOUND,

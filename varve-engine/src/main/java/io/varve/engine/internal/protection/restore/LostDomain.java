@@ -9,11 +9,11 @@ import io.varve.engine.internal.store.pool.PoolDirectory;
 import io.varve.engine.internal.store.state.SavedVmState;
 import io.varve.engine.internal.store.state.StateFolder;
 import io.varve.engine.internal.store.state.StateRecord;
+import io.varve.engine.internal.store.state.VmStates;
 import io.varve.engine.recovery.Restores;
 import io.varve.engine.vm.VmFile;
 import java.io.IOException;
 import java.util.ArrayList;
-import java.util.Comparator;
 import java.util.List;
 import java.util.Objects;
 import java.util.Set;
@@ -51,9 +51,9 @@ record LostDomain(@Nullable String definition, List<VmFile> files) {
       states.addAll(StateFolder.of(context, poolDir).all());
       damage.addAll(new KnownDamage(context).all(poolDir));
     }
-    states.sort(Comparator.comparingLong(state -> -state.record().takenMillis()));
+
     UUID id = vm.id();
-    for (SavedVmState state : states) {
+    for (SavedVmState state : new VmStates(context).oldestFirst(states).reversed()) {
       if (id.equals(state.record().vmId())
           && !state.isReceived()
           && hasRestoredDevices(state, spec, point)

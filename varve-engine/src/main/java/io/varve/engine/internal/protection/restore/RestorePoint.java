@@ -120,7 +120,7 @@ record RestorePoint(
                 Comparator.comparing((ReplicaState state) ->
                         state.disks().stream()
                             .allMatch(each -> state.equals(last.getOrDefault(each.disk(), state))))
-                    .thenComparing(ReplicaState::taken))
+                    .thenComparing(vm.states()::indexOf))
             .orElse(null);
     for (ReplicaDisk disk : unreadable) {
       if (current == null || !hasLeft(disk, current)) {

@@ -115,8 +115,14 @@ public final class RestoresImpl implements Restores {
 
   @Override
   public List<Stored> survey(ReplicaReader reader, String source, @Nullable Instant before) {
-    return new SourceSurvey(reader, reader.list(), source, before)
-        .list(context.config().progress()::warning);
+    return new SourceSurvey(
+            reader,
+            reader.list(),
+            source,
+            before,
+            context.config().clock().instant(),
+            context.config().progress()::warning)
+        .list();
   }
 
   @Override

@@ -3,6 +3,7 @@ package io.varve.engine.internal.protection.restore;
 
 import io.varve.engine.CancelledException;
 import io.varve.engine.VarveException;
+import io.varve.engine.history.Chronology;
 import io.varve.engine.internal.access.machine.VmConnector;
 import io.varve.engine.internal.store.pool.Problems;
 import io.varve.engine.recovery.Restores;
@@ -26,14 +27,21 @@ import java.util.Set;
 import java.util.TreeMap;
 import java.util.UUID;
 import java.util.function.Consumer;
+import java.util.function.Function;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /// Implements [Restores#survey].
+///
+/// @param warnings receives each disk that is left out, and doubts about a selection by time
 record SourceSurvey(
-    ReplicaReader reader, ReplicaInventory inventory, String source, @Nullable Instant before) {
-  /// @param warnings receives each disk that is left out
-  List<Restores.Stored> list(Consumer<String> warnings) {
+    ReplicaReader reader,
+    ReplicaInventory inventory,
+    String source,
+    @Nullable Instant before,
+    Instant now,
+    Consumer<String> warnings) {
+  List<Restores.Stored> list() {
     Map<String, List<ReplicaDisk>> byName =
         inventory.disks().stream()
             .filter(disk -> disk.vm() != null || !isFormerDisk(disk))
@@ -50,7 +58,7 @@ record SourceSurvey(
     List<Restores.Stored> all = new ArrayList<>(found.values());
     for (ReplicaDisk disk : inventory.disks()) {
       if (disk.vm() == null && isFormerDisk(disk) && all.stream().noneMatch(vm -> has(vm, disk))) {
-        addFormerDisk(disk, all, warnings);
+        addFormerDisk(disk, all);
       }
     }
     return all;
@@ -63,8 +71,7 @@ record SourceSurvey(
   }
 
   /// A disk that was sent on its own after it had left its VM. Its name alone selects that VM.
-  private void addFormerDisk(
-      ReplicaDisk disk, List<Restores.Stored> all, Consumer<String> warnings) {
+  private void addFormerDisk(ReplicaDisk disk, List<Restores.Stored> all) {
     UUID snapshot = before == null ? disk.current() : lastUntil(disk, before);
     ReplicaVm own =
         ReplicaVm.named(inventory, disk.name()).stream()
@@ -150,26 +157,34 @@ record SourceSurvey(
   }
 
   /// The first disk's snapshot, on whichever branch the VM was at that time.
-  private static @Nullable UUID lastUntil(ReplicaVm vm, Instant time) {
+  private @Nullable UUID lastUntil(ReplicaVm vm, Instant time) {
     List<ReplicaState> states =
         vm.states().stream()
             .filter(each -> each.files().containsKey(ReplicaState.DEFINITION))
             .toList();
-    return states.isEmpty()
-        ? lastUntil(vm.disks().getFirst(), time)
-        : states.stream()
-            .filter(each -> !each.taken().isAfter(time))
-            .max(Comparator.comparing(ReplicaState::taken))
-            .map(each -> each.disks().getFirst().snapshot())
-            .orElse(null);
+    if (states.isEmpty()) {
+      return lastUntil(vm.disks().getFirst(), time);
+    }
+    ReplicaState state =
+        select(states, ReplicaState::taken, time, each -> each.vm() + "@" + each.name());
+    return state == null ? null : state.disks().getFirst().snapshot();
   }
 
-  private static @Nullable UUID lastUntil(ReplicaDisk disk, Instant time) {
-    return disk.snapshots().stream()
-        .filter(each -> !each.created().isAfter(time))
-        .max(Comparator.comparing(ReplicaSnapshot::created))
-        .map(ReplicaSnapshot::id)
-        .orElse(null);
+  private @Nullable UUID lastUntil(ReplicaDisk disk, Instant time) {
+    ReplicaSnapshot snapshot =
+        select(
+            disk.snapshots(),
+            ReplicaSnapshot::created,
+            time,
+            each -> disk.name() + "@" + each.name());
+    return snapshot == null ? null : snapshot.id();
+  }
+
+  private <T> @Nullable T select(
+      List<T> oldestFirst, Function<T, Instant> taken, Instant time, Function<T, String> label) {
+    Chronology.Choice<T> choice = Chronology.before(time, oldestFirst, taken, taken, now);
+    choice.warnings(label).forEach(warnings);
+    return choice.state();
   }
 
   private int cloneDepth(ReplicaDisk disk) {

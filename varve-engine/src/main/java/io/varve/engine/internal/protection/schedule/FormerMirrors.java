@@ -3,7 +3,6 @@ package io.varve.engine.internal.protection.schedule;
 
 import io.varve.engine.internal.store.lifecycle.ClockJumps;
 import io.varve.engine.internal.store.tree.ResolvedDisk;
-import io.varve.engine.model.Cadence;
 import io.varve.engine.model.UpkeepEvent.Kind;
 import java.io.IOException;
 import java.time.Instant;
@@ -25,8 +24,9 @@ record FormerMirrors(EngineServices services, UpkeepReporter events, Retention r
       ScheduleTarget unit, ClockJumps clock, Instant now, SnapshotPruner pruner, boolean dryRun)
       throws IOException {
     String vm = Objects.requireNonNull(unit.vm()).name();
-    Cadence every = unit.schedule().every();
-    if (unit.schedule().keep().isNone() || !Retention.jumps(clock, every).isEmpty()) {
+
+    if (unit.schedule().keep().isNone()
+        || !Retention.jumps(clock, unit.schedule().every()).isEmpty()) {
       return;
     }
     for (ResolvedDisk mirror : services.mirrors().expiring(vm)) {
@@ -44,7 +44,6 @@ record FormerMirrors(EngineServices services, UpkeepReporter events, Retention r
                   .sorted(Comparator.comparingLong(each -> each.remark().mark().sequence()))
                   .toList(),
               retention.rules(unit),
-              every,
               now);
       // A state that the VM's other disks keep, for any reason, must stay complete.
       pruner.delete(

@@ -4,6 +4,8 @@ package io.varve.engine.internal.protection.schedule;
 import io.varve.engine.catalog.CatalogTx;
 import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.catalog.SnapshotRow;
+import io.varve.engine.history.Chronology;
+import io.varve.engine.history.Descent;
 import io.varve.engine.internal.store.lifecycle.DeliveryRow;
 import io.varve.engine.internal.store.lifecycle.RemarkRow;
 import io.varve.engine.internal.store.lifecycle.ReplicationRow;
@@ -19,11 +21,11 @@ import io.varve.engine.model.Schedule;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Collection;
-import java.util.Comparator;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
 import java.util.SortedSet;
 import java.util.TreeSet;
@@ -132,12 +134,14 @@ final class Offload {
 
   /// Oldest first.
   private List<String> names() {
-    return snapshots.values().stream()
-        .flatMap(List::stream)
-        .sorted(Comparator.comparing(RetentionCandidate::taken))
-        .map(RetentionCandidate::name)
-        .distinct()
-        .toList();
+    Map<String, Instant> dates = new LinkedHashMap<>();
+    List<List<String>> sequences = new ArrayList<>();
+    for (List<RetentionCandidate> ofDisk : snapshots.values()) {
+      ofDisk.forEach(each -> dates.putIfAbsent(each.name(), each.taken()));
+      sequences.add(ofDisk.stream().map(RetentionCandidate::name).toList());
+    }
+    return Descent.merge(
+        dates.keySet(), name -> name, sequences, name -> Objects.requireNonNull(dates.get(name)));
   }
 
   /// Adds the snapshots that have left the VM. A rule that is longer than the chain would never
@@ -149,7 +153,14 @@ final class Offload {
     for (RetainedRow row : context.read(tx -> RetainedRow.of(tx, disk.disk()))) {
       if (destinations.contains(row.destination()) && names.add(row.name())) {
         // The local ones keep their order, which does not depend on the clock.
-        int at = (int) all.stream().takeWhile(each -> !each.taken().isAfter(row.taken())).count();
+        Chronology<RetentionCandidate> dates =
+            new Chronology<>(all, RetentionCandidate::taken, now);
+        int at =
+            (int)
+                all.stream()
+                    .takeWhile(
+                        each -> !dates.replacement(each).orElse(each.taken()).isAfter(row.taken()))
+                    .count();
         all.add(
             at,
             new RetentionCandidate(
@@ -171,7 +182,7 @@ final class Offload {
   private Set<String> retained(Keep rule, Collection<List<RetentionCandidate>> disks) {
     Set<String> names = new HashSet<>();
     for (List<RetentionCandidate> ofDisk : disks) {
-      Set<UUID> expendable = retention.expendable(ofDisk, List.of(rule), schedule.every(), now);
+      Set<UUID> expendable = retention.expendable(ofDisk, List.of(rule), now);
       ofDisk.stream()
           .filter(each -> !expendable.contains(each.id()))
           .forEach(each -> names.add(each.name()));

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.protection.schedule;
 
+import io.varve.engine.history.Chronology;
 import io.varve.engine.internal.store.lifecycle.ClockJumps;
 import io.varve.engine.internal.store.lifecycle.RemarkRow;
 import io.varve.engine.internal.store.pool.Context;
@@ -16,13 +17,11 @@ import java.time.Duration;
 import java.time.Instant;
 import java.time.ZoneId;
 import java.util.ArrayList;
-import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.UUID;
-import java.util.function.Predicate;
 import java.util.stream.Collectors;
 
 /// Decides which scheduled snapshots of a disk no rule keeps. It deletes nothing.
@@ -124,54 +123,45 @@ final class Retention {
   /// The ids of the snapshots that none of the rules keeps.
   ///
   /// @param all in the order in which they were taken
-  Set<UUID> expendable(List<RetentionCandidate> all, List<Keep> rules, Cadence every, Instant now) {
-    return expendable(all, rules, every, now, zone);
+  Set<UUID> expendable(List<RetentionCandidate> all, List<Keep> rules, Instant now) {
+    return expendable(all, rules, now, zone);
   }
 
   static Set<UUID> expendable(
-      List<RetentionCandidate> all, List<Keep> rules, Cadence every, Instant now, ZoneId zone) {
-    List<RetentionCandidate> present =
-        all.stream().filter(each -> !each.taken().isAfter(now)).toList();
-    Map<RetentionCandidate, Instant> ordered = ordered(present, every);
-    Set<RetentionCandidate> expendable = new HashSet<>(present);
-    // On a replica, the others are those that a transfer took.
-    Predicate<RetentionCandidate> scheduled = each -> Schedule.isSnapshotName(each.name());
+      List<RetentionCandidate> all, List<Keep> rules, Instant now, ZoneId zone) {
+    Chronology<RetentionCandidate> dates = new Chronology<>(all, RetentionCandidate::taken, now);
+    Set<RetentionCandidate> expendable = new HashSet<>(all);
     for (Keep rule : rules) {
       expendable.retainAll(
-          new HashSet<>(rule.past(present, scheduled, RetentionCandidate::taken, now, zone)));
-      expendable.retainAll(
           new HashSet<>(
-              rule.past(
-                  present,
-                  scheduled,
-                  each -> ordered.getOrDefault(each, each.taken()),
-                  Instant.MAX,
-                  zone)));
-      expendable.removeAll(
-          ManualBackups.kept(
-              rule,
-              present,
-              each -> ManualBackups.isManual(each.name()),
-              RetentionCandidate::taken,
-              now,
-              zone));
+              dates.expired(
+                  rule, Retention::isScheduled, zone, some -> past(rule, some, now, zone))));
     }
     return expendable.stream()
         .map(RetentionCandidate::id)
         .collect(Collectors.toCollection(HashSet::new));
   }
 
-  /// A snapshot that was taken while the clock was behind looks older than it is. Here it gets the
-  /// time of its predecessor plus one period.
-  private static Map<RetentionCandidate, Instant> ordered(
-      List<RetentionCandidate> all, Cadence every) {
-    Map<RetentionCandidate, Instant> times = new HashMap<>();
-    Instant time = Instant.MIN;
-    for (RetentionCandidate each : all) {
-      time = each.taken().isBefore(time) ? time.plus(period(every)) : each.taken();
-      times.put(each, time);
-    }
-    return times;
+  private static List<RetentionCandidate> past(
+      Keep rule, List<RetentionCandidate> all, Instant now, ZoneId zone) {
+    Set<RetentionCandidate> manual =
+        ManualBackups.kept(
+            rule,
+            all,
+            each -> ManualBackups.isManual(each.name()),
+            RetentionCandidate::taken,
+            now,
+            zone);
+    return rule
+        .past(all.reversed(), Retention::isScheduled, RetentionCandidate::taken, now, zone)
+        .stream()
+        .filter(each -> !manual.contains(each))
+        .toList();
+  }
+
+  /// On a replica, the others are those that a transfer took.
+  private static boolean isScheduled(RetentionCandidate snapshot) {
+    return Schedule.isSnapshotName(snapshot.name());
   }
 
   static Duration period(Cadence every) {

@@ -8,10 +8,12 @@ import io.varve.engine.NotFoundException;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.catalog.CatalogTx;
 import io.varve.engine.catalog.DeletedRow;
+import io.varve.engine.catalog.DiskRow;
 import io.varve.engine.catalog.SnapshotRow;
 import io.varve.engine.internal.access.machine.VmCatalog;
 import io.varve.engine.internal.store.lifecycle.CreatorRights;
 import io.varve.engine.internal.store.lifecycle.RemarkRow;
+import io.varve.engine.internal.store.lifecycle.ReplicaRow;
 import io.varve.engine.internal.store.lifecycle.ScheduleRow;
 import io.varve.engine.internal.store.lifecycle.ScheduleRule;
 import io.varve.engine.internal.store.pool.Context;
@@ -20,7 +22,6 @@ import io.varve.engine.internal.store.pool.Problems;
 import io.varve.engine.internal.store.row.RowTable;
 import io.varve.engine.internal.store.tree.ResolvedDisk;
 import io.varve.engine.internal.store.tree.Resolver;
-import io.varve.engine.model.Cadence;
 import io.varve.engine.model.Keep;
 import io.varve.engine.model.Schedule;
 import io.varve.engine.model.ScheduleSubject;
@@ -33,6 +34,7 @@ import io.varve.engine.view.VmSchedules;
 import java.io.IOException;
 import java.time.Duration;
 import java.time.Instant;
+import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashMap;
 import java.util.HashSet;
@@ -203,7 +205,6 @@ public final class SchedulesImpl implements VmSchedules {
               .expendable(
                   retention.managed(unit, disk),
                   List.of(schedule.keep()),
-                  schedule.every(),
                   context.config().clock().instant())
               .forEach(snapshots::add);
         }
@@ -276,8 +277,7 @@ public final class SchedulesImpl implements VmSchedules {
             RetentionCandidate.scheduled(
                 context, services, resolver.disk(DiskAddress.parse(address)));
         Set<UUID> expendable =
-            Retention.expendable(
-                all, List.of(keep), Cadence.of(keep), now, context.config().zone());
+            Retention.expendable(all, List.of(keep), now, context.config().zone());
         for (RetentionCandidate each : all) {
           stored.add(each.name());
           if (each.needed() || !expendable.contains(each.id())) {
@@ -290,6 +290,40 @@ public final class SchedulesImpl implements VmSchedules {
         stored.size(),
         stored.size() - kept.size(),
         kept.values().stream().min(Comparator.naturalOrder()).orElse(null));
+  }
+
+  @Override
+  public List<FutureSnapshot> datedAfter(String pool, Instant limit) {
+    return Problems.reading(() -> {
+      PoolDirectory poolDir = resolver.pool(pool);
+      UUID id = poolDir.row().id();
+      List<FutureSnapshot> found = new ArrayList<>();
+      for (DiskRow disk : context.read(tx -> tx.disksOfPool(id))) {
+        List<SnapshotRow> all = context.read(tx -> tx.snapshots(disk.id()));
+        Map<UUID, Instant> dates = new HashMap<>();
+        all.stream()
+            .filter(row -> row.createdMillis() > limit.toEpochMilli())
+            .forEach(row -> dates.put(row.id(), context.read(tx -> RemarkRow.dateOf(tx, id, row))));
+        dates.values().removeIf(date -> !date.isAfter(limit));
+        if (dates.isEmpty() || context.read(tx -> ReplicaRow.of(tx, disk)).isPresent()) {
+          continue;
+        }
+        ResolvedDisk resolved = new ResolvedDisk(poolDir, disk);
+        for (RetentionCandidate each : RetentionCandidate.of(context, services, resolved)) {
+          Instant date = dates.get(each.id());
+          if (date != null) {
+            found.add(
+                new FutureSnapshot(
+                    resolved.address(),
+                    each.name(),
+                    date,
+                    each.id().equals(all.getLast().id()),
+                    each.needed()));
+          }
+        }
+      }
+      return found;
+    });
   }
 
   private ScheduleAssignments assignments() {

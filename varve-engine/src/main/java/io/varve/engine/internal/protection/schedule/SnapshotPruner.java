@@ -23,7 +23,6 @@ import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Collection;
-import java.util.Comparator;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
@@ -80,7 +79,7 @@ final class SnapshotPruner {
     Duration wait = Duration.ZERO;
     for (ResolvedDisk disk : unit.disks()) {
       List<RetentionCandidate> all = new ArrayList<>(retention.managed(unit, disk));
-      Set<UUID> expendable = retention.expendable(all, rules, every, now);
+      Set<UUID> expendable = retention.expendable(all, rules, now);
       all.stream()
           .filter(each -> each.needed() || !expendable.contains(each.id()))
           .forEach(each -> kept.add(each.name()));
@@ -88,7 +87,7 @@ final class SnapshotPruner {
       for (ClockJumps.Jump jump : Retention.jumps(clock, every)) {
         // Keep the snapshots that the rules retained before the jump, until the new time is
         // trusted.
-        Set<UUID> before = retention.expendable(all, rules, every, jump.from());
+        Set<UUID> before = retention.expendable(all, rules, jump.from());
         for (RetentionCandidate each : all) {
           if (!each.taken().isAfter(jump.from())
               && expendable.contains(each.id())
@@ -98,7 +97,7 @@ final class SnapshotPruner {
           }
         }
       }
-      all.sort(Comparator.comparing(RetentionCandidate::taken));
+
       past.put(disk, all);
     }
     postponed.removeAll(kept);

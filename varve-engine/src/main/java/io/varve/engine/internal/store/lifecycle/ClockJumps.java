@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.store.lifecycle;
 
+import io.varve.engine.history.Timestamps;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -19,11 +20,9 @@ public record ClockJumps(@Nullable Instant last, List<Jump> jumps) {
   public static final Duration SHORTEST = Duration.ofHours(3);
 
   /// Longer gaps are jumps for every schedule. A daily timer stays below it.
-  public static final Duration DAILY = Duration.ofHours(36);
+  public static final Duration DAILY = Timestamps.JUMP;
 
   private static final Duration DAY = Duration.ofDays(1);
-  private static final Duration YEAR = Duration.ofDays(366);
-  private static final Duration LONGEST_WAIT = Duration.ofDays(30);
 
   /// A gap between two runs.
   ///
@@ -33,11 +32,9 @@ public record ClockJumps(@Nullable Instant last, List<Jump> jumps) {
       return Duration.between(from, to);
     }
 
-    /// The waiting time that is left for retention. In all it is a day for each 30 days of the
-    /// jump, from 1 to 30 days: the longer the gap, the less likely the host was off.
+    /// The waiting time that is left for retention.
     public Duration remaining() {
-      return Duration.ofDays(Math.clamp(length().toDays() / 30, 1, LONGEST_WAIT.toDays()))
-          .minus(waited);
+      return Timestamps.waitAfter(length()).minus(waited);
     }
   }
 
@@ -54,7 +51,7 @@ public record ClockJumps(@Nullable Instant last, List<Jump> jumps) {
       Jump next =
           now.isBefore(jump.to)
               ? new Jump(jump.from, now, Duration.ZERO)
-              : new Jump(jump.from, jump.to, jump.waited.plus(credit(gap)));
+              : new Jump(jump.from, jump.to, jump.waited.plus(Timestamps.waited(gap)));
       if (next.length().compareTo(SHORTEST) > 0 && next.remaining().isPositive()) {
         open.add(next);
       }
@@ -63,15 +60,6 @@ public record ClockJumps(@Nullable Instant last, List<Jump> jumps) {
       open.add(new Jump(last, now, Duration.ZERO));
     }
     return new ClockJumps(now, open);
-  }
-
-  /// How much of a gap counts as waiting time. A further jump must not confirm the one before, but
-  /// a weekly or monthly timer must make progress.
-  private static Duration credit(Duration gap) {
-    if (gap.isNegative() || gap.compareTo(YEAR) > 0) {
-      return Duration.ZERO;
-    }
-    return gap.compareTo(DAILY) > 0 ? DAY : gap;
   }
 
   /// True if a deadline was passed by a jump of more than a day, less than a day ago.

@@ -3,6 +3,8 @@ package io.varve.engine.internal.store.lifecycle;
 
 import io.varve.engine.catalog.CatalogTx;
 import io.varve.engine.catalog.DiskRow;
+import io.varve.engine.catalog.SnapshotRow;
+import io.varve.engine.history.Timestamps;
 import io.varve.engine.internal.store.row.FieldReader;
 import io.varve.engine.internal.store.row.RowTable;
 import io.varve.engine.internal.store.row.RowType;
@@ -113,6 +115,13 @@ public record RemarkRow(
   /// The stored row, or an empty one.
   public static RemarkRow of(CatalogTx tx, DiskRow disk, UUID snapshot) {
     return ROWS.in(tx, disk.pool()).get(snapshot).orElse(empty(snapshot, disk.id()));
+  }
+
+  /// When a snapshot was taken; see [Timestamps#corrected].
+  public static Instant dateOf(CatalogTx tx, UUID pool, SnapshotRow snapshot) {
+    return Timestamps.corrected(
+        Instant.ofEpochMilli(snapshot.createdMillis()),
+        ROWS.in(tx, pool).get(snapshot.id()).map(row -> row.mark.taken).orElse(null));
   }
 
   /// True if no user took the snapshot or has renamed it.

@@ -14,12 +14,15 @@ import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.catalog.MemberRow;
 import io.varve.engine.catalog.PoolRow;
 import io.varve.engine.catalog.SnapshotRow;
+import io.varve.engine.history.Descent;
 import io.varve.engine.internal.store.row.RawRow;
 import io.varve.engine.internal.store.row.RawRows;
 import io.varve.engine.model.DiskIo;
 import io.varve.engine.model.SnapshotKind;
+import java.time.Instant;
 import java.util.Comparator;
 import java.util.List;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.UUID;
 import org.jspecify.annotations.Nullable;
@@ -71,6 +74,8 @@ public final class Tables implements CatalogTx, RawRows {
       comparingLong(IntentRow::createdMillis).thenComparing(IntentRow::id, IDS);
   static final Comparator<JobRow> JOBS =
       comparingLong(JobRow::createdMillis).thenComparing(JobRow::id, IDS);
+
+  private static final int MAX_UNNAMED_LAYERS = 10_000;
 
   final Changes changes = new Changes();
   final Table<PoolRow> pools = new Table<>("pool", PoolRow.class, PoolRow::id, changes);
@@ -342,15 +347,56 @@ public final class Tables implements CatalogTx, RawRows {
 
   @Override
   public List<SnapshotRow> snapshots(UUID disk) {
-    return snapshotsByDisk.get(disk, SNAPSHOTS);
+    return byDescent(snapshotsByDisk.get(disk, SNAPSHOTS));
   }
 
   @Override
   public List<SnapshotRow> snapshotsOfFamily(UUID family) {
-    return disksByFamily.get(family).stream()
-        .flatMap(disk -> snapshotsByDisk.get(disk.id()).stream())
-        .sorted(SNAPSHOTS)
-        .toList();
+    return byDescent(
+        disksByFamily.get(family).stream()
+            .flatMap(disk -> snapshotsByDisk.get(disk.id()).stream())
+            .sorted(SNAPSHOTS)
+            .toList());
+  }
+
+  private List<SnapshotRow> byDescent(List<SnapshotRow> rows) {
+    return rows.size() < 2
+        ? rows
+        : Descent.sort(
+            rows,
+            SnapshotRow::id,
+            this::predecessors,
+            row -> Instant.ofEpochMilli(row.createdMillis()));
+  }
+
+  /// The id of the nearest snapshot that this one descends from, if there is one.
+  private List<UUID> predecessors(SnapshotRow row) {
+    if (row.computeParent() != null) {
+      return snapshotsByDisk.get(row.disk()).stream()
+          .filter(each -> Objects.equals(each.internalId(), row.computeParent()))
+          .map(SnapshotRow::id)
+          .toList();
+    }
+    LayerRow layer = parent(layers.get(row.layer()));
+    // Damaged metadata may contain a cycle.
+    for (int depth = 0; layer != null && depth < MAX_UNNAMED_LAYERS; depth++) {
+      SnapshotRow parent = snapshotsByLayer.first(layer.id()).orElse(null);
+      if (parent != null) {
+        // An older state that was fetched from a destination is stored beside the root's successor.
+        boolean fetched =
+            row.createdMillis() < parent.createdMillis()
+                && layer.parent() == null
+                && layersByParent.get(layer.id()).size() > 1;
+        return fetched ? List.of() : List.of(parent.id());
+      }
+      layer = parent(layer);
+    }
+    return List.of();
+  }
+
+  private @Nullable LayerRow parent(@Nullable LayerRow layer) {
+    UUID id = layer == null ? null : layer.parent();
+    return id == null ? null : layers.get(id);
   }
 
   @Override

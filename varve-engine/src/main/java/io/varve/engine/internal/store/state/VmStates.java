@@ -5,6 +5,7 @@ import io.varve.engine.catalog.CatalogTx;
 import io.varve.engine.catalog.DeletedRow;
 import io.varve.engine.catalog.DiskRow;
 import io.varve.engine.catalog.SnapshotRow;
+import io.varve.engine.history.Descent;
 import io.varve.engine.internal.store.pool.Context;
 import io.varve.engine.internal.store.pool.PoolDirectory;
 import io.varve.engine.internal.store.pool.UnknownReaders;
@@ -12,13 +13,18 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.ArrayList;
+import java.util.Collection;
+import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.UUID;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 
 /// The saved VM states of all pools. Each is stored in the pool of its VM's first disk.
 ///
@@ -52,6 +58,30 @@ public record VmStates(Context context) {
       }
     }
     return states;
+  }
+
+  /// Sorts states like the snapshots of their disks.
+  public List<SavedVmState> oldestFirst(Collection<SavedVmState> states) {
+    Map<UUID, UUID> bySnapshot = new HashMap<>();
+    Set<UUID> disks = new HashSet<>();
+    for (SavedVmState state : states) {
+      for (StateRecord.Member member : state.record().disks()) {
+        bySnapshot.put(member.snapshot(), state.record().id());
+        disks.add(member.disk());
+      }
+    }
+    List<List<UUID>> sequences = new ArrayList<>();
+    for (UUID disk : states.size() < 2 ? Set.<UUID>of() : disks) {
+      sequences.add(
+          context.read(tx -> tx.snapshots(disk)).stream()
+              .flatMap(row -> Stream.ofNullable(bySnapshot.get(row.id())))
+              .toList());
+    }
+    return Descent.merge(
+        states,
+        state -> state.record().id(),
+        sequences,
+        state -> Instant.ofEpochMilli(state.record().takenMillis()));
   }
 
   /// The state that a disk's snapshot belongs to.

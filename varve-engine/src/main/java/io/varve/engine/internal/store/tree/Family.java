@@ -10,7 +10,6 @@ import io.varve.engine.model.SnapshotKind;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Collection;
-import java.util.Comparator;
 import java.util.Deque;
 import java.util.HashMap;
 import java.util.HashSet;
@@ -37,6 +36,7 @@ public final class Family {
   private final Map<UUID, Integer> readers = new HashMap<>();
   private final Map<UUID, LayerRow> unread = new LinkedHashMap<>();
 
+  /// @param names oldest first
   private Family(
       Collection<LayerRow> layers, Collection<DiskRow> disks, Collection<SnapshotRow> names) {
     layers.forEach(layer -> this.layers.put(layer.id(), layer));
@@ -49,13 +49,7 @@ public final class Family {
       }
     }
     disks.forEach(disk -> this.disks.put(disk.id(), disk));
-    List<SnapshotRow> byTime =
-        names.stream()
-            .sorted(
-                Comparator.comparingLong(SnapshotRow::createdMillis)
-                    .thenComparing(SnapshotRow::name))
-            .toList();
-    for (SnapshotRow row : byTime) {
+    for (SnapshotRow row : names) {
       boolean layer = row.kind() == SnapshotKind.STORAGE;
       if (layer) {
         namesByLayer.put(row.layer(), row);

@@ -21,6 +21,7 @@ import io.varve.engine.internal.store.pool.PoolDirectory;
 import io.varve.engine.internal.store.state.ReturnFiles;
 import io.varve.engine.internal.store.state.SavedVmState;
 import io.varve.engine.internal.store.state.StateRecord;
+import io.varve.engine.internal.store.state.VmStates;
 import io.varve.engine.internal.store.tree.Layers;
 import io.varve.engine.internal.store.tree.OwnFiles;
 import io.varve.engine.internal.store.tree.ResolvedDisk;
@@ -43,7 +44,6 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Instant;
 import java.util.ArrayList;
-import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -352,12 +352,14 @@ record DefinitionRepair(
     for (PoolDirectory poolDir : own.stream().map(ResolvedDisk::poolDir).distinct().toList()) {
       damage.addAll(new KnownDamage(context).all(poolDir));
     }
-    return snapshots.byMember().values().stream()
-        .distinct()
-        .filter(state -> !byDevice(state, own).isEmpty() && state.missingFile() == null)
-        .filter(state -> damage.stream().noneMatch(each -> each.file().startsWith(state.folder())))
-        .sorted(Comparator.comparingLong(state -> -state.record().takenMillis()))
-        .toList();
+    List<SavedVmState> intact =
+        snapshots.byMember().values().stream()
+            .distinct()
+            .filter(state -> !byDevice(state, own).isEmpty() && state.missingFile() == null)
+            .filter(
+                state -> damage.stream().noneMatch(each -> each.file().startsWith(state.folder())))
+            .toList();
+    return new VmStates(context).oldestFirst(intact).reversed();
   }
 
   private static Map<String, ResolvedDisk> byDevice(SavedVmState state, List<ResolvedDisk> own) {

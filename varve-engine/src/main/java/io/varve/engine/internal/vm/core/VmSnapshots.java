@@ -8,6 +8,8 @@ import io.varve.engine.RefusedException;
 import io.varve.engine.catalog.DiskRow;
 import io.varve.engine.catalog.PoolRow;
 import io.varve.engine.catalog.SnapshotRow;
+import io.varve.engine.history.Descent;
+import io.varve.engine.history.Timestamps;
 import io.varve.engine.internal.disk.space.SnapshotViews;
 import io.varve.engine.internal.store.lifecycle.RemarkRow;
 import io.varve.engine.internal.store.pool.Context;
@@ -28,7 +30,6 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Instant;
 import java.util.ArrayList;
-import java.util.Comparator;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
@@ -50,7 +51,7 @@ public final class VmSnapshots {
   private final VmStates states;
 
   /// A snapshot of one disk.
-  private record Named(UUID id, String name, long when, SnapshotKind kind) {}
+  private record Named(UUID id, String name, Instant when, SnapshotKind kind) {}
 
   public VmSnapshots(Context context, SnapshotViews snapshotViews) {
     this.context = context;
@@ -82,7 +83,7 @@ public final class VmSnapshots {
       } else if (coverage != null && state != null) {
         shown.add(state);
         views.add(
-            view(state, named.name, null, memory)
+            view(state, named.name, named.when, null, memory)
                 .withKind(kind)
                 .withGroup(groupNames(coverage.disks.getFirst(), named.name))
                 .withDisks(
@@ -97,11 +98,14 @@ public final class VmSnapshots {
         existing.stream().map(byMember::get).filter(Objects::nonNull).distinct().toList()) {
       String lost = shown.contains(state) ? null : lost(state, existing);
       if (lost != null) {
-        views.add(view(state, state.record().name(), lost, 0));
+        views.add(view(state, state.record().name(), null, lost, 0));
       }
     }
-    views.sort(Comparator.comparing(VmSnapshotView::created));
-    return views;
+    return Descent.merge(
+        views,
+        VmSnapshotView::name,
+        own.stream().map(Map::keySet).toList(),
+        VmSnapshotView::created);
   }
 
   /// How a snapshot relates to the disks that the VM has now.
@@ -229,13 +233,12 @@ public final class VmSnapshots {
     Map<String, Named> named = new LinkedHashMap<>();
     if (disk.poolDir().virtual()) {
       for (SnapshotRow row : context.read(tx -> tx.snapshots(disk.disk().id()))) {
-        named.put(row.name(), new Named(row.id(), row.name(), row.createdMillis(), row.kind()));
+        Instant date = context.read(tx -> RemarkRow.dateOf(tx, disk.disk().pool(), row));
+        named.put(row.name(), new Named(row.id(), row.name(), date, row.kind()));
       }
     } else {
       for (SnapshotView view : snapshotViews.list(disk)) {
-        named.put(
-            view.name(),
-            new Named(view.id(), view.name(), view.created().toEpochMilli(), view.kind()));
+        named.put(view.name(), new Named(view.id(), view.name(), view.created(), view.kind()));
       }
     }
     return named;
@@ -307,22 +310,26 @@ public final class VmSnapshots {
   }
 
   private static VmSnapshotView plain(Named named, long memory) {
-    Instant created = Instant.ofEpochMilli(named.when);
 
     Consistency reached = memory > 0 ? Consistency.MEMORY : null;
     return new VmSnapshotView(
-        named.name, created, reached, reached, memory, List.of(), null, null, null, false);
+        named.name, named.when, reached, reached, memory, List.of(), null, null, null, false);
   }
 
+  /// @param date of its snapshot on the first disk; null if unknown
   /// @param internalMemoryBytes the size of the memory that is stored in a disk's image
   private static VmSnapshotView view(
-      SavedVmState state, String name, @Nullable String problem, long internalMemoryBytes)
+      SavedVmState state,
+      String name,
+      @Nullable Instant date,
+      @Nullable String problem,
+      long internalMemoryBytes)
       throws IOException {
     StateRecord record = state.record();
     Path memory = state.memory();
     return new VmSnapshotView(
         name,
-        Instant.ofEpochMilli(record.takenMillis()),
+        Timestamps.corrected(Instant.ofEpochMilli(record.takenMillis()), date),
         record.asked(),
         record.reached(),
         memory == null ? internalMemoryBytes : allocated(memory),
@@ -388,7 +395,12 @@ public final class VmSnapshots {
       }
     }
     return Optional.of(
-        view(state.get(), record.name(), null, memoryInside(disks, record.name(), snapshot.kind()))
+        view(
+                state.get(),
+                record.name(),
+                snapshot.created(),
+                null,
+                memoryInside(disks, record.name(), snapshot.kind()))
             .withKind(snapshot.kind())
             .withGroup(groupNames(owner, snapshot.name())));
   }

@@ -6,6 +6,7 @@ import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
 import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.catalog.SnapshotRow;
+import io.varve.engine.history.Timestamps;
 import io.varve.engine.internal.access.drift.Drift;
 import io.varve.engine.internal.access.drift.LayerHeaders;
 import io.varve.engine.internal.access.machine.VmSession;
@@ -398,7 +399,7 @@ final class DiskIntake implements Closeable {
   private long after(@Nullable UUID parent, long time) {
     return parent == null
         ? time
-        : Math.max(time, context.read(tx -> Layers.require(tx, parent)).frozenMillis() + 1);
+        : Timestamps.next(time, context.read(tx -> Layers.require(tx, parent)).frozenMillis());
   }
 
   private VarveIdentity identity(UUID layer, @Nullable UUID parent, long when) {
@@ -420,7 +421,7 @@ final class DiskIntake implements Closeable {
     long when =
         after(
             parent,
-            Math.max(context.now(), Layers.active(context, disk.disk()).createdMillis() + 1));
+            Timestamps.next(context.now(), Layers.active(context, disk.disk()).createdMillis()));
     UUID next = context.newId();
     SourceImage content = survey.isRunning() ? Objects.requireNonNull(top().base()) : top();
     writer.stage(

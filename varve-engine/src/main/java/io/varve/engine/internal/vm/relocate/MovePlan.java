@@ -41,7 +41,6 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
-import java.util.Comparator;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -294,7 +293,6 @@ final class MovePlan {
         to.row().name() + "/" + disk.name(),
         rows.snapshots().stream()
             .filter(snapshot -> snapshot.disk().equals(disk.id()))
-            .sorted(Comparator.comparingLong(SnapshotRow::createdMillis))
             .map(SnapshotRow::name)
             .toList(),
         bytes,

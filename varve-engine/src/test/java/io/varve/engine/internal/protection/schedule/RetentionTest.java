@@ -7,7 +7,6 @@ import io.varve.engine.EngineConfig;
 import io.varve.engine.catalog.MemoryCatalog;
 import io.varve.engine.internal.store.pool.Context;
 import io.varve.engine.internal.store.pool.DomainNeeds;
-import io.varve.engine.model.Cadence;
 import io.varve.engine.model.Keep;
 import java.nio.file.Path;
 import java.time.Instant;
@@ -31,7 +30,7 @@ class RetentionTest {
 
     assertThat(
             new Retention(context, null, null)
-                .expendable(all, List.of(Keep.parse("1")), Cadence.HOURLY, takenAt(102).taken()))
+                .expendable(all, List.of(Keep.parse("1")), takenAt(102).taken()))
         .containsExactly(all.getFirst().id());
   }
 }

@@ -6,6 +6,7 @@ import io.varve.engine.RefusedException;
 import io.varve.engine.catalog.CatalogTx;
 import io.varve.engine.catalog.DiskRow;
 import io.varve.engine.catalog.LayerRow;
+import io.varve.engine.history.Timestamps;
 import io.varve.engine.internal.access.guard.Definitions;
 import io.varve.engine.internal.access.open.LayerUse;
 import io.varve.engine.internal.access.open.NewImage;
@@ -111,7 +112,7 @@ public final class RevertDisk extends StepListOperation<RevertDisk.Reverted> {
     LayerRow old = context.read(tx -> tx.layer(disk.activeLayer())).orElse(null);
     long when = context.now();
     if (old != null) {
-      when = Math.max(when, old.createdMillis() + 1);
+      when = Timestamps.next(when, old.createdMillis());
       if (keepAs == null && isDestroyed(poolDir.file(old))) {
         LayerFiles.claim(poolDir.file(old)).close();
       } else {

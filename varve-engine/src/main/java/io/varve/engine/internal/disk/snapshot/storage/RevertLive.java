@@ -6,6 +6,7 @@ import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
 import io.varve.engine.catalog.DiskRow;
 import io.varve.engine.catalog.LayerRow;
+import io.varve.engine.history.Timestamps;
 import io.varve.engine.internal.access.machine.LiveDisk;
 import io.varve.engine.internal.access.machine.VmConnector;
 import io.varve.engine.internal.access.machine.VmSession;
@@ -190,7 +191,7 @@ public final class RevertLive extends StepListOperation<RevertLive.Reverted> {
         next,
         keepAs,
         keepAs == null ? null : context.newId(),
-        Math.max(context.now(), old.createdMillis() + 1),
+        Timestamps.next(context.now(), old.createdMillis()),
         group,
         session.name(),
         disk.open().device(),

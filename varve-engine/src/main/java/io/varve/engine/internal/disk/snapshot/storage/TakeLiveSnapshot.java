@@ -2,6 +2,7 @@
 package io.varve.engine.internal.disk.snapshot.storage;
 
 import io.varve.engine.catalog.LayerRow;
+import io.varve.engine.history.Timestamps;
 import io.varve.engine.internal.access.machine.GuestSwitch;
 import io.varve.engine.internal.access.machine.LiveDisk;
 import io.varve.engine.internal.access.machine.VmCatalog;
@@ -320,7 +321,7 @@ public final class TakeLiveSnapshot extends StepListOperation<TakeLiveSnapshot.T
                 context.newId(),
                 name,
                 automatic,
-                Math.max(context.now(), each.active.createdMillis() + 1),
+                Timestamps.next(context.now(), each.active.createdMillis()),
                 group(ready, each.writer),
                 each.writer.equals(ready.getFirst().writer) ? state : null,
                 each.writer.name(),

@@ -6,6 +6,7 @@ import io.varve.engine.RefusedException;
 import io.varve.engine.catalog.CatalogTx;
 import io.varve.engine.catalog.DiskRow;
 import io.varve.engine.catalog.LayerRow;
+import io.varve.engine.history.Timestamps;
 import io.varve.engine.internal.access.guard.Definitions;
 import io.varve.engine.internal.access.open.LayerUse;
 import io.varve.engine.internal.access.open.NewImage;
@@ -127,7 +128,7 @@ public final class TakeSnapshot extends StepListOperation<TakeSnapshot.Taken> {
                   context.newId(),
                   name,
                   automatic,
-                  Math.max(remark.instant().orElseGet(context::now), active.createdMillis() + 1),
+                  Timestamps.next(remark.instant().orElseGet(context::now), active.createdMillis()),
                   null,
                   remark.encode(),
                   null);

@@ -76,6 +76,8 @@ public record RetainedHistory(
 
     List<String> missing =
         retained.stream()
+            // The destination expires a snapshot that a wrong clock has dated in the future.
+            .filter(row -> row.taken().toEpochMilli() <= context.now())
             .filter(row -> !listed.containsKey(row.snapshot()) && !isKeptElsewhere(row))
             .map(RetainedRow::name)
             .sorted()

@@ -2,13 +2,17 @@
 package io.varve.engine.internal.protection.replication.source;
 
 import io.varve.engine.DiskAddress;
+import io.varve.engine.history.Chronology;
+import io.varve.engine.history.Timestamps;
 import io.varve.engine.internal.protection.schedule.EngineServices;
 import io.varve.engine.model.SnapshotView;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.UUID;
 import org.jspecify.annotations.Nullable;
@@ -50,6 +54,13 @@ public record SourceHistory(List<SnapshotView> all, @Nullable SnapshotView curre
 
   public @Nullable SnapshotView find(@Nullable UUID id) {
     return all.stream().filter(view -> view.id().equals(id)).findFirst().orElse(null);
+  }
+
+  /// The date that a destination gets for a snapshot that was taken while the clock was wrong. See
+  /// [Chronology#replacement].
+  public Optional<Instant> replacementDate(SnapshotView view, Instant now) {
+    return new Chronology<>(all, SnapshotView::created, now.plus(Timestamps.SKEW))
+        .replacement(view);
   }
 
   /// Compute snapshots are addressed by id, because QEMU allows duplicate names.
