@@ -47,7 +47,7 @@ record StoredBackups(@Nullable Keep recorded, @Nullable Keep retention, VmSchedu
       Instant oldest =
           history.stream()
               .filter(each -> !expired.contains(each))
-              .map(each -> each.manifest().taken())
+              .map(each -> each.taken())
               .min(Comparator.naturalOrder())
               .orElse(null);
       return new StoredBackups(
