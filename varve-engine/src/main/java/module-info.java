@@ -28,6 +28,7 @@ module io.varve.engine {
   exports io.varve.engine.internal.store.host to
       io.varve.server;
   exports io.varve.engine.recovery to
+      io.varve.backup,
       io.varve.cli,
       io.varve.ops,
       io.varve.server;

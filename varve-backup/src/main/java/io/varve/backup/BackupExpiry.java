@@ -2,6 +2,7 @@
 package io.varve.backup;
 
 import io.varve.engine.model.Keep;
+import io.varve.engine.recovery.BootEvidence;
 import io.varve.engine.replica.ManualBackups;
 import io.varve.engine.replica.ReplicaState;
 import java.time.Instant;
@@ -31,11 +32,10 @@ public record BackupExpiry(Keep keep, Safeguards safeguards, ZoneId zone, boolea
   /// What only the host knows about a VM.
   ///
   /// @param detached the ids of disks that have left it. The last backup of each stays
-  /// @param unbootable the names of its snapshots that have failed a boot test
-  /// @param booted when its periodic boot tests last passed. The backup that was the newest then
-  ///   stays, because the later ones are untested or have failed
-  public record Safeguards(Set<UUID> detached, Set<String> unbootable, Set<Instant> booted) {
-    public static final Safeguards NONE = new Safeguards(Set.of(), Set.of(), Set.of());
+  /// @param boots the backup that was the newest when a periodic test last passed stays, because
+  ///   the later ones are untested or have failed
+  public record Safeguards(Set<UUID> detached, BootEvidence boots) {
+    public static final Safeguards NONE = new Safeguards(Set.of(), BootEvidence.NONE);
   }
 
   private static long generation(Backup backup) {
@@ -87,10 +87,10 @@ public record BackupExpiry(Keep keep, Safeguards safeguards, ZoneId zone, boolea
   private List<Predicate<Backup>> neededKinds(Predicate<Backup> intact) {
     Predicate<Backup> whole = intact.and(BackupExpiry::hasAllDisks);
     Predicate<Backup> good =
-        whole.and(each -> !safeguards.unbootable.contains(each.manifest().snapshot()));
+        whole.and(each -> !safeguards.boots.failed().contains(each.manifest().snapshot()));
     // If no backup is good, the best that there is stays.
     List<Predicate<Backup>> kinds = new ArrayList<>(List.of(intact, whole, good));
-    for (Instant time : safeguards.booted) {
+    for (Instant time : safeguards.boots.passed()) {
       kinds.add(good.and(each -> !each.taken().isAfter(time)));
     }
     for (UUID disk : safeguards.detached) {

@@ -79,6 +79,7 @@ public final class Repository implements AutoCloseable {
   private final Inventory inventory;
   private final LossDetector losses;
   private final CheckRunner checks;
+  private final ExpiryRunner expiry;
   private final Set<Set<Id>> recordedDamage = new HashSet<>();
   private @Nullable WriteSession session;
 
@@ -119,6 +120,7 @@ public final class Repository implements AutoCloseable {
             ? null
             : new ObjectRetention(bucket, home.ledger(entry), lock, environment);
     this.checks = new CheckRunner(home, entry, connection, retention);
+    this.expiry = new ExpiryRunner(inventory, losses, checks, environment.clock);
   }
 
   /// @param repair replace a damaged `config` by the home's copy
@@ -393,8 +395,7 @@ public final class Repository implements AutoCloseable {
       requireNotArchived();
       // The user may have changed the retention during the upload.
       if (keep != null && keep.equals(rule.choose(current))) {
-        expired.addAll(
-            expire(history, new BackupExpiry(keep, rule.safeguards(), zone, rule.isExplicit())));
+        expired.addAll(expiry.afterBackup(history, keep, rule, zone));
       }
       // A measurement counts the packs of an unfinished first backup as unused.
       UnusedSpace space = home.unusedSpace(entry);
@@ -416,13 +417,7 @@ public final class Repository implements AutoCloseable {
               .formatted(source.name()));
     }
     history.removeAll(expired);
-    for (Backup each : expired) {
-      notes.add(
-          history.stream().anyMatch(kept -> kept.label().equals(each.label()))
-              ? "deleted %s, an earlier backup named %s; the newer one stays"
-                  .formatted(each.shortId(), each.label())
-              : "deleted the expired backup " + each.label());
-    }
+    expired.forEach(each -> notes.add(ExpiryRunner.describe(each, history)));
     return new Written(
         backup,
         new BackupTarget.Stored(
@@ -452,40 +447,21 @@ public final class Repository implements AutoCloseable {
   /// The failed backup displaces none. While a check has found damage, nothing is deleted.
   public List<Backup> expireWhenFull(BackupTarget.Source source, Retention rule, ZoneId zone)
       throws IOException {
-    BackupList list = list();
-    UUID id = Succession.identity(source, list);
-    List<Backup> history = list.of(id);
-    if (history.isEmpty() || home.checkProblem(entry) != null) {
-      return List.of();
-    }
-    // It refuses a source that was superseded.
-    Succession.of(source, history.getLast(), entry.name());
-    Keep keep = rule.choose(inventory.rule(id, history.getLast()));
-    // A lock may not fit. Deleting a snapshot file cannot make a prune delete too much.
-    return keep == null
-        ? List.of()
-        : expire(history, new BackupExpiry(keep, rule.safeguards(), zone, rule.isExplicit()));
+    return home.checkProblem(entry) == null
+        ? expiry.whenFull(source, list(), rule, zone)
+        : List.of();
   }
 
   /// The backups that a retention would delete now.
   ///
   /// @param history of one source, oldest first
-  public List<Backup> expired(List<Backup> history, BackupExpiry expiry) {
-    return expiry.expired(history, inventory::isIncomplete, environment.clock.instant());
+  public List<Backup> expired(List<Backup> history, BackupExpiry rule) {
+    return expiry.preview(history, rule);
   }
 
   /// The retention that the backups of a source record; null if it never had a backup.
   public Inventory.@Nullable Rule rule(UUID source, List<Backup> history) throws IOException {
     return inventory.rule(source, history.isEmpty() ? null : history.getLast());
-  }
-
-  /// Deletes the backups that the rule does not keep, and returns them.
-  private List<Backup> expire(List<Backup> history, BackupExpiry expiry) throws IOException {
-    List<Backup> expired = expired(history, expiry);
-    for (Backup each : expired) {
-      losses.delete(each);
-    }
-    return expired;
   }
 
   /// A slow backup must not become the newest if one of a later snapshot has finished meanwhile.

@@ -15,10 +15,12 @@ import io.varve.engine.model.ScheduleView;
 import io.varve.engine.recovery.Histories;
 import io.varve.engine.replica.Destination;
 import io.varve.ops.OperationContext;
+import io.varve.ops.copy.LongerRetention;
 import io.varve.ops.copy.ReplicaRetention;
 import io.varve.ops.peer.Destinations;
 import io.varve.ops.pool.SpaceHistory;
 import io.varve.ops.repository.RepositoryTarget;
+import io.varve.ops.retention.RetentionGate;
 import java.io.IOException;
 import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
@@ -90,6 +92,9 @@ record HistoryChecks(OperationContext context, Inventory inventory, Findings fou
         }
       }
       tooShort.stream().findFirst().ifPresent(there -> tooShort(schedule, there));
+      if (tooShort.isEmpty() && schedule.history().limit() != null) {
+        longer(schedule, replicas);
+      }
     }
     Map<String, Double> days = unbounded.isEmpty() ? Map.of() : SpaceHistory.daysLeft(context);
     unbounded.forEach((pool, vms) -> {
@@ -108,16 +113,55 @@ record HistoryChecks(OperationContext context, Inventory inventory, Findings fou
   private List<CopyView> localReplicas(ScheduleSubject vm) {
     return inventory.disksOf(vm.name()).stream()
         .flatMap(disk -> inventory.replicasOf(disk).stream())
-        .filter(copy ->
-            copy.following()
-                && copy.problem() == null
-                && Destinations.parse(copy.to()).isLocalPool()
-                && !found.isUnreadable(Inventory.localReplica(copy))
-                && context
-                    .internals()
-                    .replicas()
-                    .isFollowed(new Copies.Followed(vm.argument(), copy.to(), List.of())))
+        .filter(copy -> isLocalReplica(vm, copy))
         .toList();
+  }
+
+  private boolean isLocalReplica(ScheduleSubject vm, CopyView copy) {
+    return copy.problem() == null
+        && Destinations.parse(copy.to()).isLocalPool()
+        && !found.isUnreadable(Inventory.localReplica(copy))
+        && isFollowed(vm, copy);
+  }
+
+  private boolean isFollowed(ScheduleSubject vm, CopyView copy) {
+    return copy.following()
+        && context
+            .internals()
+            .replicas()
+            .isFollowed(new Copies.Followed(vm.argument(), copy.to(), List.of()));
+  }
+
+  private void longer(Schedule ofVm, ReplicaRetention replicas) throws IOException {
+    ScheduleSubject vm = ofVm.subject();
+    List<String> destinations =
+        inventory.disksOf(vm.name()).stream()
+            .flatMap(disk -> inventory.replicasOf(disk).stream())
+            .filter(copy ->
+                Destinations.parse(copy.to()).isRepository()
+                    ? isFollowed(vm, copy)
+                    : isLocalReplica(vm, copy))
+            .map(CopyView::to)
+            .distinct()
+            .toList();
+    List<LongerRetention> all = LongerRetention.of(context, ofVm, destinations, replicas);
+    if (all.isEmpty()) {
+      return;
+    }
+    Keep longest =
+        all.stream().map(LongerRetention::retention).reduce(RetentionGate::either).orElseThrow();
+    found
+        .add(
+            FindingCode.REPLICA_RETENTION,
+            vm,
+            all.stream().map(LongerRetention::describe).collect(Collectors.joining("; ")),
+            protect(vm, longest.isNone() ? RepositoryTarget.KEEP_ALL : longest.toString())
+                .to("Keep that much at all its destinations"))
+        .or(
+            protect(vm, needed(ofVm).toString())
+                .discarding("the other states there", "Apply the shorter retention"))
+        .advice()
+        .asConsequence();
   }
 
   /// The fix changes that one schedule, because `--dest-keep` would change every destination.

@@ -12,6 +12,7 @@ import io.varve.engine.model.ScheduleSubject;
 import io.varve.engine.view.Mirrors;
 import io.varve.engine.view.VmDirectory;
 import io.varve.ops.OperationContext;
+import io.varve.ops.copy.LongerRetention;
 import io.varve.ops.machine.LibvirtDomains;
 import io.varve.ops.machine.UncoveredDisks;
 import io.varve.ops.machine.VmResults;
@@ -203,7 +204,7 @@ record PolicyResolver(OperationContext context) {
     return describe(found);
   }
 
-  VmPolicy describe(Resolved found) {
+  VmPolicy describe(Resolved found) throws IOException {
     List<String> notes = new ArrayList<>();
     for (Schedule each : found.records.others()) {
       if (found.records.schedule() == null || each.subject().kind() == ScheduleSubject.Kind.DISK) {
@@ -212,6 +213,9 @@ record PolicyResolver(OperationContext context) {
       }
     }
     Schedule own = found.records.schedule();
+    if (own != null) {
+      notes.addAll(LongerRetention.notices(context, own, found.records.to()));
+    }
     if (own != null && own.group() != null) {
       // The label still names the VMs that have left the group, or were renamed.
       List<String> members =

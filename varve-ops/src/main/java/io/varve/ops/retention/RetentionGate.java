@@ -5,17 +5,14 @@ import io.varve.backup.BackupExpiry;
 import io.varve.backup.Inventory;
 import io.varve.backup.Repositories;
 import io.varve.engine.model.Keep;
-import io.varve.engine.recovery.Verifications;
+import io.varve.engine.recovery.BootEvidence;
 import io.varve.engine.replica.Destination;
 import io.varve.image.words.ShellWord;
 import io.varve.ops.OperationContext;
 import java.io.IOException;
-import java.time.Instant;
-import java.util.HashSet;
 import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
-import java.util.Set;
 import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 
@@ -114,23 +111,8 @@ public record RetentionGate(OperationContext context, String vm, boolean naming)
 
   /// What this host knows about the VM's backups in a repository, beyond their manifests.
   public BackupExpiry.Safeguards safeguards(Destination repository) {
-    Verifications tests = context.internals().verifications();
-    Set<String> unbootable = new HashSet<>();
-    for (Verifications.Result result : tests.results()) {
-      if (result.vm().equals(vm) && !result.passed()) {
-        unbootable.add(result.snapshot());
-      }
-    }
-    Set<Instant> booted = new HashSet<>();
-    for (Verifications.Schedule test : tests.schedules()) {
-      String tested = test.spec().repository();
-      if (test.spec().vm().equals(vm)
-          && (tested == null || tested.equals(repository.name()))
-          && test.passed() != null) {
-        booted.add(test.passed());
-      }
-    }
     return new BackupExpiry.Safeguards(
-        context.internals().vmDirectory().detachedDisks(vm).keySet(), unbootable, booted);
+        context.internals().vmDirectory().detachedDisks(vm).keySet(),
+        BootEvidence.of(context.internals().verifications(), vm, repository.name()));
   }
 }

@@ -60,7 +60,8 @@ public final class ProtectionComponents {
             vm.groups,
             new DefinitionEdits(context, access.connector, vm.snapshots),
             new NextStartGuard(context, access.connector),
-            new MirrorUpkeep(vm.mirrorDisks, vm.protection));
+            new MirrorUpkeep(vm.mirrorDisks, vm.protection),
+            this::verifications);
     replication =
         new ReplicationDependencies(
             context,

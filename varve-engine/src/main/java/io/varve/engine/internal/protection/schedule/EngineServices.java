@@ -16,9 +16,11 @@ import io.varve.engine.model.SnapshotView;
 import io.varve.engine.model.VmSnapshotOutcome;
 import io.varve.engine.model.VmSnapshotSpec;
 import io.varve.engine.model.VmView;
+import io.varve.engine.recovery.Verifications;
 import java.util.List;
 import java.util.Set;
 import java.util.function.Function;
+import java.util.function.Supplier;
 
 /// The services that schedules and replication are built on.
 ///
@@ -36,7 +38,8 @@ public record EngineServices(
     VmGroupsImpl groups,
     DefinitionEdits edits,
     NextStartGuard nextStart,
-    MirrorUpkeep mirrors) {
+    MirrorUpkeep mirrors,
+    Supplier<Verifications> bootTests) {
   /// Like [Snapshots#list], but fails if the disk's image is unreadable.
   @FunctionalInterface
   public interface SnapshotLister {

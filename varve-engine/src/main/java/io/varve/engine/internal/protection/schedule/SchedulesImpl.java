@@ -273,14 +273,14 @@ public final class SchedulesImpl implements VmSchedules {
     Map<String, Instant> kept = new HashMap<>();
     for (String address : disks) {
       if (resolver.idOf(address).isPresent()) {
-        List<RetentionCandidate> all =
-            RetentionCandidate.scheduled(
-                context, services, resolver.disk(DiskAddress.parse(address)));
+        ResolvedDisk disk = resolver.disk(DiskAddress.parse(address));
+        List<RetentionCandidate> all = RetentionCandidate.scheduled(context, services, disk);
+        Set<String> good = new LastGoodSnapshots(context, services).of(disk, all);
         Set<UUID> expendable =
             Retention.expendable(all, List.of(keep), now, context.config().zone());
         for (RetentionCandidate each : all) {
           stored.add(each.name());
-          if (each.needed() || !expendable.contains(each.id())) {
+          if (each.needed() || good.contains(each.name()) || !expendable.contains(each.id())) {
             kept.put(each.name(), each.taken());
           }
         }

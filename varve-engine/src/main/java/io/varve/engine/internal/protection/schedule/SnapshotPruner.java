@@ -83,6 +83,9 @@ final class SnapshotPruner {
       all.stream()
           .filter(each -> each.needed() || !expendable.contains(each.id()))
           .forEach(each -> kept.add(each.name()));
+      if (!expendable.isEmpty()) {
+        kept.addAll(new LastGoodSnapshots(context, services).of(disk, all));
+      }
       ClockJumps clock = Objects.requireNonNull(clocks.get(disk.poolDir().row().id()));
       for (ClockJumps.Jump jump : Retention.jumps(clock, every)) {
         // Keep the snapshots that the rules retained before the jump, until the new time is

@@ -143,6 +143,7 @@ class OffloadTest {
             null,
             null,
             null,
+            null,
             null);
     UpkeepReporter events =
         new UpkeepReporter(
