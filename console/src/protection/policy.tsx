@@ -20,6 +20,9 @@ const ORIGINS: Record<Schemas["SettingOrigin"], string> = {
   vm: "set for this VM",
   rule: "from the rule for all VMs",
   default: "default",
+  disk: "from its disks",
+  group: "set for its group",
+  pool: "from its pool",
 };
 
 const LABELS: Record<Setting["setting"], string> = {
@@ -70,7 +73,9 @@ export function PolicyDialog({ vm }: { vm: string }) {
     "Remove these settings of the VM",
     (policy.data?.settings ?? []).filter(
       ({ setting, origin }) =>
-        origin === "vm" && setting !== "disks" && (setting !== "keep" || policy.data?.rule),
+        (origin === "vm" || origin === "group") &&
+        setting !== "disks" &&
+        (setting !== "keep" || policy.data?.rule),
     ),
   );
   const body = { vm, unset };

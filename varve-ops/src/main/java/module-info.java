@@ -55,6 +55,8 @@ module io.varve.ops {
   exports io.varve.ops.peer to
       io.varve.cli,
       io.varve.server;
+  exports io.varve.ops.policy to
+      io.varve.cli;
   exports io.varve.ops.pool to
       io.varve.cli,
       io.varve.server;

@@ -5,9 +5,13 @@ import io.varve.api.Doc;
 
 @Doc(
     "Where a setting comes from. A change of the rule for all domains leaves those of the VM"
-        + " alone.")
+        + " and its group alone. `group` is a setting that all VMs of its group have. `pool` and"
+        + " `disk` are their schedules, or the replication of its disks under another name.")
 public enum SettingOrigin {
   VM,
   RULE,
-  DEFAULT
+  DEFAULT,
+  DISK,
+  GROUP,
+  POOL
 }

@@ -19,4 +19,6 @@ public record RestoredVm(
     @Doc("Other saved state, such as `uefi-vars`.") List<String> files,
     @Doc("How the domain differs from the stored definition.") List<DefinitionChange> changes,
     @Doc("The snapshots and files that are left out because they are damaged.") List<String> lost,
-    @Doc("With `toOriginal`: where each disk is written.") List<OriginalImage> images) {}
+    @Doc("With `toOriginal`: where each disk is written.") List<OriginalImage> images,
+    @Doc("The protection that a VM has got back, in words; null if that is unchanged.")
+        @Nullable String protection) {}

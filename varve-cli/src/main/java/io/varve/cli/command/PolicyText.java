@@ -13,6 +13,7 @@ import io.varve.cli.text.Table;
 import io.varve.cli.text.Table.Column;
 import io.varve.image.words.ShellWord;
 import io.varve.ops.Enums;
+import io.varve.ops.policy.Setting;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -106,7 +107,8 @@ final class PolicyText {
     String own =
         vm.settings().stream()
             .filter(each ->
-                each.origin() == SettingOrigin.VM && each.setting() != ProtectionSetting.DISKS)
+                (each.origin() == SettingOrigin.VM || each.origin() == SettingOrigin.GROUP)
+                    && each.setting() != ProtectionSetting.DISKS)
             .map(each -> Enums.word(each.setting()) + " " + value(each.setting(), each.values()))
             .collect(Collectors.joining("; "));
     return own.isEmpty() ? "" : ", with its own " + own;
@@ -123,16 +125,6 @@ final class PolicyText {
   }
 
   private static String value(ProtectionSetting name, List<String> values) {
-    if (!values.isEmpty()) {
-      return String.join(", ", values);
-    }
-    return switch (name) {
-      case DISKS, KEEP, TO, AWAY, PATTERN, EXCLUDE -> "none";
-      case AT -> "00:00";
-      case QUIESCE, BITMAPS, PLAIN_MIRROR -> "no";
-      case DEST_KEEP -> "unset";
-      case TEST_BOOT -> "never";
-      case TAKE_IN -> "manual";
-    };
+    return Setting.of(name).display(values);
   }
 }

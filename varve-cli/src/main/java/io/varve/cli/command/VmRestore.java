@@ -377,6 +377,9 @@ final class VmRestore extends Action {
       extras.add("TPM state");
     }
     lines.add("  with " + String.join(", ", extras));
+    if (vm.protection() != null) {
+      lines.add("  protection: " + vm.protection());
+    }
     lines.addAll(remarks(vm));
     if (!announced) {
       lines.addAll(dryRun ? VmText.plannedChanges(vm.changes()) : VmText.changes(vm.changes()));

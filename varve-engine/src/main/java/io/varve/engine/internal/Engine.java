@@ -64,7 +64,9 @@ import io.varve.engine.view.VmTemplates;
 import io.varve.engine.vm.VmRollbacks;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
+import java.util.UUID;
 
 /// The engine behind the facade. Each of its six parts wires itself; this class connects them, and
 /// gives the lower parts the few services that the higher ones implement for them.
@@ -148,6 +150,11 @@ public final class Engine implements Varve, Internals {
   @Override
   public List<String> poolNames() {
     return store.poolNames();
+  }
+
+  @Override
+  public Map<String, UUID> poolIds() {
+    return store.poolIds();
   }
 
   @Override

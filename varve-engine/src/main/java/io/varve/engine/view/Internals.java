@@ -20,7 +20,9 @@ import io.varve.engine.shared.Takeovers;
 import io.varve.engine.vm.VmRollbacks;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
+import java.util.UUID;
 
 /// The one entry to the services that only Varve's own modules may use. The services of a view have
 /// that view's listener and pools.
@@ -52,6 +54,9 @@ public interface Internals {
 
   /// The names of all pools. Reads none of them.
   List<String> poolNames();
+
+  /// The ids of all pools, by name. Reads none of them.
+  Map<String, UUID> poolIds();
 
   /// Like [io.varve.engine.Pools#list], which opens every file of every pool to count its space.
   /// Here the allocated bytes are 0.

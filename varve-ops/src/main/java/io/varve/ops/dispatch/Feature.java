@@ -16,6 +16,7 @@ import io.varve.ops.files.FileHandlers;
 import io.varve.ops.hook.HookHandlers;
 import io.varve.ops.host.HostDrill;
 import io.varve.ops.host.HostRestore;
+import io.varve.ops.host.SingleRestore;
 import io.varve.ops.job.JobHandlers;
 import io.varve.ops.metrics.MetricsCollector;
 import io.varve.ops.pool.PoolHandlers;
@@ -82,7 +83,7 @@ enum Feature {
       case POOL -> PoolHandlers.register(handlers);
       case PROTECTION -> ProtectionHandlers.register(handlers);
       case RECOVERY -> {
-        RestoreHandlers.register(handlers);
+        RestoreHandlers.register(handlers, SingleRestore::protect);
         handlers.add(RestoreOperations.RESTORE_HOST, HostRestore::run);
         handlers.add(RestoreOperations.DRILL, HostDrill::run);
         VerificationHandlers.register(handlers);

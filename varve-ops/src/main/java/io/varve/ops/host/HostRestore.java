@@ -78,7 +78,8 @@ public final class HostRestore {
     this.request = request;
     this.context = context;
     this.plan = plan;
-    this.settings = new SettingsRestore(context, request, plan.source().name());
+    this.settings =
+        new SettingsRestore(context, request, plan.source().name(), _ -> request.takeOver());
     this.pending = new PendingSettings(context.home(), plan.source().name());
     this.hypervisors = context.internals().hypervisors();
   }
@@ -139,10 +140,7 @@ public final class HostRestore {
         .ifPresent(
             old -> attempt(steps, RULE, "the rule for all domains", () -> settings.rule(old)));
     List<HostRestoreVm> vms = restoreAll();
-    for (int i = 0; i < vms.size(); i++) {
-      protect(plan.entries().get(i), vms.get(i));
-      nameFormerRecord(plan.entries().get(i), vms.get(i));
-    }
+    protectAll(vms);
     settings
         .unusable()
         .forEach((to, problem) ->
@@ -403,7 +401,26 @@ public final class HostRestore {
     return "running";
   }
 
-  private void protect(HostRestorePlan.Entry entry, HostRestoreVm result) {
+  /// The schedule of a pool must not cover a VM that is yet to get its own.
+  private void protectAll(List<HostRestoreVm> vms) {
+    Map<String, HostSettings> all = new TreeMap<>();
+    for (HostRestorePlan.Entry entry : plan.entries()) {
+      Optional.ofNullable(entry.vm().settings()).ifPresent(old -> all.put(entry.name(), old));
+    }
+    for (boolean ofPool : List.of(false, true)) {
+      for (int i = 0; i < vms.size(); i++) {
+        HostRestorePlan.Entry entry = plan.entries().get(i);
+        HostSettings old = entry.vm().settings();
+        if (ofPool == (old != null && old.poolSchedule() != null)) {
+          protect(entry, vms.get(i), all);
+          nameFormerRecord(entry, vms.get(i));
+        }
+      }
+    }
+  }
+
+  private void protect(
+      HostRestorePlan.Entry entry, HostRestoreVm result, Map<String, HostSettings> all) {
     HostSettings old = entry.vm().settings();
     String command = "varve vm protect %s --keep 7d".formatted(entry.name());
     if (result.state() == HostRestoreState.FAILED || entry.own()) {
@@ -431,7 +448,7 @@ public final class HostRestore {
           () ->
               request.dryRun()
                   ? settings.preview(old, entry.request().toOriginal())
-                  : settings.protect(entry.name(), old));
+                  : settings.protect(entry.name(), old, all));
     } else if (entry.present() == null || settings.isUnprotected(entry.name())) {
       String invalid = entry.vm().invalidSettings();
       result

@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.ops.protection;
 
-import io.varve.api.ApiException;
-import io.varve.api.protection.ProtectVm;
 import io.varve.api.protection.ProtectionPart;
 import io.varve.api.recovery.ScheduleVerification;
 import io.varve.api.recovery.Verification;
@@ -10,10 +8,10 @@ import io.varve.api.recovery.VerifyVm;
 import io.varve.engine.model.Cadence;
 import io.varve.engine.recovery.Verifications;
 import io.varve.ops.OperationContext;
+import io.varve.ops.policy.Setting;
 import io.varve.ops.recovery.VerificationHandlers;
 import java.io.IOException;
 import java.util.List;
-import java.util.Objects;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
@@ -21,41 +19,32 @@ import org.jspecify.annotations.Nullable;
 ///
 /// @param inUpkeep only store the schedule, because the running upkeep runs the test
 record BootTestSteps(
-    OperationContext context, ProtectionPlan plan, ProtectVm request, boolean inUpkeep) {
+    OperationContext context, ProtectionPlan plan, PolicyChange change, boolean inUpkeep) {
   /// @param excluded the devices that the VM's snapshots lack on purpose
   void add(Verifications.@Nullable Schedule before, List<String> excluded) {
-    String every = request.testBoot();
-    if (RequestSettings.NEVER.equals(every)) {
+    Cadence cadence = change.after.get(Setting.TEST_BOOT).orElse(null);
+    if (cadence == null) {
       if (before != null) {
         ProtectionEnd.endBootTests(plan, context);
       }
       return;
     }
-    boolean requested = every != null || request.pattern() != null;
-    if (every == null && before == null) {
-      if (requested) {
-        throw ApiException.usage("`pattern` needs `testBoot`", "write: `testBoot` 1w");
-      }
-      return;
-    }
 
     Verifications.Spec old = before == null ? null : before.spec();
-    List<String> earlier =
-        old == null || Exclusions.of(request.exclude()).replace() ? List.of() : old.exclude();
+    List<String> earlier = old == null || change.exclusions().replace() ? List.of() : old.exclude();
     List<String> exclude = Stream.concat(earlier.stream(), excluded.stream()).distinct().toList();
-    Cadence cadence = every == null ? Objects.requireNonNull(before).every() : Cadence.parse(every);
-    String pattern = request.pattern() != null || old == null ? request.pattern() : old.pattern();
+    String pattern = change.after.get(Setting.PATTERN);
     ScheduleVerification schedule =
         new ScheduleVerification(
             plan.vm(),
             null,
             cadence.toString(),
-            "".equals(pattern) ? null : pattern,
+            pattern.isEmpty() ? null : pattern,
             old == null ? null : old.timeout().toSeconds() + "s",
             old == null ? null : old.libvirt(),
             exclude,
             null);
-    if (requested) {
+    if (change.touches(Setting.TEST_BOOT) || change.touches(Setting.PATTERN)) {
       plan.attempt(
           ProtectionPart.BOOT_TEST,
           "boot the newest snapshot now, and every " + cadence.words(),

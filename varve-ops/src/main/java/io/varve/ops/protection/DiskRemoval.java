@@ -11,6 +11,7 @@ import io.varve.engine.view.VmDirectory;
 import io.varve.ops.Addresses;
 import io.varve.ops.OperationContext;
 import io.varve.ops.machine.VmResults;
+import io.varve.ops.policy.ProtectionRecords;
 import io.varve.ops.snapshot.Remarks;
 import java.io.IOException;
 import java.time.ZoneId;
@@ -36,7 +37,7 @@ final class DiskRemoval {
     VmDirectory directory = context.internals().vmDirectory();
     // A VM that is off stays recorded with them until its next snapshot.
     Set<String> gone = new TreeSet<>(directory.detachedDisks(vm).values());
-    ProtectionRecords records = ProtectionRecords.of(context.varve(), vm);
+    ProtectionRecords records = ProtectionRecords.of(context, vm);
     gone.addAll(records.disks());
     VmResults.disksInPools(view).forEach(gone::remove);
 
@@ -70,8 +71,8 @@ final class DiskRemoval {
               plan,
               VmResults.pools(view),
               VmResults.disksInPools(view).size(),
-              ProtectionRecords.of(context.varve(), plan.vm()).history().away())
-          .add(List.of(), records.to());
+              records.history().away())
+          .add(records.to(), records.to());
     }
     return plan;
   }

@@ -7,6 +7,8 @@ import io.varve.api.protection.ProtectionPart;
 import io.varve.engine.model.VmView;
 import io.varve.ops.OperationContext;
 import io.varve.ops.machine.UncoveredDisks;
+import io.varve.ops.policy.RequestSettings;
+import io.varve.ops.policy.Setting;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.stream.Stream;
@@ -19,8 +21,12 @@ import org.jspecify.annotations.Nullable;
 record Exclusions(List<String> devices, boolean replace) {
   static Exclusions of(List<String> words) {
     return new Exclusions(
-        words.stream().filter(word -> !word.equals(RequestSettings.NONE)).distinct().toList(),
-        words.contains(RequestSettings.NONE));
+        words.stream().filter(word -> !word.equals(Setting.NONE)).distinct().toList(),
+        words.contains(Setting.NONE));
+  }
+
+  boolean isEmpty() {
+    return devices.isEmpty() && !replace;
   }
 
   /// All devices that are left out afterwards, for a VM whose disks are in pools.
@@ -37,7 +43,7 @@ record Exclusions(List<String> devices, boolean replace) {
 
   /// Adds the step that stores them.
   void add(OperationContext context, ProtectionPlan plan) {
-    if (devices.isEmpty() && !replace) {
+    if (isEmpty()) {
       return;
     }
     String text =

@@ -15,6 +15,9 @@ import io.varve.engine.shared.SharedPools;
 import io.varve.engine.view.Internals;
 import io.varve.ops.OperationContext;
 import io.varve.ops.Problems;
+import io.varve.ops.json.ApiJson;
+import io.varve.ops.policy.PolicyResolver;
+import io.varve.ops.policy.ProtectionRecords;
 import io.varve.ops.vm.VmLists;
 import java.io.IOException;
 import java.util.ArrayList;
@@ -24,6 +27,7 @@ import java.util.Objects;
 import java.util.Set;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
+import tools.jackson.databind.node.ObjectNode;
 
 /// Protects several VMs with the same settings, and gives their schedules one group.
 final class GroupPolicy {
@@ -113,20 +117,8 @@ final class GroupPolicy {
   }
 
   private static ProtectVm requestOf(String vm, ProtectVmGroup group, boolean dryRun) {
-    return ProtectVm.of(vm)
-        .keep(group.keep())
-        .to(group.to())
-        .destKeep(group.destKeep())
-        .away(group.away())
-        .testBoot(group.testBoot())
-        .pattern(group.pattern())
-        .pool(group.pool())
-        .takeIn(group.takeIn())
-        .at(group.at())
-        .quiesce(group.quiesce())
-        .unset(group.unset())
-        .dryRun(dryRun)
-        .build();
+    ObjectNode fields = ((ObjectNode) ApiJson.tree(group)).put("vm", vm).put("dryRun", dryRun);
+    return ApiJson.mapper().treeToValue(fields.without("vms"), ProtectVm.class);
   }
 
   private static void requireMember(String given, ProtectionReport plan, OperationContext context)
@@ -151,7 +143,7 @@ final class GroupPolicy {
   }
 
   private void join(String vm) {
-    Schedule schedule = ProtectionRecords.of(context.varve(), vm).schedule();
+    Schedule schedule = ProtectionRecords.of(context, vm).schedule();
     if (schedule == null) {
       throw ProtectionPlan.failure("it has no schedule of its own", "Add --keep.");
     }

@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.ops.protection;
 
-import io.varve.api.ApiException;
-import io.varve.api.protection.ProtectVm;
 import io.varve.api.protection.ProtectionPart;
 import io.varve.engine.model.AwayLimits;
 import io.varve.engine.model.HistoryPolicy;
@@ -14,7 +12,7 @@ import io.varve.ops.copy.LocalDrive;
 import io.varve.ops.copy.ReplicaRetention;
 import io.varve.ops.copy.ReplicaSchedules;
 import io.varve.ops.peer.Destinations;
-import io.varve.ops.repository.RepositoryTarget;
+import io.varve.ops.policy.ProtectionRecords;
 import io.varve.ops.retention.RetentionGate;
 import java.io.IOException;
 import java.util.List;
@@ -25,9 +23,6 @@ import org.jspecify.annotations.Nullable;
 
 /// Checks and plans how a VM's history is divided between its chain and its destinations.
 final class HistorySteps {
-  static final String UNSET = "unset";
-  private static final String SYNTAX = "write: `destKeep` 24h,30d,12mo, or all, or unset";
-
   private final OperationContext context;
   private final RetentionGate gate;
   private final ProtectionPlan plan;
@@ -57,17 +52,11 @@ final class HistorySteps {
   /// @param shortenedTo the number of snapshots that the VM keeps; null if its rule fits
   record Division(HistoryPolicy policy, @Nullable Long shortenedTo) {}
 
-  /// @param requested see [ProtectVm#destKeep]
-  Division divide(Keep keep, @Nullable String requested, HistoryPolicy before, LayerBudget budget)
-      throws IOException {
-    Keep destKeep = requested == null ? before.destKeep() : parse(requested);
+  /// @param destKeep see [HistoryPolicy#destKeep]
+  Division divide(Keep keep, @Nullable Keep destKeep, LayerBudget budget) throws IOException {
     // A destination that is away holds the base of its next transfer beyond the retention.
     long bases = destinations.stream().filter(to -> away.of(to).isPresent()).count();
     boolean tooLong = keep.count() + bases > budget.snapshots();
-    if (destinations.isEmpty() && requested != null && destKeep != null) {
-      throw ApiException.usage(
-          "`destKeep` needs a destination", "add: `to` POOL, HOST:POOL or repo::NAME");
-    }
     if (tooLong && (destinations.isEmpty() || budget.whileOffloading() < 1)) {
       throw budget.refusal(keep);
     }
@@ -92,24 +81,6 @@ final class HistorySteps {
       }
     }
     return new Division(policy, fitting);
-  }
-
-  static @Nullable Keep parse(String text) {
-    if (text.equals(UNSET)) {
-      return null;
-    }
-    if (text.equals(RepositoryTarget.KEEP_ALL)) {
-      return Keep.NONE;
-    }
-    try {
-      Keep keep = Keep.parse(text);
-      if (keep.isNone()) {
-        throw ApiException.usage("`destKeep` must keep at least one snapshot", SYNTAX);
-      }
-      return keep;
-    } catch (IllegalArgumentException e) {
-      throw ApiException.usage("`destKeep`: " + e.getMessage(), SYNTAX);
-    }
   }
 
   private boolean isAway(Destination to) {

@@ -3,19 +3,16 @@ package io.varve.ops.protection;
 
 import io.varve.api.ApiException;
 import io.varve.api.protection.ProtectHost;
-import io.varve.api.protection.ProtectVm;
-import io.varve.api.protection.ProtectionSetting;
 import io.varve.api.protection.SettingOrigin;
-import io.varve.api.schedule.SetSchedule;
 import io.varve.engine.model.PoolKind;
-import io.varve.engine.model.ScheduleSubject;
 import io.varve.ops.OperationContext;
+import io.varve.ops.policy.HostRules;
+import io.varve.ops.policy.Policy;
+import io.varve.ops.policy.RequestSettings;
+import io.varve.ops.policy.Setting;
 import io.varve.ops.relocate.RelocateHandlers;
-import io.varve.ops.schedule.ScheduleHandlers;
 import java.io.IOException;
-import java.util.EnumSet;
 import java.util.List;
-import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
 
@@ -26,61 +23,39 @@ final class HostRuleEdit {
   private HostRuleEdit() {}
 
   /// The rule after a request.
-  static ProtectHost merge(ProtectHost given, HostRules store, OperationContext context)
+  static ProtectHost merge(ProtectHost request, HostRules store, OperationContext context)
       throws IOException {
-    Set<ProtectionSetting> removable = EnumSet.copyOf(Policy.INHERITABLE);
-    removable.remove(ProtectionSetting.KEEP);
-    Set<ProtectionSetting> unset = RequestSettings.named(given.unset(), removable, EXCEPT);
-    Map<ProtectionSetting, List<String>> changed =
-        RequestSettings.of(RequestSettings.asRequest(given));
-    RequestSettings.requireDisjoint(changed.keySet(), unset);
-
-    ProtectHost stored = store.rule().orElse(given);
-    Policy policy = RequestSettings.of(stored);
-    for (ProtectionSetting name : Policy.INHERITABLE) {
-      if (unset.contains(name) || changed.containsKey(name)) {
-        policy = policy.with(name, changed.getOrDefault(name, List.of()), SettingOrigin.RULE);
+    Policy given = RequestSettings.given(request, SettingOrigin.RULE);
+    List<Setting<?>> removable =
+        Setting.INHERITABLE.stream().filter(each -> each != Setting.KEEP).toList();
+    Set<Setting<?>> unset = RequestSettings.unset(request.unset(), removable, EXCEPT, given);
+    ProtectHost stored = store.rule().orElse(request);
+    // A rule has its settings for mirrors whether or not a VM uses them.
+    Policy policy =
+        RequestSettings.of(stored).with(Setting.DISKS, Setting.Disks.IN_PLACE, SettingOrigin.RULE);
+    for (Setting<?> setting : Setting.INHERITABLE) {
+      if (unset.contains(setting) || given.isSet(setting)) {
+        policy = policy.from(given, setting);
       }
     }
-    // A stored setting ends with the one that it depends on. One that is given is refused later.
-    ProtectVm.Builder merged = ProtectVm.of("");
-    for (ProtectionSetting name : Policy.INHERITABLE) {
-      boolean obsolete =
-          Set.of(
-                      ProtectionSetting.AT,
-                      ProtectionSetting.DEST_KEEP,
-                      ProtectionSetting.AWAY,
-                      ProtectionSetting.PATTERN)
-                  .contains(name)
-              && !policy.applies(name)
-              && !changed.containsKey(name);
-      if (!obsolete && !policy.values(name).isEmpty()) {
-        RequestSettings.set(merged, name, policy.values(name));
-      }
+    if (policy.isDefault(Setting.KEEP)) {
+      throw ApiException.usage(
+          "`keep` must say which snapshots to keep",
+          "write: `keep` 7d for a week of daily snapshots");
     }
-    ProtectVm settings = merged.build();
-    RequestSettings.requireDestinations(RequestSettings.away(given.away()), settings.to());
+    RequestSettings.requireEffect(given, policy);
     List<String> except =
-        given.except().isEmpty() && !given.unset().contains(EXCEPT)
+        request.except().isEmpty() && !request.unset().contains(EXCEPT)
             ? stored.except()
-            : given.except();
-    return ProtectHost.of()
-        .libvirt(store.libvirt())
-        .except(except.equals(List.of(RequestSettings.NONE)) ? List.of() : except)
-        .keep(settings.keep())
-        .to(settings.to())
-        .destKeep(settings.destKeep())
-        .testBoot(settings.testBoot())
-        .pattern(settings.pattern())
-        .pool(
-            RelocateHandlers.poolOrOnly(
-                given.pool() == null ? stored.pool() : given.pool(), context))
-        .at(settings.at())
-        .quiesce(settings.quiesce())
-        .bitmaps(settings.bitmaps())
-        .plainMirror(settings.plainMirror())
-        .away(settings.away())
-        .build();
+            : request.except();
+    String pool = request.pool() == null ? stored.pool() : request.pool();
+    return RequestSettings.withSettings(
+        ProtectHost.of()
+            .libvirt(store.libvirt())
+            .except(except.equals(List.of(Setting.NONE)) ? List.of() : except)
+            .pool(RelocateHandlers.poolOrOnly(pool, context))
+            .build(),
+        policy.withoutIneffective());
   }
 
   /// Refuses a rule that would fail for every domain. Returns the steps that it needs even without
@@ -95,33 +70,12 @@ final class HostRuleEdit {
       throw ApiException.usage(
           "`pool` must be on virtual storage", "create one: varve pool create NAME DIR");
     }
-    if (rule.keep() == null
-        || ScheduleHandlers.merged(
-                new SetSchedule(pool, rule.keep(), null, null, null, rule.quiesce(), rule.at()),
-                ScheduleSubject.pool(pool),
-                null)
-            .keep()
-            .isNone()) {
-      throw ApiException.usage(
-          "`keep` must say which snapshots to keep",
-          "write: `keep` 7d for a week of daily snapshots");
-    }
-    if (rule.destKeep() != null
-        && HistorySteps.parse(rule.destKeep()) != null
-        && ReplicaSteps.wanted(rule.to(), List.of()).isEmpty()) {
-      throw ApiException.usage(
-          "`destKeep` needs a destination", "add: `to` POOL, HOST:POOL or repo::NAME");
-    }
-    if (rule.pattern() != null && rule.testBoot() == null) {
-      throw ApiException.usage("`pattern` needs `testBoot`", "write: `testBoot` 1w");
-    }
-
     new ReplicaSteps(
             context,
             new ProtectionPlan(""),
             List.of(pool),
             Integer.MAX_VALUE,
-            RequestSettings.away(rule.away()))
+            RequestSettings.of(rule).get(Setting.AWAY))
         .add(rule.to(), List.of());
     ProtectionPlan plan = new ProtectionPlan("");
     ProtectionPlanner.timer(plan, context);

@@ -11,13 +11,13 @@ import io.varve.api.protection.ProtectHost;
 import io.varve.api.protection.ProtectVm;
 import io.varve.api.protection.ProtectionPart;
 import io.varve.api.protection.ProtectionReport;
-import io.varve.api.protection.ProtectionSetting;
 import io.varve.api.protection.ProtectionStep;
 import io.varve.api.protection.UnprotectHost;
 import io.varve.api.protection.VmPolicy;
 import io.varve.engine.CancelledException;
 import io.varve.engine.RefusedException;
 import io.varve.engine.VarveException;
+import io.varve.engine.model.CopyView;
 import io.varve.engine.model.FailureCause;
 import io.varve.engine.model.ScheduleSubject;
 import io.varve.engine.model.UpkeepEvent;
@@ -26,6 +26,11 @@ import io.varve.ops.Enums;
 import io.varve.ops.OperationContext;
 import io.varve.ops.Problems;
 import io.varve.ops.machine.LibvirtDomains;
+import io.varve.ops.policy.HostRules;
+import io.varve.ops.policy.Membership;
+import io.varve.ops.policy.PolicyResolver;
+import io.varve.ops.policy.RequestSettings;
+import io.varve.ops.policy.Setting;
 import io.varve.ops.vm.SelfTestNames;
 import io.varve.ops.vm.VmAddresses;
 import java.io.IOException;
@@ -228,6 +233,7 @@ public final class HostRuleRun {
     List<String> excepted = new ArrayList<>();
     List<String> unmatched = List.of();
     String problem = null;
+    Map<String, List<CopyView>> replicas = resolver.replicas();
     try {
       Map<String, String> domains = domains();
       unmatched = unmatched(domains);
@@ -245,7 +251,7 @@ public final class HostRuleRun {
           } else if (now.records().isUnprotected()) {
             pending.add(domain.name());
           } else {
-            policies.add(resolver.describe(now));
+            policies.add(resolver.describe(now, replicas));
           }
         }
       }
@@ -255,7 +261,7 @@ public final class HostRuleRun {
     return new HostRule(
         store.libvirt(),
         Objects.requireNonNull(rule.pool()),
-        Policy.INHERITABLE.stream().map(RequestSettings.of(rule)::get).toList(),
+        RequestSettings.of(rule).describe(Setting.INHERITABLE),
         rule.except(),
         unmatched,
         policies,
@@ -333,7 +339,7 @@ public final class HostRuleRun {
     PolicyResolver.Resolved now = resolver.of(domain, rule);
     Membership membership = Objects.requireNonNull(now.membership());
     // Accepting a plain mirror is no reason to keep a protection.
-    boolean overrides = !Set.of(ProtectionSetting.PLAIN_MIRROR).containsAll(membership.own());
+    boolean overrides = !Set.of(Setting.PLAIN_MIRROR).containsAll(membership.own());
     if (membership.isIndependent(now.policy()) || (excepted && overrides)) {
       skipped.add(domain.name() + ": " + HAS_OWN);
       settle(now, member);
@@ -350,11 +356,11 @@ public final class HostRuleRun {
     }
 
     PolicyChange change =
-        new PolicyChange(context, ProtectVm.of(name(domain)).dryRun(dryRun).build(), now)
-            .namingRetention(
-                namesRetention
-                    && !now.records().isUnprotected()
-                    && !membership.own().contains(ProtectionSetting.DEST_KEEP));
+        new PolicyChange(context, ProtectVm.of(name(domain)).dryRun(dryRun).build(), now);
+    change.namesRetention =
+        namesRetention
+            && !now.records().isUnprotected()
+            && !membership.own().contains(Setting.DEST_KEEP);
     if (inUpkeep && member != null && member.rule() != null && change.isInherited(now.policy())) {
       settle(now, member);
     } else {

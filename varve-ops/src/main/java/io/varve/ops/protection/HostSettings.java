@@ -2,16 +2,19 @@
 package io.varve.ops.protection;
 
 import io.varve.api.protection.ProtectHost;
-import io.varve.api.protection.ProtectionSetting;
-import io.varve.engine.model.Keep;
-import io.varve.ops.Enums;
+import io.varve.api.protection.SettingOrigin;
+import io.varve.api.schedule.ScheduleScope;
 import io.varve.ops.hook.HookOutline;
 import io.varve.ops.json.ApiJson;
+import io.varve.ops.policy.Policy;
+import io.varve.ops.policy.Setting;
+import io.varve.ops.policy.StoredSchedule;
 import io.varve.ops.repository.RepositoryTarget;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 import tools.jackson.core.JacksonException;
 import tools.jackson.databind.JsonNode;
@@ -27,6 +30,8 @@ import tools.jackson.databind.node.ObjectNode;
 /// @param own those that the VM does not inherit
 /// @param rule null if its libvirt connection has none
 /// @param group the label that its schedule shares with those of other VMs; null for none
+/// @param schedules the VM's own, and those of the disks that follow another; empty up to 0.3.0
+/// @param pool the id of its first disk's pool; null up to 0.3.0
 public record HostSettings(
     int format,
     String host,
@@ -39,7 +44,9 @@ public record HostSettings(
     @Nullable ProtectHost rule,
     List<Network> networks,
     List<HookOutline> hooks,
-    @Nullable String group) {
+    @Nullable String group,
+    List<StoredSchedule> schedules,
+    @Nullable UUID pool) {
   static final int FORMAT = 1;
 
   /// See [VmLink.Network].
@@ -57,6 +64,7 @@ public record HostSettings(
       requireTexts(json, "host", "via", "domain");
       json.path("networks").forEach(each -> requireTexts(each, "name", "definition"));
       json.path("hooks").forEach(each -> requireTexts(each, "name", "on", "target"));
+      json.path("schedules").forEach(each -> requireTexts(each, "scope", "keep", "every"));
       if (!json.path("policy").isObject()
           || !json.path("policy").valueStream().allMatch(JsonNode::isArray)
           || !json.path("domain").asString().matches("[0-9a-f-]{36}")) {
@@ -93,23 +101,43 @@ public record HostSettings(
     return json;
   }
 
-  List<String> values(ProtectionSetting name) {
-    return policy.getOrDefault(Enums.word(name), List.of());
+  public List<String> values(Setting<?> setting) {
+    return policy.getOrDefault(setting.word(), List.of());
   }
 
-  boolean owns(ProtectionSetting name) {
-    return own.contains(Enums.word(name));
+  /// @param inPlace the restored VM has mirrors
+  /// @throws io.varve.api.ApiException if a value is not valid
+  public Policy toPolicy(boolean inPlace) {
+    return Policy.parse(policy, SettingOrigin.VM)
+        .with(
+            Setting.DISKS,
+            inPlace ? Setting.Disks.IN_PLACE : Setting.Disks.IN_POOL,
+            SettingOrigin.VM);
+  }
+
+  /// True if the VM took a setting from the rule, or would have if the rule had had it.
+  public boolean inherits(Setting<?> setting) {
+    return rule != null && !own.contains(setting.word());
+  }
+
+  List<StoredSchedule> schedules(ScheduleScope scope) {
+    return schedules.stream().filter(each -> each.scope() == scope).toList();
+  }
+
+  /// Null unless one of its disks followed the schedule of a pool.
+  public @Nullable StoredSchedule poolSchedule() {
+    return schedules(ScheduleScope.POOL).stream().findFirst().orElse(null);
   }
 
   /// What its boot test waits for on the serial console; null for its guest agent.
   public @Nullable String bootPattern() {
-    return values(ProtectionSetting.PATTERN).stream().findFirst().orElse(null);
+    return values(Setting.PATTERN).stream().findFirst().orElse(null);
   }
 
   /// True if both have the same retention at their destinations.
   public boolean hasRetentionOf(@Nullable HostSettings other) {
     return other != null
-        && values(ProtectionSetting.DEST_KEEP).equals(other.values(ProtectionSetting.DEST_KEEP))
+        && values(Setting.DEST_KEEP).equals(other.values(Setting.DEST_KEEP))
         && (rule == null
             || Objects.equals(rule.destKeep(), other.rule == null ? null : other.rule.destKeep()));
   }
@@ -118,7 +146,7 @@ public record HostSettings(
   /// later.
   public HostSettings keepingAllAtDestinations() {
     Map<String, List<String>> changed = new LinkedHashMap<>(policy);
-    changed.put(Enums.word(ProtectionSetting.DEST_KEEP), RequestSettings.destKeep(Keep.NONE));
+    changed.put(Setting.DEST_KEEP.word(), List.of(RepositoryTarget.KEEP_ALL));
     ProtectHost unlimited =
         rule == null
             ? null
@@ -128,15 +156,15 @@ public record HostSettings(
                     ProtectHost.class);
     return new HostSettings(
         format, host, via, domain, running, autostart, changed, own, unlimited, networks, hooks,
-        group);
+        group, schedules, pool);
   }
 
   public boolean isInPlace() {
-    return values(ProtectionSetting.DISKS).equals(Policy.IN_PLACE);
+    return Setting.DISKS.parse(values(Setting.DISKS)) == Setting.Disks.IN_PLACE;
   }
 
   /// True if the disk on a device was left out on purpose.
   public boolean excludes(String device) {
-    return values(ProtectionSetting.EXCLUDE).contains(device);
+    return values(Setting.EXCLUDE).contains(device);
   }
 }

@@ -17,28 +17,24 @@ import org.jspecify.annotations.Nullable;
 final class IntakeStep {
   private IntakeStep() {}
 
-  /// @param setting see [io.varve.api.protection.ProtectVm#takeIn]
+  /// @param automatic null to leave it as it is
   /// @param possible libvirt opens the VM's layers
   static void add(
       OperationContext context,
       ProtectionPlan plan,
-      @Nullable String setting,
+      @Nullable Boolean automatic,
       boolean possible,
       boolean isNew) {
-    if (setting == null) {
+    if (automatic == null) {
       if (possible && isNew) {
         plan.notes.add("if you take snapshots in virt-manager or Cockpit, add --take-in auto");
       }
       return;
     }
-    if (!possible || !List.of("auto", "manual").contains(setting)) {
+    if (!possible) {
       throw ApiException.usage(
-          possible
-              ? "`takeIn` must be auto or manual"
-              : "`takeIn` needs a libvirt VM whose files are in a pool",
-          "see: varve vm protect --help");
+          "`takeIn` needs a libvirt VM whose files are in a pool", "see: varve vm protect --help");
     }
-    boolean automatic = setting.equals("auto");
     String text =
         "take in libvirt's snapshots " + (automatic ? "at each upkeep" : "only on request");
     plan.require(

@@ -4,7 +4,6 @@ package io.varve.ops.protection;
 import io.varve.api.ApiException;
 import io.varve.api.protection.ProtectVm;
 import io.varve.api.protection.ProtectionPart;
-import io.varve.api.protection.ProtectionSetting;
 import io.varve.engine.InvalidRequestException;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.model.VmView;
@@ -12,9 +11,11 @@ import io.varve.engine.view.Mirrors;
 import io.varve.engine.vm.VmBackup;
 import io.varve.ops.Addresses;
 import io.varve.ops.ByteSize;
-import io.varve.ops.Enums;
 import io.varve.ops.OperationContext;
 import io.varve.ops.machine.LibvirtDomains;
+import io.varve.ops.policy.HostRules;
+import io.varve.ops.policy.RequestSettings;
+import io.varve.ops.policy.Setting;
 import io.varve.ops.relocate.RelocateHandlers;
 import io.varve.ops.vm.VmAddresses;
 import java.util.ArrayList;
@@ -40,32 +41,24 @@ record MirrorSteps(
   private static final long LARGE = 100L << 30;
 
   /// Null unless the request asks for mirrors, or the VM has them.
-  static @Nullable MirrorSteps of(
-      ProtectVm request, ProtectVm typed, @Nullable VmView known, OperationContext context) {
+  static @Nullable MirrorSteps of(PolicyChange change, @Nullable VmView known) {
+    OperationContext context = change.context;
+    ProtectVm request = change.request;
     Mirrors mirrors = context.internals().mirrors();
     String address =
         known == null
             ? VmAddresses.LIBVIRT + new LibvirtDomains(context).qualify(request.vm())
             : known.address();
-    String vm = known == null ? null : known.name();
-    // An unreachable libvirt must not hide a usage error where no VM has mirrors.
-    if (vm == null
-        && context.internals().vmDirectory().list().stream()
-            .anyMatch(each -> mirrors.settings(each.name()).isPresent())) {
-      vm = mirrors.domain(address).map(Mirrors.Domain::vm).orElse(null);
-    }
-    Mirrors.Settings before = vm == null ? null : mirrors.settings(vm).orElse(null);
-    if (before == null && !request.leaveDisks()) {
+    String vm = change.now.vm();
+    Mirrors.Settings before = change.now.records().mirrors();
+    if (before == null && !change.asksForMirrors()) {
       if (request.bitmaps() != null || request.plainMirror()) {
-        throw ApiException.usage(
-            "`bitmaps` and `plainMirror` apply only to disks that stay in place",
-            "add `leaveDisks`, or omit them");
+        Setting.BITMAPS.requireEffectIn(change.after);
       }
       return null;
     }
-    if (request.takeIn() != null) {
-      throw ApiException.usage(
-          "`takeIn` does not apply to disks that stay in place", "omit `takeIn`");
+    if (change.given.isSet(Setting.TAKE_IN)) {
+      Setting.TAKE_IN.requireEffectIn(change.after);
     }
     if (!VmAddresses.isLibvirt(address)) {
       throw ApiException.usage(
@@ -79,7 +72,7 @@ record MirrorSteps(
       address = now.address();
       if (now.program() == null) {
         if (now.problem() != null
-            || !request.leaveDisks()
+            || !change.asksForMirrors()
             || mirrors.domain(address).filter(each -> each.vm() == null).isEmpty()) {
           throw ProtectionPlan.failure(
               "VM '%s' cannot be protected now: %s"
@@ -93,17 +86,17 @@ record MirrorSteps(
       }
     }
     List<VmBackup.Source> sources = mirrors.sources(address);
-    Mirrors.Settings settings = settings(request, before, sources, context);
-    requireReadable(typed, settings, sources);
+    Mirrors.Settings settings = settings(change, before, sources);
+    requireReadable(request, settings, sources);
     Mirrors.Plan preview = mirrors.enable(address, successorOf, settings, true);
     String pool = Addresses.pool(preview.disks().getFirst().mirror());
-    if (request.pool() != null && !request.pool().equals(pool)) {
+    if (change.mirrorPool() != null && !pool.equals(change.mirrorPool())) {
       throw ApiException.usage(
           "the mirrors of VM '%s' are in pool %s".formatted(vm, pool),
           "omit `pool`, or see: varve vm move --help");
     }
     if (before == null) {
-      requireSpace(typed, preview, pool);
+      requireSpace(request, preview, pool);
     }
     List<String> excluded =
         sources.stream().filter(settings::excludes).map(VmBackup.Source::device).toList();
@@ -111,16 +104,16 @@ record MirrorSteps(
   }
 
   private static Mirrors.Settings settings(
-      ProtectVm request,
-      Mirrors.@Nullable Settings stored,
-      List<VmBackup.Source> sources,
-      OperationContext context) {
+      PolicyChange change, Mirrors.@Nullable Settings stored, List<VmBackup.Source> sources) {
     Mirrors.Settings before =
         stored != null
             ? stored
             : new Mirrors.Settings(
-                RelocateHandlers.poolOrOnly(request.pool(), context), List.of(), false, false);
-    Exclusions requested = Exclusions.of(request.exclude());
+                RelocateHandlers.poolOrOnly(change.mirrorPool(), change.context),
+                List.of(),
+                false,
+                false);
+    Exclusions requested = change.exclusions();
     List<Mirrors.Exclusion> exclude =
         new ArrayList<>(requested.replace() ? List.of() : before.boundTo(sources).exclude());
     List<String> devices = sources.stream().map(VmBackup.Source::device).toList();
@@ -129,20 +122,18 @@ record MirrorSteps(
       if (!devices.contains(device)) {
         throw new InvalidRequestException(
             ProblemCode.INVALID_REQUEST,
-            "VM '%s' has no disk '%s'".formatted(request.vm(), device),
+            "VM '%s' has no disk '%s'".formatted(change.request.vm(), device),
             "Name one of: " + String.join(", ", devices));
       }
       String source = sources.get(devices.indexOf(device)).description();
       exclude.removeIf(each -> each.matches(device, source));
       exclude.add(new Mirrors.Exclusion(device, source));
     }
-    boolean staysPlain =
-        before.plain() && !request.unset().contains(Enums.word(ProtectionSetting.PLAIN_MIRROR));
     return new Mirrors.Settings(
         before.pool(),
         List.copyOf(exclude),
-        Objects.requireNonNullElse(request.bitmaps(), before.bitmaps()),
-        request.plainMirror() || staysPlain);
+        change.after.get(Setting.BITMAPS),
+        change.after.get(Setting.PLAIN_MIRROR));
   }
 
   /// Refuses the disks that can have no mirror. Its fixes repeat the request, and move no disk.
@@ -168,7 +159,7 @@ record MirrorSteps(
                         .build()));
     if (refused.stream().allMatch(each -> each.obstacle() == null)) {
       List<String> unset = new ArrayList<>(typed.unset());
-      unset.remove(Enums.word(ProtectionSetting.PLAIN_MIRROR));
+      unset.remove(Setting.PLAIN_MIRROR.word());
       cure =
           "Accept that: %s. %s"
               .formatted(

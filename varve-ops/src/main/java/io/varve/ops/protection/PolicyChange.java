@@ -5,58 +5,73 @@ import io.varve.api.ApiException;
 import io.varve.api.protection.ProtectVm;
 import io.varve.api.protection.ProtectionPart;
 import io.varve.api.protection.ProtectionReport;
-import io.varve.api.protection.ProtectionSetting;
-import io.varve.api.protection.SettingChange;
 import io.varve.api.protection.SettingOrigin;
 import io.varve.engine.view.Mirrors;
 import io.varve.engine.view.VmDirectory;
 import io.varve.image.words.ShellWord;
-import io.varve.ops.Enums;
 import io.varve.ops.OperationContext;
+import io.varve.ops.policy.Membership;
+import io.varve.ops.policy.Policy;
+import io.varve.ops.policy.PolicyResolver;
+import io.varve.ops.policy.PolicyResolver.Resolved;
+import io.varve.ops.policy.RequestSettings;
+import io.varve.ops.policy.Setting;
 import io.varve.ops.schedule.MirrorSettings;
 import java.io.IOException;
-import java.util.ArrayList;
-import java.util.EnumSet;
+import java.util.HashSet;
 import java.util.List;
-import java.util.Map;
 import java.util.Set;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
-/// Computes the policy that a request gives a VM, and applies the difference. The rule for all
-/// domains sends a request without settings.
+/// The old and the new policy of a VM, of which the [ProtectionPlanner] applies the difference. The
+/// rule for all domains gives no settings.
 final class PolicyChange {
   private static final String ALL = "all";
 
-  private final OperationContext context;
-  private final ProtectVm request;
-  private final PolicyResolver.Resolved now;
-  private final Map<ProtectionSetting, List<String>> given;
-  private final Set<ProtectionSetting> unset;
+  final OperationContext context;
+
+  /// What the user has typed, which a fix repeats. The settings are in [#after].
+  final ProtectVm request;
+
+  final Resolved now;
+  final Policy before;
+  final Policy after;
+
+  /// The settings that become the VM's own.
+  final Policy given;
+
+  private final Set<Setting<?>> unset;
 
   /// With the overrides that the VM will have.
   private final @Nullable Membership membership;
 
-  private final Policy wanted;
-  private Runnable beforeSnapshot = () -> {};
-  private boolean namesRetention;
+  /// The settings are those that a restored VM had before.
+  final boolean isRestore;
 
-  PolicyChange(OperationContext context, ProtectVm request, PolicyResolver.Resolved now) {
+  /// The user has named the retention at the destinations for this VM, so it may shorten the one
+  /// that they record. Never true for a restore, or for a VM that is new to a rule.
+  boolean namesRetention;
+
+  PolicyChange(OperationContext context, ProtectVm request, Resolved now) {
+    this(context, request, now, RequestSettings.given(request, SettingOrigin.VM), false);
+  }
+
+  PolicyChange(
+      OperationContext context, ProtectVm request, Resolved now, Policy given, boolean isRestore) {
     this.context = context;
     this.request = request;
     this.now = now;
-    this.given = RequestSettings.of(request);
-    this.unset = unset(request, given.keySet(), now.membership() != null);
-    Membership before = now.membership();
-    Set<ProtectionSetting> own = EnumSet.noneOf(ProtectionSetting.class);
-    if (before != null) {
-      own.addAll(before.own());
-      own.addAll(given.keySet());
-      own.retainAll(Policy.INHERITABLE);
-      own.removeAll(unset);
-    }
-    this.membership = before == null ? null : before.withOwn(own);
-    this.wanted = wanted();
+    this.given = given;
+    this.isRestore = isRestore;
+    this.unset = unset(request, given, now.membership() != null);
+    Membership former = now.membership();
+    Set<Setting<?>> own = new HashSet<>(Setting.INHERITABLE);
+    own.removeIf(each -> !given.isSet(each) && (former == null || !former.own().contains(each)));
+    own.removeAll(unset);
+    this.membership = former == null ? null : former.withOwn(own);
+    this.before = now.policy();
+    this.after = wanted();
   }
 
   static ProtectionReport protect(ProtectVm request, OperationContext context) throws IOException {
@@ -69,158 +84,137 @@ final class PolicyChange {
   /// @param beforeSnapshot see [ProtectionPlan#beforeSnapshot]
   static ProtectionReport protect(
       ProtectVm request, OperationContext context, Runnable beforeSnapshot) throws IOException {
-    PolicyResolver.Resolved now =
-        new PolicyResolver(context).of(request.vm(), !request.unset().isEmpty());
+    Resolved now = new PolicyResolver(context).of(request.vm(), !request.unset().isEmpty());
     PolicyChange change = new PolicyChange(context, request, now);
-    change.beforeSnapshot = beforeSnapshot;
-    return change.namingRetention(request.destKeep() != null).run(false);
+    change.namesRetention = change.given.isSet(Setting.DEST_KEEP);
+    return change.run(false, beforeSnapshot);
   }
 
-  /// @param names the user has named the retention at the destinations for this VM, so it may
-  ///   shorten the one that they record. Never true for a restore, or for a VM that is new to a
-  ///   rule
-  PolicyChange namingRetention(boolean names) {
-    namesRetention = names;
-    return this;
+  /// The same change, once the planner has found the VM of a domain.
+  PolicyChange forVm(String vm) {
+    if (vm.equals(now.vm())) {
+      return this;
+    }
+    Resolved known = new PolicyResolver(context).withVm(now, vm);
+    PolicyChange change = new PolicyChange(context, request, known, given, isRestore);
+    change.namesRetention = namesRetention;
+    return change;
   }
 
-  private static Set<ProtectionSetting> unset(
-      ProtectVm request, Set<ProtectionSetting> given, boolean hasRule) {
-    Set<ProtectionSetting> unset =
-        RequestSettings.named(
-            request.unset(), EnumSet.complementOf(EnumSet.of(ProtectionSetting.DISKS)), ALL);
-    RequestSettings.requireDisjoint(given, unset);
-    if (unset.contains(ProtectionSetting.KEEP) && !hasRule) {
+  private static Set<Setting<?>> unset(ProtectVm request, Policy given, boolean hasRule) {
+    List<Setting<?>> removable = Setting.all().stream().filter(it -> it != Setting.DISKS).toList();
+    Set<Setting<?>> unset = RequestSettings.unset(request.unset(), removable, ALL, given);
+    if (unset.contains(Setting.KEEP) && !hasRule) {
       throw ApiException.usage(
           "no rule applies to VM '%s', so it needs a retention of its own".formatted(request.vm()),
           "to end its protection: varve vm protect %s --off".formatted(ShellWord.of(request.vm())));
     }
     if (request.unset().contains(ALL)) {
-      Policy.INHERITABLE.stream()
-          .filter(name -> !given.contains(name) && (hasRule || name != ProtectionSetting.KEEP))
+      Setting.INHERITABLE.stream()
+          .filter(each -> !given.isSet(each) && (hasRule || each != Setting.KEEP))
           .forEach(unset::add);
     }
     return unset;
   }
 
-  /// A first request with a retention or a pool decides about the disks, as it does without a rule.
-  private boolean leavesDisks() {
+  /// True if the request or the rule asks for mirrors. A first request with a retention or a pool
+  /// decides about the disks, as it does without a rule.
+  boolean asksForMirrors() {
     Mirrors.Domain domain = now.domain();
     return request.leaveDisks()
-        || now.records().mirrors() != null
         || (membership != null
+            && now.records().mirrors() == null
             && domain != null
             && !domain.inPools()
-            && request.keep() == null
+            && !given.isSet(Setting.KEEP)
             && request.pool() == null);
+  }
+
+  /// The pool for new mirrors; null to use the only one.
+  @Nullable String mirrorPool() {
+    return request.pool() == null && membership != null && now.records().mirrors() == null
+        ? membership.rule().pool()
+        : request.pool();
+  }
+
+  Exclusions exclusions() {
+    Exclusions typed = Exclusions.of(request.exclude());
+    return new Exclusions(typed.devices(), typed.replace() || unset.contains(Setting.EXCLUDE));
+  }
+
+  /// True if a setting changes, or is given again, which repeats its step.
+  boolean touches(Setting<?> setting) {
+    return given.isSet(setting) || !before.agrees(after, setting);
   }
 
   private Policy wanted() {
     Policy inherited = membership == null ? Policy.DEFAULT : RequestSettings.of(membership.rule());
+    boolean inPlace = asksForMirrors() || now.records().mirrors() != null;
     Policy policy =
-        now.policy()
-            .with(
-                ProtectionSetting.DISKS,
-                leavesDisks() ? Policy.IN_PLACE : Policy.IN_POOL,
-                SettingOrigin.VM);
-    for (ProtectionSetting name : ProtectionSetting.values()) {
-      List<String> values = given.get(name);
-      if (values != null) {
-        // Repeating a retention keeps the interval that `schedule set` has given it.
-        boolean repeats =
-            name == ProtectionSetting.KEEP
-                && !values.isEmpty()
-                && policy.values(name).containsAll(values);
-        policy = repeats ? policy : policy.with(name, values, SettingOrigin.VM);
-      } else if (unset.contains(name) || inherits(name)) {
-        policy = policy.with(inherited.get(name));
+        before.with(
+            Setting.DISKS,
+            inPlace ? Setting.Disks.IN_PLACE : Setting.Disks.IN_POOL,
+            SettingOrigin.VM);
+    for (Setting<?> setting : Setting.all()) {
+      if (given.isSet(setting)) {
+        policy = policy.from(given, setting);
+      } else if (unset.contains(setting) || inherits(setting)) {
+        policy = policy.from(inherited, setting);
       }
     }
-    for (ProtectionSetting name : Policy.INHERITABLE) {
-      if (!policy.applies(name)) {
-        policy = policy.with(Policy.DEFAULT.get(name));
-      }
+    // Repeating a retention keeps the interval that `schedule set` has given it.
+    if (given.isSet(Setting.KEEP)
+        && given.get(Setting.KEEP).keep().equals(before.get(Setting.KEEP).keep())) {
+      policy = policy.from(before, Setting.KEEP);
     }
-    Exclusions exclusions = Exclusions.of(request.exclude());
-    List<String> earlier =
-        exclusions.replace() ? List.of() : policy.values(ProtectionSetting.EXCLUDE);
-    Stream<String> added =
-        exclusions.devices().stream()
-            .filter(device -> earlier.stream().noneMatch(each -> each.startsWith(device + " ")));
-    return policy.with(
-        ProtectionSetting.EXCLUDE,
-        Stream.concat(earlier.stream(), added).toList(),
-        SettingOrigin.VM);
+    Set<Mirrors.Exclusion> earlier =
+        exclusions().replace() ? Set.of() : before.get(Setting.EXCLUDE);
+    Stream<Mirrors.Exclusion> added =
+        exclusions().devices().stream()
+            .filter(device -> earlier.stream().noneMatch(each -> each.device().equals(device)))
+            .map(device -> new Mirrors.Exclusion(device, null));
+    return policy
+        .withoutIneffective()
+        .with(
+            Setting.EXCLUDE,
+            Setting.ordered(Stream.concat(earlier.stream(), added)),
+            SettingOrigin.VM);
   }
 
-  private boolean inherits(ProtectionSetting name) {
+  private boolean inherits(Setting<?> setting) {
     return membership != null
-        && Policy.INHERITABLE.contains(name)
-        && !membership.own().contains(name);
+        && setting.scope() == Setting.Scope.RULE
+        && !membership.own().contains(setting);
   }
 
   /// True if a policy has all that the VM is to inherit.
   boolean isInherited(Policy actual) {
-    return Policy.INHERITABLE.stream()
-        .filter(this::inherits)
-        .allMatch(name -> actual.has(name, wanted.values(name)));
+    return Setting.all().stream().filter(this::inherits).allMatch(it -> actual.agrees(after, it));
   }
 
-  /// The request with every setting that changes. Its `unset` lists those that it did not give.
-  private ProtectVm complete() {
-    ProtectVm.Builder complete = request.toBuilder();
-    List<String> replaced = new ArrayList<>();
-    for (SettingChange change : now.policy().changesTo(wanted)) {
-      ProtectionSetting name = change.setting();
-      if (!given.containsKey(name)
-          && name != ProtectionSetting.DISKS
-          && name != ProtectionSetting.EXCLUDE) {
-        RequestSettings.set(complete, name, change.to());
-        replaced.add(Enums.word(name));
-      }
-    }
-    if (unset.contains(ProtectionSetting.EXCLUDE)) {
-      complete.exclude(
-          Stream.concat(Stream.of(RequestSettings.NONE), request.exclude().stream()).toList());
-    }
-    if (membership != null && leavesDisks() && now.records().mirrors() == null) {
-      complete
-          .leaveDisks(true)
-          .pool(request.pool() == null ? membership.rule().pool() : request.pool());
-    }
-    return complete.unset(replaced).build();
-  }
-
-  /// @param inUpkeep only store the settings, because the running upkeep does the work
+  /// @param inUpkeep only store the settings, because upkeep does the work
   ProtectionReport run(boolean inUpkeep) throws IOException {
-    ProtectionReport report = apply(inUpkeep);
+    return run(inUpkeep, () -> {});
+  }
+
+  private ProtectionReport run(boolean inUpkeep, Runnable beforeSnapshot) throws IOException {
+    ProtectionPlan plan = new ProtectionPlanner(this, inUpkeep).plan();
+    plan.beforeSnapshot = beforeSnapshot;
+    ProtectionReport report =
+        membership == null || request.dryRun()
+            ? plan.run(request.dryRun())
+            : runAsMember(plan, membership);
     if (!inUpkeep && !request.dryRun()) {
       MirrorSettings.update(context, vm -> vm.name().equals(report.vm()));
     }
     return report;
   }
 
-  private ProtectionReport apply(boolean inUpkeep) throws IOException {
-    ProtectionPlan plan =
-        new ProtectionPlanner(complete(), request, context, inUpkeep, namesRetention).plan();
-    plan.beforeSnapshot = beforeSnapshot;
-    PolicyResolver resolver = new PolicyResolver(context);
-    // Only the planner may have found the VM of a domain.
-    PolicyChange known =
-        now.vm() == null && membership == null && resolver.isRegistered(plan.vm())
-            ? new PolicyChange(context, request, resolver.of(plan.vm(), false))
-            : this;
-    if (!known.now.records().isUnprotected()) {
-      plan.changes.addAll(known.now.policy().changesTo(known.wanted));
-    }
-    if (membership == null || request.dryRun()) {
-      return plan.run(request.dryRun());
-    }
-
+  private ProtectionReport runAsMember(ProtectionPlan plan, Membership member) throws IOException {
     VmDirectory directory = context.internals().vmDirectory();
-    membership.begin(directory.id(plan.vm()).orElse(null));
+    member.begin(directory.id(plan.vm()).orElse(null));
     ProtectionReport report = plan.run(false);
-    Policy actual = resolver.stored(plan.vm());
+    Policy actual = new PolicyResolver(context).stored(plan.vm());
     // Upkeep repeats a failed snapshot, transfer or boot test by itself.
     boolean complete =
         isInherited(actual)
@@ -228,9 +222,8 @@ final class PolicyChange {
                 .noneMatch(
                     step -> step.part() == ProtectionPart.RETENTION && step.problem() != null);
     // Another domain may have continued the VM's history.
-    String domain =
-        directory.guest(plan.vm()).map(VmDirectory.Guest::uuid).orElse(membership.domain());
-    new Membership(membership.store(), membership.rule(), domain, membership.own(), false)
+    String domain = directory.guest(plan.vm()).map(VmDirectory.Guest::uuid).orElse(member.domain());
+    new Membership(member.store(), member.rule(), domain, member.own(), false)
         .finish(directory.id(plan.vm()).orElse(null), actual, complete);
     return report;
   }

@@ -18,6 +18,8 @@ import io.varve.ops.CopyKind;
 import io.varve.ops.OperationContext;
 import io.varve.ops.copy.CopyHandlers;
 import io.varve.ops.machine.VmResults;
+import io.varve.ops.policy.PolicyResolver;
+import io.varve.ops.policy.ProtectionRecords;
 import java.io.IOException;
 import java.util.Collections;
 import java.util.List;
@@ -55,7 +57,7 @@ final class ProtectionEnd {
     }
     VmView view = Internals.of(varve).rollbacks().inspect(vm);
     VmResults.pools(view).forEach(context::concerns);
-    ProtectionRecords current = ProtectionRecords.of(varve, vm);
+    ProtectionRecords current = ProtectionRecords.of(context, vm);
     ProtectionPlan plan = new ProtectionPlan(vm);
     if (current.bootTest() != null) {
       endBootTests(plan, context);
@@ -75,7 +77,7 @@ final class ProtectionEnd {
           });
     }
     if (Internals.of(varve).intakes().isAutomatic(vm)) {
-      IntakeStep.add(context, plan, "manual", true, false);
+      IntakeStep.add(context, plan, false, true, false);
     }
     Mirrors mirrors = Internals.of(varve).mirrors();
     if (mirrors.settings(vm).isPresent()) {

@@ -7,6 +7,7 @@ import io.varve.api.protection.ProtectionOperations;
 import io.varve.ops.Handlers;
 import io.varve.ops.OperationContext;
 import io.varve.ops.machine.LibvirtDomains;
+import io.varve.ops.policy.PolicyResolver;
 import io.varve.ops.system.Overviews;
 import io.varve.ops.vm.VmAddresses;
 import java.util.List;

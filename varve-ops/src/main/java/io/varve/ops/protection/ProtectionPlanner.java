@@ -4,7 +4,6 @@ package io.varve.ops.protection;
 import io.varve.api.ApiException;
 import io.varve.api.protection.ProtectVm;
 import io.varve.api.protection.ProtectionPart;
-import io.varve.api.protection.ProtectionSetting;
 import io.varve.api.relocate.AdoptVm;
 import io.varve.api.relocate.RelocatedDisk;
 import io.varve.api.relocate.RelocationReport;
@@ -26,13 +25,16 @@ import io.varve.engine.model.VmView;
 import io.varve.engine.view.Internals;
 import io.varve.ops.Addresses;
 import io.varve.ops.ByteSize;
-import io.varve.ops.Enums;
 import io.varve.ops.OperationContext;
 import io.varve.ops.health.UpkeepFailure;
 import io.varve.ops.hook.Failure;
 import io.varve.ops.io.SystemdUnit;
 import io.varve.ops.machine.LibvirtDomains;
 import io.varve.ops.machine.VmResults;
+import io.varve.ops.policy.Policy;
+import io.varve.ops.policy.ProtectionRecords;
+import io.varve.ops.policy.RequestSettings;
+import io.varve.ops.policy.Setting;
 import io.varve.ops.pool.CopyPlacement;
 import io.varve.ops.relocate.RelocateHandlers;
 import io.varve.ops.retention.RetentionGate;
@@ -51,7 +53,8 @@ import java.util.function.Supplier;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
-/// Checks a request to protect a VM, and plans its steps. It changes nothing.
+/// Checks a [PolicyChange], and plans the steps from its old policy to its new one. It changes
+/// nothing.
 final class ProtectionPlanner {
   static final String NO_TIMER =
       "no systemd timer serves this Varve home directory: run 'varve upkeep' every 15 minutes"
@@ -62,7 +65,6 @@ final class ProtectionPlanner {
   private static final String SCRUB_INTERVAL = "30d";
 
   private final ProtectVm request;
-  private final ProtectVm typed;
   private final Exclusions exclusions;
   private final OperationContext context;
   private final Varve varve;
@@ -74,30 +76,31 @@ final class ProtectionPlanner {
   private Map<String, String> sources = Map.of();
 
   private final boolean inUpkeep;
-  private final boolean namesRetention;
 
-  /// @param request with every setting that changes; see [PolicyChange]
-  /// @param typed what the user has asked for, which a fix repeats
-  /// @param inUpkeep only store the settings, because the running upkeep does the work
-  /// @param namesRetention see [PolicyChange#namingRetention]
-  ProtectionPlanner(
-      ProtectVm request,
-      ProtectVm typed,
-      OperationContext context,
-      boolean inUpkeep,
-      boolean namesRetention) {
-    this.namesRetention = namesRetention;
-    this.typed = typed;
-    this.exclusions = Exclusions.of(request.exclude());
+  /// It is replaced once the VM of a domain is known.
+  private PolicyChange change;
+
+  /// @param inUpkeep only store the settings, because upkeep does the work
+  ProtectionPlanner(PolicyChange change, boolean inUpkeep) {
+    this.change = change;
+    this.exclusions = change.exclusions();
     this.inUpkeep = inUpkeep;
-    this.request = request;
-    this.context = context;
+    this.request = change.request;
+    this.context = change.context;
     this.varve = context.varve();
   }
 
   ProtectionPlan plan() throws IOException {
+    ProtectionPlan plan = steps();
+    if (!change.now.records().isUnprotected()) {
+      plan.changes.addAll(change.before.changesTo(change.after));
+    }
+    return plan;
+  }
+
+  private ProtectionPlan steps() throws IOException {
     VmView known = registered(request.vm());
-    MirrorSteps mirrors = MirrorSteps.of(request, typed, known, context);
+    MirrorSteps mirrors = MirrorSteps.of(change, known);
     if (mirrors != null) {
       return plan(mirrors);
     }
@@ -135,11 +138,11 @@ final class ProtectionPlanner {
             known != null
                 ? known.name()
                 : Objects.requireNonNull(Objects.requireNonNull(adoption).vm()));
-    ProtectionRecords current =
-        known == null ? ProtectionRecords.NONE : ProtectionRecords.of(varve, known.name());
     if (known != null) {
+      change = change.forVm(known.name());
       disks.addAll(VmResults.disksInPools(known));
     }
+    ProtectionRecords current = change.now.records();
     if (adopt != null && adoption != null) {
       adopt(plan, adopt, adoption, known == null);
       if (exclusions.replace()) {
@@ -147,16 +150,16 @@ final class ProtectionPlanner {
       }
     } else if (known != null) {
       leftOut(plan, VmResults.excluded(known.excluded()));
-      exclusions.check(
-          context, known, !ReplicaSteps.wanted(request.to(), current.to()).isEmpty(), typed);
+      exclusions.check(context, known, !change.after.isDefault(Setting.TO), request);
       exclusions.add(context, plan);
     }
     requireDisks(plan.vm(), known);
-    IntakeStep.add(context, plan, request.takeIn(), domain != null, current.schedule() == null);
+    Boolean takeIn = change.touches(Setting.TAKE_IN) ? change.after.get(Setting.TAKE_IN) : null;
+    IntakeStep.add(context, plan, takeIn, domain != null, current.schedule() == null);
     if (known != null) {
       IntakeStep.requireNoDrift(context, plan, known);
     }
-    if (known != null && changesOnlyDisks() && isProtectedOtherwise(current)) {
+    if (known != null && !change.isRestore && changesOnlyDisks() && isProtectedOtherwise(current)) {
       return plan;
     }
 
@@ -175,10 +178,10 @@ final class ProtectionPlanner {
     sources = mirrors.sources();
     pools().forEach(context::concerns);
     mirrors.add(plan);
-    ProtectionRecords current = ProtectionRecords.of(varve, plan.vm());
+    change = change.forVm(plan.vm());
     return protect(
         plan,
-        current,
+        change.now.records(),
         () -> LayerBudget.ofMirrors(varve, plan.vm(), mirrors.address()),
         mirrors.excluded());
   }
@@ -190,49 +193,59 @@ final class ProtectionPlanner {
       Supplier<LayerBudget> budget,
       List<String> excluded)
       throws IOException {
-    Keep keep = keep(plan, current);
-    List<String> destinations = ReplicaSteps.wanted(request.to(), current.to());
-    RequestSettings.requireDestinations(RequestSettings.away(typed.away()), destinations);
-    AwayLimits away =
-        request.away().isEmpty() ? current.history().away() : RequestSettings.away(request.away());
-    RetentionGate gate = new RetentionGate(context, plan.vm(), namesRetention);
-    HistorySteps history = new HistorySteps(gate, plan, List.copyOf(disks), destinations, away);
+    List<String> destinations = change.after.values(Setting.TO);
+    AwayLimits away = change.after.get(Setting.AWAY);
     ReplicaSteps replicas = new ReplicaSteps(context, plan, pools(), disks.size(), away);
+    BootTestSteps bootTests = new BootTestSteps(context, plan, change, inUpkeep);
+    if (change.isRestore && change.after.isDefault(Setting.KEEP)) {
+      // Its pool or its disks had the schedules.
+      transfers(plan, replicas, destinations);
+      bootTests.add(current.bootTest(), excluded);
+      return plan;
+    }
+
+    Keep keep = keep(plan);
+    RequestSettings.requireEffect(change.given, change.after);
+    RetentionGate gate = new RetentionGate(context, plan.vm(), change.namesRetention);
+    HistorySteps history = new HistorySteps(gate, plan, List.copyOf(disks), destinations, away);
     HistorySteps.Division division =
-        changesHistory(current, keep)
-            ? history.divide(keep, request.destKeep(), current.history(), budget.get())
+        changesHistory(current)
+            ? history.divide(keep, change.after.get(Setting.DEST_KEEP).orElse(null), budget.get())
             : new HistorySteps.Division(current.history(), null);
     Schedule after = schedule(plan, current, keep, division);
     history.addEffects(current, after);
-    scrub(plan, current);
-    if (inUpkeep) {
-      replicas.follow(request.to());
-    } else {
-      timer(plan, context);
-      plan.attempt(ProtectionPart.SNAPSHOT, "take a snapshot if one is due", () -> snapshot(plan));
-      replicas.add(request.to(), current.to());
-      StorageAdvice.noteRedundancy(
-          plan,
-          new CopyPlacement(context)
-              .of(sources.isEmpty() ? disks : sources.keySet(), sources, _ -> destinations));
-    }
+    scrub(plan, destinations);
+    transfers(plan, replicas, destinations);
     history.add(keep, division);
     history.noteFormerDestinations(current);
-    new BootTestSteps(context, plan, request, inUpkeep).add(current.bootTest(), excluded);
+    bootTests.add(current.bootTest(), excluded);
     return plan;
   }
 
+  private void transfers(ProtectionPlan plan, ReplicaSteps replicas, List<String> destinations)
+      throws IOException {
+    if (inUpkeep) {
+      replicas.follow(change.touches(Setting.TO) ? destinations : List.of());
+      return;
+    }
+    timer(plan, context);
+    plan.attempt(ProtectionPart.SNAPSHOT, "take a snapshot if one is due", () -> snapshot(plan));
+    replicas.add(destinations, change.now.records().to());
+    StorageAdvice.noteRedundancy(
+        plan,
+        new CopyPlacement(context)
+            .of(sources.isEmpty() ? disks : sources.keySet(), sources, _ -> destinations));
+  }
+
   /// A request for something else is not refused because of a rule that is already in force.
-  private boolean changesHistory(ProtectionRecords current, Keep keep) {
-    Schedule before = current.schedule();
-    boolean namesRule = request.keep() != null || !request.to().isEmpty();
-    return before == null
-        || !before.keep().equals(keep)
-        || request.destKeep() != null
-        || !request.away().isEmpty()
+  private boolean changesHistory(ProtectionRecords current) {
+    boolean namesRule = change.touches(Setting.KEEP) || change.touches(Setting.TO);
+    return !change.before.get(Setting.KEEP).keep().equals(change.after.get(Setting.KEEP).keep())
+        || change.touches(Setting.DEST_KEEP)
+        || change.touches(Setting.AWAY)
         || (namesRule
-            && !(before.history().equals(HistoryPolicy.NONE)
-                && ReplicaSteps.wanted(request.to(), current.to()).isEmpty()));
+            && !(current.history().equals(HistoryPolicy.NONE)
+                && change.after.isDefault(Setting.TO)));
   }
 
   /// The requested pool, or the only one that is no destination, unless it is a backup pool. Null
@@ -243,7 +256,8 @@ final class ProtectionPlanner {
     }
     List<String> others =
         Internals.of(varve).poolNames().stream()
-            .filter(name -> !request.to().contains(name))
+            .filter(
+                name -> !change.touches(Setting.TO) || !change.after.get(Setting.TO).contains(name))
             .toList();
     return others.size() == 1 && !new CopyPlacement(context).isBackupPool(others.getFirst())
         ? others.getFirst()
@@ -251,20 +265,21 @@ final class ProtectionPlanner {
   }
 
   private boolean changesOnlyDisks() {
-    return (request.pool() != null || !request.exclude().isEmpty() || request.takeIn() != null)
-        && request.keep() == null
-        && request.destKeep() == null
-        && request.away().isEmpty()
-        && request.to().isEmpty()
-        && request.testBoot() == null
-        && request.at() == null
-        && request.quiesce() == null
-        && request.pattern() == null;
+    return (request.pool() != null || !exclusions.isEmpty() || change.touches(Setting.TAKE_IN))
+        && Setting.INHERITABLE.stream().noneMatch(change::touches);
+  }
+
+  /// The schedules of single disks, which take precedence over that of their VM.
+  private List<Schedule> diskSchedules() {
+    List<ScheduleSubject> subjects = disks.stream().map(ScheduleSubject::disk).toList();
+    return Internals.of(varve).vmSchedules().stored().stream()
+        .filter(each -> subjects.contains(each.subject()))
+        .toList();
   }
 
   /// True if it is protected, but not by a schedule of the whole VM.
   private boolean isProtectedOtherwise(ProtectionRecords current) {
-    if (!ProtectionRecords.ofDisks(varve, List.copyOf(disks)).isEmpty()) {
+    if (!diskSchedules().isEmpty()) {
       return true;
     }
     Schedule own = current.schedule();
@@ -362,19 +377,15 @@ final class ProtectionPlanner {
     StorageAdvice.require(context, vm, pools(), known != null && domain(known) != null);
   }
 
-  private Keep keep(ProtectionPlan plan, ProtectionRecords current) {
-    Schedule before = current.schedule();
-    Keep keep =
-        request.keep() != null
-            ? RequestSettings.parse("keep", Keep::parse, request.keep())
-            : before == null ? Keep.NONE : before.keep();
+  private Keep keep(ProtectionPlan plan) {
+    Keep keep = change.after.get(Setting.KEEP).keep();
     if (keep.isNone()) {
       throw ApiException.usage(
           "`keep` must say which snapshots of VM '%s' to keep".formatted(plan.vm()),
           "write: `keep` 7d for a week of daily snapshots, or 24h,7d for hourly ones too");
     }
-    List<Schedule> ofDisks = ProtectionRecords.ofDisks(varve, List.copyOf(disks));
-    if (!ofDisks.isEmpty()) {
+    List<Schedule> ofDisks = diskSchedules();
+    if (!ofDisks.isEmpty() && !change.isRestore) {
       Schedule own = ofDisks.getFirst();
       throw ProtectionPlan.failure(
           "%s has its own schedule, so the VM's snapshots would leave it out"
@@ -390,21 +401,18 @@ final class ProtectionPlanner {
       ProtectionPlan plan, ProtectionRecords current, Keep keep, HistorySteps.Division division) {
     Schedule before = current.schedule();
     HistoryPolicy history = division.policy();
-    boolean same =
-        before != null
-            && before.keep().equals(keep)
-            && !request.unset().contains(Enums.word(ProtectionSetting.KEEP));
-    SetSchedule change =
+    Policy policy = change.after;
+    SetSchedule set =
         new SetSchedule(
             ProtectionRecords.subject(plan.vm()),
-            same ? null : keep.toString(),
+            keep.toString(),
+            policy.get(Setting.KEEP).every().toString(),
             null,
             null,
-            null,
-            request.quiesce(),
-            request.at());
+            policy.get(Setting.QUIESCE),
+            policy.get(Setting.AT).toString());
     Schedule after =
-        ScheduleHandlers.merged(change, ScheduleSubject.vm(plan.vm()), before).withHistory(history);
+        ScheduleHandlers.merged(set, ScheduleSubject.vm(plan.vm()), before).withHistory(history);
     Long fitting = division.shortenedTo();
     String text =
         "a %ssnapshot every %s%s; keep %s"
@@ -419,7 +427,7 @@ final class ProtectionPlanner {
         text,
         () -> {
           if (!after.equals(before)) {
-            ScheduleHandlers.setWithHistory(change, history, context);
+            ScheduleHandlers.setWithHistory(set, history, context);
           }
           return text;
         });
@@ -427,8 +435,7 @@ final class ProtectionPlanner {
   }
 
   /// Covers the destinations on this host too. A backup host has its own scrub.
-  private void scrub(ProtectionPlan plan, ProtectionRecords current) {
-    List<String> destinations = request.to().isEmpty() ? current.to() : request.to();
+  private void scrub(ProtectionPlan plan, List<String> destinations) {
     for (PoolView view : Internals.of(varve).poolsWithoutSpace()) {
       String pool = view.name();
       if (view.kind() != PoolKind.VIRTUAL

@@ -27,6 +27,7 @@ import io.varve.ops.copy.LocalDrive;
 import io.varve.ops.peer.Destinations;
 import io.varve.ops.peer.PeerLink;
 import io.varve.ops.peer.ReplicaLinks;
+import io.varve.ops.policy.ProtectionRecords;
 import io.varve.ops.repository.RepositoryAccess;
 import java.io.IOException;
 import java.time.temporal.ChronoUnit;
@@ -40,23 +41,7 @@ import java.util.Set;
 /// @param pools those of the VM's disks
 record ReplicaSteps(
     OperationContext context, ProtectionPlan plan, List<String> pools, int disks, AwayLimits away) {
-  static final List<String> NONE = List.of("none");
-
-  /// The destinations after a request.
-  ///
-  /// @param requested empty to keep the current ones
-  static List<String> wanted(List<String> requested, List<String> current) {
-    if (requested.isEmpty()) {
-      return current;
-    }
-    return requested.equals(NONE)
-        ? List.of()
-        : requested.stream().map(to -> Destinations.parse(to).toString()).distinct().toList();
-  }
-
-  /// @param requested empty to keep the current destinations
-  void add(List<String> requested, List<String> current) throws IOException {
-    List<String> wanted = wanted(requested, current);
+  void add(List<String> wanted, List<String> current) throws IOException {
     Set<String> sent = new HashSet<>();
     Set<String> absent = new HashSet<>();
     for (String to : wanted) {
@@ -111,8 +96,8 @@ record ReplicaSteps(
   }
 
   /// Adds destinations, and leaves their first transfers to upkeep.
-  void follow(List<String> requested) {
-    for (String to : wanted(requested, List.of())) {
+  void follow(List<String> destinations) {
+    for (String to : destinations) {
       String text = CopyKind.at(to).verb() + " to " + to;
       plan.attempt(
           ProtectionPart.REPLICA,

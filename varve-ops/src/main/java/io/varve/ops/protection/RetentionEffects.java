@@ -16,6 +16,7 @@ import io.varve.ops.Problems;
 import io.varve.ops.copy.LocalDrive;
 import io.varve.ops.copy.ReplicaRetention;
 import io.varve.ops.peer.Destinations;
+import io.varve.ops.policy.ProtectionRecords;
 import io.varve.ops.retention.RetentionGate;
 import io.varve.ops.schedule.RetentionTimeline;
 import java.io.IOException;

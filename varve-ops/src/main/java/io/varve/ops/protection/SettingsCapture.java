@@ -3,32 +3,36 @@ package io.varve.ops.protection;
 
 import io.varve.api.ApiException;
 import io.varve.api.Permission;
-import io.varve.api.protection.PolicySetting;
 import io.varve.api.protection.ProtectHost;
-import io.varve.api.protection.ProtectionSetting;
 import io.varve.api.protection.SettingOrigin;
 import io.varve.engine.CancelledException;
 import io.varve.engine.VarveException;
 import io.varve.engine.model.Schedule;
+import io.varve.engine.model.VmDiskView;
 import io.varve.engine.model.VmStatus;
 import io.varve.engine.model.VmView;
 import io.varve.engine.replica.Replicas;
+import io.varve.engine.view.Mirrors;
 import io.varve.engine.view.VmDirectory;
 import io.varve.engine.vm.VmLink;
+import io.varve.ops.Addresses;
 import io.varve.ops.ByteSize;
-import io.varve.ops.Enums;
 import io.varve.ops.OperationContext;
 import io.varve.ops.Problems;
 import io.varve.ops.hook.HookOutline;
 import io.varve.ops.json.ApiJson;
+import io.varve.ops.policy.HostRules;
+import io.varve.ops.policy.Membership;
+import io.varve.ops.policy.Policy;
+import io.varve.ops.policy.PolicyResolver;
+import io.varve.ops.policy.Setting;
+import io.varve.ops.policy.StoredSchedule;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
-import java.util.Set;
-import java.util.TreeMap;
-import java.util.TreeSet;
+import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
 /// Collects the [HostSettings] of a VM for a transfer.
@@ -65,23 +69,25 @@ public record SettingsCapture(OperationContext context) {
       throws IOException {
     VmLink.Surroundings domain = context.internals().hypervisors().surroundings(vm.name());
     PolicyResolver.Resolved now = new PolicyResolver(context).of(vm.name(), false);
-    Policy policy = withIndirect(now, followed ? List.of(to) : List.of());
-    Map<String, List<String>> values = new TreeMap<>();
-    List<String> own = new ArrayList<>();
-    for (PolicySetting each : policy.all()) {
-      if (!each.values().isEmpty()) {
-        values.put(Enums.word(each.setting()), each.values());
-      }
-      if (each.origin() == SettingOrigin.VM) {
-        own.add(Enums.word(each.setting()));
-      }
-    }
+    Policy policy = now.effective(followed ? List.of(to) : List.of());
+    Map<String, List<String>> values = policy.print();
     // The source of an excluded disk may be a URL with credentials.
-    values.computeIfPresent(
-        Enums.word(ProtectionSetting.EXCLUDE),
-        (_, disks) -> disks.stream().map(each -> each.split(" ", 2)[0]).toList());
+    values.replace(
+        Setting.EXCLUDE.word(),
+        policy.get(Setting.EXCLUDE).stream().map(Mirrors.Exclusion::device).toList());
     Membership membership = now.membership();
     Schedule schedule = now.records().schedule();
+    List<StoredSchedule> schedules = new ArrayList<>();
+    if (schedule != null) {
+      schedules.add(StoredSchedule.of(schedule, null));
+    }
+    for (VmDiskView disk : vm.disks()) {
+      Schedule other = policy.schedules().get(disk.disk());
+      if (other != null && !other.equals(schedule)) {
+        schedules.add(StoredSchedule.of(other, disk.device()));
+      }
+    }
+    Optional<String> pool = now.records().disks().stream().findFirst().map(Addresses::pool);
     return new HostSettings(
         HostSettings.FORMAT,
         context.internals().hypervisors().hostName(),
@@ -90,33 +96,25 @@ public record SettingsCapture(OperationContext context) {
         vm.status() != VmStatus.OFF,
         domain.autostart(),
         values,
-        own,
+        Setting.all().stream().filter(each -> isOwn(each, policy, now)).map(Setting::word).toList(),
         membership != null ? membership.rule() : ruleAt(address),
         domain.networks().stream()
             .map(it ->
                 new HostSettings.Network(it.name(), it.definition(), it.active(), it.autostart()))
             .toList(),
         HookOutline.all(context),
-        schedule == null ? null : schedule.group());
+        schedule == null ? null : schedule.group(),
+        schedules,
+        pool.map(context.internals().poolIds()::get).orElse(null));
   }
 
-  /// Makes the schedule and the replication of a VM's pool or disks its own.
-  private static Policy withIndirect(PolicyResolver.Resolved now, List<String> followed) {
-    Policy policy = now.policy();
-    ProtectionRecords records = now.records();
-    if (records.schedule() == null && !records.others().isEmpty()) {
-      Schedule other = records.ofDisks().stream().findFirst().orElse(records.others().getFirst());
-      Map<ProtectionSetting, List<String>> values =
-          new ProtectionRecords(other, List.of(), null, List.of(), List.of(), null).values();
-      for (ProtectionSetting name :
-          List.of(ProtectionSetting.KEEP, ProtectionSetting.AT, ProtectionSetting.QUIESCE)) {
-        policy = policy.with(name, values.getOrDefault(name, List.of()), SettingOrigin.VM);
-      }
-    }
-    Set<String> to = new TreeSet<>(policy.values(ProtectionSetting.TO));
-    return to.addAll(followed)
-        ? policy.with(ProtectionSetting.TO, List.copyOf(to), SettingOrigin.VM)
-        : policy;
+  /// An override counts even while it has no effect.
+  private static boolean isOwn(Setting<?> setting, Policy effective, PolicyResolver.Resolved now) {
+    return now.membership() == null
+        ? effective.isSet(setting) || setting.scope() == Setting.Scope.RULE
+        : now.membership().own().contains(setting)
+            || !effective.agrees(now.policy(), setting)
+            || effective.origin(setting) == SettingOrigin.VM;
   }
 
   private @Nullable ProtectHost ruleAt(String address) throws IOException {

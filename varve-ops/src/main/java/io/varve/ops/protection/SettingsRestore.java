@@ -1,34 +1,48 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.ops.protection;
 
-import static io.varve.api.protection.ProtectionSetting.AWAY;
-import static io.varve.api.protection.ProtectionSetting.DEST_KEEP;
-import static io.varve.api.protection.ProtectionSetting.KEEP;
-import static io.varve.api.protection.ProtectionSetting.TO;
+import static io.varve.api.protection.SettingOrigin.VM;
+import static io.varve.ops.policy.Setting.AWAY;
+import static io.varve.ops.policy.Setting.DEST_KEEP;
+import static io.varve.ops.policy.Setting.KEEP;
+import static io.varve.ops.policy.Setting.TO;
 
 import io.varve.api.ApiException;
 import io.varve.api.Problem;
 import io.varve.api.protection.ProtectHost;
 import io.varve.api.protection.ProtectVm;
 import io.varve.api.protection.ProtectionReport;
-import io.varve.api.protection.ProtectionSetting;
 import io.varve.api.protection.ProtectionStep;
-import io.varve.api.protection.SettingOrigin;
 import io.varve.api.recovery.RestoreHost;
+import io.varve.api.schedule.ScheduleScope;
 import io.varve.api.schedule.SetSchedule;
 import io.varve.engine.CancelledException;
 import io.varve.engine.VarveException;
 import io.varve.engine.model.AwayLimits;
+import io.varve.engine.model.Keep;
 import io.varve.engine.model.Schedule;
+import io.varve.engine.model.ScheduleSubject;
+import io.varve.engine.model.VmDiskView;
 import io.varve.engine.view.VmDirectory;
-import io.varve.ops.Enums;
+import io.varve.engine.view.VmSchedules;
+import io.varve.image.words.ShellWord;
 import io.varve.ops.OperationContext;
 import io.varve.ops.Problems;
+import io.varve.ops.policy.HostRules;
+import io.varve.ops.policy.Membership;
+import io.varve.ops.policy.Policy;
+import io.varve.ops.policy.PolicyResolver;
+import io.varve.ops.policy.PolicyResolver.Resolved;
+import io.varve.ops.policy.ProtectionRecords;
+import io.varve.ops.policy.RequestSettings;
+import io.varve.ops.policy.Setting;
+import io.varve.ops.policy.StoredSchedule;
 import io.varve.ops.schedule.ScheduleHandlers;
 import java.io.IOException;
-import java.util.EnumMap;
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.HashSet;
 import java.util.LinkedHashMap;
-import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -36,46 +50,47 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.UUID;
 import java.util.function.Predicate;
-import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
-/// Gives restored VMs and their new host the protection in their [HostSettings]. It adds what is
-/// missing and changes nothing that was set on this host, so it can be repeated.
+/// Gives restored VMs and their new host the protection in their [HostSettings], each setting with
+/// its origin. It adds what is missing and changes nothing that was set on this host, so it can be
+/// repeated.
 public final class SettingsRestore {
   private static final HostRules.Member RESERVED =
-      new HostRules.Member(null, null, true, Set.of(), null, null);
+      new HostRules.Member(null, null, true, Set.copyOf(Setting.INHERITABLE), null, null);
+  private static final List<Setting<?>> OF_DESTINATIONS = List.of(TO, DEST_KEEP, AWAY);
 
   private final OperationContext context;
   private final RestoreHost request;
   private final String source;
   private final HostRules store;
+  private final PolicyResolver resolver;
+
+  /// The old destinations that may be contacted and written.
+  private final Predicate<String> confirmed;
 
   /// Why each destination that was checked cannot be used; empty if it can.
   private final Map<String, Optional<Problem>> checked = new LinkedHashMap<>();
 
   /// @param source as a destination
-  public SettingsRestore(OperationContext context, RestoreHost request, String source) {
+  public SettingsRestore(
+      OperationContext context, RestoreHost request, String source, Predicate<String> confirmed) {
     this.context = context;
     this.request = request;
     this.source = source;
+    this.confirmed = confirmed;
     this.store = new HostRules(context.home(), request.libvirt());
+    this.resolver = new PolicyResolver(context);
   }
 
   /// The old destinations of a VM. This host may know the source under another name.
   public List<String> destinations(HostSettings old) {
-    return renamed(old.values(TO), old);
+    return old.values(TO).stream().map(to -> renamed(to, old)).distinct().toList();
   }
 
-  private List<String> renamed(List<String> to, HostSettings old) {
-    return to.stream().map(each -> each.equals(old.via()) ? source : each).distinct().toList();
-  }
-
-  /// The old limits of absence that apply to these destinations.
-  private List<String> away(List<String> values, List<String> to, HostSettings old) {
-    return RequestSettings.away(values)
-        .forDestinations(to, each -> renamed(List.of(each), old).getFirst())
-        .values();
+  private String renamed(String to, HostSettings old) {
+    return to.equals(old.via()) ? source : to;
   }
 
   /// The destinations that were needed and cannot be used.
@@ -85,21 +100,26 @@ public final class SettingsRestore {
     return problems;
   }
 
-  /// Contacts no destination before the user has confirmed it.
-  private List<String> usable(List<String> destinations) {
-    return destinations.stream()
-        .filter(to -> request.takeOver() && checked.computeIfAbsent(to, this::check).isEmpty())
-        .toList();
+  /// An old policy with these destinations, and those of its own that can be used.
+  private Policy withUsable(Policy policy, Set<String> present, HostSettings old) {
+    Stream<String> usable =
+        policy.get(TO).stream()
+            .map(to -> renamed(to, old))
+            .filter(confirmed)
+            .filter(to -> checked.computeIfAbsent(to, _ -> check(to, policy.get(AWAY))).isEmpty());
+    Set<String> to = Setting.ordered(Stream.concat(present.stream(), usable));
+    return policy.with(TO, to, VM).with(AWAY, away(policy, List.copyOf(to), old), VM);
   }
 
-  private Optional<Problem> check(String to) {
+  /// The limits of an old policy that apply to these destinations.
+  public AwayLimits away(Policy policy, List<String> destinations, HostSettings old) {
+    return policy.get(AWAY).forDestinations(destinations, to -> renamed(to, old));
+  }
+
+  private Optional<Problem> check(String to, AwayLimits away) {
     try {
       new ReplicaSteps(
-              context,
-              new ProtectionPlan(""),
-              List.of(request.pool()),
-              Integer.MAX_VALUE,
-              AwayLimits.NONE)
+              context, new ProtectionPlan(""), List.of(request.pool()), Integer.MAX_VALUE, away)
           .add(List.of(to), List.of());
       return Optional.empty();
     } catch (CancelledException e) {
@@ -144,34 +164,20 @@ public final class SettingsRestore {
     Policy now = present == null ? Policy.DEFAULT : RequestSettings.of(present);
     if (present != null
         && policy.changesTo(now).stream()
-            .anyMatch(
-                it -> it.setting() != TO && it.setting() != DEST_KEEP && it.setting() != AWAY)) {
-      return "this host has another rule, which stays; the old one had " + describe(policy);
+            .anyMatch(it -> !OF_DESTINATIONS.contains(Setting.of(it.setting())))) {
+      return "this host has another rule, which stays; the old one had " + policy.summary();
     }
-    Set<String> to = new LinkedHashSet<>(now.values(TO));
-    boolean adds = to.addAll(usable(renamed(policy.values(TO), old)));
+    policy = withUsable(policy, now.get(TO), old);
+    for (Setting<?> setting : List.of(DEST_KEEP, AWAY)) {
+      policy =
+          policy.agrees(now, TO) || !now.isDefault(setting) ? policy.from(now, setting) : policy;
+    }
+    ProtectHost.Builder place = ProtectHost.of().libvirt(request.libvirt());
+    if (present == null) {
+      place.except(former.except()).pool(request.pool());
+    }
     ProtectHost rule =
-        HostRuleEdit.merge(
-            ProtectHost.of()
-                .libvirt(request.libvirt())
-                .except(present == null ? former.except() : List.of())
-                .keep(former.keep())
-                .to(List.copyOf(to))
-                .destKeep(adds && now.values(DEST_KEEP).isEmpty() ? former.destKeep() : null)
-                .testBoot(former.testBoot())
-                .pattern(former.pattern())
-                .pool(present == null ? request.pool() : null)
-                .at(former.at())
-                .quiesce(former.quiesce())
-                .bitmaps(former.bitmaps())
-                .plainMirror(former.plainMirror())
-                .away(
-                    adds && now.values(AWAY).isEmpty()
-                        ? away(former.away(), List.copyOf(to), old)
-                        : List.of())
-                .build(),
-            store,
-            context);
+        HostRuleEdit.merge(RequestSettings.withSettings(place.build(), policy), store, context);
     if (!rule.equals(present)) {
       ProtectionPlan timer = HostRuleEdit.check(rule, context);
       if (!request.dryRun()) {
@@ -179,75 +185,208 @@ public final class SettingsRestore {
         requireOk(timer.run(false));
       }
     }
-    return describe(RequestSettings.of(rule))
+    return RequestSettings.of(rule).summary()
         + (rule.except().isEmpty() ? "" : "; except " + String.join(", ", rule.except()));
-  }
-
-  private static String describe(Policy policy) {
-    return policy.all().stream()
-        .filter(each -> Policy.INHERITABLE.contains(each.setting()) && !each.values().isEmpty())
-        .map(each -> Enums.word(each.setting()) + " " + String.join(", ", each.values()))
-        .collect(Collectors.joining("; "));
   }
 
   /// False once a VM has a schedule, a destination or a boot test.
   public boolean isUnprotected(String vm) {
-    return ProtectionRecords.of(context.varve(), vm).isUnprotected();
+    return ProtectionRecords.of(context, vm).isUnprotected();
   }
 
   /// The protection that a VM gets, in words.
-  public String preview(HostSettings old, boolean inPlace) {
-    String text = describe(wanted(old, inPlace));
-    return text.isEmpty() ? "none" : text;
+  public String preview(HostSettings old, boolean inPlace) throws IOException {
+    Policy policy = withUsable(old.toPolicy(inPlace), Set.of(), old);
+    Policy rule = store.rule().map(RequestSettings::of).orElse(null);
+    for (Setting<?> setting : Setting.INHERITABLE) {
+      boolean merged =
+          setting == TO
+              || (rule != null && OF_DESTINATIONS.contains(setting) && rule.isDefault(setting));
+      policy =
+          rule != null && old.inherits(setting) && !merged ? policy.from(rule, setting) : policy;
+    }
+    return describe(policy.withoutIneffective(), old);
   }
 
-  private Policy wanted(HostSettings old, boolean inPlace) {
-    Map<ProtectionSetting, List<String>> values = new EnumMap<>(ProtectionSetting.class);
-    Stream.of(ProtectionSetting.values()).forEach(name -> values.put(name, old.values(name)));
-    values.put(ProtectionSetting.DISKS, inPlace ? Policy.IN_PLACE : Policy.IN_POOL);
-    values.put(TO, usable(destinations(old)));
-    values.put(AWAY, away(old.values(AWAY), values.getOrDefault(TO, List.of()), old));
-    Policy all = Policy.of(values, SettingOrigin.VM);
-    values.keySet().removeIf(name -> !all.applies(name));
-    return Policy.of(values, SettingOrigin.VM);
+  private static String describe(Policy policy, HostSettings old) {
+    List<String> parts = new ArrayList<>(List.of(policy.summary()));
+    old.schedules(ScheduleScope.DISK).forEach(it -> parts.add(it.device() + " keeps " + it.keep()));
+    parts.remove("");
+    return parts.isEmpty() ? "none" : String.join("; ", parts);
   }
 
-  /// Protects a VM, and sends it to its destinations.
+  /// Protects a VM of a restored host, and sends it to its destinations.
+  ///
+  /// @param all the settings of the host's VMs, by their names here. Those that follow their pool's
+  ///   schedule must come last
+  /// @return its protection, in words
+  public String protect(String vm, HostSettings old, Map<String, HostSettings> all)
+      throws IOException {
+    String text = store(vm, old, all, false);
+    if (!isUnprotected(vm)) {
+      // No boot test delays the recovery, because this change has no settings.
+      ProtectionReport report = change(ProtectVm.of(vm), Policy.DEFAULT).run(false);
+      requireOk(report);
+      report.notes().stream().filter(ProtectionPlanner.NO_TIMER::equals).forEach(context::warn);
+      joinGroup(vm, old.group());
+    }
+    return text;
+  }
+
+  /// Protects a VM that was restored on its own, and leaves the work to upkeep.
   ///
   /// @return its protection, in words
-  public String protect(String vm, HostSettings old) throws IOException {
-    PolicyResolver resolver = new PolicyResolver(context);
-    PolicyResolver.Resolved now = resolver.of(vm, true);
-    Policy wanted = wanted(old, now.records().mirrors() != null);
-    if (wanted.values(KEEP).isEmpty() && now.policy().values(KEEP).isEmpty()) {
-      for (String to : wanted.values(TO)) {
-        context.varve().copies().follow(ProtectionRecords.subject(vm), to, true);
-      }
-      return wanted.values(TO).isEmpty() ? "none" : describe(resolver.stored(vm));
+  public String protectAlone(String vm, HostSettings old) throws IOException {
+    String text = store(vm, old, Map.of(), true);
+    if (!isUnprotected(vm)) {
+      ProtectionPlan timer = new ProtectionPlan(vm);
+      ProtectionPlanner.timer(timer, context);
+      requireOk(timer.run(false));
+      joinGroup(vm, old.group());
     }
-    ProtectVm change = change(vm, old, now, wanted);
-    // The first pass only stores the settings, so that no boot test delays the recovery.
-    new PolicyChange(context, change, now).run(true);
-    List<String> keep = wanted.values(KEEP);
-    if (keep.size() > 1 && resolver.stored(vm).has(KEEP, keep.subList(0, 1))) {
-      String every = keep.getLast().replace(ProtectionRecords.EVERY, "");
+    return text;
+  }
+
+  private PolicyChange change(ProtectVm.Builder request, Policy given) throws IOException {
+    ProtectVm built = request.build();
+    return new PolicyChange(context, built, resolver.of(built.vm(), true), given, true);
+  }
+
+  /// @param alone the VM follows this host's rule to its destinations, as a new domain would
+  private String store(String vm, HostSettings old, Map<String, HostSettings> all, boolean alone)
+      throws IOException {
+    Resolved before = resolver.of(vm, true);
+    Policy wanted =
+        withUsable(old.toPolicy(before.records().mirrors() != null), before.policy().get(TO), old);
+    if (wanted.summary().isEmpty() && old.schedules().isEmpty()) {
+      return "none";
+    }
+    // First, so that the VM's retention never applies to a disk that had a longer one.
+    StoredSchedule own = restoreSchedules(vm, old, all);
+    if (own == null && !old.schedules().isEmpty()) {
+      for (Setting<?> setting : Setting.OF_SCHEDULE) {
+        wanted = wanted.from(Policy.DEFAULT, setting);
+      }
+    }
+
+    Policy given = given(before, old, wanted.withoutIneffective(), alone);
+    List<String> unset = given.isSet(TO) ? List.of() : List.of(TO.word());
+    change(ProtectVm.of(vm).unset(unset), given).run(true);
+    Schedule schedule = ProtectionRecords.of(context, vm).schedule();
+    if (own != null && schedule != null && before.records().schedule() == null) {
+      SetSchedule limits = own.request(schedule.subject());
+      String timeout = schedule.quiesce() ? limits.freezeTimeout() : null;
       ScheduleHandlers.set(
-          new SetSchedule(ProtectionRecords.subject(vm), null, every, null, null, null, null),
+          new SetSchedule(limits.what(), null, null, limits.stopAt(), timeout, null, null),
           context);
     }
-    ProtectVm untested = change.toBuilder().testBoot(null).pattern(null).build();
-    ProtectionReport report =
-        new PolicyChange(
-                context, untested, new PolicyResolver(context).of(vm, !change.unset().isEmpty()))
-            .run(false);
-    requireOk(report);
-    report.notes().stream().filter(ProtectionPlanner.NO_TIMER::equals).forEach(context::warn);
-    joinGroup(vm, old.group());
-    return describe(resolver.stored(vm));
+    return describe(resolver.of(vm, true).effective(List.of()), old);
+  }
+
+  /// The settings that become the VM's own. It inherits the others from this host's rule.
+  private Policy given(Resolved now, HostSettings old, Policy wanted, boolean alone) {
+    Membership membership = now.membership();
+    Set<Setting<?>> inherited = new HashSet<>();
+    if (membership != null) {
+      Policy rule = RequestSettings.of(membership.rule());
+      Setting.INHERITABLE.stream().filter(old::inherits).forEach(inherited::add);
+      // Without a take-over, the rule must not send the VM anywhere new.
+      boolean reaches =
+          rule.get(TO).containsAll(wanted.get(TO))
+              && (request.takeOver() || rule.agrees(wanted, TO));
+      if (!alone && !reaches && inherited.remove(TO) && !wanted.isDefault(TO)) {
+        OF_DESTINATIONS.forEach(inherited::remove);
+      }
+      for (Setting<?> setting : shortened(now, wanted, rule)) {
+        if (inherited.remove(setting)) {
+          context.warn(
+              "VM '%s' stays with %s %s, because this host's rule would delete more. To follow the rule: varve vm protect %s --unset %2$s"
+                  .formatted(
+                      now.vm(),
+                      setting,
+                      setting.display(wanted.values(setting)),
+                      ShellWord.of(String.valueOf(now.vm()))));
+        }
+      }
+    }
+    Policy given = Policy.DEFAULT;
+    for (Setting<?> setting : Setting.all()) {
+      boolean setHere = now.policy().origin(setting) == VM && !now.policy().isDefault(setting);
+      boolean overrides = membership != null && setting.scope() == Setting.Scope.RULE;
+      if (setting.scope() != Setting.Scope.VM
+          && (setting == TO || (!setHere && (overrides || !wanted.isDefault(setting))))
+          && !inherited.contains(setting)) {
+        given = given.from(wanted, setting, VM);
+      }
+    }
+    return given;
+  }
+
+  /// The retentions of the rule that would delete what the old ones keep. The destinations guard
+  /// their own, unless [HostSettings#keepingAllAtDestinations] distrusts it.
+  private List<Setting<?>> shortened(Resolved now, Policy old, Policy rule) {
+    List<Setting<?>> shorter = new ArrayList<>();
+    VmSchedules schedules = context.internals().vmSchedules();
+    List<String> disks = now.records().disks();
+    if (now.records().schedule() == null
+        && !old.isDefault(KEEP)
+        && schedules.expiry(disks, rule.get(KEEP).keep()).deleted()
+            > schedules.expiry(disks, old.get(KEEP).keep()).deleted()) {
+      shorter.add(KEEP);
+    }
+    if (old.get(DEST_KEEP).equals(Optional.of(Keep.NONE)) && !old.agrees(rule, DEST_KEEP)) {
+      shorter.add(DEST_KEEP);
+    }
+    return shorter;
+  }
+
+  /// Restores the schedules of the VM's disks and of its pool.
+  ///
+  /// @return the schedule that the VM needs itself; null if it needs none
+  private @Nullable StoredSchedule restoreSchedules(
+      String vm, HostSettings old, Map<String, HostSettings> all) {
+    StoredSchedule ofPool = old.poolSchedule();
+    List<Schedule> stored = context.internals().vmSchedules().stored(vm);
+    for (VmDiskView disk : context.internals().rollbacks().inspect(vm).disks()) {
+      ScheduleSubject subject = disk.disk() == null ? null : ScheduleSubject.disk(disk.disk());
+      for (StoredSchedule each : old.schedules()) {
+        // The disks of several pools are in one now.
+        if (subject != null
+            && disk.device().equals(each.device())
+            && (each.scope() == ScheduleScope.DISK || !each.agrees(ofPool))
+            && stored.stream().noneMatch(it -> it.subject().equals(subject))) {
+          ScheduleHandlers.set(each.request(subject), context);
+        }
+      }
+    }
+    if (ofPool == null) {
+      return old.schedules(ScheduleScope.VM).stream().findFirst().orElse(null);
+    }
+    ScheduleSubject pool = ScheduleSubject.pool(request.pool());
+    Schedule present =
+        stored.stream().filter(each -> each.subject().equals(pool)).findFirst().orElse(null);
+    if (present == null && coversOnlyItsOwn(ofPool, all)) {
+      ScheduleHandlers.set(ofPool.request(pool), context);
+      return null;
+    }
+    return present != null && ofPool.agrees(StoredSchedule.of(present, null)) ? null : ofPool;
+  }
+
+  /// True if each disk that a pool's schedule would cover here has followed it on the old host.
+  private boolean coversOnlyItsOwn(StoredSchedule schedule, Map<String, HostSettings> all) {
+    PolicyResolver.All policies = resolver.all();
+    Set<String> safe = new HashSet<>();
+    for (VmDirectory.Listing vm : context.internals().vmDirectory().list()) {
+      HostSettings old = all.get(vm.name());
+      Collection<String> scheduled = policies.of(vm.name(), vm.disks()).schedules().keySet();
+      safe.addAll(old != null && schedule.agrees(old.poolSchedule()) ? vm.disks() : scheduled);
+    }
+    return context.varve().disks().list(request.pool()).stream()
+        .allMatch(disk -> safe.contains(disk.address()));
   }
 
   private void joinGroup(String vm, @Nullable String group) {
-    Schedule schedule = ProtectionRecords.of(context.varve(), vm).schedule();
+    Schedule schedule = ProtectionRecords.of(context, vm).schedule();
     if (group == null || schedule == null || schedule.group() != null) {
       return;
     }
@@ -260,38 +399,6 @@ public final class SettingsRestore {
       // The label is untrusted, and must remain one word of the stored schedule.
       context.varve().schedules().set(schedule.withGroup(group.replaceAll("[\\s=]", "_")));
     }
-  }
-
-  private ProtectVm change(
-      String vm, HostSettings old, PolicyResolver.Resolved now, Policy wanted) {
-    Membership membership = now.membership();
-    Policy inherited = membership == null ? Policy.DEFAULT : RequestSettings.of(membership.rule());
-    Predicate<ProtectionSetting> isSetHere =
-        name ->
-            !now.policy().values(name).isEmpty()
-                && now.policy().get(name).origin() == SettingOrigin.VM;
-    ProtectVm.Builder change = ProtectVm.of(vm);
-    for (ProtectionSetting name : Policy.INHERITABLE) {
-      boolean overrides =
-          !inherited.has(name, wanted.values(name)) || (membership != null && old.owns(name));
-      boolean skipped = name == TO || (name == KEEP && wanted.values(KEEP).isEmpty());
-      if (!skipped && overrides && wanted.applies(name) && !isSetHere.test(name)) {
-        RequestSettings.set(change, name, wanted.values(name));
-      }
-    }
-    if (now.records().mirrors() == null && !wanted.values(ProtectionSetting.TAKE_IN).isEmpty()) {
-      change.takeIn("auto");
-    }
-    // A VM inherits its destinations only together with its own retention for them.
-    Set<String> to = new LinkedHashSet<>(now.policy().values(TO));
-    to.addAll(wanted.values(TO));
-    boolean complete = wanted.values(TO).size() == destinations(old).size();
-    if (membership != null && complete && !old.owns(TO) && inherited.has(TO, List.copyOf(to))) {
-      change.unset(List.of(Enums.word(TO)));
-    } else if (membership != null || !to.isEmpty()) {
-      RequestSettings.set(change, TO, List.copyOf(to));
-    }
-    return change.build();
   }
 
   private static void requireOk(ProtectionReport report) {

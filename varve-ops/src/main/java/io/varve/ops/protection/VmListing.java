@@ -12,6 +12,7 @@ import io.varve.ops.Page;
 import io.varve.ops.health.Gaps;
 import io.varve.ops.health.ProtectionIndex;
 import io.varve.ops.machine.VmResults;
+import io.varve.ops.policy.PolicyResolver;
 import io.varve.ops.sharing.OwnerHosts;
 import java.util.HashMap;
 import java.util.List;
@@ -46,11 +47,14 @@ public final class VmListing {
 
   /// Uses the recorded disks, so that a VM that has lost a file still shows its protection.
   private static List<Vm> withProtection(List<Vm> vms, OperationContext context) {
-    ProtectionIndex index = ProtectionIndex.ofSettings(context);
+    PolicyResolver.All policies = new PolicyResolver(context).all();
     Map<String, List<String>> disks = new HashMap<>();
     context.internals().vmDirectory().list().forEach(vm -> disks.put(vm.name(), vm.disks()));
     return vms.stream()
-        .map(vm -> vm.withProtection(index.of(vm.name(), disks.getOrDefault(vm.name(), List.of()))))
+        .map(vm -> {
+          List<String> own = disks.getOrDefault(vm.name(), List.of());
+          return vm.withProtection(ProtectionIndex.summary(policies.of(vm.name(), own), own));
+        })
         .toList();
   }
 }

@@ -40,14 +40,27 @@ import org.jspecify.annotations.Nullable;
 public final class RestoreHandlers {
   private RestoreHandlers() {}
 
-  public static void register(Handlers handlers) {
-    handlers.add(RestoreOperations.RESTORE, RestoreHandlers::restore);
+  /// Protects a VM that a restore has brought back under its own name.
+  public interface Protector {
+    Protector NONE = (_, _, _, _) -> null;
+
+    /// @param replica the name of its first disk at the source
+    /// @return its protection, in words; null if that stays as it is
+    @Nullable String protect(
+        OperationContext context, Restores.Spec spec, String replica, Restores.Transport transport);
+  }
+
+  public static void register(Handlers handlers, Protector protector) {
+    handlers.add(
+        RestoreOperations.RESTORE,
+        (request, context) -> restore(request, context, UnaryOperator.identity(), protector));
     handlers.add(
         RestoreOperations.LIST,
         (_, context) ->
             context.internals().restores().pending().stream().map(RestoreHandlers::of).toList());
     handlers.add(RestoreOperations.LIST_VMS, RestorableVms::list);
-    handlers.add(RestoreOperations.RESUME, RestoreHandlers::resume);
+    handlers.add(
+        RestoreOperations.RESUME, (request, context) -> resume(request, context, protector));
     handlers.add(RestoreOperations.ABORT, RestoreHandlers::abort);
   }
 
@@ -58,6 +71,15 @@ public final class RestoreHandlers {
   /// @param amend adds what no request for a single VM has
   public static RestoredVm restore(
       RestoreVm request, OperationContext context, UnaryOperator<Restores.Spec> amend)
+      throws IOException {
+    return restore(request, context, amend, Protector.NONE);
+  }
+
+  private static RestoredVm restore(
+      RestoreVm request,
+      OperationContext context,
+      UnaryOperator<Restores.Spec> amend,
+      Protector protector)
       throws IOException {
     List<String> parts = List.of(request.source().split("#", 2));
     Destination source = Destinations.parse(parts.getFirst());
@@ -112,9 +134,25 @@ public final class RestoreHandlers {
       throw ApiException.usage(
           "`failback` excludes `live` and `as`", "omit them, or restore into new disks");
     }
+    return request.dryRun()
+        ? of(spec, restores.preview(spec, links), null)
+        : run(links, true, protector);
+  }
+
+  private static RestoredVm run(Links links, boolean mayStart, Protector protector) {
+    Restores.Spec spec = links.spec;
+    OperationContext context = links.context;
+    boolean isNew =
+        spec.target() == Restores.Target.NEW_DISKS
+            || (spec.target() == Restores.Target.ORIGINAL_IMAGES
+                && context.internals().vmDirectory().find(spec.name()).isEmpty());
+    Restores.Plan plan = context.internals().restores().restore(spec, links, mayStart);
     return of(
         spec,
-        request.dryRun() ? restores.preview(spec, links) : restores.restore(spec, links, true));
+        plan,
+        isNew && plan.address() != null && spec.name().equals(spec.vm())
+            ? protector.protect(context, spec, plan.disks().getFirst().replica(), links)
+            : null);
   }
 
   private static Restores.Target target(RestoreVm request) {
@@ -236,7 +274,8 @@ public final class RestoreHandlers {
   }
 
   /// A VM that is off stays off: its guest may have been shut down on purpose.
-  private static RestoredVm resume(RestoreRequest request, OperationContext context) {
+  private static RestoredVm resume(
+      RestoreRequest request, OperationContext context, Protector protector) {
     Restores.Pending pending = find(request, context);
     Restores.Spec spec = pending.spec();
     if (spec == null) {
@@ -245,8 +284,7 @@ public final class RestoreHandlers {
           "the restore of '" + request.name() + "' was started from another home",
           "Repeat its varve vm restore command, which continues it.");
     }
-    return of(
-        spec, context.internals().restores().restore(spec, new Links(context, spec, false), false));
+    return run(new Links(context, spec, false), false, protector);
   }
 
   private static PendingRestore abort(RestoreRequest request, OperationContext context) {
@@ -318,7 +356,7 @@ public final class RestoreHandlers {
 
     @Override
     public void serving(Restores.Plan plan) {
-      context.event(of(spec, plan));
+      context.event(of(spec, plan, null));
     }
   }
 
@@ -327,7 +365,8 @@ public final class RestoreHandlers {
         pending.pool(), pending.name(), pending.active(), pending.live(), pending.historyOnly());
   }
 
-  private static RestoredVm of(Restores.Spec spec, Restores.Plan plan) {
+  private static RestoredVm of(
+      Restores.Spec spec, Restores.Plan plan, @Nullable String protection) {
     return new RestoredVm(
         spec.name(),
         plan.snapshot(),
@@ -355,6 +394,7 @@ public final class RestoreHandlers {
                     image.path().toString(),
                     image.format(),
                     ImageAction.valueOf(image.action().name())))
-            .toList());
+            .toList(),
+        protection);
   }
 }

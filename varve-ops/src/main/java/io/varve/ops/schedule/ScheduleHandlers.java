@@ -23,7 +23,6 @@ import io.varve.engine.model.Keep;
 import io.varve.engine.model.PoolView;
 import io.varve.engine.model.Schedule;
 import io.varve.engine.model.ScheduleSubject;
-import io.varve.engine.model.TimeOfDay;
 import io.varve.ops.Enums;
 import io.varve.ops.Handlers;
 import io.varve.ops.NameFilter;
@@ -31,6 +30,7 @@ import io.varve.ops.OperationContext;
 import io.varve.ops.Page;
 import io.varve.ops.auth.Authorization;
 import io.varve.ops.health.UpkeepRecord;
+import io.varve.ops.policy.Setting;
 import io.varve.ops.sharing.SharedUpkeep;
 import io.varve.ops.vm.FreezeTimeouts;
 import io.varve.ops.vm.LibvirtWarnings;
@@ -137,7 +137,8 @@ public final class ScheduleHandlers {
                   timeout == null && quiesce ? base.freezeTimeout() : timeout)
               .withGroup(before == null ? null : before.group());
       if (request.at() != null) {
-        return merged.withTime(time(request.at()));
+        LocalTime time = Setting.time(request.at());
+        return merged.withTime(time.equals(LocalTime.MIDNIGHT) ? null : time);
       }
       return before == null || merged.every().unit().isTimeBased()
           ? merged
@@ -149,19 +150,6 @@ public final class ScheduleHandlers {
 
   static ApiException invalid(IllegalArgumentException cause) {
     return ApiException.usage(String.valueOf(cause.getMessage()), "see: varve schedule set --help");
-  }
-
-  /// Null for midnight, which is the default.
-  public static @Nullable LocalTime time(String text) {
-    LocalTime time = TimeOfDay.parse(text).orElse(null);
-    if (time == null) {
-      throw new IllegalArgumentException(
-          "'" + text + "' is not a time of day, such as 02:00 or 2am");
-    }
-    if (time.getSecond() != 0 || time.getNano() != 0) {
-      throw new IllegalArgumentException("'" + text + "' is not a whole minute, such as 02:00");
-    }
-    return time.equals(LocalTime.MIDNIGHT) ? null : time;
   }
 
   private static int percent(String text) {

@@ -4,14 +4,14 @@ package io.varve.ops.life;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
-import io.varve.api.protection.ProtectVm;
-import io.varve.api.protection.ProtectionOperations;
-import io.varve.api.protection.ShowPolicy;
+import io.varve.api.Observer;
+import io.varve.api.relocate.RelocateOperations;
+import io.varve.engine.model.VmView;
 import io.varve.testkit.MemoryFolder;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.List;
+import java.util.Map;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -28,11 +28,12 @@ class PolicyCostTest {
   }
 
   /// The lowest of several, because loading classes and renewing cached rows read files too.
-  private static long readCallsForPolicy(Host host) throws IOException {
+  private static long readCallsForPolicy(PolicyBed bed) throws IOException {
+    VmView web = bed.ops.varve().vms().show("web");
     long lowest = Long.MAX_VALUE;
     for (int round = 0; round < 5; round++) {
       long before = readCalls();
-      host.call(ProtectionOperations.SHOW_POLICY, new ShowPolicy("web"));
+      assertThat(bed.ops.context(Observer.NONE).hostSettings(web, "usb", true)).isNotNull();
       lowest = Math.min(lowest, readCalls() - before);
     }
     return lowest;
@@ -41,15 +42,17 @@ class PolicyCostTest {
   @Test
   void aPolicyIsReadWithoutTheRecordsOfOtherVms() throws IOException {
     assumeTrue(Files.exists(COUNTERS), "the kernel counts no I/O");
-    try (DriveBed bed = new DriveBed(folder)) {
-      Guest.create(bed.host, "main", "web", "web", List.of("web"));
-      bed.protect(ProtectVm.of("web").keep("3d"));
-      long alone = readCallsForPolicy(bed.host);
+    try (PolicyBed bed = new PolicyBed(folder)) {
+      bed.define("web");
+      bed.protect(bed.address("web"), Map.of("keep", "3d", "pool", "main"));
+      long alone = readCallsForPolicy(bed);
       for (int i = 0; i < OTHER_VMS; i++) {
-        Guest.create(bed.host, "main", "vm" + i, "vm" + i, List.of("vm" + i));
+        bed.define("vm" + i);
+        bed.call(
+            RelocateOperations.ADOPT_VM, Map.of("domain", bed.address("vm" + i), "pool", "main"));
       }
 
-      assertThat(readCallsForPolicy(bed.host)).isLessThan(alone + OTHER_VMS);
+      assertThat(readCallsForPolicy(bed)).isLessThan(alone + OTHER_VMS);
     }
   }
 }

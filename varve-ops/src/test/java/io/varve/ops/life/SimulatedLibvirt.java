@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.ops.life;
 
+import io.varve.engine.vm.VmImages;
 import io.varve.engine.model.VmCloneChange;
 import io.varve.engine.vm.BootTest;
 import io.varve.engine.vm.FirmwareStore;
@@ -203,6 +204,11 @@ public final class SimulatedLibvirt implements VmLink {
         throw new VmException("cannot install the UEFI variables", "", e);
       }
       return List.of();
+    }
+
+    @Override
+    public VmImages images() {
+      return new SimulatedImages(daemon, name);
     }
 
     @Override

@@ -4,7 +4,7 @@ package io.varve.ops.protection;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatIllegalArgumentException;
 
-import io.varve.api.protection.ProtectionSetting;
+import io.varve.ops.policy.Setting;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -21,9 +21,10 @@ class HostSettingsTest {
   void controlCharactersAndUnknownFieldsAreDropped() {
     HostSettings settings = HostSettings.parse(VALID);
     assertThat(settings.host()).isEqualTo("kvm 1");
-    assertThat(settings.values(ProtectionSetting.KEEP)).containsExactly("7d");
+    assertThat(settings.values(Setting.KEEP)).containsExactly("7d");
     assertThat(settings.networks()).isEmpty();
-    assertThat(settings.owns(ProtectionSetting.KEEP)).isFalse();
+    assertThat(settings.schedules()).isEmpty();
+    assertThat(settings.inherits(Setting.KEEP)).isFalse();
   }
 
   @ParameterizedTest
@@ -38,6 +39,7 @@ class HostSettingsTest {
           ["7d"]       | [null]
           "later":true | "networks":[{}]
           "later":true | "hooks":3
+          "later":true | "schedules":[{"scope":"disk"}]
           true}        | true
           """)
   void anInvalidTextIsRefused(String part, String replacement) {

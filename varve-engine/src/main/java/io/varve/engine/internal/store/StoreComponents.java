@@ -10,6 +10,9 @@ import io.varve.engine.internal.store.tree.PoolViews;
 import io.varve.engine.internal.store.tree.Resolver;
 import io.varve.engine.model.PoolView;
 import java.util.List;
+import java.util.Map;
+import java.util.UUID;
+import java.util.stream.Collectors;
 
 /// Wires the store, for one view of the engine. The other parts register their operations with its
 /// journal.
@@ -26,6 +29,11 @@ public final class StoreComponents {
 
   public List<String> poolNames() {
     return context.read(CatalogTx::pools).stream().map(PoolRow::name).toList();
+  }
+
+  public Map<String, UUID> poolIds() {
+    return context.read(CatalogTx::pools).stream()
+        .collect(Collectors.toMap(PoolRow::name, PoolRow::id));
   }
 
   public List<PoolView> poolsWithoutSpace() {

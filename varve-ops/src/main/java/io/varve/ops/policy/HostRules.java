@@ -1,14 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
-package io.varve.ops.protection;
+package io.varve.ops.policy;
 
 import io.varve.api.protection.ProtectHost;
-import io.varve.api.protection.ProtectionSetting;
 import io.varve.api.protection.SettingOrigin;
 import io.varve.engine.DamagedException;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.file.RecordFolder;
 import io.varve.engine.view.Mirrors;
-import io.varve.ops.Enums;
 import io.varve.ops.Glob;
 import io.varve.ops.json.ApiJson;
 import io.varve.ops.vm.VmAddresses;
@@ -18,8 +16,6 @@ import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.util.ArrayList;
-import java.util.EnumMap;
-import java.util.EnumSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -27,11 +23,12 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.UUID;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import tools.jackson.core.JacksonException;
 
 /// The home's rules for all domains, one for each libvirt connection, and what they have set up.
-final class HostRules {
+public final class HostRules {
   /// What a rule knows about a domain.
   ///
   /// @param rule the [#version] that needs no more work for it, or null
@@ -41,11 +38,11 @@ final class HostRules {
   /// @param applied the settings that it had afterwards, which show a change by another command,
   ///   such as `schedule set`; null during a change
   /// @param summary only in a record of 0.2.0, in place of `own` and `applied`
-  record Member(
+  public record Member(
       @Nullable String rule,
       @Nullable UUID vm,
       boolean ended,
-      Set<ProtectionSetting> own,
+      Set<Setting<?>> own,
       @Nullable Policy applied,
       @Nullable String summary) {
     /// The summary of a VM that the rule leaves alone.
@@ -71,7 +68,7 @@ final class HostRules {
   private final RecordFolder members;
   private final String libvirt;
 
-  HostRules(Path home, @Nullable String uri) {
+  public HostRules(Path home, @Nullable String uri) {
     libvirt = Objects.requireNonNullElse(uri, SYSTEM);
     rules = folder(home);
     members = new RecordFolder(rules.path().resolve(RecordFolder.hashed(libvirt)), ".json");
@@ -81,33 +78,33 @@ final class HostRules {
     return new RecordFolder(home.resolve("host-rules"), ".json");
   }
 
-  String libvirt() {
+  public String libvirt() {
     return libvirt;
   }
 
   /// The address of a domain of this connection.
-  String address(String domain) {
+  public String address(String domain) {
     return VmAddresses.LIBVIRT + (libvirt.equals(SYSTEM) ? "" : libvirt + "#") + domain;
   }
 
   /// The name of the domain at an address.
-  static String name(String address) {
+  public static String name(String address) {
     return address.substring(
         address.contains("://") ? address.indexOf('#') + 1 : VmAddresses.LIBVIRT.length());
   }
 
   /// True if an address is that of a domain of this connection.
-  boolean has(String address) {
+  public boolean has(String address) {
     String name = name(address);
     return address.equals(address(name))
         || address.equals(VmAddresses.LIBVIRT + libvirt + "#" + name);
   }
 
-  static boolean matches(String pattern, String address) {
+  public static boolean matches(String pattern, String address) {
     return Glob.of(pattern).matcher(name(address)).matches();
   }
 
-  static List<ProtectHost> all(Path home) throws IOException {
+  public static List<ProtectHost> all(Path home) throws IOException {
     List<ProtectHost> all = new ArrayList<>();
     for (String name : folder(home).names()) {
       read(folder(home), name, ProtectHost.class).ifPresent(all::add);
@@ -132,31 +129,31 @@ final class HostRules {
     }
   }
 
-  Optional<ProtectHost> rule() throws IOException {
+  public Optional<ProtectHost> rule() throws IOException {
     return read(rules, RecordFolder.hashed(libvirt), ProtectHost.class);
   }
 
-  void store(ProtectHost rule) throws IOException {
+  public void store(ProtectHost rule) throws IOException {
     rules.write(RecordFolder.hashed(libvirt), ApiJson.indented(rule));
   }
 
-  static String version(ProtectHost rule) {
+  public static String version(ProtectHost rule) {
     return RecordFolder.hashed(ApiJson.compact(rule));
   }
 
-  void delete() throws IOException {
+  public void delete() throws IOException {
     rules.delete(RecordFolder.hashed(libvirt));
     for (String domain : members.names()) {
       forget(domain);
     }
   }
 
-  Optional<Member> member(String domain) throws IOException {
+  public Optional<Member> member(String domain) throws IOException {
     return read(members, domain, StoredMember.class).map(HostRules::member);
   }
 
   /// A domain that continues the history of another continues its membership too.
-  @Nullable Member inherited(Mirrors.Domain domain) throws IOException {
+  public @Nullable Member inherited(Mirrors.Domain domain) throws IOException {
     for (String former : domain.formerUuids()) {
       Optional<Member> member = member(former);
       if (member.isPresent()) {
@@ -167,23 +164,15 @@ final class HostRules {
   }
 
   private static Member member(StoredMember stored) {
-    Set<ProtectionSetting> own = EnumSet.noneOf(ProtectionSetting.class);
-    Map<ProtectionSetting, List<String>> values = new EnumMap<>(ProtectionSetting.class);
     Map<String, List<String>> applied = stored.applied;
-    for (ProtectionSetting name : Policy.INHERITABLE) {
-      if (stored.own.contains(Enums.word(name))) {
-        own.add(name);
-      }
-      if (applied != null) {
-        values.put(name, applied.getOrDefault(Enums.word(name), List.of()));
-      }
-    }
     return new Member(
         stored.rule,
         stored.vm,
         stored.ended,
-        own,
-        applied == null ? null : Policy.of(values, SettingOrigin.RULE),
+        Setting.INHERITABLE.stream()
+            .filter(each -> stored.own.contains(each.word()))
+            .collect(Collectors.toSet()),
+        applied == null ? null : Policy.parse(applied, SettingOrigin.RULE),
         stored.format == 0 ? stored.settings : null);
   }
 
@@ -198,11 +187,11 @@ final class HostRules {
   }
 
   /// Writes nothing if the record is unchanged.
-  void record(String domain, Member member) throws IOException {
+  public void record(String domain, Member member) throws IOException {
     Policy policy = member.applied;
     Map<String, List<String>> applied = new TreeMap<>();
     if (policy != null) {
-      Policy.INHERITABLE.forEach(name -> applied.put(Enums.word(name), policy.values(name)));
+      Setting.INHERITABLE.forEach(each -> applied.put(each.word(), policy.values(each)));
     }
     StoredMember stored =
         new StoredMember(
@@ -211,14 +200,14 @@ final class HostRules {
             1,
             member.vm,
             member.ended,
-            member.own.stream().sorted().map(Enums::word).toList(),
+            Setting.INHERITABLE.stream().filter(member.own::contains).map(Setting::word).toList(),
             policy == null ? null : applied);
     if (read(members, domain, StoredMember.class).filter(stored::equals).isEmpty()) {
       members.write(domain, ApiJson.compact(stored));
     }
   }
 
-  void forget(String domain) throws IOException {
+  public void forget(String domain) throws IOException {
     members.delete(domain);
   }
 }

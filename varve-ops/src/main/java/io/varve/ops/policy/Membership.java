@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
-package io.varve.ops.protection;
+package io.varve.ops.policy;
 
 import io.varve.api.protection.ProtectHost;
-import io.varve.api.protection.ProtectionSetting;
 import io.varve.api.protection.SettingOrigin;
+import io.varve.engine.model.ScheduleSubject;
 import io.varve.engine.view.Mirrors;
 import java.io.IOException;
 import java.util.ArrayList;
-import java.util.EnumSet;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
@@ -20,8 +20,8 @@ import org.jspecify.annotations.Nullable;
 /// @param domain its UUID
 /// @param own the settings that its VM overrides
 /// @param ended the user has ended its protection, so the rule does not set it up again
-record Membership(
-    HostRules store, ProtectHost rule, String domain, Set<ProtectionSetting> own, boolean ended) {
+public record Membership(
+    HostRules store, ProtectHost rule, String domain, Set<Setting<?>> own, boolean ended) {
   /// @param found needed only if the domain may continue the history of another
   static Membership of(
       HostRules store,
@@ -39,29 +39,29 @@ record Membership(
     return new Membership(store, rule, domain, own(member, records, rule), ended);
   }
 
-  private static Set<ProtectionSetting> own(
+  private static Set<Setting<?>> own(
       HostRules.@Nullable Member member, ProtectionRecords records, ProtectHost rule) {
-    Set<ProtectionSetting> own = EnumSet.noneOf(ProtectionSetting.class);
+    Set<Setting<?>> own = new HashSet<>();
     if (records.isUnprotected()) {
       // After a release or a restore, the overrides have ended with the protection.
       return own;
     }
     if (member == null
-        || !records.ofDisks().isEmpty()
+        || !records.schedulesOf(ScheduleSubject.Kind.DISK).isEmpty()
         || (member.summary() != null && !member.summary().equals(summary(records)))) {
-      return Policy.INHERITABLE;
+      return Set.copyOf(Setting.INHERITABLE);
     }
     own.addAll(member.own());
-    Policy actual = Policy.of(records.values(), SettingOrigin.VM);
+    Policy actual = records.policy(SettingOrigin.VM);
     Policy applied = member.applied();
     if (applied != null) {
-      Policy.INHERITABLE.stream()
-          .filter(name -> actual.applies(name) && !actual.has(name, applied.values(name)))
+      Setting.INHERITABLE.stream()
+          .filter(each -> each.appliesIn(actual) && !actual.agrees(applied, each))
           .forEach(own::add);
     } else if (!rule.plainMirror()
-        && actual.has(ProtectionSetting.PLAIN_MIRROR, Policy.YES)
+        && actual.get(Setting.PLAIN_MIRROR)
         && member.summary() != null) {
-      own.add(ProtectionSetting.PLAIN_MIRROR);
+      own.add(Setting.PLAIN_MIRROR);
     }
     return own;
   }
@@ -89,31 +89,30 @@ record Membership(
   }
 
   /// True if the rule has nothing to set: the VM overrides everything, or has no schedule.
-  boolean isIndependent(Policy policy) {
+  public boolean isIndependent(Policy policy) {
     return ended
-        || own.containsAll(Policy.INHERITABLE)
-        || (own.contains(ProtectionSetting.KEEP)
-            && policy.values(ProtectionSetting.KEEP).isEmpty());
+        || own.containsAll(Setting.INHERITABLE)
+        || (own.contains(Setting.KEEP) && policy.isDefault(Setting.KEEP));
   }
 
-  Membership withOwn(Set<ProtectionSetting> changed) {
+  public Membership withOwn(Set<Setting<?>> changed) {
     return new Membership(store, rule, domain, changed, false);
   }
 
   /// Records the overrides before the settings change, so that a kill cannot confuse the two.
-  void begin(@Nullable UUID vm) throws IOException {
+  public void begin(@Nullable UUID vm) throws IOException {
     store.record(domain, new HostRules.Member(null, vm, false, own, null, null));
   }
 
   /// @param complete false if upkeep has to apply the rule again
-  void finish(@Nullable UUID vm, Policy actual, boolean complete) throws IOException {
+  public void finish(@Nullable UUID vm, Policy actual, boolean complete) throws IOException {
     store.record(
         domain,
         new HostRules.Member(
             complete ? HostRules.version(rule) : null,
             vm,
             ended,
-            ended ? Policy.INHERITABLE : own,
+            ended ? Set.copyOf(Setting.INHERITABLE) : own,
             actual,
             null));
   }

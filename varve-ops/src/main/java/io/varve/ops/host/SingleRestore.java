@@ -1,0 +1,115 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.ops.host;
+
+import io.varve.api.ApiException;
+import io.varve.api.Permission;
+import io.varve.api.protection.ProtectVm;
+import io.varve.api.recovery.RestoreHost;
+import io.varve.engine.CancelledException;
+import io.varve.engine.VarveException;
+import io.varve.engine.recovery.Restores;
+import io.varve.engine.replica.Destination;
+import io.varve.engine.replica.ReplicaReader;
+import io.varve.image.words.ShellWord;
+import io.varve.ops.OperationContext;
+import io.varve.ops.Problems;
+import io.varve.ops.peer.Destinations;
+import io.varve.ops.policy.Membership;
+import io.varve.ops.policy.PolicyResolver;
+import io.varve.ops.policy.ProtectionRecords;
+import io.varve.ops.policy.RequestSettings;
+import io.varve.ops.policy.Setting;
+import io.varve.ops.protection.HostSettings;
+import io.varve.ops.protection.SettingsRestore;
+import io.varve.ops.recovery.RestoreHandlers;
+import io.varve.ops.repository.SelectedBackup;
+import java.io.IOException;
+import java.util.List;
+import java.util.Set;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/// Gives a VM that was restored on its own the protection that its source records.
+///
+/// Nobody has confirmed that its old host is gone, or has seen the stored destinations. It
+/// therefore gets only those of this host's rule, and on its old host also the source and the local
+/// ones.
+public final class SingleRestore {
+  private SingleRestore() {}
+
+  /// See [RestoreHandlers.Protector]. The VM is complete, so a failure is only a warning.
+  public static @Nullable String protect(
+      OperationContext context, Restores.Spec spec, String replica, Restores.Transport transport) {
+    if (!context.caller().has(Permission.ADMINISTER) || context.caller().isLimitedToPools()) {
+      return null;
+    }
+    try {
+      PolicyResolver.Resolved now = new PolicyResolver(context).of(spec.name(), false);
+      Membership membership = now.membership();
+      if (!now.records().isUnprotected() || (membership != null && membership.ended())) {
+        return null;
+      }
+      String text;
+      try (ReplicaReader reader = transport.connect()) {
+        text = reader.settings(replica);
+      }
+      return text == null ? null : protect(context, spec, HostSettings.parse(text), membership);
+    } catch (CancelledException e) {
+      throw e;
+    } catch (IOException | VarveException | ApiException | IllegalArgumentException e) {
+      context.warn(
+          "the settings of VM '%s' are not restored: %s. Check them: varve vm protect %s --show"
+              .formatted(
+                  spec.name(),
+                  e instanceof IllegalArgumentException ? e.getMessage() : Problems.of(e).detail(),
+                  ShellWord.of(spec.name())));
+      return null;
+    }
+  }
+
+  private static String protect(
+      OperationContext context, Restores.Spec spec, HostSettings old, @Nullable Membership member)
+      throws IOException {
+    SelectedBackup backup = SelectedBackup.parse(spec.source());
+    String source =
+        backup == null ? spec.source() : Destination.repository(backup.repository()).toString();
+    Set<String> ofRule =
+        member == null ? Set.of() : RequestSettings.of(member.rule()).get(Setting.TO);
+    // Two hosts may have one name.
+    boolean isOldHost =
+        old.host().equals(context.internals().hypervisors().hostName())
+            && context.internals().poolIds().containsValue(old.pool());
+    SettingsRestore settings =
+        new SettingsRestore(
+            context,
+            RestoreHost.of(source, spec.pool()).libvirt(spec.libvirt()).build(),
+            source,
+            to ->
+                ofRule.contains(to)
+                    || (isOldHost
+                        && (to.equals(source) || !Destinations.parse(to).isRemotePool())));
+    String protection = settings.protectAlone(spec.name(), old);
+
+    List<String> present = context.internals().vmDirectory().destinations(spec.name());
+    List<String> missing =
+        settings.destinations(old).stream().filter(to -> !present.contains(to)).toList();
+    if (!missing.isEmpty() && !(member != null && old.inherits(Setting.TO))) {
+      settings.unusable().forEach((to, problem) -> context.warn(to + ": " + problem.detail()));
+      List<String> all = Stream.concat(present.stream(), missing.stream()).toList();
+      ProtectVm fix =
+          ProtectVm.of(spec.name())
+              .keep(
+                  ProtectionRecords.of(context, spec.name()).schedule() != null
+                      ? null
+                      : old.values(Setting.KEEP).stream().findFirst().orElse("7d"))
+              .to(all)
+              .destKeep(old.values(Setting.DEST_KEEP).stream().findFirst().orElse(null))
+              .away(settings.away(old.toPolicy(false), all, old).values())
+              .build();
+      context.warn(
+          "VM '%s' does not write to %s yet. If it runs on no other host: %s"
+              .formatted(spec.name(), String.join(", ", missing), RequestSettings.command(fix)));
+    }
+    return protection;
+  }
+}
