@@ -124,16 +124,22 @@ public record AutoPrune(
   private UnusedSpace.@Nullable Obstacle obstacle(Connection connection, ResticRepository files)
       throws IOException {
     try (Repository repository = Repository.open(home, entry, environment, false)) {
+      List<BackupHolds.Hold> holds = repository.activeHolds();
+      if (holds.stream().anyMatch(hold -> hold.reader() != null)) {
+        return new UnusedSpace.Obstacle(
+            "a backup is being read", "The first upkeep after that restore or mount prunes it.");
+      }
       BackupList list = repository.list();
-      if (list.others() > list.damage().size()) {
-        return list.others() - list.damage().size() > repository.held().size()
-            ? new UnusedSpace.Obstacle(
-                "it has snapshots of another program",
-                "Prune it with that program, and repeat 'varve repo add' with --no-auto-prune.")
-            : new UnusedSpace.Obstacle(
-                "a live restore is reading it",
-                "Finish or abort the restore. If its host is lost, remove its hold with restic"
-                    + " forget; list it with: restic snapshots --tag varve-hold");
+      if (list.others() - list.damage().size() > repository.held().size()) {
+        return new UnusedSpace.Obstacle(
+            "it has snapshots of another program",
+            "Prune it with that program, and repeat 'varve repo add' with --no-auto-prune.");
+      }
+      if (!holds.isEmpty()) {
+        return new UnusedSpace.Obstacle(
+            "a live restore is reading it",
+            "Finish or abort the restore. If its host is lost, remove its hold with restic"
+                + " forget; list it with: restic snapshots --tag varve-hold");
       }
     }
     S3Store bucket = connection.bucket();

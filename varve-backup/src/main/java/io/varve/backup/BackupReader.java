@@ -179,6 +179,11 @@ final class BackupReader implements ReplicaReader {
 
   @Override
   public BackupContent open(String disk, UUID snapshot) {
+    pin(Map.of(snapshot, disk));
+    return content(snapshot);
+  }
+
+  private BackupContent content(UUID snapshot) {
     for (Backup backup : newestFirst) {
       for (Manifest.Disk stored : backup.manifest().disks()) {
         if (stored.snapshot().id().equals(snapshot)) {
@@ -202,19 +207,26 @@ final class BackupReader implements ReplicaReader {
   /// Unless the base is one of the [#relatives], the whole snapshot, which replaces all content.
   @Override
   public SnapshotChanges changes(String disk, @Nullable UUID base, UUID snapshot) {
-    return open(disk, snapshot).changes("backup " + snapshot, chunksOfRelative(base));
+    return content(snapshot).changes("backup " + snapshot, chunksOfRelative(base));
+  }
+
+  @Override
+  public void pin(Map<UUID, String> snapshots) {
+    owner.pin(snapshots.keySet().stream().map(this::backupOf).toList());
   }
 
   @Override
   public void hold(UUID snapshot, UUID restore, String description) {
-    Backup backup =
-        newestFirst.stream()
-            .filter(each ->
-                each.manifest().disks().stream()
-                    .anyMatch(disk -> disk.snapshot().id().equals(snapshot)))
-            .findFirst()
-            .orElseThrow(() -> notFound(snapshot));
-    owner.hold(backup, restore, description);
+    owner.hold(backupOf(snapshot), restore, description);
+  }
+
+  private Backup backupOf(UUID snapshot) {
+    return newestFirst.stream()
+        .filter(each ->
+            each.manifest().disks().stream()
+                .anyMatch(disk -> disk.snapshot().id().equals(snapshot)))
+        .findFirst()
+        .orElseThrow(() -> notFound(snapshot));
   }
 
   @Override

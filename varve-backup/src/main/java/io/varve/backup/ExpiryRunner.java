@@ -5,19 +5,23 @@ import io.varve.engine.model.Keep;
 import io.varve.engine.replica.BackupTarget;
 import java.io.IOException;
 import java.time.Instant;
-import java.time.InstantSource;
 import java.time.ZoneId;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.UUID;
 
 /// Deletes the backups that a [BackupExpiry] selects. Retention deletes no backup anywhere else.
 record ExpiryRunner(
-    Inventory inventory, LossDetector losses, CheckRunner checks, InstantSource clock) {
+    Inventory inventory,
+    LossDetector losses,
+    CheckRunner checks,
+    BackupHolds holds,
+    Repository.Environment environment) {
   /// Changes nothing.
   ///
   /// @param history of one source, oldest first
   List<Backup> preview(List<Backup> history, BackupExpiry expiry) {
-    return expiry.expired(history, inventory::isIncomplete, clock.instant());
+    return expiry.expired(history, inventory::isIncomplete, environment.clock().instant());
   }
 
   /// @param history ends with a backup that has just been written
@@ -46,7 +50,7 @@ record ExpiryRunner(
     }
     // No new backup has shown that the newest one is complete.
     List<Backup> broken = checks.checkWithoutLock(history::contains, false).incomplete();
-    Instant now = clock.instant();
+    Instant now = environment.clock().instant();
     return delete(
         expiry.expired(
             history, each -> broken.contains(each) || inventory.isIncomplete(each), now));
@@ -56,7 +60,15 @@ record ExpiryRunner(
     return new BackupExpiry(keep, rule.safeguards(), zone, rule.isExplicit());
   }
 
-  private List<Backup> delete(List<Backup> expired) throws IOException {
+  /// Spares those that are being read. An interrupted live restore reads none, and its hold keeps
+  /// the data.
+  private List<Backup> delete(List<Backup> selected) throws IOException {
+    List<Backup> expired = new ArrayList<>(selected);
+    if (!expired.isEmpty()) {
+      for (BackupHolds.Hold hold : holds.active(environment)) {
+        expired.removeIf(each -> hold.reader() != null && each.tree().equals(hold.backup().tree()));
+      }
+    }
     for (Backup each : expired) {
       losses.delete(each);
     }

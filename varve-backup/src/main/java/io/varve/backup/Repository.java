@@ -24,6 +24,7 @@ import java.time.Instant;
 import java.time.InstantSource;
 import java.time.ZoneId;
 import java.util.ArrayList;
+import java.util.Collection;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
@@ -80,6 +81,8 @@ public final class Repository implements AutoCloseable {
   private final LossDetector losses;
   private final CheckRunner checks;
   private final ExpiryRunner expiry;
+  private final BackupHolds holds;
+  private final ReadHolds readHolds;
   private final Set<Set<Id>> recordedDamage = new HashSet<>();
   private @Nullable WriteSession session;
 
@@ -120,7 +123,18 @@ public final class Repository implements AutoCloseable {
             ? null
             : new ObjectRetention(bucket, home.ledger(entry), lock, environment);
     this.checks = new CheckRunner(home, entry, connection, retention);
-    this.expiry = new ExpiryRunner(inventory, losses, checks, environment.clock);
+    this.holds = new BackupHolds(files, home.cache(entry));
+    this.readHolds =
+        new ReadHolds(
+            holds,
+            environment,
+            () -> {
+              if (retention != null) {
+                connection.requireClock();
+                lockUploads();
+              }
+            });
+    this.expiry = new ExpiryRunner(inventory, losses, checks, holds, environment);
   }
 
   /// @param repair replace a damaged `config` by the home's copy
@@ -274,21 +288,33 @@ public final class Repository implements AutoCloseable {
     return new BackupReader(files, blobs, backups, this);
   }
 
-  /// The backups that live restores hold, whether or not they were deleted since.
+  /// The backups that readers and live restores hold, whether or not they were deleted since.
   public List<Backup> held() {
-    return new BackupHolds(files).list().stream().map(BackupHolds.Hold::backup).toList();
+    return holds.list().stream().map(BackupHolds.Hold::backup).toList();
+  }
+
+  /// Deletes the abandoned holds, and returns the others.
+  List<BackupHolds.Hold> activeHolds() {
+    return holds.active(environment);
+  }
+
+  /// See [ReplicaReader#pin].
+  void pin(Collection<Backup> backups) {
+    if (entry.settings().asOf() == null) {
+      readHolds.add(backups);
+    }
   }
 
   /// See [ReplicaReader#hold]. No delete changes an earlier state of a bucket.
   void hold(Backup backup, UUID restore, String description) {
-    BackupHolds holds = new BackupHolds(files);
     if (entry.settings().asOf() != null
         || holds.of(restore).stream().anyMatch(hold -> hold.backup().id().equals(backup.id()))) {
       return;
     }
     try (SharedLock _ = connection.lock(files)) {
       // A prune may have run since the backup was listed.
-      if (!files.list(ResticRepository.SNAPSHOTS).containsKey(Id.parse(backup.id()))) {
+      if (!files.list(ResticRepository.SNAPSHOTS).containsKey(Id.parse(backup.id()))
+          && !readHolds.has(backup)) {
         throw new NotFoundException(
             ProblemCode.SNAPSHOT_NOT_FOUND,
             "the backup " + backup.label() + " was deleted",
@@ -302,8 +328,8 @@ public final class Repository implements AutoCloseable {
   /// See [ReplicaReader#release].
   void release(UUID restore) {
     if (entry.settings().asOf() == null) {
-      new BackupHolds(files)
-          .of(restore)
+      activeHolds().stream()
+          .filter(hold -> hold.restore().equals(restore.toString()))
           .forEach(hold -> files.delete(ResticRepository.SNAPSHOTS, hold.file()));
     }
   }
@@ -361,6 +387,9 @@ public final class Repository implements AutoCloseable {
     SharedLock lock = open.lock();
     try {
       compareObjects(open::listObjects);
+      if (listing.others() > 0) {
+        activeHolds();
+      }
       lockUploads();
       manifest =
           manifest.withSequence(same ? sequence : current == null ? 1 : current.sequence() + 1);
@@ -567,6 +596,7 @@ public final class Repository implements AutoCloseable {
   /// Fails unless the keys, the index and a backup's metadata are intact in the repository itself.
   /// A restore on this host does not prove that, because it has the master key and the cache.
   public void requireReadableByNewHost(Backup backup) throws IOException {
+    pin(List.of(backup));
     BackupCheck.Result result =
         checks.checkWithoutLock(backup::equals, false).withEarlierProblems(keyProblems());
     if (!result.problems().isEmpty()) {
@@ -583,7 +613,8 @@ public final class Repository implements AutoCloseable {
 
   @Override
   public void close() {
-    try (ObjectStore _ = connection.store()) {
+    try (ObjectStore _ = connection.store();
+        readHolds) {
       endSession();
     }
   }

@@ -6,8 +6,11 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.varve.backup.restic.Id;
 import io.varve.backup.restic.PasswordlessRepository;
+import io.varve.backup.store.ObjectStore;
 import io.varve.engine.DamagedException;
+import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
+import io.varve.engine.StoreException;
 import io.varve.engine.model.Consistency;
 import io.varve.engine.model.Keep;
 import io.varve.engine.replica.BackupTarget;
@@ -22,6 +25,7 @@ import io.varve.testkit.MemoryFolder;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.io.UncheckedIOException;
+import java.lang.reflect.Proxy;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -387,6 +391,87 @@ class BackupRetentionTest {
     assertThatThrownBy(() -> write(slow, _ -> Keep.parse("1")))
         .hasMessageContaining("finished first");
     assertThat(stored()).containsExactly("one", "fast");
+  }
+
+  private Repository.Environment environment(String host, List<String> warnings) {
+    return new Repository.Environment(() -> now, host, Map.of(), (_, _, _) -> {}, warnings::add);
+  }
+
+  /// @param refused the method of the store that fails; empty for none
+  private BackupHolds holds(String refused) {
+    ObjectStore real = Connection.to(entry.settings(), environment("host", List.of())).store();
+    ObjectStore store =
+        (ObjectStore)
+            Proxy.newProxyInstance(
+                ObjectStore.class.getClassLoader(),
+                new Class<?>[] {ObjectStore.class},
+                (_, method, arguments) -> {
+                  if (method.getName().equals(refused)) {
+                    throw new StoreException(ProblemCode.ACCESS_DENIED, "denied", "");
+                  }
+                  return method.invoke(real, arguments);
+                });
+    Connection connection = new Connection(store, null, environment("host", List.of()));
+    return new BackupHolds(connection.files(entry, null), home.cache(entry));
+  }
+
+  private void backUpAfter(Duration time) {
+    now = now.plus(time);
+    backUp("later-" + history.size());
+  }
+
+  @Test
+  void theHoldOfAnotherHostLastsWhileItIsRefreshedWhateverTheClockDoes() throws IOException {
+    Backup one = backUp("one", "1").backup();
+    try (Repository live = open();
+        ReadHolds reader = new ReadHolds(holds(""), environment("far", List.of()), () -> {})) {
+      live.hold(one, new UUID(2, 1), "live");
+      reader.add(List.of(one));
+      for (int days : new int[] {0, 4000, 0, 0, 0, 1, -4000, 1, 1}) {
+        backUpAfter(Duration.ofDays(days));
+      }
+      for (int day = 0; day < 5; day++) {
+        reader.refresh();
+        backUpAfter(Duration.ofDays(1));
+      }
+      assertThat(stored()).contains("one");
+
+      for (int day = 0; day < 3; day++) {
+        backUpAfter(Duration.ofDays(1));
+      }
+      assertThat(stored()).doesNotContain("one");
+      assertThat(live.activeHolds()).singleElement().matches(hold -> hold.reader() == null);
+    }
+    assertThat(losses()).isEmpty();
+  }
+
+  @Test
+  void aHoldThatCannotBeDeletedEndsWithItsReader() throws IOException {
+    Backup one = backUp("one", "1").backup();
+    List<String> warnings = new ArrayList<>();
+    try (ReadHolds reader =
+        new ReadHolds(holds("delete"), environment("host", warnings), () -> {})) {
+      reader.add(List.of(one));
+      backUp("two");
+      assertThat(stored()).containsExactly("one", "two");
+      assertThat(check()).isEmpty();
+    }
+    assertThat(warnings).hasSize(1);
+    assertThat(holds("delete").active(environment("host", warnings))).isEmpty();
+    backUp("three");
+    assertThat(stored()).containsExactly("three");
+    assertThat(holds("").list()).isEmpty();
+  }
+
+  @Test
+  void aHoldThatCannotBeWrittenIsOneWarning() {
+    List<Backup> one = List.of(backUp("one").backup());
+    List<String> warnings = new ArrayList<>();
+    try (ReadHolds reader = new ReadHolds(holds("put"), environment("host", warnings), () -> {})) {
+      reader.add(one);
+      reader.add(one);
+    }
+    assertThat(warnings).hasSize(1);
   }
 
   @Test

@@ -12,9 +12,17 @@ import java.util.concurrent.ConcurrentHashMap;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.node.ObjectNode;
 
-/// Recognizes the shared locks that Varve has left behind on this host. A mistake costs no data,
-/// because a holder confirms its lock before it writes an index or a snapshot. Thread-safe.
-final class LockOwners {
+/// Recognizes the shared locks and holds that Varve has left behind on this host. A mistake about a
+/// lock costs no data, because a holder confirms its lock before it writes an index or a snapshot.
+/// Thread-safe.
+public final class LockOwners {
+  /// What this process can prove about the owner of a lock or a hold.
+  public enum Liveness {
+    ALIVE,
+    ENDED,
+    UNKNOWN
+  }
+
   /// The age at which restic considers any lock stale.
   private static final Duration STALE = Duration.ofMinutes(30);
 
@@ -42,18 +50,18 @@ final class LockOwners {
   }
 
   /// Returns the id of a new holder in this process.
-  static String register() {
+  public static String register() {
     String holder = UUID.randomUUID().toString();
     HOLDERS.add(holder);
     return holder;
   }
 
-  static void unregister(String holder) {
+  public static void unregister(String holder) {
     HOLDERS.remove(holder);
   }
 
   /// The fields of a lock that identify its owner.
-  static ObjectNode describe(String host, String holder) {
+  public static ObjectNode describe(String host, String holder) {
     return Json.object()
         .put("hostname", host)
         .put("username", "varve")
@@ -68,15 +76,26 @@ final class LockOwners {
         || !"varve".equals(lock.path("username").stringValue(null))) {
       return false;
     }
-    if (OWN_SCOPE.equals(lock.path(SCOPE).stringValue(null))) {
-      long pid = Json.number(lock, "pid", Integer.MAX_VALUE);
-      if (pid == ProcessHandle.current().pid()) {
-        return !HOLDERS.contains(Json.text(lock, HOLDER));
-      }
-      if (ProcessHandle.of(pid).isEmpty()) {
-        return true;
-      }
+    return switch (liveness(lock, host)) {
+      case ALIVE -> false;
+      case ENDED -> true;
+      case UNKNOWN -> Json.time(lock, "time").isBefore(now.minus(STALE));
+    };
+  }
+
+  /// Another process with the owner's id proves nothing, because ids are reused.
+  ///
+  /// @param owner from [#describe]
+  public static Liveness liveness(JsonNode owner, String host) {
+    long pid = owner.path("pid").asLong(0);
+    if (pid <= 0
+        || !host.equals(owner.path("hostname").stringValue(null))
+        || !OWN_SCOPE.equals(owner.path(SCOPE).stringValue(null))) {
+      return Liveness.UNKNOWN;
     }
-    return Json.time(lock, "time").isBefore(now.minus(STALE));
+    if (pid == ProcessHandle.current().pid()) {
+      return HOLDERS.contains(owner.path(HOLDER).asString("")) ? Liveness.ALIVE : Liveness.ENDED;
+    }
+    return ProcessHandle.of(pid).isEmpty() ? Liveness.ENDED : Liveness.UNKNOWN;
   }
 }

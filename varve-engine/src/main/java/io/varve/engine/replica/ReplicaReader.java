@@ -5,12 +5,14 @@ import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
 import java.io.OutputStream;
 import java.util.List;
+import java.util.Map;
 import java.util.UUID;
 import java.util.zip.CRC32C;
 import java.util.zip.CheckedOutputStream;
 import org.jspecify.annotations.Nullable;
 
-/// Reads replicas, in a local pool or through ssh. It changes nothing but its own [#hold]s.
+/// Reads replicas, in a local pool or through ssh. It changes nothing but its own [#hold]s and
+/// [#pin]s.
 ///
 /// Names and numbers are validated, but descriptions, definitions and data are as untrusted as the
 /// sender and the peer. Methods throw [io.varve.engine.VarveException], with `IO_ERROR` if the
@@ -58,6 +60,13 @@ public interface ReplicaReader extends AutoCloseable {
   ///
   /// @param base null for the whole snapshot
   SnapshotChanges changes(String disk, @Nullable UUID base, UUID snapshot);
+
+  /// Keeps retention away from these snapshots, and from the history that this reader lists with
+  /// them, until it is closed or its process ends. [#open] does that too. A source that cannot be
+  /// written only causes a warning.
+  ///
+  /// @param snapshots the name of the disk of each
+  default void pin(Map<UUID, String> snapshots) {}
 
   /// Keeps a snapshot readable until [#release], beyond this reader and its process. Idempotent.
   ///

@@ -23,6 +23,7 @@ import io.varve.ops.protection.HostSettings;
 import io.varve.ops.recovery.BackupVerification;
 import io.varve.ops.recovery.VerificationHandlers;
 import io.varve.ops.repository.SelectedBackup;
+import java.io.Closeable;
 import java.io.IOException;
 import java.time.Duration;
 import java.time.Instant;
@@ -63,31 +64,33 @@ public final class HostDrill {
   private DrillReport run() throws IOException {
     Duration timeout = VerificationHandlers.timeout(request.timeout());
     Long memory = Fields.size("memory", request.memory());
-    HostRestorePlan plan =
-        HostRestorePlan.onEmptyHost(
-            RestoreHost.of(request.source(), request.pool())
-                .except(request.except())
-                .fromHost(request.fromHost())
-                .before(request.before())
-                .asOf(request.asOf())
-                .libvirt(libvirt)
-                .build(),
-            context);
+    RestoreHost restore =
+        RestoreHost.of(request.source(), request.pool())
+            .except(request.except())
+            .fromHost(request.fromHost())
+            .before(request.before())
+            .asOf(request.asOf())
+            .libvirt(libvirt)
+            .build();
+    HostRestorePlan plan = HostRestorePlan.onEmptyHost(restore, context);
     List<Drill.Vm> vms =
         plan.entries().stream().map(entry -> vm(plan.source(), entry, timeout)).toList();
-    Drill.Report report =
-        context
-            .internals()
-            .verifications()
-            .drill(
-                new Drill(
-                    plan.source().name(),
-                    request.pool(),
-                    libvirt,
-                    memory,
-                    vms,
-                    plan.source().damage().isEmpty()),
-                result -> context.event(of(result)));
+    Drill.Report report;
+    try (Closeable _ = plan.pin(restore, context)) {
+      report =
+          context
+              .internals()
+              .verifications()
+              .drill(
+                  new Drill(
+                      plan.source().name(),
+                      request.pool(),
+                      libvirt,
+                      memory,
+                      vms,
+                      plan.source().damage().isEmpty()),
+                  result -> context.event(of(result)));
+    }
     return new DrillReport(
         VerificationHandlers.of(report.summary()),
         micros(report.duration()),

@@ -36,6 +36,7 @@ import io.varve.ops.protection.HostSettings;
 import io.varve.ops.protection.SettingsRestore;
 import io.varve.ops.recovery.RestoreHandlers;
 import io.varve.ops.vm.VmAddresses;
+import java.io.Closeable;
 import java.io.IOException;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -139,7 +140,10 @@ public final class HostRestore {
         .findFirst()
         .ifPresent(
             old -> attempt(steps, RULE, "the rule for all domains", () -> settings.rule(old)));
-    List<HostRestoreVm> vms = restoreAll();
+    List<HostRestoreVm> vms;
+    try (Closeable _ = plan.pin(request, context)) {
+      vms = restoreAll();
+    }
     protectAll(vms);
     settings
         .unusable()

@@ -7,18 +7,26 @@ import io.varve.api.recovery.RestoreHost;
 import io.varve.api.recovery.RestoreVm;
 import io.varve.engine.DiskAddress;
 import io.varve.engine.NotFoundException;
+import io.varve.engine.StoreException;
 import io.varve.engine.VarveException;
 import io.varve.engine.recovery.Restores;
+import io.varve.engine.replica.Destination;
+import io.varve.engine.replica.ReplicaReader;
 import io.varve.engine.view.VmDirectory;
 import io.varve.image.words.ShellWord;
 import io.varve.ops.Addresses;
 import io.varve.ops.OperationContext;
 import io.varve.ops.Problems;
 import io.varve.ops.peer.Destinations;
+import io.varve.ops.peer.ReplicaLinks;
 import io.varve.ops.protection.HostSettings;
+import io.varve.ops.repository.RepositoryAccess;
+import java.io.Closeable;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.HashSet;
 import java.util.IdentityHashMap;
 import java.util.List;
 import java.util.Map;
@@ -56,6 +64,44 @@ record HostRestorePlan(HostSource source, List<Entry> entries, List<String> skip
     String name() {
       return present == null ? vm.name() : present;
     }
+  }
+
+  /// Pins what remains to be restored, until the result is closed. If that fails, each restore
+  /// still pins its own snapshots.
+  Closeable pin(RestoreHost request, OperationContext context) throws IOException {
+    Map<UUID, String> snapshots = new HashMap<>();
+    Set<String> backups = new HashSet<>();
+    for (Entry entry : entries) {
+      Restores.Point point = entry.vm.stored().point();
+      if (entry.needsRestore() && point != null) {
+        point.disks().forEach(disk -> snapshots.put(disk.snapshot(), disk.replica()));
+        Optional.ofNullable(entry.vm.selector()).ifPresent(backups::add);
+      }
+    }
+    if (snapshots.isEmpty() || request.dryRun()) {
+      return () -> {};
+    }
+    Destination place = Destinations.parse(source.name());
+    ReplicaReader reader =
+        place.isRepository()
+            ? RepositoryAccess.read(context, place.name(), request.asOf(), backups)
+            : ReplicaLinks.read(context, place, !request.interactive());
+    try {
+      reader.pin(snapshots);
+    } catch (NotFoundException | StoreException e) {
+      context.warn("a snapshot may expire before it is restored: " + e.reason());
+    } catch (RuntimeException e) {
+      try (reader) {
+        throw e;
+      }
+    }
+    return () -> {
+      try {
+        reader.close();
+      } catch (StoreException e) {
+        context.warn("the connection to %s did not end cleanly: %s".formatted(place, e.reason()));
+      }
+    };
   }
 
   static HostRestorePlan of(RestoreHost request, OperationContext context) throws IOException {

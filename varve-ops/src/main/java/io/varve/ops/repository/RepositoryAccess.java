@@ -18,6 +18,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Instant;
 import java.util.List;
+import java.util.Set;
 import java.util.UUID;
 import java.util.function.Function;
 import java.util.stream.Stream;
@@ -88,6 +89,15 @@ public final class RepositoryAccess {
           list.damage().forEach(context::warn);
           return list.backups();
         });
+  }
+
+  /// Reads the backups with these ids.
+  public static ReplicaReader read(
+      OperationContext context, String name, @Nullable Instant asOf, Set<String> ids)
+      throws IOException {
+    return read(
+        open(context, name, asOf),
+        list -> list.backups().stream().filter(each -> ids.contains(each.id())).toList());
   }
 
   /// Reads the newest backup of a VM state.

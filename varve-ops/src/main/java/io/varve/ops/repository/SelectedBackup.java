@@ -2,6 +2,7 @@
 package io.varve.ops.repository;
 
 import io.varve.backup.Backup;
+import io.varve.backup.BackupList;
 import io.varve.backup.Repository;
 import io.varve.engine.NotFoundException;
 import io.varve.engine.ProblemCode;
@@ -36,11 +37,12 @@ public record SelectedBackup(String repository, String id, @Nullable Instant asO
       @Nullable Instant asOf)
       throws IOException {
     List<Backup> selected = new ArrayList<>();
+    Repository opened = RepositoryAccess.open(context, repository, asOf);
     try (ReplicaReader all =
         RepositoryAccess.read(
-            RepositoryAccess.open(context, repository, asOf),
+            opened,
             list -> {
-              selected.add(list.select(name, selector));
+              selected.add(select(opened, list, name, selector));
               return list.backups();
             })) {
       Namesakes.of(
@@ -54,13 +56,26 @@ public record SelectedBackup(String repository, String id, @Nullable Instant asO
     return new SelectedBackup(repository, selected.getFirst().id(), asOf);
   }
 
+  /// The whole id also selects a deleted backup that is held, as by the plan of a host restore.
+  private static Backup select(
+      Repository opened, BackupList list, String name, @Nullable String selector) {
+    try {
+      return list.select(name, selector);
+    } catch (NotFoundException e) {
+      return opened.held().stream()
+          .filter(each -> each.id().equals(selector) && each.manifest().name().equals(name))
+          .findFirst()
+          .orElseThrow(() -> e);
+    }
+  }
+
   /// Like [#select], for a boot test: it fails if only this host's key or cache could read the
   /// backup.
   public static SelectedBackup selectForTest(
       OperationContext context, String repository, String name, @Nullable String selector)
       throws IOException {
     try (Repository opened = RepositoryAccess.open(context, repository, null)) {
-      Backup backup = opened.list().select(name, selector);
+      Backup backup = select(opened, opened.list(), name, selector);
       opened.requireReadableByNewHost(backup);
       return new SelectedBackup(repository, backup.id(), null);
     }

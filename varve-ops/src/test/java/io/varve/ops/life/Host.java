@@ -96,6 +96,11 @@ final class Host implements AutoCloseable {
     }
   }
 
+  /// Does not wait for the other hosts, so another command may be paused meanwhile.
+  <Q extends Record, R> R call(Operation<Q, R> operation, Q request, Observer observer) {
+    return dispatcher.client(OpsBed.ADMIN).call(operation, request, observer).result();
+  }
+
   /// The findings that make `varve status` fail.
   List<AttentionItem> problems() {
     return call(ProtectionOperations.STATUS, new SystemRequest()).attention().stream()

@@ -61,9 +61,13 @@ final class Site implements AutoCloseable {
     return host == kvm1 ? kvm2 : kvm1;
   }
 
+  void pass(Duration time) {
+    millis.addAndGet(time.toMillis());
+  }
+
   /// Runs it an hour later, so that an hourly schedule is due.
   UpkeepReport upkeep(Host host) {
-    millis.addAndGet(Duration.ofHours(1).toMillis());
+    pass(Duration.ofHours(1));
     return host.call(ScheduleOperations.UPKEEP, new RunUpkeep(null, false));
   }
 

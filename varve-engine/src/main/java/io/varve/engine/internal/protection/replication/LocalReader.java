@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.protection.replication;
 
+import io.varve.engine.BusyException;
 import io.varve.engine.DiskAddress;
 import io.varve.engine.NotFoundException;
 import io.varve.engine.ProblemCode;
@@ -17,9 +18,11 @@ import io.varve.engine.internal.store.lifecycle.ReplicaRow;
 import io.varve.engine.internal.store.lifecycle.RestoreHoldRow;
 import io.varve.engine.internal.store.lifecycle.SourceId;
 import io.varve.engine.internal.store.lifecycle.SuccessionRow;
+import io.varve.engine.internal.store.lifecycle.TransferPin;
 import io.varve.engine.internal.store.pool.Context;
 import io.varve.engine.internal.store.pool.LayerFiles;
 import io.varve.engine.internal.store.pool.PoolDirectory;
+import io.varve.engine.internal.store.pool.PoolLocks;
 import io.varve.engine.internal.store.pool.Problems;
 import io.varve.engine.internal.store.state.SavedVmState;
 import io.varve.engine.internal.store.state.StateRecord;
@@ -59,6 +62,9 @@ final class LocalReader implements ReplicaReader {
   private final Problems.Body<List<Source>> sources;
   private final Problems.Body<List<SavedVmState>> vmStates;
   private volatile Index index = new Index(Map.of(), Map.of());
+
+  /// By the id of their disk. Guarded by this reader.
+  private final Map<UUID, PoolLocks.Held> pins = new HashMap<>();
 
   /// A disk to list.
   ///
@@ -451,11 +457,13 @@ final class LocalReader implements ReplicaReader {
 
   @Override
   public LocalContent open(String disk, UUID snapshot) {
+    pin(snapshot);
     return new LocalContent(dependencies, address(snapshot));
   }
 
   @Override
   public SnapshotChanges changes(String disk, @Nullable UUID base, UUID snapshot) {
+    pin(snapshot);
     return Problems.guard(() ->
         LocalChanges.open(
             dependencies,
@@ -463,6 +471,27 @@ final class LocalReader implements ReplicaReader {
             address(snapshot),
             find(snapshot, Index::snapshots).disk.scope == Scope.BACKUP,
             (_, _) -> {}));
+  }
+
+  @Override
+  public void pin(Map<UUID, String> snapshots) {
+    snapshots.keySet().forEach(this::pin);
+  }
+
+  /// The source of a backup has a [TransferPin] instead.
+  private synchronized void pin(UUID snapshot) {
+    Source source = find(snapshot, Index::snapshots).disk;
+    UUID disk = source.found.disk().id();
+    if (source.scope == Scope.BACKUP || pins.containsKey(disk)) {
+      return;
+    }
+    try {
+      pins.put(disk, context.locks().readingHistory(source.found.poolDir(), disk));
+    } catch (IOException | BusyException e) {
+      pins.put(disk, PoolLocks.nothing());
+      context.warn(
+          "retention may delete snapshots of %s while they are read".formatted(source.name), e);
+    }
   }
 
   @Override
@@ -492,5 +521,13 @@ final class LocalReader implements ReplicaReader {
   }
 
   @Override
-  public void close() {}
+  public synchronized void close() {
+    Problems.guard(() -> {
+      for (PoolLocks.Held pin : pins.values()) {
+        pin.close();
+      }
+      pins.clear();
+      return true;
+    });
+  }
 }

@@ -41,7 +41,7 @@ final class ReadServer {
   }
 
   void run() throws IOException {
-    try {
+    try (reader) {
       wire.request(
           HELLO,
           WireProtocol.VERSION,

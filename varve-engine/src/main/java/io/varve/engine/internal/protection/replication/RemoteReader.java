@@ -7,6 +7,7 @@ import io.varve.engine.RefusedException;
 import io.varve.engine.StoreException;
 import io.varve.engine.VarveException;
 import io.varve.engine.internal.store.pool.Problems;
+import io.varve.engine.replica.DamagedReads;
 import io.varve.engine.replica.ReplicaDisk;
 import io.varve.engine.replica.ReplicaInventory;
 import io.varve.engine.replica.ReplicaReader;
@@ -22,6 +23,7 @@ import java.io.OutputStream;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.UUID;
 import java.util.concurrent.locks.ReentrantLock;
@@ -358,6 +360,21 @@ final class RemoteReader implements ReplicaReader {
         });
       }
     }
+  }
+
+  /// The server pins what a connection has opened.
+  @Override
+  public void pin(Map<UUID, String> snapshots) {
+    snapshots.forEach((snapshot, disk) -> {
+      try {
+        open(disk, snapshot).close();
+      } catch (VarveException e) {
+        // A damaged snapshot is pinned too, and its reader decides what to do about the damage.
+        if (!DamagedReads.isDamage(e)) {
+          throw e;
+        }
+      }
+    });
   }
 
   @Override

@@ -52,6 +52,7 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.UUID;
 import java.util.function.IntFunction;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /// One attempt to restore a VM into a [RestoreTarget], under the restore's lock.
@@ -254,6 +255,7 @@ final class VmRestore implements OverlaySwitch.Host {
 
   /// @return the plan, including the losses caused by damage
   Restores.Plan run(Restores.Plan plan, boolean mayStart) throws IOException {
+    pin(reader);
     if (!resumed) {
       FirmwareUndo.of(context, overlays).delete();
     }
@@ -283,6 +285,7 @@ final class VmRestore implements OverlaySwitch.Host {
     if (spec.mode() == Mode.LIVE) {
       retry(() -> {
         try (ReplicaReader bulk = transport.connect()) {
+          pin(bulk);
           hold().release(bulk);
           fetcher(bulk, point).history();
         }
@@ -481,6 +484,13 @@ final class VmRestore implements OverlaySwitch.Host {
         Waits.pause(context.config(), RETRY.multipliedBy(1L << Math.min(failures, 5)));
       }
     }
+  }
+
+  private void pin(ReplicaReader source) {
+    source.pin(
+        point.disks().stream()
+            .collect(
+                Collectors.toMap(Restores.Disk::snapshot, Restores.Disk::replica, (a, _) -> a)));
   }
 
   private RestoreFetch fetcher(ReplicaReader source, RestorePoint disks) throws IOException {

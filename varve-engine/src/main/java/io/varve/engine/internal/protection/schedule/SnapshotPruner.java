@@ -9,6 +9,7 @@ import io.varve.engine.internal.store.lifecycle.RemarkRow;
 import io.varve.engine.internal.store.lifecycle.StoredValues;
 import io.varve.engine.internal.store.pool.Context;
 import io.varve.engine.internal.store.pool.PoolDirectory;
+import io.varve.engine.internal.store.pool.PoolLocks;
 import io.varve.engine.internal.store.tree.ResolvedDisk;
 import io.varve.engine.internal.store.tree.Resolver;
 import io.varve.engine.model.Cadence;
@@ -301,12 +302,44 @@ final class SnapshotPruner {
       return;
     }
     List<String> names = past.stream().map(RetentionCandidate::name).toList();
-    delete(
-        disk.toString(),
+    List<DiskAddress> snapshots = names.stream().map(disk::at).toList();
+    unlessRead(
+        disk,
         names,
-        kind,
-        why,
-        () -> List.of(services.snapshots().delete(names.stream().map(disk::at).toList(), grace)));
+        () ->
+            delete(
+                disk.toString(),
+                names,
+                kind,
+                why,
+                () -> List.of(services.snapshots().delete(snapshots, grace))));
+  }
+
+  /// Runs a delete unless a restore or another reader has pinned the disk's snapshots.
+  private void unlessRead(DiskAddress address, List<String> names, Runnable delete) {
+    if (dryRun) {
+      delete.run();
+      return;
+    }
+    events.attempt(
+        address.toString(),
+        "old snapshots could not be deleted",
+        () -> {
+          ResolvedDisk disk = new Resolver(context).disk(address);
+          try (PoolLocks.Held lock =
+              context.locks().tryExpiring(disk.poolDir(), disk.disk().id())) {
+            if (lock == null) {
+              String text = "keeping %s while the disk is read: %s";
+              events.add(
+                  Kind.NOTE,
+                  address.toString(),
+                  names,
+                  text.formatted(Count.of(names.size(), "snapshot"), named(names)));
+            } else {
+              delete.run();
+            }
+          }
+        });
   }
 
   private void delete(

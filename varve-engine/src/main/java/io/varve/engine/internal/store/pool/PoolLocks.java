@@ -192,6 +192,32 @@ public final class PoolLocks {
     return held == null ? nothing() : held;
   }
 
+  /// Keeps retention from deleting any snapshot of a disk. Waits for a delete that has begun.
+  public Held readingHistory(PoolDirectory poolDir, UUID disk) throws IOException {
+    Path file = lockFile(poolDir);
+    if (!Files.exists(file) && !Files.isWritable(file.getParent())) {
+      return nothing();
+    }
+    for (long left = Math.max(1, config.lockWait().dividedBy(STEP)); left > 0; left--) {
+      Held held = take(file, false, locks -> locks.tryShared(historyPosition(disk), 1));
+      if (held != null) {
+        return held;
+      }
+      Waits.pause(config, STEP);
+    }
+    throw new BusyException(ProblemCode.BUSY, "retention is deleting snapshots of the disk", "");
+  }
+
+  /// Excludes [#readingHistory], or returns null if a reader has it.
+  public @Nullable Held tryExpiring(PoolDirectory poolDir, UUID disk) throws IOException {
+    return lock(lockFile(poolDir), true, locks -> locks.tryExclusive(historyPosition(disk), 1));
+  }
+
+  /// A disk may have the id of its family.
+  private static long historyPosition(UUID disk) {
+    return position(new UUID(disk.getMostSignificantBits() + 1, disk.getLeastSignificantBits()));
+  }
+
   /// Shared: announces that this engine has long chains of a family open. Exclusive: proves that no
   /// other engine has. Returns null on a conflict.
   public @Nullable Held trySessions(PoolDirectory poolDir, UUID family, boolean exclusive)
