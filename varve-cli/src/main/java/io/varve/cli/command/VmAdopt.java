@@ -25,6 +25,9 @@ import picocli.CommandLine.Parameters;
           + " libvirt's records of them are deleted. CD-ROMs and other devices that cannot be"
           + " adopted are listed. Encrypted disks are refused. If the command is interrupted, run"
           + " it again.",
+      "",
+      "A VM with mirrors must be shut down, and continues on them. Mirrors on a backup drive move"
+          + " into the pool, and their history also stays on the drive, as a replica.",
     },
     footerHeading = "%nExamples:%n",
     footer = {

@@ -35,6 +35,7 @@ import io.varve.engine.internal.store.StoreComponents;
 import io.varve.engine.internal.store.journal.Journal;
 import io.varve.engine.internal.store.metadata.MetadataLogs;
 import io.varve.engine.internal.store.pool.Context;
+import io.varve.engine.internal.store.pool.FreeSpaceGuard;
 import io.varve.engine.internal.store.pool.Problems;
 import io.varve.engine.internal.vm.VmComponents;
 import io.varve.engine.internal.vm.refresh.ChainRefresh;
@@ -260,6 +261,11 @@ public final class Engine implements Varve, Internals {
   @Override
   public Hypervisors hypervisors() {
     return vm.hypervisors();
+  }
+
+  @Override
+  public void requireSpace(Path folder, String what, long bytes) {
+    FreeSpaceGuard.in(store.context, folder).require(what, bytes);
   }
 
   @Override

@@ -23,6 +23,13 @@ public final class PlannedRestores {
     networks.add(name);
   }
 
+  /// A new plan with the same networks.
+  public PlannedRestores withoutVms() {
+    PlannedRestores copy = new PlannedRestores();
+    copy.networks.addAll(networks);
+    return copy;
+  }
+
   public boolean hasNetwork(String name) {
     return networks.contains(name);
   }

@@ -79,6 +79,12 @@ public interface Internals {
   /// The dry run of an adoption into a pool that would be created in the directory `parent`.
   Relocation previewAdoption(VmAdoptSpec spec, Path parent);
 
+  /// Refuses to write that much to the file system of a directory, unless it leaves the reserve.
+  ///
+  /// @param what its name in the message, such as `the copy`
+  /// @throws io.varve.engine.StoreException if it does not fit
+  void requireSpace(Path folder, String what, long bytes);
+
   VmRollbacks rollbacks();
 
   VmTemplates templates();

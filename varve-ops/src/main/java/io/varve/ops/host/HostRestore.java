@@ -20,6 +20,7 @@ import io.varve.api.recovery.RestoreVm;
 import io.varve.api.recovery.RestoredHost;
 import io.varve.api.recovery.RestoredVm;
 import io.varve.engine.CancelledException;
+import io.varve.engine.ProblemCode;
 import io.varve.engine.ProgressListener;
 import io.varve.engine.history.Timestamps;
 import io.varve.engine.recovery.PlannedRestores;
@@ -28,6 +29,7 @@ import io.varve.engine.view.Hypervisors;
 import io.varve.engine.view.VmDirectory;
 import io.varve.engine.vm.VmLink;
 import io.varve.ops.CopyKind;
+import io.varve.ops.Enums;
 import io.varve.ops.OperationContext;
 import io.varve.ops.Problems;
 import io.varve.ops.hook.HookOutline;
@@ -53,6 +55,7 @@ import java.util.UUID;
 import java.util.concurrent.CancellationException;
 import java.util.concurrent.ConcurrentSkipListMap;
 import java.util.function.Consumer;
+import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
@@ -235,26 +238,53 @@ public final class HostRestore {
     Map<Integer, HostRestoreVm> results = new ConcurrentSkipListMap<>();
     List<ParallelRestores.Restore> parallel = new ArrayList<>();
     List<Integer> last = new ArrayList<>();
-    for (int i = 0; i < plan.entries().size(); i++) {
+    List<Integer> order = order();
+    for (int i : order) {
       HostRestorePlan.Entry entry = plan.entries().get(i);
       // The others may share the data of an unfinished one.
       if (request.dryRun() || !entry.needsRestore() || entry.unfinished()) {
         results.put(i, restore(entry, context));
       }
     }
-    for (int i = 0; i < plan.entries().size(); i++) {
-      int index = i;
+    for (int i : order) {
       HostRestorePlan.Entry entry = plan.entries().get(i);
       if (!results.containsKey(i)) {
-        preview(
-                entry,
-                progress -> results.put(index, restore(entry, context.reportingTo(progress))))
-            .ifPresentOrElse(parallel::add, () -> last.add(index));
+        preview(entry, progress -> results.put(i, restore(entry, context.reportingTo(progress))))
+            .ifPresentOrElse(parallel::add, () -> last.add(i));
       }
     }
     new ParallelRestores(parallel, context::progress).run();
     last.forEach(i -> results.put(i, restore(plan.entries().get(i), context)));
     return List.copyOf(results.values());
+  }
+
+  /// The indexes of the plan's entries.
+  private List<Integer> order() {
+    List<Integer> all = IntStream.range(0, plan.entries().size()).boxed().toList();
+    // The virtual sizes cost no request to the source.
+    double size =
+        plan.entries().stream()
+            .filter(HostRestorePlan.Entry::needsRestore)
+            .flatMap(entry -> Stream.ofNullable(entry.vm().stored().point()))
+            .flatMap(point -> point.disks().stream())
+            .mapToDouble(Restores.Disk::size)
+            .sum();
+    long free = context.varve().pools().show(request.pool()).path().toFile().getUsableSpace();
+    return all.size() < 2 || size < free / 4.0
+        ? all
+        : RestoreOrder.of(all, planned, (i, trial) -> fits(plan.entries().get(i), trial));
+  }
+
+  private boolean fits(HostRestorePlan.Entry entry, PlannedRestores trial) {
+    try {
+      if (entry.needsRestore()) {
+        copy(entry.request().toBuilder().dryRun(true).interactive(false).build(), context, trial);
+      }
+      return true;
+    } catch (IOException | RuntimeException e) {
+      // The restore reports any other problem.
+      return !problemOf(e).code().equals(Enums.word(ProblemCode.NO_SPACE));
+    }
   }
 
   /// Empty if a VM must be restored alone: it may not fit beside the others, or ssh may ask for a
@@ -268,7 +298,10 @@ public final class HostRestore {
     Set<Object> keys = new HashSet<>();
     try {
       RestoredVm vm =
-          copy(entry.request().toBuilder().dryRun(true).interactive(false).build(), context);
+          copy(
+              entry.request().toBuilder().dryRun(true).interactive(false).build(),
+              context,
+              planned);
       vm.disks().forEach(disk -> keys.add(disk.disk()));
       keys.add(Objects.requireNonNullElse(vm.address(), entry.name()));
     } catch (CancelledException | CancellationException e) {
@@ -286,14 +319,15 @@ public final class HostRestore {
     return Optional.of(new ParallelRestores.Restore(keys, planned.bytes() - before, work));
   }
 
-  private RestoredVm copy(RestoreVm single, OperationContext reporting) throws IOException {
+  private RestoredVm copy(RestoreVm single, OperationContext reporting, PlannedRestores earlier)
+      throws IOException {
     return RestoreHandlers.restore(
         single,
         reporting,
         spec ->
             spec.toBuilder()
                 .sharedNetworks(true)
-                .planned(single.dryRun() ? planned : null)
+                .planned(single.dryRun() ? earlier : null)
                 .build());
   }
 
@@ -302,7 +336,7 @@ public final class HostRestore {
     Problem problem = entry.refusal();
     if (entry.needsRestore()) {
       try {
-        restored = copy(entry.request(), reporting);
+        restored = copy(entry.request(), reporting, planned);
       } catch (IOException | RuntimeException e) {
         problem = problemOf(e);
       }

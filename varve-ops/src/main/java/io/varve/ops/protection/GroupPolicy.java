@@ -8,6 +8,7 @@ import io.varve.api.protection.ProtectVmGroup;
 import io.varve.api.protection.ProtectionPart;
 import io.varve.api.protection.ProtectionReport;
 import io.varve.api.protection.ProtectionStep;
+import io.varve.api.relocate.RelocationReport;
 import io.varve.engine.Varve;
 import io.varve.engine.VarveException;
 import io.varve.engine.model.Schedule;
@@ -18,12 +19,15 @@ import io.varve.ops.Problems;
 import io.varve.ops.json.ApiJson;
 import io.varve.ops.policy.PolicyResolver;
 import io.varve.ops.policy.ProtectionRecords;
+import io.varve.ops.relocate.AdoptionSet;
 import io.varve.ops.vm.VmLists;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
+import java.util.Optional;
 import java.util.Set;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
@@ -58,16 +62,19 @@ final class GroupPolicy {
       throws IOException {
     VmLists.check(request.vms());
     List<ProtectionReport> reports = new ArrayList<>();
+    List<RelocationReport> adoptions = new ArrayList<>();
     for (String vm : request.vms()) {
-      ProtectionReport plan = PolicyChange.protect(requestOf(vm, request, true), context);
-      requireMember(vm, plan, context);
-      reports.add(plan);
+      ProtectionPlan plan = PolicyChange.plan(requestOf(vm, request, true), context);
+      reports.add(plan.run(true));
+      requireMember(vm, reports.getLast(), context);
+      Optional.ofNullable(plan.adoption).ifPresent(adoptions::add);
     }
+    VmLists.check(reports.stream().map(ProtectionReport::vm).toList());
+    AdoptionSet.check(adoptions, Map.of(), context);
     return new GroupPolicy(request, context, reports).run();
   }
 
   private GroupProtection run() {
-    VmLists.check(names);
     while (!request.dryRun() && hasNext()) {
       protectNext();
     }

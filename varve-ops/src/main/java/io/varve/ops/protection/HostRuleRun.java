@@ -35,6 +35,7 @@ import io.varve.ops.vm.SelfTestNames;
 import io.varve.ops.vm.VmAddresses;
 import java.io.IOException;
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -92,7 +93,11 @@ public final class HostRuleRun {
           .filter(step -> step.problem() != null)
           .forEach(step -> context.warn(step.problem() + ". " + step.cure()));
     }
-    return run.apply(domains, rule.except());
+    HostProtection result = run.apply(domains, rule.except());
+    if (request.pool() != null) {
+      StorageAdvice.warnOfMirrorsElsewhere(context, result.vms(), request.pool());
+    }
+    return result;
   }
 
   /// @param otherwise chooses the connection if none is requested, and the system's has no rule
@@ -275,10 +280,13 @@ public final class HostRuleRun {
   private HostProtection apply(Map<String, String> domains, List<String> except)
       throws IOException {
     Set<UUID> scheduled = inUpkeep ? scheduledVms() : Set.of();
-    for (Map.Entry<String, String> each : domains.entrySet()) {
+    MirrorBudget budget =
+        MirrorBudget.of(inUpkeep ? Map.of() : added(domains, except), rule, context);
+    for (Map.Entry<String, String> each : budget.order(domains).entrySet()) {
       String name = HostRules.name(each.getValue());
       boolean excepted = matches(except, each.getValue());
       try {
+        budget.require(each.getKey());
         HostRules.Member member = store.member(each.getKey()).orElse(null);
         if (excepted && member == null) {
           skipped.add(name + ": excepted");
@@ -294,6 +302,7 @@ public final class HostRuleRun {
         (excepted ? ended : covered).add(failure(name, Problems.of(e), excepted));
       }
     }
+    covered.sort(Comparator.comparing(ProtectionReport::vm));
     return new HostProtection(
         store.libvirt(),
         !dryRun,
@@ -302,6 +311,18 @@ public final class HostRuleRun {
         ended,
         skipped,
         unmatched(domains));
+  }
+
+  /// The domains that the rule covers for the first time.
+  private Map<String, String> added(Map<String, String> domains, List<String> except)
+      throws IOException {
+    Map<String, String> added = new LinkedHashMap<>();
+    for (Map.Entry<String, String> each : domains.entrySet()) {
+      if (!matches(except, each.getValue()) && store.member(each.getKey()).isEmpty()) {
+        added.put(each.getKey(), each.getValue());
+      }
+    }
+    return added;
   }
 
   private Set<UUID> scheduledVms() {

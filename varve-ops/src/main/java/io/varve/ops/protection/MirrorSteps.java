@@ -9,6 +9,7 @@ import io.varve.engine.ProblemCode;
 import io.varve.engine.model.VmView;
 import io.varve.engine.view.Mirrors;
 import io.varve.engine.vm.VmBackup;
+import io.varve.image.words.ShellWord;
 import io.varve.ops.Addresses;
 import io.varve.ops.ByteSize;
 import io.varve.ops.OperationContext;
@@ -93,7 +94,8 @@ record MirrorSteps(
     if (change.mirrorPool() != null && !pool.equals(change.mirrorPool())) {
       throw ApiException.usage(
           "the mirrors of VM '%s' are in pool %s".formatted(vm, pool),
-          "omit `pool`, or see: varve vm move --help");
+          "omit `pool`; or move them: varve vm move %1$s --pool %2$s; or run the VM from there: varve vm adopt %3$s --pool %2$s"
+              .formatted(vm, request.pool(), ShellWord.of(VmAddresses.domain(address))));
     }
     if (before == null) {
       requireSpace(request, preview, pool);

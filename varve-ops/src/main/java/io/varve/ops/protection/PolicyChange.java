@@ -84,10 +84,18 @@ final class PolicyChange {
   /// @param beforeSnapshot see [ProtectionPlan#beforeSnapshot]
   static ProtectionReport protect(
       ProtectVm request, OperationContext context, Runnable beforeSnapshot) throws IOException {
+    return of(request, context).run(false, beforeSnapshot);
+  }
+
+  static ProtectionPlan plan(ProtectVm request, OperationContext context) throws IOException {
+    return new ProtectionPlanner(of(request, context), false).plan();
+  }
+
+  private static PolicyChange of(ProtectVm request, OperationContext context) throws IOException {
     Resolved now = new PolicyResolver(context).of(request.vm(), !request.unset().isEmpty());
     PolicyChange change = new PolicyChange(context, request, now);
     change.namesRetention = change.given.isSet(Setting.DEST_KEEP);
-    return change.run(false, beforeSnapshot);
+    return change;
   }
 
   /// The same change, once the planner has found the VM of a domain.

@@ -8,12 +8,14 @@ import io.varve.api.protection.ProtectionReport;
 import io.varve.api.protection.ProtectionStep;
 import io.varve.api.protection.RetentionEffect;
 import io.varve.api.protection.SettingChange;
+import io.varve.api.relocate.RelocationReport;
 import io.varve.engine.CancelledException;
 import io.varve.engine.VarveException;
 import io.varve.ops.Problems;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 /// The steps that change a VM's protection. Each is idempotent, so an interrupted request needs no
 /// recovery: repeating it does the rest.
@@ -32,6 +34,9 @@ final class ProtectionPlan {
   final List<String> authorizedKeys = new ArrayList<>();
   final List<SettingChange> changes = new ArrayList<>();
   final List<RetentionEffect> retention = new ArrayList<>();
+
+  /// The dry run of the adoption that it begins with, if any.
+  @Nullable RelocationReport adoption;
 
   /// Runs when the schedule is stored, before it takes a snapshot.
   Runnable beforeSnapshot = () -> {};

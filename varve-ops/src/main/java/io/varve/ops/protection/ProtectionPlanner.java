@@ -311,6 +311,7 @@ final class ProtectionPlanner {
 
   /// An adoption without disks still runs, because it completes an interrupted one.
   private void adopt(ProtectionPlan plan, AdoptVm adopt, RelocationReport preview, boolean isNew) {
+    plan.adoption = preview;
     preview.disks().forEach(disk -> disks.add(disk.to()));
     leftOut(plan, preview.excluded());
     plan.notes.addAll(preview.notes());

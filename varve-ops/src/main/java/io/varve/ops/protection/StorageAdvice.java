@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.ops.protection;
 
+import io.varve.api.protection.ProtectionReport;
 import io.varve.api.system.Redundancy;
 import io.varve.engine.model.PoolKind;
 import io.varve.engine.model.PoolView;
@@ -55,6 +56,21 @@ final class StorageAdvice {
       plan.notes.add(
           "snapshots only, which would be lost with the VM's disks; add a copy on other storage: varve vm protect %s --to DESTINATION"
               .formatted(ShellWord.of(plan.vm())));
+    }
+  }
+
+  /// The pool of a rule applies only to new mirrors.
+  static void warnOfMirrorsElsewhere(
+      OperationContext context, List<ProtectionReport> vms, String pool) {
+    for (ProtectionReport each : vms) {
+      if (each.ok() && context.internals().mirrors().settings(each.vm()).isPresent()) {
+        List<String> pools = context.internals().poolsOfVm(each.vm());
+        if (!pools.isEmpty() && !pools.contains(pool)) {
+          context.warn(
+              "the mirrors of %1$s stay in pool %2$s; to move them: varve vm move %1$s --pool %3$s"
+                  .formatted(each.vm(), pools.getFirst(), pool));
+        }
+      }
     }
   }
 

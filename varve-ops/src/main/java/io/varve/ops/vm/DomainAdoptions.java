@@ -28,12 +28,14 @@ import io.varve.ops.Problems;
 import io.varve.ops.machine.LibvirtDomains;
 import io.varve.ops.machine.UncoveredDisks;
 import io.varve.ops.machine.VmResults;
+import io.varve.ops.relocate.AdoptionSet;
 import io.varve.ops.relocate.RelocateHandlers;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.LinkOption;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -99,6 +101,15 @@ final class DomainAdoptions {
       vms.add(add(name));
     }
     VmLists.check(vms);
+    Map<String, Path> newPools = new HashMap<>();
+    for (Step step : steps) {
+      Path directory = step.pool.newDirectory();
+      if (directory != null) {
+        newPools.put(step.pool.name(), Objects.requireNonNull(directory.getParent()));
+      }
+    }
+    AdoptionSet.check(
+        steps.stream().map(step -> step.preview.report()).toList(), newPools, context);
     return this;
   }
 

@@ -88,6 +88,10 @@ final class DriveBed implements AutoCloseable {
 
   /// Creates the pool or the repository on the mounted drive.
   void add(String to, Path path, boolean autoPrune) {
+    add(host, to, path, autoPrune);
+  }
+
+  void add(Host on, String to, Path path, boolean autoPrune) {
     if (to.startsWith("repo::")) {
       Map<String, Object> fields =
           new HashMap<>(
@@ -98,9 +102,9 @@ final class DriveBed implements AutoCloseable {
       if (autoPrune) {
         fields.put("autoPrune", true);
       }
-      call(host, BackupOperations.ADD_REPOSITORY, fields);
+      call(on, BackupOperations.ADD_REPOSITORY, fields);
     } else {
-      host.varve.pools().create(PoolSpec.virtual(to, path));
+      on.varve.pools().create(PoolSpec.virtual(to, path));
     }
   }
 

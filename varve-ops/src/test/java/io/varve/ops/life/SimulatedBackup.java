@@ -118,7 +118,7 @@ record SimulatedBackup(SimulatedDomain domain) implements VmBackup {
 
   @Override
   public long estimateData(String device) throws IOException {
-    return size(device);
+    return domain.estimatedData == 0 ? size(device) : domain.estimatedData;
   }
 
   @Override

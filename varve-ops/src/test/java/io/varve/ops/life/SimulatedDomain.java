@@ -56,6 +56,9 @@ final class SimulatedDomain implements RunningVm {
   /// The setting that an edit changes.
   volatile int memory;
 
+  /// What a plan estimates for each of its mirrors; 0 for the size of the disk.
+  volatile long estimatedData;
+
   /// The deepest chain with which it starts.
   volatile int layerLimit = Integer.MAX_VALUE;
 
