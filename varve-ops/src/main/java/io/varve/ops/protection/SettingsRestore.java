@@ -19,6 +19,7 @@ import io.varve.api.schedule.SetSchedule;
 import io.varve.engine.CancelledException;
 import io.varve.engine.VarveException;
 import io.varve.engine.model.AwayLimits;
+import io.varve.engine.model.ExcludedDisk;
 import io.varve.engine.model.Keep;
 import io.varve.engine.model.Schedule;
 import io.varve.engine.model.ScheduleSubject;
@@ -271,7 +272,12 @@ public final class SettingsRestore {
 
     Policy given = given(before, old, wanted.withoutIneffective(), alone);
     List<String> unset = given.isSet(TO) ? List.of() : List.of(TO.word());
-    change(ProtectVm.of(vm).unset(unset), given).run(true);
+    List<String> exclude =
+        context.internals().rollbacks().inspect(vm).excluded().stream()
+            .map(ExcludedDisk::device)
+            .filter(device -> before.records().isUnprotected() && old.excludes(device))
+            .toList();
+    change(ProtectVm.of(vm).unset(unset).exclude(exclude), given).run(true);
     Schedule schedule = ProtectionRecords.of(context, vm).schedule();
     if (own != null && schedule != null && before.records().schedule() == null) {
       SetSchedule limits = own.request(schedule.subject());

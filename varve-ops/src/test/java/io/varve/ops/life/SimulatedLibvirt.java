@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.ops.life;
 
-import io.varve.engine.vm.VmImages;
 import io.varve.engine.model.VmCloneChange;
 import io.varve.engine.vm.BootTest;
 import io.varve.engine.vm.FirmwareStore;
@@ -12,6 +11,7 @@ import io.varve.engine.vm.VmFactory;
 import io.varve.engine.vm.VmFile;
 import io.varve.engine.vm.VmGoneException;
 import io.varve.engine.vm.VmIdentity;
+import io.varve.engine.vm.VmImages;
 import io.varve.engine.vm.VmLink;
 import io.varve.image.GuestOffset;
 import io.varve.image.LayerFormat;
@@ -159,6 +159,14 @@ public final class SimulatedLibvirt implements VmLink {
   }
 
   @Override
+  public Optional<VmFactory.Summary> summarize(String definition) {
+    List<String> devices = SimulatedDomain.values(definition, "device");
+    return SimulatedDomain.values(definition, "name").stream()
+        .findFirst()
+        .map(name -> new VmFactory.Summary(name, false, devices, List.of()));
+  }
+
+  @Override
   public VmFactory factory(String where) throws VmException {
     return new Factory(daemon(where), domain(where));
   }
@@ -196,6 +204,9 @@ public final class SimulatedLibvirt implements VmLink {
           Integer.parseInt(SimulatedDomain.values(vm.definition(), "memory").getFirst());
       domain.files.clear();
       domain.files.putAll(vm.disks());
+      for (Map.Entry<String, String> source : vm.sources().entrySet()) {
+        domain.files.put(source.getKey(), Path.of(source.getValue()));
+      }
       try {
         for (VmFile file : vm.files()) {
           Files.write(domain.variables, Files.readAllBytes(file.file()));

@@ -4,6 +4,9 @@ package io.varve.ops.protection;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatIllegalArgumentException;
 
+import io.varve.api.protection.ProtectHost;
+import io.varve.ops.json.ApiJson;
+import io.varve.ops.policy.RequestSettings;
 import io.varve.ops.policy.Setting;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -45,6 +48,20 @@ class HostSettingsTest {
   void anInvalidTextIsRefused(String part, String replacement) {
     assertThatIllegalArgumentException()
         .isThrownBy(() -> HostSettings.parse(VALID.replace(part, replacement)));
+  }
+
+  @Test
+  void aRuleKeepsTheJsonWhoseHashIsItsVersion() {
+    String stored =
+        """
+        {"libvirt":"qemu:///system","except":["t*"],"keep":"24h,7d","to":["usb","repo::a"],\
+        "destKeep":"all","testBoot":"1w","pattern":"none","pool":"main","at":null,"quiesce":true,\
+        "bitmaps":null,"plainMirror":false,"dryRun":false,"unset":[],"away":["14d","usb=3d"]}\
+        """;
+    ProtectHost rule = ApiJson.read(stored, ProtectHost.class);
+
+    assertThat(ApiJson.compact(RequestSettings.withSettings(rule, RequestSettings.of(rule))))
+        .isEqualTo(stored);
   }
 
   private static HostSettings withRuleKeeping(String destKeep) {
