@@ -106,7 +106,7 @@ class ReplicationDecisionsTest {
     here.passes(Duration.ofHours(1));
     here.write("a", 0, value, 512);
     here.varve.schedules().run(null, false, _ -> {});
-    return link.send("a").snapshot();
+    return link.sendAll("vm:shop", Copies.Snapshotting.NEVER).sent().getFirst().snapshot();
   }
 
   @Test

@@ -149,7 +149,7 @@ class DirectoryBackupTest {
     assertThat(bed.list()).extracting(StoredBackup::snapshot).containsExactly("monday");
 
     bed.write("shop", 0, 512);
-    assertThat(bed.backUp("shop").expired()).hasSize(1);
+    assertThat(bed.backUp("shop", "1", null, false).expired()).hasSize(1);
     assertThat(files("snapshots")).hasSize(2);
     assertThat(bed.ops.varve().snapshots().list(SHOP)).hasSize(2);
   }
@@ -376,7 +376,7 @@ class DirectoryBackupTest {
         other.write("shop", 0, 512);
         other.backUp("shop");
       }
-      assertThat(other.list()).extracting(StoredBackup::keep).containsExactly("2", "2");
+      assertThat(other.list()).extracting(StoredBackup::keep).containsExactly("2", "2", "2");
       assertThatThrownBy(() -> bed.backUp("shop")).hasMessageContaining("was restored elsewhere");
       assertThat(bed.losses()).isEmpty();
 

@@ -119,7 +119,7 @@ class S3BackupIT {
             MIB,
             new ByteArrayInputStream(new byte[71 * MIB]),
             71 * MIB);
-    bed.backUp("big");
+    bed.backUp("big", "1", null, false);
 
     bed.add(server, location, "none", null);
     assertThat(bed.upkeep().findings())

@@ -96,6 +96,7 @@ class BackupKillIT {
         };
     List<String> command = new ArrayList<>(KillCliIT.program());
     command.addAll(List.of("--home", folder + "/home", "backup", "create", "shop", "offsite"));
+    command.addAll(List.of("--keep", "1"));
     Process process = new ProcessBuilder(command).inheritIO().start();
     started.complete(process);
     try {
@@ -110,7 +111,7 @@ class BackupKillIT {
     restic.run("unlock").ok();
     restic.run("check").ok();
     assertListedBackupsAreIntact();
-    varve.ok("backup", "create", "shop", "offsite");
+    varve.ok("backup", "create", "shop", "offsite", "--keep", "1");
     varve.ok("backup", "check", "offsite", "--read-data");
     return killedAt.isDone();
   }

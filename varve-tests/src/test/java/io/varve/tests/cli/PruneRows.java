@@ -38,7 +38,7 @@ final class PruneRows {
     bed.ok("backup create p/lab store --keep 1");
     bed.ok("disk write p/lab 0 --pattern 0x01 --length 65M");
     bed.contents.put("p/lab", 1);
-    bed.ok("backup create p/lab store");
+    bed.ok("backup create p/lab store --keep 1");
   }
 
   private static void automate(FindingBed bed, Fix fix) throws IOException {
