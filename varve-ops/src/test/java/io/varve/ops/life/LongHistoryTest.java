@@ -178,7 +178,8 @@ class LongHistoryTest {
     CreateBackups shorter =
         ApiJson.mapper()
             .convertValue(
-                Map.of("what", "vm:shop", "repository", "safe", "keep", "1h"), CreateBackups.class);
+                Map.of("what", "vm:shop", "repository", "safe", "keep", "1h", "noSnapshot", true),
+                CreateBackups.class);
     assertThat(OpsBed.refusal(() -> host.call(BackupOperations.CREATE, shorter)))
         .isEqualTo("conflict");
 
@@ -295,7 +296,8 @@ class LongHistoryTest {
     CreateBackups shorter =
         ApiJson.mapper()
             .convertValue(
-                Map.of("what", "vm:shop", "repository", "safe", "keep", "1h"), CreateBackups.class);
+                Map.of("what", "vm:shop", "repository", "safe", "keep", "1h", "noSnapshot", true),
+                CreateBackups.class);
     assertThat(OpsBed.refusal(() -> host.call(BackupOperations.CREATE, shorter)))
         .isEqualTo("conflict");
     protect("1h", "1h");

@@ -15,6 +15,7 @@ import io.varve.ops.life.SimulatedSsh.Cut;
 import io.varve.testkit.MemoryFolder;
 import java.io.IOException;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.List;
 import java.util.UUID;
 import org.junit.jupiter.api.AfterEach;
@@ -110,10 +111,10 @@ final class RestoredStateTest {
   void retentionOnTheBackupHostKeepsWhatAFailbackNeeds() throws IOException {
     Guest db = Guest.create(site.kvm1, "main", "db", "db", List.of("db"));
     site.nas.call(
-        ScheduleOperations.SET, new SetSchedule("pool:vault", "1h", null, "100", null, null, null));
+        ScheduleOperations.SET, new SetSchedule("pool:vault", "1d", null, "100", null, null, null));
     db.send(false);
     Guest moved = site.restore(site.kvm2, "main", "db", null);
-    runForHours(moved);
+    runForDays(moved);
 
     site.failBack(db, "db");
     assertThat(db.state).isEqualTo(moved.state);
@@ -121,15 +122,16 @@ final class RestoredStateTest {
     // Only the latest handover costs a snapshot.
     DiskAddress replica = DiskAddress.disk("vault", "db");
     UUID first = site.nas.varve.snapshots().list(replica).getFirst().id();
-    runForHours(db);
+    runForDays(db);
     assertThat(site.nas.varve.snapshots().list(replica)).noneMatch(each -> each.id().equals(first));
     site.failBack(moved, "db");
     assertThat(moved.state).isEqualTo(db.state);
   }
 
-  private void runForHours(Guest guest) throws IOException {
-    for (int hour = 1; hour <= 3; hour++) {
-      guest.write("vda", hour, guest.host == site.kvm1 ? 8 : 9);
+  private void runForDays(Guest guest) throws IOException {
+    for (int day = 1; day <= 3; day++) {
+      site.pass(Duration.ofHours(23));
+      guest.write("vda", day, guest.host == site.kvm1 ? 8 : 9);
       assertThat(guest.send(false).failed()).isEmpty();
       assertThat(site.upkeep(site.nas).exitCode()).isZero();
     }
