@@ -14,7 +14,8 @@ import { count, timestamp } from "../format/units";
 import { AXIS, timeAxis } from "./axes";
 import type { Gap } from "./gaps";
 
-type State = Schemas["TimelineState"];
+/** `time` is where it is drawn. */
+type State = Schemas["TimelineState"] & { time: number };
 type Point = { time: number; lane: number; state: State };
 
 /** Of the states that would cover each other, only the newest is drawn. */
@@ -34,7 +35,7 @@ export function StatesChart({ lanes, gaps, from, to, selected, onSelect }: Props
   const points = lanes.flatMap(({ states }, lane) => {
     const slots = new Map<number, Point>();
     for (const state of states) {
-      const time = Date.parse(state.taken);
+      const { time } = state;
       slots.set(Math.floor((POINTS_PER_LANE * (time - from)) / (to - from)), { time, lane, state });
     }
     return [...slots.values()];

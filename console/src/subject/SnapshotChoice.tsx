@@ -2,6 +2,7 @@
 import { NativeSelect } from "@mantine/core";
 import { useQuery } from "@tanstack/react-query";
 import { treeQuery } from "../api/queries";
+import { newestFirst } from "../tree/order";
 import type { Subject } from "./subject";
 
 /** The names of the disk's snapshots, newest first. */
@@ -9,11 +10,9 @@ export function useSnapshotNames({ disk }: Subject) {
   return useQuery({
     ...treeQuery(disk, true),
     select: ({ nodes }) =>
-      nodes
+      newestFirst(nodes)
         .filter((node) => node.role === "snapshot" && node.disk === disk)
-        .sort((a, b) => Date.parse(a.created) - Date.parse(b.created))
-        .flatMap((node) => node.name ?? [])
-        .reverse(),
+        .flatMap((node) => node.name ?? []),
   });
 }
 

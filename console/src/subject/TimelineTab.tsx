@@ -12,6 +12,7 @@ import { place } from "../format/place";
 import { DAY, HOUR } from "../format/policy";
 import { count, span, stateTime, timestamp } from "../format/units";
 import { vmStatusQuery } from "../protection/queries";
+import { plausibleTimes } from "../tree/order";
 import { Brief, Details } from "../ui/Details";
 import { LongList } from "../ui/LongList";
 import { Card } from "../ui/page";
@@ -42,11 +43,15 @@ function Picture({ timeline, ...subject }: Props & { timeline: Schemas["VmTimeli
   const [params, change] = useUrlState();
   const schedule = useSchedule(subject);
   const destKeep = useQuery(vmStatusQuery(subject.vm.name)).data?.row?.protection.destKeep;
-  const times = timeline.states.map(({ taken }) => Date.parse(taken));
+  const dates = timeline.states.map(({ taken }) => Date.parse(taken));
+  // The browser's clock may be a little behind the server's.
+  const times = plausibleTimes(dates, Date.now() + DAY);
   const to = Math.max(Date.now(), times.at(-1) ?? 0);
   const days = Number(RANGES.find(({ value }) => value === params.get("days"))?.value);
   const from = days ? to - days * DAY : Math.min(times[0] ?? to, to - 2 * HOUR);
-  const states = timeline.states.filter(({ taken }) => Date.parse(taken) >= from);
+  const states = timeline.states
+    .map((state, i) => ({ ...state, time: times[i] ?? to }))
+    .filter(({ time }) => time >= from);
   const missed = schedule
     ? gaps(times, to, [schedule.keep, destKeep].join(), schedule.every).filter(
         (gap) => gap.to > from,

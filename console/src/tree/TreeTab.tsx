@@ -16,6 +16,7 @@ import { Loaded, Note } from "../ui/states";
 import { Lanes } from "./Lanes";
 import { layOut, passingLanes } from "./layout";
 import { isOwnSnapshot, markerOf, type Node, NodeRow } from "./NodeRow";
+import { newestFirst } from "./order";
 import { SelectionPanel } from "./SelectionPanel";
 import { search } from "./search";
 import { decodeSelection, encodeSelection } from "./selection";
@@ -87,7 +88,8 @@ function Tree({ nodes, subject }: { nodes: Node[]; subject: Subject }) {
   });
   const passing = passingLanes(rows);
   const text = params.get("search") ?? "";
-  const found = text.trim() ? search(selectable, text) : undefined;
+  const own = (node: Node) => isOwnSnapshot(node, subject);
+  const found = text.trim() ? search(newestFirst(nodes).filter(own), text) : undefined;
   const long = rows.length > LONG;
   const list = useInitialScroll(long && !found);
 

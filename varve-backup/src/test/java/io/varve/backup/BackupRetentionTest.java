@@ -283,10 +283,13 @@ class BackupRetentionTest {
 
   @Test
   void theOrderDoesNotDependOnTheClock() throws IOException {
-    backUp("one", "1");
+    backUp("one", "2");
     now = now.minus(Duration.ofDays(9));
     backUp("two");
     assertThat(stored()).containsExactly("one", "two");
+
+    backUp("three");
+    assertThat(stored()).containsExactly("two", "three");
   }
 
   @Test
