@@ -293,6 +293,37 @@ class BackupRetentionTest {
   }
 
   @Test
+  void backupsThatAnEarlierVersionDatedInTheFutureGoByTheirUploads() throws IOException {
+    Instant future = now.plus(Duration.ofDays(365));
+    for (int day = 1; day <= 4; day++) {
+      now = now.plus(Duration.ofDays(1));
+      UUID id = UUID.randomUUID();
+      String name = "auto-2027-01-1%d-0800".formatted(5 + day);
+      history.add(
+          new ReplicaSnapshot(
+              id, id, name, null, future.plusMillis(day), 512, "", true, List.of()));
+      backUp(name, "2d");
+    }
+
+    assertThat(stored()).containsExactly("auto-2027-01-18-0800", "auto-2027-01-19-0800");
+    List<Backup> backups = list().of(VM);
+    assertThat(new BackupDates(backups, now).before(now.minus(Duration.ofHours(12))).state())
+        .isEqualTo(backups.getFirst());
+  }
+
+  @Test
+  void expiryResumesWhenAJumpOfTheClockHasLasted() throws IOException {
+    List<Integer> counts = new ArrayList<>();
+    for (int days : new int[] {0, 1, 90, 1, 1, 1}) {
+      now = now.plus(Duration.ofDays(days));
+      backUp("s" + counts.size(), "2d");
+      counts.add(stored().size());
+    }
+
+    assertThat(counts).containsExactly(1, 2, 3, 4, 5, 2);
+  }
+
+  @Test
   void aNewRuleReplacesTheNewestBackupAndOutlastsIt() throws IOException {
     backUp("one", "2");
     backUp("two");

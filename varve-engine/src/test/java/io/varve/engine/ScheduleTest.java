@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.varve.engine.catalog.DiskRow;
+import io.varve.engine.catalog.SnapshotRow;
 import io.varve.engine.internal.store.lifecycle.ScheduleRow;
 import io.varve.engine.model.Cadence;
 import io.varve.engine.model.Keep;
@@ -209,6 +210,35 @@ class ScheduleTest {
     now = right.plus(Duration.ofHours(1));
     live(Duration.ofMinutes(15));
     assertThat(names("a")).contains(newest);
+  }
+
+  @Test
+  void snapshotsThatAnEarlierVersionDatedInTheFutureHaveTheTimesOfTheirRuns() {
+    schedule("a", "3h");
+    live(Duration.ofHours(3));
+    List<Instant> times =
+        varve.snapshots().list(at("a")).stream().map(SnapshotView::created).toList();
+    long future = now.plus(Duration.ofDays(365)).toEpochMilli();
+    bed.changeRows(tx -> {
+      List<SnapshotRow> rows = tx.snapshots(tx.disksNamed("a").getFirst().id());
+      for (SnapshotRow row : rows) {
+        tx.deleteSnapshot(row.id());
+        tx.insert(
+            new SnapshotRow(
+                row.id(),
+                row.disk(),
+                row.name(),
+                row.kind(),
+                row.layer(),
+                null,
+                row.automatic(),
+                null,
+                true,
+                future + rows.indexOf(row)));
+      }
+    });
+
+    assertThat(varve.snapshots().list(at("a"))).extracting(SnapshotView::created).isEqualTo(times);
   }
 
   @Test
