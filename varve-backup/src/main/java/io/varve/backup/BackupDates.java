@@ -35,35 +35,47 @@ public record BackupDates(List<Backup> history, Instant now) {
     Keep periods =
         new Keep(0, keep.hourly(), keep.daily(), keep.weekly(), keep.monthly(), keep.yearly());
     List<Backup> dated = periods.isNone() ? List.of() : chronology.dated();
-    // The backup of a reverted state has an earlier date than its predecessor.
-    List<Instant> reached = new ArrayList<>();
-    for (Backup each : dated) {
-      reached.add(
-          reached.isEmpty() || each.date().isAfter(reached.getLast())
-              ? each.date()
-              : reached.getLast());
-    }
-    Duration waited =
-        dated.isEmpty()
-            ? Duration.ZERO
-            : Timestamps.waited(Duration.between(reached.getLast(), now));
+    List<Gap> gaps = gaps(dated);
+    Duration waited = Duration.ZERO;
     for (int i = dated.size() - 1; i > 0; i--) {
-      Backup previous = dated.get(i - 1);
-      Backup next = dated.get(i);
-
-      Duration gap = Duration.between(reached.get(i - 1), reached.get(i));
-      // A gap that retention has left is no jump.
-      long steps = Math.max(1, next.manifest().sequence() - previous.manifest().sequence());
-      Duration interval = gap.dividedBy(steps);
-      if (interval.compareTo(Timestamps.JUMP) > 0
-          && waited.compareTo(Timestamps.waitAfter(gap)) < 0) {
+      Gap gap = gaps.get(i - 1);
+      Gap next = gaps.get(i);
+      waited =
+          waited
+              .plus(Timestamps.waited(next.interval(), gap.interval()))
+              .plus(
+                  Timestamps.waited(next.interval(), next.interval()).multipliedBy(next.steps - 1));
+      if (gap.interval().compareTo(Timestamps.JUMP) > 0
+          && waited.compareTo(Timestamps.waitAfter(gap.length)) < 0) {
         // The first backup after the gap records when the wait began.
         List<Backup> waiting = new ArrayList<>(dated.subList(0, i + 1));
         waiting.removeAll(rule.apply(periods, dated.subList(0, i)));
         expired.removeAll(waiting);
       }
-      waited = waited.plus(Timestamps.waited(interval).multipliedBy(steps));
     }
     return expired;
+  }
+
+  /// @param steps one more than the number of backups that have expired in it
+  private record Gap(Duration length, long steps) {
+    Duration interval() {
+      return length.dividedBy(steps);
+    }
+  }
+
+  /// The gap that follows each backup. The last one ends now.
+  private List<Gap> gaps(List<Backup> dated) {
+    List<Gap> gaps = new ArrayList<>();
+    Instant reached = Instant.MIN;
+    for (int i = 0; i < dated.size(); i++) {
+      Backup each = dated.get(i);
+      // The backup of a reverted state has an earlier date than its predecessor.
+      reached = each.date().isAfter(reached) ? each.date() : reached;
+      Backup next = i + 1 < dated.size() ? dated.get(i + 1) : null;
+      long steps = next == null ? 1 : next.manifest().sequence() - each.manifest().sequence();
+      gaps.add(
+          new Gap(Duration.between(reached, next == null ? now : next.date()), Math.max(1, steps)));
+    }
+    return gaps;
   }
 }

@@ -324,6 +324,18 @@ class BackupRetentionTest {
   }
 
   @Test
+  void aLongerJumpDoesNotConfirmTheOneBeforeButAWeeklyTimerDoes() throws IOException {
+    List<Integer> counts = new ArrayList<>();
+    for (int days : new int[] {0, 1, 2, 9, 7, 7, 7}) {
+      now = now.plus(Duration.ofDays(days));
+      backUp("s" + counts.size(), "2d");
+      counts.add(stored().size());
+    }
+
+    assertThat(counts).containsExactly(1, 2, 3, 4, 3, 3, 3);
+  }
+
+  @Test
   void aNewRuleReplacesTheNewestBackupAndOutlastsIt() throws IOException {
     backUp("one", "2");
     backUp("two");

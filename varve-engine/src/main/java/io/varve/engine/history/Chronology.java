@@ -70,19 +70,23 @@ public final class Chronology<T> {
     while (anchor >= 0 && dates.get(anchor).isAfter(date)) {
       anchor = trusted.previousSetBit(anchor - 1);
     }
-    if (anchor != last) {
-      if (anchor >= 0 && wasAhead(anchor, last, date)) {
-        trusted.clear(anchor + 1, state);
-      } else if (distrustFuture(date)) {
-        undecided = state;
-      }
+    if (anchor != last && !wasAhead(anchor, date) && distrustFuture(date)) {
+      undecided = state;
     }
+    if (wasAhead(anchor, date)) {
+      trusted.clear(anchor + 1, state);
+    }
+
     trusted.set(state, trusted.length() - 1 == anchor);
   }
 
   /// True if the states after the anchor look like those of a clock that jumped ahead, and was
   /// corrected before `next`.
-  private boolean wasAhead(int anchor, int last, Instant next) {
+  private boolean wasAhead(int anchor, Instant next) {
+    int last = trusted.length() - 1;
+    if (anchor < 0 || anchor == last) {
+      return false;
+    }
     Instant first = dates.get(trusted.nextSetBit(anchor + 1));
     Duration lasted = Duration.between(first, dates.get(last));
     Duration available = Duration.between(dates.get(anchor), next);

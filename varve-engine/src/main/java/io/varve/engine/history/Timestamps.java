@@ -43,10 +43,15 @@ public final class Timestamps {
 
   /// How much of a gap between two runs counts as waiting time. A further jump must not confirm the
   /// one before, but a weekly or monthly timer must make progress.
-  public static Duration waited(Duration gap) {
+  ///
+  /// @param preceding the gap before it
+  public static Duration waited(Duration gap, Duration preceding) {
     if (gap.isNegative() || gap.compareTo(YEAR) > 0) {
       return Duration.ZERO;
     }
-    return gap.compareTo(JUMP) > 0 ? DAY : gap;
+    if (gap.compareTo(JUMP) <= 0) {
+      return gap;
+    }
+    return gap.compareTo(preceding.multipliedBy(3)) <= 0 ? DAY : Duration.ZERO;
   }
 }

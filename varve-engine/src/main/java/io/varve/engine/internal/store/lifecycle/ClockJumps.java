@@ -46,12 +46,16 @@ public record ClockJumps(@Nullable Instant last, List<Jump> jumps) {
   /// The state after another run.
   public ClockJumps at(Instant now) {
     Duration gap = last == null ? Duration.ZERO : Duration.between(last, now);
+    Duration preceding =
+        !jumps.isEmpty() && jumps.getLast().to.equals(last)
+            ? jumps.getLast().length()
+            : Duration.ZERO;
     List<Jump> open = new ArrayList<>();
     for (Jump jump : jumps) {
       Jump next =
           now.isBefore(jump.to)
               ? new Jump(jump.from, now, Duration.ZERO)
-              : new Jump(jump.from, jump.to, jump.waited.plus(Timestamps.waited(gap)));
+              : new Jump(jump.from, jump.to, jump.waited.plus(Timestamps.waited(gap, preceding)));
       if (next.length().compareTo(SHORTEST) > 0 && next.remaining().isPositive()) {
         open.add(next);
       }
