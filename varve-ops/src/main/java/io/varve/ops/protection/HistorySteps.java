@@ -195,6 +195,11 @@ final class HistorySteps {
             .map(disk ->
                 "varve schedule set %s --keep %s".formatted(replicas.address(disk, to), rule))
             .collect(Collectors.joining(" && ", "on %s, run: ".formatted(remote.host()), "")));
+    if (!gate.naming() && !rule.isNone()) {
+      plan.notes.add(
+          "%s may keep more than that now; compare first, with 'varve schedule list' on %s"
+              .formatted(to, remote.host()));
+    }
     return "%s needs the command below, and its own upkeep timer".formatted(to);
   }
 }
