@@ -18,7 +18,6 @@ import java.io.IOException;
 import java.util.List;
 import java.util.Map;
 import java.util.stream.Collectors;
-import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /// Checks and plans how a VM's history is divided between its chain and its destinations.
@@ -98,7 +97,8 @@ final class HistorySteps {
       return List.of();
     }
     if (to.isRepository()) {
-      return Stream.ofNullable(StoredBackups.read(gate, to, null).recorded()).toList();
+      Keep recorded = StoredBackups.read(gate, to, null).recorded();
+      return recorded == null ? List.of() : List.of(recorded);
     }
     ReplicaRetention replicas = replicas();
     return !to.isLocalPool()

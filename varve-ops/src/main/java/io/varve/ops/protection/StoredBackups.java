@@ -43,7 +43,11 @@ record StoredBackups(@Nullable Keep recorded, @Nullable Keep retention, VmSchedu
               ? List.of()
               : repository.expired(
                   history,
-                  new BackupExpiry(retention, gate.safeguards(to), ZoneId.systemDefault()));
+                  new BackupExpiry(
+                      retention,
+                      gate.safeguards(to),
+                      ZoneId.systemDefault(),
+                      gate.countsEachBackup(to, recorded, retention)));
       Instant oldest =
           history.stream()
               .filter(each -> !expired.contains(each))

@@ -148,14 +148,24 @@ public final class RepositoryTarget implements BackupTarget, AutoCloseable {
 
   private Repository.Retention retention(Source source) {
     return new Repository.Retention() {
+      private @Nullable Keep recorded;
+      private @Nullable Keep chosen;
+
       @Override
       public @Nullable Keep choose(Inventory.@Nullable Rule previous) {
-        return keep(source, previous);
+        recorded = previous == null ? null : previous.keep();
+        chosen = keep(source, previous);
+        return chosen;
       }
 
       @Override
       public boolean isExplicit() {
-        return options.keep != null;
+        return options.keep != null
+            || (chosen != null
+                && source.state() != null
+                && !source.takeOver()
+                && new RetentionGate(context, source.name())
+                    .countsEachBackup(to, recorded, chosen));
       }
 
       @Override

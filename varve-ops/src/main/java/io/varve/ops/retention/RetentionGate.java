@@ -59,6 +59,12 @@ public record RetentionGate(OperationContext context, String vm, boolean naming)
     return naming || context.internals().vmSchedules().named(vm, policy).contains(to.toString());
   }
 
+  /// True if a command changes a repository's retention to a plain number. That once, the number
+  /// counts each manual backup, and not those of a day as one; see [BackupExpiry#explicit].
+  public boolean countsEachBackup(Destination to, @Nullable Keep recorded, Keep policy) {
+    return policy.last() == policy.count() && !policy.equals(recorded) && isNamed(to, policy);
+  }
+
   /// If this command names the retention, stores that until each destination has recorded it. Call
   /// it when the VM's schedule has that retention.
   public void storeNaming(List<Destination> destinations, Keep policy) {

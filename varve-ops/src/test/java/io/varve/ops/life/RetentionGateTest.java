@@ -244,6 +244,24 @@ final class RetentionGateTest {
     assertThat(states()).hasSize(6);
   }
 
+  @ParameterizedTest
+  @CsvSource({"1, 2", "1d, 4"})
+  void onlyAPlainNumberCountsTheManualBackupsOfADaySeparately(String destKeep, int left)
+      throws IOException {
+    history(REPO, "30d");
+    for (int value = 1; value <= 3; value++) {
+      bed.pass(Duration.ofMinutes(5));
+      web.write("vdb", 0, value);
+      DriveBed.call(host, BackupOperations.CREATE, Map.of("repository", "usb", "what", "vm:web"));
+    }
+
+    ProtectVm shorter = ProtectVm.of("web").destKeep(destKeep).build();
+    ProtectionReport report = host.call(ProtectionOperations.PROTECT, shorter);
+
+    assertThat(effects(report)).extracting(RetentionEffect::deleted).containsExactly(7 - left);
+    assertThat(states()).hasSize(left);
+  }
+
   @Test
   void aTakeOverKeepsWhatTheOtherHostHasNamed() throws IOException {
     history(REPO, "30d");
