@@ -7,6 +7,7 @@ import io.varve.api.protection.ProtectVm;
 import io.varve.api.recovery.RestoreHost;
 import io.varve.engine.CancelledException;
 import io.varve.engine.VarveException;
+import io.varve.engine.model.ScheduleSubject;
 import io.varve.engine.recovery.Restores;
 import io.varve.engine.replica.Destination;
 import io.varve.engine.replica.ReplicaReader;
@@ -26,6 +27,7 @@ import io.varve.ops.repository.SelectedBackup;
 import java.io.IOException;
 import java.util.List;
 import java.util.Set;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
@@ -67,7 +69,7 @@ public final class SingleRestore {
     }
   }
 
-  private static String protect(
+  private static @Nullable String protect(
       OperationContext context, Restores.Spec spec, HostSettings old, @Nullable Membership member)
       throws IOException {
     SelectedBackup backup = SelectedBackup.parse(spec.source());
@@ -95,21 +97,40 @@ public final class SingleRestore {
         settings.destinations(old).stream().filter(to -> !present.contains(to)).toList();
     if (!missing.isEmpty() && !(member != null && old.inherits(Setting.TO))) {
       settings.unusable().forEach((to, problem) -> context.warn(to + ": " + problem.detail()));
-      List<String> all = Stream.concat(present.stream(), missing.stream()).toList();
-      ProtectVm fix =
-          ProtectVm.of(spec.name())
-              .keep(
-                  ProtectionRecords.of(context, spec.name()).schedule() != null
-                      ? null
-                      : old.values(Setting.KEEP).stream().findFirst().orElse("7d"))
-              .to(all)
-              .destKeep(old.values(Setting.DEST_KEEP).stream().findFirst().orElse(null))
-              .away(settings.away(old.toPolicy(false), all, old).values())
-              .build();
       context.warn(
           "VM '%s' does not write to %s yet. If it runs on no other host: %s"
-              .formatted(spec.name(), String.join(", ", missing), RequestSettings.command(fix)));
+              .formatted(
+                  spec.name(),
+                  String.join(", ", missing),
+                  fix(
+                      spec.name(),
+                      ProtectionRecords.of(context, spec.name()),
+                      missing,
+                      settings,
+                      old)));
     }
     return protection;
+  }
+
+  /// `vm protect` needs a schedule that covers all of the VM's disks.
+  private static String fix(
+      String vm,
+      ProtectionRecords now,
+      List<String> missing,
+      SettingsRestore settings,
+      HostSettings old) {
+    if (now.schedule() == null || !now.schedulesOf(ScheduleSubject.Kind.DISK).isEmpty()) {
+      return missing.stream()
+          .map(to ->
+              "varve vm replicate %s %s --follow".formatted(ShellWord.of(vm), ShellWord.of(to)))
+          .collect(Collectors.joining(" && "));
+    }
+    List<String> all = Stream.concat(now.to().stream(), missing.stream()).toList();
+    return RequestSettings.command(
+        ProtectVm.of(vm)
+            .to(all)
+            .destKeep(old.values(Setting.DEST_KEEP).stream().findFirst().orElse(null))
+            .away(settings.away(old.toPolicy(false), all, old).values())
+            .build());
   }
 }

@@ -236,15 +236,16 @@ public final class SettingsRestore {
 
   /// Protects a VM that was restored on its own, and leaves the work to upkeep.
   ///
-  /// @return its protection, in words
-  public String protectAlone(String vm, HostSettings old) throws IOException {
+  /// @return its protection, in words; null if it has none
+  public @Nullable String protectAlone(String vm, HostSettings old) throws IOException {
     String text = store(vm, old, Map.of(), true);
-    if (!isUnprotected(vm)) {
-      ProtectionPlan timer = new ProtectionPlan(vm);
-      ProtectionPlanner.timer(timer, context);
-      requireOk(timer.run(false));
-      joinGroup(vm, old.group());
+    if (resolver.of(vm, true).effective(List.of()).summary().isEmpty()) {
+      return null;
     }
+    ProtectionPlan timer = new ProtectionPlan(vm);
+    ProtectionPlanner.timer(timer, context);
+    requireOk(timer.run(false));
+    joinGroup(vm, old.group());
     return text;
   }
 
