@@ -90,7 +90,7 @@ final class SpaceCheck {
           ProblemCode.NO_SPACE,
           space.lack(
               "the restore of VM '%s'%s"
-                  .formatted(spec.name(), planned.bytes() > 0 ? " and those before it" : ""),
+                  .formatted(spec.name(), planned.bytes() > 0 ? " and the others" : ""),
               needed),
           space.cure(needed)
               + (spec.target() == Restores.Target.NEW_DISKS
