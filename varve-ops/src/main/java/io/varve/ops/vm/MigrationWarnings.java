@@ -8,6 +8,7 @@ import io.varve.engine.view.Internals;
 import io.varve.engine.view.VmDirectory;
 import io.varve.ops.Addresses;
 import io.varve.ops.OperationContext;
+import io.varve.ops.machine.LibvirtWarnings;
 import io.varve.ops.machine.VmResults;
 
 /// Warns of plain QEMU VMs that could be migrated outside a cluster.

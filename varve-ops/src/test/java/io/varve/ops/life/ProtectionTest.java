@@ -32,7 +32,7 @@ import io.varve.engine.model.DiskSpec;
 import io.varve.engine.view.Internals;
 import io.varve.ops.OpsBed;
 import io.varve.ops.json.ApiJson;
-import io.varve.ops.vm.LibvirtWarnings;
+import io.varve.ops.machine.LibvirtWarnings;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

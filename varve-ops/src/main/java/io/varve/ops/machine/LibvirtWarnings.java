@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-package io.varve.ops.vm;
+package io.varve.ops.machine;
 
 import io.varve.engine.DiskAddress;
 import io.varve.engine.Varve;
@@ -11,7 +11,6 @@ import io.varve.engine.model.VmView;
 import io.varve.engine.view.Internals;
 import io.varve.image.words.ShellWord;
 import io.varve.ops.Addresses;
-import io.varve.ops.machine.VmResults;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -99,7 +98,7 @@ public final class LibvirtWarnings {
         .forEach(each -> warnings.add(ofRetention(varve, keep, each)));
     List<String> external = VmResults.externalPools(Internals.of(varve).poolsWithoutSpace());
     for (VmView vm : external.isEmpty() ? List.<VmView>of() : varve.vms().list()) {
-      if (VmAddresses.isLibvirt(vm.address())
+      if (vm.address().startsWith(LibvirtDomains.SCHEME)
           && VmResults.disksInPools(vm).stream()
               .anyMatch(disk ->
                   external.contains(Addresses.pool(disk)) && covers(subject, vm.name(), disk))) {
@@ -113,7 +112,7 @@ public final class LibvirtWarnings {
     return warnings;
   }
 
-  static boolean covers(ScheduleSubject subject, String vm, String disk) {
+  public static boolean covers(ScheduleSubject subject, String vm, String disk) {
     return subject
         .name()
         .equals(
