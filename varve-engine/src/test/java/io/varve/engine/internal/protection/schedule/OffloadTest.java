@@ -31,6 +31,7 @@ import io.varve.engine.model.SnapshotKindChoice;
 import io.varve.engine.model.SnapshotView;
 import io.varve.engine.model.UpkeepEvent;
 import io.varve.engine.model.VmLayerCount;
+import io.varve.engine.replica.ManualBackups;
 import io.varve.testkit.MemoryFolder;
 import java.io.IOException;
 import java.lang.reflect.Proxy;
@@ -76,9 +77,9 @@ class OffloadTest {
     context = MetadataLogs.context(config);
     disk = new Resolver(context).disk(DISK);
     for (int hour = 1; hour <= 5; hour++) {
-      String name = Integer.toString(hour);
+      String name = name(hour);
       UUID id = varve.snapshots().create(DISK, name, SnapshotKindChoice.AUTO).id();
-      ids.put(name, id);
+      ids.put(Integer.toString(hour), id);
       put(
           RemarkRow.ROWS,
           RemarkRow.empty(id, disk.disk().id())
@@ -92,6 +93,15 @@ class OffloadTest {
   @AfterEach
   void close() {
     varve.close();
+  }
+
+  /// As upkeep names its snapshots. Those with other names are manual, and expire by the day.
+  private static String name(int hour) {
+    return "copy-" + hour + ManualBackups.UPKEEP_SUFFIX;
+  }
+
+  private static String hour(String name) {
+    return name.replaceAll("\\D", "");
   }
 
   private <T> void put(RowType<T> type, T row) {
@@ -161,12 +171,14 @@ class OffloadTest {
             mayThin);
     return varve.snapshots().list(DISK).stream()
         .map(SnapshotView::name)
+        .map(OffloadTest::hour)
         .collect(Collectors.joining());
   }
 
   private String recordedLosses() {
     return context.read(tx -> ThinnedRow.ROWS.in(tx, disk.disk().pool()).list()).stream()
         .map(ThinnedRow::name)
+        .map(OffloadTest::hour)
         .sorted()
         .collect(Collectors.joining());
   }
@@ -214,14 +226,14 @@ class OffloadTest {
 
   @Test
   void aHeldSnapshotCountsAsALayerButOneThatAwaitsItsMergeDoesNot() {
-    varve.snapshots().hold(DISK.at("1"), "ann", "");
-    varve.snapshots().delete(DISK.at("3"));
+    varve.snapshots().hold(DISK.at(name(1)), "ann", "");
+    varve.snapshots().delete(DISK.at(name(3)));
     assertThat(prune("5", null, 6)).isEqualTo("145");
   }
 
   @Test
   void aSnapshotWhoseDeletionShortensNoChainIsNotLost() {
-    varve.snapshots().revert(DISK.at("2"), null);
+    varve.snapshots().revert(DISK.at(name(2)), null);
     assertThat(prune("5", null, 1)).isEqualTo("2345");
   }
 
@@ -234,7 +246,7 @@ class OffloadTest {
             disk.disk().id(),
             "vault",
             new UUID(1, 1),
-            "left",
+            name(0),
             START.plus(Duration.ofMinutes(210))));
     assertThat(prune("5", null, 8)).isEqualTo("2345");
   }
