@@ -21,7 +21,6 @@ const ORIGINS: Record<Schemas["SettingOrigin"], string> = {
   rule: "from the rule for all VMs",
   default: "default",
   disk: "from its disks",
-  group: "set for its group",
   pool: "from its pool",
 };
 
@@ -73,9 +72,7 @@ export function PolicyDialog({ vm }: { vm: string }) {
     "Remove these settings of the VM",
     (policy.data?.settings ?? []).filter(
       ({ setting, origin }) =>
-        (origin === "vm" || origin === "group") &&
-        setting !== "disks" &&
-        (setting !== "keep" || policy.data?.rule),
+        origin === "vm" && setting !== "disks" && (setting !== "keep" || policy.data?.rule),
     ),
   );
   const body = { vm, unset };

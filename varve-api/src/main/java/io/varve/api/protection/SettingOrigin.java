@@ -4,14 +4,13 @@ package io.varve.api.protection;
 import io.varve.api.Doc;
 
 @Doc(
-    "Where a setting comes from. A change of the rule for all domains leaves those of the VM"
-        + " and its group alone. `group` is a setting that all VMs of its group have. `pool` and"
-        + " `disk` are their schedules, or the replication of its disks under another name.")
+    "Where a setting comes from. A change of the rule for all domains leaves those of the VM alone."
+        + " `pool` and `disk` are their schedules, or the replication of its disks under another"
+        + " name.")
 public enum SettingOrigin {
   VM,
   RULE,
   DEFAULT,
   DISK,
-  GROUP,
   POOL
 }

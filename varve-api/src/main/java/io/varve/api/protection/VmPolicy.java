@@ -10,4 +10,6 @@ public record VmPolicy(
     @Doc("The VM's name in Varve.") String vm,
     @Doc("The libvirt connection whose rule applies to it; null for none.") @Nullable String rule,
     @Doc("All settings.") List<PolicySetting> settings,
-    @Doc("The schedules of its pools and disks that apply to it.") List<String> notes) {}
+    @Doc("The schedules of its pools and disks that apply to it.") List<String> notes,
+    @Doc("Those of its own settings that all VMs of its group have.")
+        List<ProtectionSetting> ofGroup) {}

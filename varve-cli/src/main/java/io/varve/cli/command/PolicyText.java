@@ -58,7 +58,10 @@ final class PolicyText {
       table.row(
           Enums.word(each.setting()),
           value(each.setting(), each.values()),
-          Enums.word(each.origin()));
+          // Scripts rely on `vm` for the settings of a group.
+          !session.script() && policy.ofGroup().contains(each.setting())
+              ? "group"
+              : Enums.word(each.origin()));
     }
     session.answer(policy, table, "");
     if (!session.script()) {
@@ -107,8 +110,7 @@ final class PolicyText {
     String own =
         vm.settings().stream()
             .filter(each ->
-                (each.origin() == SettingOrigin.VM || each.origin() == SettingOrigin.GROUP)
-                    && each.setting() != ProtectionSetting.DISKS)
+                each.origin() == SettingOrigin.VM && each.setting() != ProtectionSetting.DISKS)
             .map(each -> Enums.word(each.setting()) + " " + value(each.setting(), each.values()))
             .collect(Collectors.joining("; "));
     return own.isEmpty() ? "" : ", with its own " + own;

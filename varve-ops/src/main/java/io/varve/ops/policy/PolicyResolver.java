@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.ops.policy;
 
-import io.varve.ops.copy.LongerRetention;
 import io.varve.api.ApiException;
 import io.varve.api.Problem;
 import io.varve.api.protection.ProtectHost;
+import io.varve.api.protection.ProtectionSetting;
 import io.varve.api.protection.SettingOrigin;
 import io.varve.api.protection.VmPolicy;
 import io.varve.api.recovery.VerificationSchedule;
@@ -17,6 +17,7 @@ import io.varve.engine.view.Mirrors;
 import io.varve.engine.view.VmDirectory;
 import io.varve.ops.Enums;
 import io.varve.ops.OperationContext;
+import io.varve.ops.copy.LongerRetention;
 import io.varve.ops.machine.LibvirtDomains;
 import io.varve.ops.machine.VmResults;
 import io.varve.ops.recovery.VerificationHandlers;
@@ -297,7 +298,8 @@ public record PolicyResolver(OperationContext context) {
   }
 
   /// @param replicas see [#replicas]
-  public VmPolicy describe(Resolved found, Map<String, List<CopyView>> replicas) throws IOException {
+  public VmPolicy describe(Resolved found, Map<String, List<CopyView>> replicas)
+      throws IOException {
     Policy policy = found.effective(followed(found.records.disks(), replicas));
     List<String> notes = new ArrayList<>();
     policy.schedules().values().stream()
@@ -321,30 +323,28 @@ public record PolicyResolver(OperationContext context) {
                 .distinct()
                 .sorted()
                 .toList();
+    List<ProtectionSetting> ofGroup = List.of();
     if (members.size() > 1) {
       notes.add(
           "its scheduled snapshots are taken at one instant for " + String.join(",", members));
-      policy = withGroup(policy, members.stream().map(this::stored).toList());
+      ofGroup = ofGroup(policy, members.stream().map(this::stored).toList());
     }
     Membership membership = found.membership;
     return new VmPolicy(
         Objects.requireNonNull(found.vm),
         membership == null || membership.ended() ? null : membership.store().libvirt(),
         policy.describe(Setting.all()),
-        notes);
+        notes,
+        ofGroup);
   }
 
   /// A setting of the VM is that of its group if all members have the same value.
-  private static Policy withGroup(Policy own, List<Policy> members) {
-    Policy policy = own;
-    for (Setting<?> setting : Setting.all()) {
-      if (setting.scope() != Setting.Scope.VM
-          && own.origin(setting) == SettingOrigin.VM
-          && members.stream().allMatch(each -> each.agrees(own, setting))) {
-        policy = policy.from(own, setting, SettingOrigin.GROUP);
-      }
-    }
-    return policy;
+  private static List<ProtectionSetting> ofGroup(Policy own, List<Policy> members) {
+    return Setting.all().stream()
+        .filter(each -> each.scope() != Setting.Scope.VM && own.origin(each) == SettingOrigin.VM)
+        .filter(each -> members.stream().allMatch(member -> member.agrees(own, each)))
+        .map(Setting::name)
+        .toList();
   }
 
   /// Keeps the rules from protecting a VM again. Call it before its protection ends.

@@ -59,7 +59,7 @@ import org.jspecify.annotations.Nullable;
 /// repeated.
 public final class SettingsRestore {
   private static final HostRules.Member RESERVED =
-      new HostRules.Member(null, null, true, Set.copyOf(Setting.INHERITABLE), null, null);
+      new HostRules.Member(null, null, true, Set.of(), null, null);
   private static final List<Setting<?>> OF_DESTINATIONS = List.of(TO, DEST_KEEP, AWAY);
 
   private final OperationContext context;
@@ -335,7 +335,8 @@ public final class SettingsRestore {
     List<Setting<?>> shorter = new ArrayList<>();
     VmSchedules schedules = context.internals().vmSchedules();
     List<String> disks = now.records().disks();
-    if (now.records().schedule() == null
+    // Mirrors bring their schedule with them.
+    if ((now.records().schedule() == null || now.policy().agrees(old, KEEP))
         && !old.isDefault(KEEP)
         && schedules.expiry(disks, rule.get(KEEP).keep()).deleted()
             > schedules.expiry(disks, old.get(KEEP).keep()).deleted()) {

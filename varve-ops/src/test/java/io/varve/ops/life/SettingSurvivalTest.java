@@ -10,6 +10,7 @@ import io.varve.api.protection.ProtectVmGroup;
 import io.varve.api.protection.ProtectionOperations;
 import io.varve.api.protection.ProtectionSetting;
 import io.varve.api.protection.SettingOrigin;
+import io.varve.api.protection.ShowPolicy;
 import io.varve.engine.model.VmDeleteSpec;
 import io.varve.ops.policy.Setting;
 import io.varve.testkit.MemoryFolder;
@@ -107,7 +108,7 @@ final class SettingSurvivalTest {
         for (String vm : List.of("app", "db")) {
           bed.host.define(vm);
           bed.host.protect(bed.host.address(vm), Map.of("pool", "main"));
-          origins.put(vm, SettingOrigin.GROUP);
+          origins.put(vm, SettingOrigin.VM);
         }
         bed.host.call(
             ProtectionOperations.PROTECT_GROUP,
@@ -174,6 +175,14 @@ final class SettingSurvivalTest {
           .as(vm)
           .containsExactlyElementsOf(sample(name).shown);
       assertThat(found.origin()).as(vm).isEqualTo(origin);
+      assertThat(
+              bed.host
+                  .ops
+                  .call(ProtectionOperations.SHOW_POLICY, new ShowPolicy(vm))
+                  .ofGroup()
+                  .contains(name))
+          .as(vm)
+          .isEqualTo(vm.equals("app") || vm.equals("db"));
     });
   }
 }
