@@ -31,7 +31,7 @@ import java.util.stream.Stream;
 /// Compares what the commands, the API, the metrics and the failure hook report.
 ///
 /// @param expected the code under test. Unless it is low space, that depends on the machine and is
-///   ignored
+///   ignored. So are future dates, which the rows with a wrong clock leave behind
 
 record FindingReporters(FindingBed bed, FindingCode expected) {
   private static final ShowOverview ALL = new ShowOverview(null, false, null, null, null);
@@ -41,6 +41,7 @@ record FindingReporters(FindingBed bed, FindingCode expected) {
 
   private List<AttentionItem> relevant(List<AttentionItem> items) {
     return items.stream()
+        .filter(item -> item.code() != FindingCode.FUTURE_DATE || expected == item.code())
         .filter(item ->
             item.code() != FindingCode.LOW_SPACE
                 || (expected == item.code() && item.subject().equals("small")))
@@ -96,6 +97,7 @@ record FindingReporters(FindingBed bed, FindingCode expected) {
         bed.ok("metrics")
             .lines()
             .filter(line -> line.startsWith("varve_finding{"))
+            .filter(line -> !line.contains("future-date") || expected == FindingCode.FUTURE_DATE)
             .filter(line ->
                 !line.contains("code=\"low-space\"")
                     || (expected == FindingCode.LOW_SPACE && line.contains("small")))

@@ -98,8 +98,9 @@ final class UpkeepRows {
                     bed.passHours(-2399);
                     bed.ok("snapshot create p/lab@later");
                   },
-                  after(bed -> bed.passHours(2400)),
-                  RUN)
+                  (bed, _) -> bed.passHours(2400),
+                  RUN.discarding(
+                      bed -> assertThat(bed.ok("snapshot list p/lab")).doesNotContain("@early")))
               .with(Trait.ADVICE),
           row(FindingCode.SCRUB_OVERDUE, "not run", bed -> scrub(bed, 96), RUN)
               .with(Trait.CLEARED_BY_UPKEEP),
