@@ -93,12 +93,12 @@ final class UpkeepRows {
                   "a snapshot with a successor",
                   bed -> {
                     bed.disk();
-                    bed.passHours(2400);
+                    bed.passHours(96);
                     bed.ok("snapshot create p/lab@early");
-                    bed.passHours(-2399);
+                    bed.passHours(-95);
                     bed.ok("snapshot create p/lab@later");
                   },
-                  (bed, _) -> bed.passHours(2400),
+                  (bed, _) -> bed.passHours(96),
                   RUN.discarding(
                       bed -> assertThat(bed.ok("snapshot list p/lab")).doesNotContain("@early")))
               .with(Trait.ADVICE),
