@@ -98,6 +98,8 @@ public final class RequestSettings {
   public static void requireEffect(Policy given, Policy result) {
     Setting.all().stream()
         .filter(each -> !given.isDefault(each))
+        // A script may always give its pattern, also when it turns the boot test off.
+        .filter(each -> each != Setting.PATTERN || !given.isSet(Setting.TEST_BOOT))
         .forEach(each -> each.requireEffectIn(result));
     Set<String> destinations = result.get(Setting.TO);
     for (String to : given.get(Setting.AWAY).named()) {

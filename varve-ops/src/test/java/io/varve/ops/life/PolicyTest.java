@@ -68,6 +68,16 @@ final class PolicyTest {
   }
 
   @Test
+  void aRequestThatEndsTheBootTestMayHaveAPattern() {
+    bed.protect(
+        bed.address("web"),
+        Map.of("keep", "2d", "pool", "main", "testBoot", "never", "pattern", "login:"));
+
+    assertThat(keep("web")).containsExactly("2d");
+    assertThat(bed.policy("web").get(ProtectionSetting.PATTERN).values()).isEmpty();
+  }
+
+  @Test
   void theRuleListsItsDomainsAndNamesAPatternThatMatchesNone() throws IOException {
     bed.define("test-1");
     bed.define("own");
