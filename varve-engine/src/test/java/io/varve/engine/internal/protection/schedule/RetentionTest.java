@@ -18,7 +18,12 @@ import org.junit.jupiter.api.io.TempDir;
 class RetentionTest {
   private static RetentionCandidate takenAt(long hour) {
     return new RetentionCandidate(
-        new UUID(0, hour), "s" + hour, Instant.ofEpochSecond(hour * 3600), false, null, false);
+        new UUID(0, hour),
+        "auto-1970-01-01-%04d".formatted(hour),
+        Instant.ofEpochSecond(hour * 3600),
+        false,
+        null,
+        false);
   }
 
   @Test
