@@ -124,7 +124,8 @@ final class BackupRetainer {
   String note(String vm, ResolvedDisk disk) throws IOException {
     Keep keep = retention(vm, disk.disk());
     String stays =
-        "its snapshots also stay in pool %s, as a replica".formatted(disk.poolDir().row().name());
+        "the snapshots of %s also stay in pool %s, as a replica"
+            .formatted(disk.disk().name(), disk.poolDir().row().name());
     return keep == null
         ? stays
         : "%s that upkeep updates, and that keeps %s"
