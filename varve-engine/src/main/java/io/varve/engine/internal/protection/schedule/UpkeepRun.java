@@ -148,10 +148,13 @@ final class UpkeepRun {
   /// Takes the snapshot of a VM with mirrors if it is still due, and then applies its retention.
   void pull(String vm) throws IOException {
     Instant now = Instant.ofEpochMilli(context.now());
-    List<ScheduleTarget> due =
+    List<ScheduleTarget> scheduled =
         targetsOf(ScheduleAssignments.resolve(context, vms, services.vms()), vm).stream()
-            .filter(unit -> unit.mirrors() && take.isDue(unit, now))
+            .filter(unit -> unit.mirrors() && !unit.schedule().keep().isNone())
             .toList();
+    // Mirrors are updated all at once, also if a disk has a schedule of its own.
+    List<ScheduleTarget> due =
+        scheduled.stream().anyMatch(unit -> take.isDue(unit, now)) ? scheduled : List.of();
     events.enter(FailureCause.Step.SNAPSHOT);
     take.run(due, List.of(), now);
     if (!due.isEmpty() && !take.isDue(due.getFirst(), now)) {
