@@ -47,7 +47,7 @@ public record Membership(
       return own;
     }
     if (member == null
-        || !records.schedulesOf(ScheduleSubject.Kind.DISK).isEmpty()
+        || (records.schedule() == null && !records.schedulesOf(ScheduleSubject.Kind.DISK).isEmpty())
         || (member.summary() != null && !member.summary().equals(summary(records)))) {
       return Set.copyOf(Setting.INHERITABLE);
     }

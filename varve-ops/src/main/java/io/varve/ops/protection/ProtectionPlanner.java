@@ -204,7 +204,7 @@ final class ProtectionPlanner {
       return plan;
     }
 
-    Keep keep = keep(plan);
+    Keep keep = keep(plan, current);
     RequestSettings.requireEffect(change.given, change.after);
     RetentionGate gate = new RetentionGate(context, plan.vm(), change.namesRetention);
     HistorySteps history = new HistorySteps(gate, plan, List.copyOf(disks), destinations, away);
@@ -378,7 +378,7 @@ final class ProtectionPlanner {
     StorageAdvice.require(context, vm, pools(), known != null && domain(known) != null);
   }
 
-  private Keep keep(ProtectionPlan plan) {
+  private Keep keep(ProtectionPlan plan, ProtectionRecords current) {
     Keep keep = change.after.get(Setting.KEEP).keep();
     if (keep.isNone()) {
       throw ApiException.usage(
@@ -386,7 +386,8 @@ final class ProtectionPlanner {
           "write: `keep` 7d for a week of daily snapshots, or 24h,7d for hourly ones too");
     }
     List<Schedule> ofDisks = diskSchedules();
-    if (!ofDisks.isEmpty() && !change.isRestore) {
+    // Once the VM has a schedule, that of a disk is an exception which the user has chosen.
+    if (!ofDisks.isEmpty() && !change.isRestore && current.schedule() == null) {
       Schedule own = ofDisks.getFirst();
       throw ProtectionPlan.failure(
           "%s has its own schedule, so the VM's snapshots would leave it out"
@@ -394,6 +395,10 @@ final class ProtectionPlanner {
           "Remove that schedule; its snapshots stay: varve schedule remove disk:"
               + own.subject().name());
     }
+    ofDisks.forEach(each ->
+        plan.notes.add(
+            "%s follows its own schedule, and keeps %s"
+                .formatted(each.subject(), each.keep().words())));
     return keep;
   }
 

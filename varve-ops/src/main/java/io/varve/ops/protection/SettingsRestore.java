@@ -272,7 +272,17 @@ public final class SettingsRestore {
     }
 
     Policy given = given(before, old, wanted.withoutIneffective(), alone);
-    List<String> unset = given.isSet(TO) ? List.of() : List.of(TO.word());
+    // A disk's schedule alone makes a VM independent of the rule, so name what it inherits.
+    List<String> unset =
+        Setting.INHERITABLE.stream()
+            .filter(each -> !given.isSet(each))
+            .filter(each ->
+                each == TO
+                    || (before.membership() != null
+                        && old.inherits(each)
+                        && before.policy().isDefault(each)))
+            .map(Setting::word)
+            .toList();
     List<String> exclude =
         context.internals().rollbacks().inspect(vm).excluded().stream()
             .map(ExcludedDisk::device)

@@ -20,6 +20,7 @@ import io.varve.api.protection.ProtectionSetting;
 import io.varve.api.protection.SettingOrigin;
 import io.varve.api.recovery.RestoreOperations;
 import io.varve.api.schedule.ScheduleOperations;
+import io.varve.api.system.FindingCode;
 import io.varve.api.vm.VmOperations;
 import io.varve.engine.DiskAddress;
 import io.varve.engine.model.DiskSpec;
@@ -103,6 +104,25 @@ final class RestoredOriginsTest {
 
     assertThat(schedules()).containsExactlyInAnyOrderElementsOf(before);
     assertHas("web", TO, VM, SAFE);
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void aVmFollowsTheRuleAlthoughOneOfItsDisksKeepsMore(boolean alone) throws IOException {
+    web.files.put("vdb", bed.host.image());
+    bed.host.rule(Map.of("keep", "2d", "to", List.of(SAFE)));
+    schedule(Map.of("what", "disk:main/web-vdb", "keep", "52w"));
+    bed.host.nextDay();
+    assertThat(bed.host.findings(FindingCode.UPKEEP_FAILED)).isEmpty();
+
+    assertThat(bed.host.rule(Map.of("keep", "3d")).ok()).isTrue();
+    assertThat(bed.host.protect("web", Map.of("destKeep", "60d")).ok()).isTrue();
+    restore(alone);
+    assertThat(bed.host.rule(Map.of("keep", "4d")).ok()).isTrue();
+
+    assertHas("web", KEEP, RULE, "4d");
+    assertHas("web", ProtectionSetting.DEST_KEEP, VM, "60d");
+    assertThat(schedules()).extracting(each -> each.keep().toString()).containsOnly("4d", "52w");
   }
 
   @Test
