@@ -1,12 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.backup;
 
+import io.varve.engine.history.Chronology;
 import io.varve.engine.model.Keep;
 import io.varve.engine.recovery.BootEvidence;
 import io.varve.engine.replica.ManualBackups;
 import io.varve.engine.replica.ReplicaState;
 import java.time.Instant;
 import java.time.ZoneId;
+import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
@@ -51,6 +53,14 @@ public record BackupExpiry(Keep keep, Safeguards safeguards, ZoneId zone, boolea
     List<Backup> expired =
         new BackupDates(history, now).expired(keep, zone, (rule, some) -> past(rule, some, now));
     expired.removeIf(each -> each.equals(history.getLast()));
+    if (!explicit) {
+      // A manual backup that a wrong clock has dated may be from today.
+      Chronology<Backup> dates = new Chronology<>(history, Backup::time, now);
+      Set<Backup> dated = Set.copyOf(dates.dated());
+      Instant today = now.atZone(zone).truncatedTo(ChronoUnit.DAYS).toInstant();
+      expired.removeIf(
+          each -> each.isManual() && !dated.contains(each) && !dates.latest(each).isBefore(today));
+    }
     for (Predicate<Backup> kind : neededKinds(damaged.negate())) {
       history.reversed().stream().filter(kind).findFirst().ifPresent(expired::remove);
     }

@@ -112,7 +112,8 @@ public final class SingleRestore {
     return protection;
   }
 
-  /// `vm protect` needs a schedule that covers all of the VM's disks.
+  /// `vm protect` needs a schedule that covers all of the VM's disks. The command omits
+  /// `--dest-keep`, because a destination may record a longer retention than the old policy.
   private static String fix(
       String vm,
       ProtectionRecords now,
@@ -129,7 +130,6 @@ public final class SingleRestore {
     return RequestSettings.command(
         ProtectVm.of(vm)
             .to(all)
-            .destKeep(old.values(Setting.DEST_KEEP).stream().findFirst().orElse(null))
             .away(settings.away(old.toPolicy(false), all, old).values())
             .build());
   }

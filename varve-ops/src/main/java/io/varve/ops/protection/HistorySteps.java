@@ -111,7 +111,7 @@ final class HistorySteps {
     Keep limit = after.history().limit();
     List<Destination> places = destinations.stream().map(Destinations::parse).toList();
     if (limit != null) {
-      plan.extendLastStep(() -> gate.storeNaming(places, limit));
+      plan.extendLastStep(() -> gate.storeNaming(places, List.copyOf(before.to()), limit));
     }
     longer = new RetentionEffects(gate, plan, disks, before, after).add(places);
   }

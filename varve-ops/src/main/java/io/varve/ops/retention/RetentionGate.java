@@ -59,21 +59,27 @@ public record RetentionGate(OperationContext context, String vm, boolean naming)
     return naming || context.internals().vmSchedules().named(vm, policy).contains(to.toString());
   }
 
-  /// True if a command changes a repository's retention to a plain number. That once, the number
+  /// True if a command shortens a repository's retention to a plain number. That once, the number
   /// counts each manual backup, and not those of a day as one; see [BackupExpiry#explicit].
   public boolean countsEachBackup(Destination to, @Nullable Keep recorded, Keep policy) {
-    return policy.last() == policy.count() && !policy.equals(recorded) && isNamed(to, policy);
+    boolean shortens = recorded == null || !either(recorded, policy).equals(policy);
+    return policy.last() == policy.count() && shortens && isNamed(to, policy);
   }
 
   /// If this command names the retention, stores that until each destination has recorded it. Call
   /// it when the VM's schedule has that retention.
-  public void storeNaming(List<Destination> destinations, Keep policy) {
-    if (naming) {
-      // A backup host has its own schedules.
-      List<String> names =
-          destinations.stream().filter(to -> !to.isRemotePool()).map(Object::toString).toList();
-      context.internals().vmSchedules().setNamed(vm, policy, names);
-    }
+  ///
+  /// @param former the destinations before this command. An earlier naming does not apply to one
+  ///   that returns, because its retention may have been extended since
+  public void storeNaming(List<Destination> destinations, List<String> former, Keep policy) {
+    // A backup host has its own schedules.
+    List<String> names =
+        destinations.stream()
+            .filter(to -> !to.isRemotePool() && isNamed(to, policy))
+            .map(Object::toString)
+            .filter(to -> naming || former.contains(to))
+            .toList();
+    context.internals().vmSchedules().setNamed(vm, policy, names);
   }
 
   /// Call it when a destination has recorded the result of [#retention].
