@@ -93,6 +93,13 @@ public final class SingleRestore {
     String protection = settings.protectAlone(spec.name(), old);
 
     List<String> present = context.internals().vmDirectory().destinations(spec.name());
+    List<String> taken = settings.destinations(old).stream().filter(present::contains).toList();
+    if (!isOldHost && !taken.isEmpty()) {
+      context.warn(
+          "this host's rule sends VM '%s' to %s at the next upkeep, and host %s can then no longer do so. If the VM still runs there: varve vm protect %s --to none"
+              .formatted(
+                  spec.name(), String.join(", ", taken), old.host(), ShellWord.of(spec.name())));
+    }
     List<String> missing =
         settings.destinations(old).stream().filter(to -> !present.contains(to)).toList();
     if (!missing.isEmpty() && !(member != null && old.inherits(Setting.TO))) {

@@ -13,12 +13,16 @@ import static io.varve.api.protection.SettingOrigin.VM;
 import static io.varve.ops.life.SettingsBed.SAFE;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.varve.api.Observer;
+import io.varve.api.Response;
 import io.varve.api.backup.BackupOperations;
 import io.varve.api.protection.PolicySetting;
 import io.varve.api.protection.ProtectionOperations;
 import io.varve.api.protection.ProtectionSetting;
 import io.varve.api.protection.SettingOrigin;
 import io.varve.api.recovery.RestoreOperations;
+import io.varve.api.recovery.RestoreVm;
+import io.varve.api.recovery.RestoredVm;
 import io.varve.api.schedule.ScheduleOperations;
 import io.varve.api.system.FindingCode;
 import io.varve.api.vm.VmOperations;
@@ -26,6 +30,7 @@ import io.varve.engine.DiskAddress;
 import io.varve.engine.model.DiskSpec;
 import io.varve.engine.model.Schedule;
 import io.varve.engine.view.Internals;
+import io.varve.ops.OpsBed;
 import io.varve.testkit.MemoryFolder;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -235,6 +240,28 @@ final class RestoredOriginsTest {
 
     assertHas("web", KEEP, VM, "2d");
     assertHas("web", TO, DEFAULT);
+  }
+
+  @Test
+  void aVmAloneOnAnotherHostCanBeKeptFromTheDestinationsOfItsRule() throws IOException {
+    adopt("web");
+    bed.loseHost();
+    bed.host.rule(Map.of("keep", "2d", "to", List.of(SAFE)));
+
+    Response<RestoredVm> restored =
+        bed.host
+            .ops
+            .dispatcher()
+            .client(OpsBed.ADMIN)
+            .call(
+                RestoreOperations.RESTORE,
+                RestoreVm.of(SAFE + "/web").pool("main").libvirt(bed.host.libvirt.uri()).build(),
+                Observer.NONE);
+
+    assertThat(restored.warnings()).anyMatch(each -> each.endsWith("vm protect web --to none"));
+    assertThat(bed.host.protect("web", Map.of("to", List.of("none"))).ok()).isTrue();
+    bed.host.nextDay();
+    assertThat(bed.setting("web", TO).values()).isEmpty();
   }
 
   @Test
