@@ -49,8 +49,11 @@ final class BackupRetainer {
   }
 
   boolean leavesBackups(PoolDirectory from) {
-    Optional<String> source = fileSystems.of(from.folder().toString());
-    Optional<String> target = fileSystems.of(to.folder().toString());
+    if (disks.stream().allMatch(disk -> image(disk.disk()).isEmpty())) {
+      return false;
+    }
+    Optional<String> source = poolFileSystem(from);
+    Optional<String> target = poolFileSystem(to);
     // Within a file system, a move links the files, so their headers must not change.
     return source.isPresent()
         && target.isPresent()
@@ -59,6 +62,18 @@ final class BackupRetainer {
             .flatMap(disk -> image(disk.disk()).stream())
             .map(this::fileSystemOf)
             .anyMatch(image -> !image.equals(source) && (adopting || image.equals(target)));
+  }
+
+  /// Refuses a directory that cannot be examined, because it may be on a backup drive.
+  private Optional<String> poolFileSystem(PoolDirectory pool) {
+    Optional<String> id = fileSystems.of(pool.folder().toString());
+    if (id.isEmpty() && Files.isDirectory(pool.folder())) {
+      throw new RefusedException(
+          ProblemCode.VM_REFUSED,
+          "the file system of pool '%s' cannot be identified".formatted(pool.row().name()),
+          "Check that its drive is mounted and readable, and repeat the command.");
+    }
+    return id;
   }
 
   /// The location of the image that a disk mirrors, or has mirrored.
