@@ -3,7 +3,6 @@ package io.varve.ops.host;
 
 import static io.varve.api.recovery.HostRestorePart.AUTOSTART;
 import static io.varve.api.recovery.HostRestorePart.DISKS;
-import static io.varve.api.recovery.HostRestorePart.NETWORK;
 import static io.varve.api.recovery.HostRestorePart.PROTECTION;
 import static io.varve.api.recovery.HostRestorePart.RULE;
 import static io.varve.api.recovery.HostRestorePart.SOURCE;
@@ -27,7 +26,6 @@ import io.varve.engine.recovery.PlannedRestores;
 import io.varve.engine.recovery.Restores;
 import io.varve.engine.view.Hypervisors;
 import io.varve.engine.view.VmDirectory;
-import io.varve.engine.vm.VmLink;
 import io.varve.ops.CopyKind;
 import io.varve.ops.Enums;
 import io.varve.ops.OperationContext;
@@ -37,7 +35,6 @@ import io.varve.ops.machine.LibvirtDomains;
 import io.varve.ops.protection.HostSettings;
 import io.varve.ops.protection.SettingsRestore;
 import io.varve.ops.recovery.RestoreHandlers;
-import io.varve.ops.vm.VmAddresses;
 import java.io.Closeable;
 import java.io.IOException;
 import java.time.Instant;
@@ -73,7 +70,7 @@ public final class HostRestore {
 
   private final PlannedRestores planned = new PlannedRestores();
 
-  private interface Step {
+  interface Step {
     /// Returns what it has done; null if there was nothing to do.
     @Nullable String run() throws IOException;
   }
@@ -137,7 +134,7 @@ public final class HostRestore {
         pending.store(entry.vm(), old);
       }
     }
-    networks(newestFirst);
+    steps.addAll(new HostSurroundings(request, context, newestFirst).restore(planned));
     newestFirst.stream()
         .filter(each -> each.rule() != null)
         .findFirst()
@@ -205,32 +202,6 @@ public final class HostRestore {
       }
     }
     return List.copyOf(withheld);
-  }
-
-  private void networks(List<HostSettings> newestFirst) {
-    Map<String, HostSettings.Network> byName = new TreeMap<>();
-    newestFirst.forEach(each -> each.networks().forEach(it -> byName.putIfAbsent(it.name(), it)));
-    byName.keySet().removeAll(RestoreHandlers.networks(request.network()).keySet());
-    if (request.dryRun()) {
-      byName.values().stream()
-          .filter(HostSettings.Network::active)
-          .forEach(it -> planned.addNetwork(it.name()));
-    }
-    String address =
-        VmAddresses.LIBVIRT + (request.libvirt() == null ? "" : request.libvirt() + "#") + "*";
-    byName.forEach((name, it) ->
-        attempt(
-            steps,
-            NETWORK,
-            name,
-            () ->
-                name
-                    + ": "
-                    + hypervisors.restoreNetwork(
-                        address,
-                        new VmLink.Network(name, it.definition(), it.active(), it.autostart()),
-                        request.trustDefinition(),
-                        request.dryRun())));
   }
 
   /// Returns the results in the order of the plan.
@@ -524,8 +495,7 @@ public final class HostRestore {
     }
   }
 
-  private static void attempt(
-      List<HostRestoreStep> results, HostRestorePart part, String text, Step step) {
+  static void attempt(List<HostRestoreStep> results, HostRestorePart part, String text, Step step) {
     try {
       String done = step.run();
       if (done != null) {
