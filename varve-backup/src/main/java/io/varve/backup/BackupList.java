@@ -138,6 +138,11 @@ public record BackupList(List<Backup> backups, List<String> damage, int others) 
         .toList();
   }
 
+  /// The backups of each VM or disk, oldest first.
+  public List<List<Backup>> histories() {
+    return backups.stream().map(each -> each.manifest().source()).distinct().map(this::of).toList();
+  }
+
   /// Like [#select], by the name of a disk.
   public Backup selectDisk(String disk, @Nullable String selector) {
     List<Backup> having =

@@ -85,6 +85,10 @@ public record Manifest(
     return new Manifest(name, source, sequence, changed, scheduled, disks, state, settings);
   }
 
+  Manifest withSettings(String changed) {
+    return new Manifest(name, source, sequence, keep, scheduled, disks, state, changed);
+  }
+
   /// Without what describes the host, and not the snapshot.
   Manifest content() {
     List<Disk> plain =

@@ -532,6 +532,16 @@ public final class Repository implements AutoCloseable {
     }
   }
 
+  /// Changes the host's settings in a backup, unless another home has written it.
+  public void replaceSettings(Backup backup, String settings) throws IOException {
+    if (inventory.isOwn(backup.tree()) && !settings.equals(backup.manifest().settings())) {
+      try (SharedLock _ = connection.lock(files)) {
+        lockUploads();
+        BackupList.replace(files, backup, backup.manifest().withSettings(settings));
+      }
+    }
+  }
+
   /// Replaces a backup's snapshot file. Its tree stays, so no home reports a loss.
   private void setRetention(Backup backup, @Nullable Keep keep) {
     if (!Objects.equals(backup.manifest().keep(), keep)) {

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.recovery;
 
+import io.varve.engine.history.Revert;
 import io.varve.engine.model.VmView;
 import io.varve.engine.replica.ReplicaInventory;
 import io.varve.engine.replica.ReplicaReader;
@@ -30,6 +31,10 @@ public interface Histories {
 
   /// True if one of the [#local] states has this name. Reads no layer of a VM snapshot.
   boolean isLocal(VmView vm, String name);
+
+  /// The reverts that led to the VM's present branch, as far as its pool still has what they left.
+  /// Oldest first.
+  List<Revert> reverts(VmView vm);
 
   /// The VM's states at a destination, without those of its namesakes.
   List<State> stored(VmView vm, ReplicaInventory destination);

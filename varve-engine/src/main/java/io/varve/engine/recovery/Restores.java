@@ -316,6 +316,7 @@ public interface Restores {
   /// @param point null if it has none that is early enough, or with a `problem`
   /// @param settings see [io.varve.engine.replica.Replicas.Settings]
   /// @param cloneDepth the number of other disks that back it
+  /// @param history its states, oldest first
   record Stored(
       String name,
       UUID key,
@@ -324,7 +325,14 @@ public interface Restores {
       @Nullable Point point,
       @Nullable VarveException problem,
       @Nullable String settings,
-      int cloneDepth) {}
+      int cloneDepth,
+      List<State> history) {}
+
+  /// One of the states that a source has of a VM.
+  ///
+  /// @param selector its [Spec#snapshot]
+  /// @param abandoned the source shows that the VM did not continue from it
+  record State(String selector, String name, Instant taken, boolean abandoned) {}
 
   /// The snapshot that a restore would select.
   ///
@@ -342,6 +350,9 @@ public interface Restores {
   /// @param source names it in messages
   /// @param before selects the last snapshots that were taken until then; null for the current ones
   List<Stored> survey(ReplicaReader reader, String source, @Nullable Instant before);
+
+  /// A VM of a [#survey], with another state of its history.
+  Stored reselect(ReplicaReader reader, String source, Stored vm, State state);
 
   /// Checks everything that [#restore] checks first, and changes nothing.
   Plan preview(Spec spec, Transport transport);

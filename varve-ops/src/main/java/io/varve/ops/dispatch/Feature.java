@@ -22,6 +22,7 @@ import io.varve.ops.metrics.MetricsCollector;
 import io.varve.ops.pool.PoolHandlers;
 import io.varve.ops.protection.HostRuleRun;
 import io.varve.ops.protection.ProtectionHandlers;
+import io.varve.ops.protection.SentDomains;
 import io.varve.ops.protection.VmListing;
 import io.varve.ops.recovery.RestoreHandlers;
 import io.varve.ops.recovery.VerificationHandlers;
@@ -90,7 +91,13 @@ enum Feature {
       }
       case SCHEDULE ->
           ScheduleHandlers.register(
-              handlers, (context, dryRun, events) -> HostRuleRun.upkeep(context, dryRun, events));
+              handlers,
+              (context, dryRun, events) -> {
+                if (!dryRun) {
+                  new SentDomains(context).update();
+                }
+                HostRuleRun.upkeep(context, dryRun, events);
+              });
       case SHARING -> SharingHandlers.register(handlers);
       case SYSTEM -> SystemHandlers.register(handlers);
       case JOB -> JobHandlers.register(handlers);

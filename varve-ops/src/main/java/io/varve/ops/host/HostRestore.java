@@ -327,6 +327,9 @@ public final class HostRestore {
       HostRestorePlan.Entry entry, @Nullable RestoredVm restored, @Nullable Problem problem) {
     List<HostRestoreStep> own = new ArrayList<>();
     HostSettings old = entry.vm().settings();
+    if (entry.present() == null) {
+      entry.vm().notes().forEach(it -> own.add(new HostRestoreStep(DISKS, it, null, null, null)));
+    }
     if (problem != null) {
       String alone =
           entry.refusal() != null

@@ -3,15 +3,11 @@ package io.varve.ops.host;
 
 import io.varve.api.ApiException;
 import io.varve.api.recovery.RestoreHost;
-import io.varve.backup.Backup;
-import io.varve.backup.BackupDates;
 import io.varve.backup.BackupList;
-import io.varve.backup.Manifest;
 import io.varve.backup.Repository;
 import io.varve.engine.NotFoundException;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.VarveException;
-import io.varve.engine.history.Chronology;
 import io.varve.engine.recovery.Restores;
 import io.varve.engine.replica.Destination;
 import io.varve.engine.replica.ReplicaReader;
@@ -27,8 +23,7 @@ import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
-import java.util.UUID;
-import java.util.function.Predicate;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /// The VMs of a repository or a pool of replicas that a request selects. Reading it changes
@@ -42,12 +37,17 @@ record HostSource(String name, List<Vm> vms, List<String> skipped, List<String> 
   /// @param selector the `snapshot` of a request for it
   /// @param settings null if the source has none, or none that are valid
   /// @param invalidSettings why they are not valid
+  /// @param deleted when its host found its domain missing, if that was by the selected time. Its
+  ///   `settings` then have neither `running` nor `autostart`
+  /// @param notes what the plan must say about the selected state, a sentence each
   record Vm(
       Restores.Stored stored,
       @Nullable String selector,
       int cloneDepth,
       @Nullable HostSettings settings,
-      @Nullable String invalidSettings) {
+      @Nullable String invalidSettings,
+      @Nullable Instant deleted,
+      List<String> notes) {
     String name() {
       return stored.name();
     }
@@ -58,17 +58,35 @@ record HostSource(String name, List<Vm> vms, List<String> skipped, List<String> 
       return problem != null && problem.code() == ProblemCode.SNAPSHOT_NOT_FOUND;
     }
 
+    boolean isDeleted() {
+      return deleted != null;
+    }
+
     Vm withSettings(HostSettings changed) {
-      return new Vm(stored, selector, cloneDepth, changed, null);
+      return new Vm(
+          stored,
+          selector,
+          cloneDepth,
+          isDeleted() ? changed.stayingOff() : changed,
+          null,
+          deleted,
+          notes);
+    }
+
+    Vm deletedBy(Instant time) {
+      HostSettings off = settings == null ? null : settings.stayingOff();
+      return new Vm(stored, selector, cloneDepth, off, invalidSettings, time, notes);
+    }
+
+    Vm withNotes(List<String> more) {
+      List<String> all = Stream.concat(notes.stream(), more.stream()).toList();
+      return new Vm(stored, selector, cloneDepth, settings, invalidSettings, deleted, all);
     }
 
     /// An earlier retention may delete backups that the latest one has kept, and the latest one may
     /// be an intruder's. If they differ, neither applies to the destinations.
-    private Vm keepingHistory(List<Restores.Stored> latest, OperationContext context) {
-      if (settings == null
-          || latest.stream()
-              .map(each -> of(each, null, 0).settings)
-              .anyMatch(settings::hasRetentionOf)) {
+    Vm keepingHistory(@Nullable HostSettings latest, OperationContext context) {
+      if (settings == null || settings.hasRetentionOf(latest)) {
         return this;
       }
       context.warn(
@@ -78,7 +96,7 @@ record HostSource(String name, List<Vm> vms, List<String> skipped, List<String> 
     }
 
     /// It may be as old as the others, and only have a shorter retention.
-    private static Vm tooNew(Restores.Stored vm) {
+    static Vm tooNew(Restores.Stored vm) {
       NotFoundException problem =
           new NotFoundException(
               ProblemCode.SNAPSHOT_NOT_FOUND,
@@ -86,18 +104,19 @@ record HostSource(String name, List<Vm> vms, List<String> skipped, List<String> 
               "Choose a later time with --before, or leave it out with --except "
                   + ShellWord.of(vm.name()));
       return of(
-          new Restores.Stored(vm.name(), vm.key(), vm.id(), null, null, problem, vm.settings(), 0),
+          new Restores.Stored(
+              vm.name(), vm.key(), vm.id(), null, null, problem, vm.settings(), 0, List.of()),
           null,
           0);
     }
 
-    private static Vm of(Restores.Stored stored, @Nullable String selector, int depth) {
+    static Vm of(Restores.Stored stored, @Nullable String selector, int depth) {
       String text = stored.settings();
       try {
-        return new Vm(
-            stored, selector, depth, text == null ? null : HostSettings.parse(text), null);
+        HostSettings settings = text == null ? null : HostSettings.parse(text);
+        return new Vm(stored, selector, depth, settings, null, null, List.of());
       } catch (IllegalArgumentException e) {
-        return new Vm(stored, selector, depth, null, e.getMessage());
+        return new Vm(stored, selector, depth, null, e.getMessage(), null, List.of());
       }
     }
   }
@@ -114,74 +133,38 @@ record HostSource(String name, List<Vm> vms, List<String> skipped, List<String> 
     }
     HostSource all =
         new HostSource(place.toString(), new ArrayList<>(), new ArrayList<>(), new ArrayList<>());
-
+    StateSelection selection = new StateSelection(context, all.name, request.before());
     if (place.isRepository()) {
-      all.addBackups(place, request, context);
-    } else {
-      all.addReplicas(place, request, context);
-    }
-    for (String pattern : request.except()) {
-      Predicate<String> matches = Glob.of(pattern).asMatchPredicate();
-      List<Vm> excepted = all.vms.stream().filter(vm -> matches.test(vm.name())).toList();
-      if (excepted.isEmpty()) {
-        context.warn("'%s' matches no further VM in %s".formatted(pattern, all.name));
+      try (Repository repository = RepositoryAccess.open(context, place.name(), request.asOf())) {
+        BackupList list = repository.list();
+        all.damage.addAll(list.damage());
+        selection.addBackups(repository, list);
+        all.add(selection, request, context);
       }
-      excepted.forEach(vm -> all.skipped.add(vm.name() + ": excepted"));
-      all.vms.removeAll(excepted);
+    } else {
+      try (ReplicaReader reader = ReplicaLinks.read(context, place, !request.interactive())) {
+        selection.addReplicas(reader);
+        all.add(selection, request, context);
+      }
     }
-
-    all.vms.sort(Comparator.comparingInt(Vm::cloneDepth).thenComparing(Vm::name));
     return all;
   }
 
-  private void addReplicas(Destination place, RestoreHost request, OperationContext context)
+  private void add(StateSelection selection, RestoreHost request, OperationContext context)
       throws IOException {
-    try (ReplicaReader reader = ReplicaLinks.read(context, place, !request.interactive())) {
-      for (Restores.Stored each :
-          context.internals().restores().survey(reader, name, request.before())) {
-        boolean tooNew = each.point() == null && each.problem() == null;
-        vms.add(tooNew ? Vm.tooNew(each) : Vm.of(each, each.selector(), each.cloneDepth()));
+    List<String> included = new ArrayList<>(selection.names());
+    for (String pattern : request.except()) {
+      List<String> excepted =
+          included.stream().filter(Glob.of(pattern).asMatchPredicate()).toList();
+      if (excepted.isEmpty()) {
+        context.warn("'%s' matches no further VM in %s".formatted(pattern, name));
       }
+      excepted.forEach(vm -> skipped.add(vm + ": excepted"));
+      included.removeAll(excepted);
     }
-  }
-
-  private void addBackups(Destination place, RestoreHost request, OperationContext context)
-      throws IOException {
-    try (Repository repository = RepositoryAccess.open(context, place.name(), request.asOf())) {
-      BackupList list = repository.list();
-      damage.addAll(list.damage());
-      Instant before = request.before();
-      for (UUID id :
-          list.backups().stream().map(each -> each.manifest().source()).distinct().toList()) {
-        List<Backup> history = list.of(id);
-        Backup backup = before == null ? history.getLast() : select(history, before, context);
-        if (backup == null) {
-          survey(repository, history.getLast(), context).forEach(each -> vms.add(Vm.tooNew(each)));
-          continue;
-        }
-        int depth = backup.manifest().disks().stream().anyMatch(Manifest.Disk::isClone) ? 1 : 0;
-        for (Restores.Stored each : survey(repository, backup, context)) {
-          Vm vm = Vm.of(each, backup.id(), depth);
-          vms.add(
-              backup.equals(history.getLast())
-                  ? vm
-                  : vm.keepingHistory(survey(repository, history.getLast(), context), context));
-        }
-      }
-    }
-  }
-
-  private static @Nullable Backup select(
-      List<Backup> history, Instant before, OperationContext context) {
-    Chronology.Choice<Backup> choice =
-        new BackupDates(history, context.clock().instant()).before(before);
-    choice.warnings(Backup::label).forEach(context::warn);
-    return choice.state();
-  }
-
-  private List<Restores.Stored> survey(
-      Repository repository, Backup backup, OperationContext context) throws IOException {
-    // Closing this reader would close the repository.
-    return context.internals().restores().survey(repository.reader(List.of(backup)), name, null);
+    OtherDrives others = new OtherDrives(context, request, name);
+    vms.addAll(selection.result(included::contains, others));
+    others.warnOfUnknown(vms);
+    vms.sort(Comparator.comparingInt(Vm::cloneDepth).thenComparing(Vm::name));
   }
 }

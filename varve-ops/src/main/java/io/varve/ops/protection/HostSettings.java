@@ -15,6 +15,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.UUID;
+import java.util.function.UnaryOperator;
 import org.jspecify.annotations.Nullable;
 import tools.jackson.core.JacksonException;
 import tools.jackson.databind.JsonNode;
@@ -32,6 +33,7 @@ import tools.jackson.databind.node.ObjectNode;
 /// @param group the label that its schedule shares with those of other VMs; null for none
 /// @param schedules the VM's own, and those of the disks that follow another; empty up to 0.3.0
 /// @param pool the id of its first disk's pool; null up to 0.3.0
+/// @param events null if there are none
 public record HostSettings(
     int format,
     String host,
@@ -46,7 +48,8 @@ public record HostSettings(
     List<HookOutline> hooks,
     @Nullable String group,
     List<StoredSchedule> schedules,
-    @Nullable UUID pool) {
+    @Nullable UUID pool,
+    @Nullable VmEvents events) {
   static final int FORMAT = 1;
 
   /// See [VmLink.Network].
@@ -65,6 +68,9 @@ public record HostSettings(
       json.path("networks").forEach(each -> requireTexts(each, "name", "definition"));
       json.path("hooks").forEach(each -> requireTexts(each, "name", "on", "target"));
       json.path("schedules").forEach(each -> requireTexts(each, "scope", "keep", "every"));
+      json.at("/events/reverts").forEach(each -> requireTimes(each, "at", "to", "last"));
+      json.at("/events/deleted").forEach(each -> requireTexts(each, "domain"));
+      json.at("/events/deleted").forEach(each -> requireTimes(each, "at"));
       if (!json.path("policy").isObject()
           || !json.path("policy").valueStream().allMatch(JsonNode::isArray)
           || !json.path("domain").asString().matches("[0-9a-f-]{36}")) {
@@ -73,6 +79,23 @@ public record HostSettings(
       return ApiJson.mapper().treeToValue(json, HostSettings.class);
     } catch (JacksonException e) {
       throw new IllegalArgumentException("they are malformed", e);
+    }
+  }
+
+  /// Null if there are none, or none that are valid. A restore reports that for its own state.
+  public static @Nullable HostSettings parseOrNull(@Nullable String text) {
+    try {
+      return text == null ? null : parse(text);
+    } catch (IllegalArgumentException _) {
+      return null;
+    }
+  }
+
+  private static void requireTimes(JsonNode json, String... fields) {
+    for (String field : fields) {
+      if (!json.path(field).stringValue("").matches("\\d{4}-.+Z")) {
+        throw new IllegalArgumentException("their field '" + field + "' is not a time");
+      }
     }
   }
 
@@ -156,7 +179,25 @@ public record HostSettings(
                     ProtectHost.class);
     return new HostSettings(
         format, host, via, domain, running, autostart, changed, own, unlimited, networks, hooks,
-        group, schedules, pool);
+        group, schedules, pool, events);
+  }
+
+  /// These settings without `running` and `autostart`.
+  public HostSettings stayingOff() {
+    return edited(json -> json.put("running", false).put("autostart", false));
+  }
+
+  HostSettings withEvents(VmEvents changed) {
+    return edited(json -> json.set("events", ApiJson.tree(changed)));
+  }
+
+  private HostSettings edited(UnaryOperator<ObjectNode> edit) {
+    return ApiJson.mapper()
+        .treeToValue(edit.apply((ObjectNode) ApiJson.tree(this)), HostSettings.class);
+  }
+
+  public VmEvents eventsOrNone() {
+    return events == null ? VmEvents.NONE : events;
   }
 
   public boolean isInPlace() {

@@ -9,6 +9,7 @@ import io.varve.engine.CancelledException;
 import io.varve.engine.VarveException;
 import io.varve.engine.model.Schedule;
 import io.varve.engine.model.VmDiskView;
+import io.varve.engine.model.VmSnapshotView;
 import io.varve.engine.model.VmStatus;
 import io.varve.engine.model.VmView;
 import io.varve.engine.replica.Replicas;
@@ -88,6 +89,8 @@ public record SettingsCapture(OperationContext context) {
       }
     }
     Optional<String> pool = now.records().disks().stream().findFirst().map(Addresses::pool);
+    SentDomains sent = new SentDomains(context);
+    sent.add(domain.uuid(), address, to);
     return new HostSettings(
         HostSettings.FORMAT,
         context.internals().hypervisors().hostName(),
@@ -105,7 +108,20 @@ public record SettingsCapture(OperationContext context) {
         HookOutline.all(context),
         schedule == null ? null : schedule.group(),
         schedules,
-        pool.map(context.internals().poolIds()::get).orElse(null));
+        pool.map(context.internals().poolIds()::get).orElse(null),
+        events(vm, schedule, sent.deleted(to)));
+  }
+
+  private @Nullable VmEvents events(
+      VmView vm, @Nullable Schedule schedule, List<VmEvents.Deletion> deleted) {
+    List<String> ungrouped =
+        vm.snapshots().stream()
+            .filter(each -> schedule != null && schedule.group() != null && each.group().isEmpty())
+            .map(VmSnapshotView::name)
+            .toList();
+    VmEvents events =
+        new VmEvents(context.internals().restores().histories().reverts(vm), ungrouped, deleted);
+    return events.equals(VmEvents.NONE) ? null : events;
   }
 
   /// An override counts even while it has no effect.

@@ -117,6 +117,10 @@ final class DriveBed implements AutoCloseable {
     millis.addAndGet(time.toMillis());
   }
 
+  Instant now() {
+    return Instant.ofEpochMilli(millis.get());
+  }
+
   UpkeepReport upkeep() {
     return host.call(ScheduleOperations.UPKEEP, new RunUpkeep(null, false));
   }

@@ -7,8 +7,11 @@ import io.varve.engine.NotFoundException;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
 import io.varve.engine.catalog.CatalogTx;
+import io.varve.engine.catalog.DiskRow;
+import io.varve.engine.catalog.LayerRow;
 import io.varve.engine.catalog.PoolRow;
 import io.varve.engine.catalog.SnapshotRow;
+import io.varve.engine.history.Revert;
 import io.varve.engine.internal.access.machine.VmCatalog;
 import io.varve.engine.internal.disk.diff.CopyOfSnapshot;
 import io.varve.engine.internal.protection.replication.ReplicationDependencies;
@@ -48,6 +51,7 @@ import java.util.Optional;
 import java.util.SequencedMap;
 import java.util.Set;
 import java.util.UUID;
+import java.util.function.ToLongFunction;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
@@ -81,6 +85,51 @@ record HistoriesImpl(Context context, ReplicationDependencies replication, Engin
           .map(each -> new State(each.name(), each.created(), ids(disks, each.name()), null))
           .toList();
     });
+  }
+
+  @Override
+  public List<Revert> reverts(VmView vm) {
+    return Problems.reading(() ->
+        disks(vm).stream()
+            .findFirst()
+            .map(first -> context.read(tx -> reverts(tx, first.disk())))
+            .orElse(List.of()));
+  }
+
+  /// A layer of the present branch began with a revert if another branch had ended since its parent
+  /// was frozen.
+  private static List<Revert> reverts(CatalogTx tx, DiskRow disk) {
+    Map<UUID, Long> taken = new HashMap<>();
+    tx.snapshots(disk.id()).stream()
+        .filter(row -> row.kind() == SnapshotKind.STORAGE)
+        .forEach(row -> taken.put(row.layer(), row.createdMillis()));
+    Map<UUID, LayerRow> others = new HashMap<>();
+    tx.layersOfFamily(disk.family()).stream()
+        .filter(layer -> layer.disk().equals(disk.id()))
+        .forEach(layer -> others.put(layer.id(), layer));
+    List<LayerRow> branch = new ArrayList<>();
+    for (LayerRow at = others.remove(disk.activeLayer());
+        at != null;
+        at = others.remove(at.parent())) {
+      branch.addFirst(at);
+    }
+    ToLongFunction<LayerRow> time = layer -> taken.getOrDefault(layer.id(), layer.frozenMillis());
+    List<Revert> reverts = new ArrayList<>();
+    for (int i = 1; i < branch.size(); i++) {
+      long to = time.applyAsLong(branch.get(i - 1));
+      long at = branch.get(i).createdMillis();
+      others.values().stream()
+          .mapToLong(time)
+          .filter(each -> each > to && each <= at)
+          .max()
+          .ifPresent(last ->
+              reverts.add(
+                  new Revert(
+                      Instant.ofEpochMilli(at),
+                      Instant.ofEpochMilli(to),
+                      Instant.ofEpochMilli(last))));
+    }
+    return reverts;
   }
 
   private List<UUID> ids(List<ResolvedDisk> disks, String name) {

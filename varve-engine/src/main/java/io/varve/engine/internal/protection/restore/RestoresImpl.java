@@ -115,14 +115,22 @@ public final class RestoresImpl implements Restores {
 
   @Override
   public List<Stored> survey(ReplicaReader reader, String source, @Nullable Instant before) {
+    return surveyOf(reader, source, before).list();
+  }
+
+  @Override
+  public Stored reselect(ReplicaReader reader, String source, Stored vm, State state) {
+    return surveyOf(reader, source, null).describe(vm, state);
+  }
+
+  private SourceSurvey surveyOf(ReplicaReader reader, String source, @Nullable Instant before) {
     return new SourceSurvey(
-            reader,
-            reader.list(),
-            source,
-            before,
-            context.config().clock().instant(),
-            context.config().progress()::warning)
-        .list();
+        reader,
+        reader.list(),
+        source,
+        before,
+        context.config().clock().instant(),
+        context.config().progress()::warning);
   }
 
   @Override

@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.protection.restore;
 
+import io.varve.engine.BusyException;
 import io.varve.engine.CancelledException;
+import io.varve.engine.ProblemCode;
 import io.varve.engine.VarveException;
 import io.varve.engine.history.Chronology;
 import io.varve.engine.internal.access.machine.VmConnector;
@@ -129,12 +131,64 @@ record SourceSurvey(
           point,
           null,
           reader.settings(disk),
-          depth);
+          depth,
+          history(vm));
     } catch (CancelledException e) {
       throw e;
     } catch (VarveException e) {
-      return new Restores.Stored(name, vm.key(), vm.id(), null, null, e, null, 0);
+      return new Restores.Stored(name, vm.key(), vm.id(), null, null, e, null, 0, List.of());
     }
+  }
+
+  Restores.Stored describe(Restores.Stored stored, Restores.State state) {
+    ReplicaVm vm =
+        ReplicaVm.named(inventory, stored.name()).stream()
+            .filter(each -> each.key().equals(stored.key()))
+            .findFirst()
+            .orElseThrow(() ->
+                new BusyException(
+                    ProblemCode.CONFLICT,
+                    "VM '%s' has changed in %s while it was read".formatted(stored.name(), source),
+                    "Repeat the command."));
+    return describe(stored.name(), vm, UUID.fromString(state.selector().substring(1)));
+  }
+
+  /// The states are judged by their first disks.
+  private List<Restores.State> history(ReplicaVm vm) {
+    List<ReplicaState> states = definedStates(vm);
+    List<Restores.State> history = new ArrayList<>();
+    for (int i = 0; i < states.size(); i++) {
+      ReplicaState.Member first = states.get(i).disks().getFirst();
+      ReplicaDisk disk = inventory.disk(first.disk()).orElse(null);
+      ReplicaSnapshot own = disk == null ? null : disk.snapshot(first.snapshot()).orElse(null);
+      if (disk != null && own != null) {
+        UUID next =
+            i + 1 < states.size()
+                ? states.get(i + 1).disks().getFirst().snapshot()
+                : disk.current();
+        history.add(
+            new Restores.State(
+                "#" + own.id(), own.name(), own.created(), bypasses(disk, next, own)));
+      }
+    }
+    return history;
+  }
+
+  /// True if a snapshot is known not to descend from another one.
+  private static boolean bypasses(
+      ReplicaDisk disk, @Nullable UUID snapshot, ReplicaSnapshot other) {
+    Set<UUID> seen = new HashSet<>();
+    ReplicaSnapshot at = disk.snapshot(snapshot).orElse(null);
+    while (at != null && !at.equals(other) && seen.add(at.id())) {
+      at = disk.snapshot(at.parent()).orElse(null);
+    }
+    return at == null && !seen.isEmpty();
+  }
+
+  private static List<ReplicaState> definedStates(ReplicaVm vm) {
+    return vm.states().stream()
+        .filter(each -> each.files().containsKey(ReplicaState.DEFINITION))
+        .toList();
   }
 
   private Optional<Restores.Point> point(String name, ReplicaVm vm, @Nullable UUID earlier)
@@ -158,10 +212,7 @@ record SourceSurvey(
 
   /// The first disk's snapshot, on whichever branch the VM was at that time.
   private @Nullable UUID lastUntil(ReplicaVm vm, Instant time) {
-    List<ReplicaState> states =
-        vm.states().stream()
-            .filter(each -> each.files().containsKey(ReplicaState.DEFINITION))
-            .toList();
+    List<ReplicaState> states = definedStates(vm);
     if (states.isEmpty()) {
       return lastUntil(vm.disks().getFirst(), time);
     }
