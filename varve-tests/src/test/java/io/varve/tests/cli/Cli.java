@@ -76,7 +76,7 @@ public final class Cli {
   public Result ok(byte[] in, String... arguments) {
     Result result = run(in, Terminal.Tty.NONE, arguments);
     assertThat(result.code())
-        .as("varve %s: %s", String.join(" ", arguments), result.err())
+        .as("varve %s: %s%s", String.join(" ", arguments), result.err(), result.out())
         .isZero();
     return result;
   }

@@ -30,14 +30,15 @@ import org.jspecify.annotations.Nullable;
 /// Decides whether a move would take a VM's backups off their drive, and plans the replicas that
 /// stay there instead.
 ///
-/// Mirrors are a backup if they are on another file system than the VM's images. They stop being
-/// one if the VM is adopted, or if they move to the file system of the images. The latter also
-/// applies to disks that were such mirrors.
+/// Mirrors are a backup if they have a snapshot, and are on another file system than the VM's
+/// images. They stop being one if the VM is adopted, or if they move to the file system of the
+/// images. The latter also applies to disks that were such mirrors.
 final class BackupRetainer {
   private final Context context;
   private final List<ResolvedDisk> disks;
   private final PoolDirectory to;
   private final boolean adopting;
+  private final boolean hasSnapshots;
   private final FileSystemIds fileSystems = new FileSystemIds();
 
   /// @param disks all that the request names, including those that have moved already
@@ -46,10 +47,13 @@ final class BackupRetainer {
     this.disks = disks;
     this.to = to;
     this.adopting = adopting;
+    this.hasSnapshots =
+        context.read(
+            tx -> disks.stream().anyMatch(each -> !tx.snapshots(each.disk().id()).isEmpty()));
   }
 
   boolean leavesBackups(PoolDirectory from) {
-    if (disks.stream().allMatch(disk -> image(disk.disk()).isEmpty())) {
+    if (!hasSnapshots || disks.stream().allMatch(disk -> image(disk.disk()).isEmpty())) {
       return false;
     }
     Optional<String> source = poolFileSystem(from);
