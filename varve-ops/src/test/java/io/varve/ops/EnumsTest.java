@@ -14,6 +14,7 @@ import io.varve.api.schedule.UpkeepEventKind;
 import io.varve.api.vm.Consistency;
 import io.varve.api.vm.DefinitionChangeKind;
 import io.varve.api.vm.VmStatus;
+import io.varve.api.vm.WithheldEffect;
 import io.varve.engine.model.DoctorReport;
 import io.varve.engine.model.ScheduleSubject;
 import io.varve.engine.model.VmCloneChange;
@@ -39,6 +40,7 @@ class EnumsTest {
     assertSameConstants(io.varve.engine.model.UpkeepEvent.Kind.values(), UpkeepEventKind.values());
     assertSameConstants(ScheduleSubject.Kind.values(), ScheduleScope.values());
     assertSameConstants(VmCloneChange.Kind.values(), DefinitionChangeKind.values());
+    assertSameConstants(VmCloneChange.Effect.values(), WithheldEffect.values());
     assertSameConstants(io.varve.engine.serve.IoMode.values(), IoMode.values());
     // The engine does not know the cluster.
     assertSameConstants(

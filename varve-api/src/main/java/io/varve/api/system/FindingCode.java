@@ -93,6 +93,9 @@ public enum FindingCode {
   /// A live or stored definition does not name the VM's disks, or has a wrong format or a missing
   /// medium. A disk that has left the VM is reported until it returns or you accept that.
   DEFINITION_WRONG(AttentionKind.VM_PROBLEM),
+  /// A restore has withheld a device, a setting or a protection, and the user has not decided on
+  /// it. Advice for a serial port's log file and for metadata.
+  DEFINITION_WITHHELD(AttentionKind.VM_PROBLEM),
   /// The UEFI variables or the TPM state of a protected VM are gone.
   FIRMWARE_LOST(AttentionKind.VM_PROBLEM),
   /// The host lacks a network or a bridge that a VM needs to start. Advice if the network is only

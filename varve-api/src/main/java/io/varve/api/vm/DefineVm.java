@@ -3,8 +3,12 @@ package io.varve.api.vm;
 
 import io.varve.api.Doc;
 
-@Doc("Defines a VM's missing libvirt domain, or corrects the disks of its definition.")
+@Doc("Defines a VM's missing libvirt domain, corrects its disks, or decides on withheld items.")
 public record DefineVm(
     @Doc("The VM.") String vm,
-    @Doc("Keep host paths and devices in a definition from a replica or a shared pool.")
-        boolean trustDefinition) {}
+    @Doc(
+            "Add what a restore has withheld. Keep host paths and devices in a definition from a"
+                + " replica or a shared pool.")
+        boolean trustDefinition,
+    @Doc("Discard what a restore has withheld.") boolean accept,
+    @Doc("Only return what a restore has withheld.") boolean list) {}

@@ -27,9 +27,14 @@ final class Confirmation {
       throw new UsageException(
           "confirmation is required, but there is no terminal. " + what, "add --yes to confirm");
     }
+    return ask(terminal, what, "Continue?");
+  }
+
+  /// The default answer is no.
+  static boolean ask(Terminal terminal, String what, String question) throws IOException {
     terminal.flush();
     terminal.err().println(what);
-    terminal.err().print("Continue? [y/N] ");
+    terminal.err().print(question + " [y/N] ");
     terminal.err().flush();
     String answer = line(terminal.in()).strip().toLowerCase(Locale.ROOT);
     return answer.equals("y") || answer.equals("yes");

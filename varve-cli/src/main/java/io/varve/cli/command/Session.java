@@ -302,6 +302,17 @@ final class Session implements AutoCloseable {
     return !root.yes;
   }
 
+  /// True if a person can answer a question that `--yes` does not answer.
+  boolean mayAsk() {
+    return !root.yes && !root.json && terminal.tty().in() && terminal.tty().err();
+  }
+
+  /// Asks such a question. The command continues with either answer.
+  boolean agrees(String what, String question) throws IOException {
+    endProgress();
+    return Confirmation.ask(terminal, what, question);
+  }
+
   /// Asks for confirmation. If the user declines, returns false and sets exit code 1.
   boolean confirmed(String what) throws IOException {
     endProgress();

@@ -4,6 +4,7 @@ package io.varve.cli.command;
 import io.varve.api.vm.DefineVm;
 import io.varve.api.vm.DefinedVm;
 import io.varve.api.vm.VmOperations;
+import io.varve.cli.ExitCode;
 import java.util.ArrayList;
 import java.util.List;
 import picocli.CommandLine.Command;
@@ -22,24 +23,38 @@ import picocli.CommandLine.Parameters;
           + " lost UEFI variables and TPM state are copied back. No disk is changed.",
       "A VM that was protected with --leave-disks continues on its mirrors, as of its last"
           + " snapshot.",
+      "If a restore has withheld parts of an existing definition, --trust-definition adds them and"
+          + " --accept discards them. Neither changes anything else, and your later edits stay.",
     },
-    footerHeading = "%nExample:%n",
-    footer = "  varve vm define shop")
+    footerHeading = "%nExamples:%n",
+    footer = {"  varve vm define shop", "  varve vm define shop --trust-definition"})
 final class VmDefine extends Action {
   @Parameters(paramLabel = "VM")
   String name = "";
 
   @Option(
       names = "--trust-definition",
-      description = "keep host paths and devices in a definition from a replica or shared pool")
+      description = "keep or add the host paths and devices of a restored or shared definition")
   boolean trust;
+
+  @Option(names = "--accept", description = "discard what a restore has withheld")
+  boolean accept;
+
+  @Option(names = "--list", description = "only show what a restore has withheld, in full")
+  boolean list;
 
   @Override
   void run(Session session) {
-    DefinedVm defined = session.call(VmOperations.DEFINE, new DefineVm(name, trust));
-    List<String> lines = new ArrayList<>();
-    lines.add("vm %s: %s".formatted(name, defined.changes().isEmpty() ? "unchanged" : "defined"));
-    lines.addAll(VmSnapshots.Revert.changes(defined.changes()));
+    DefinedVm defined = session.call(VmOperations.DEFINE, new DefineVm(name, trust, accept, list));
+    boolean none = defined.changes().isEmpty();
+    String result =
+        list ? (none ? "nothing is withheld" : "withheld") : (none ? "unchanged" : "defined");
+    List<String> lines = new ArrayList<>(List.of("vm %s: %s".formatted(name, result)));
+    lines.addAll(VmText.changes(defined.changes()));
+    lines.addAll(WithheldText.advice(name, defined.changes(), true));
+    if (trust && defined.changes().stream().anyMatch(each -> each.withheld() != null)) {
+      session.exitWith(ExitCode.ERROR);
+    }
     session.answer(defined, lines);
   }
 }

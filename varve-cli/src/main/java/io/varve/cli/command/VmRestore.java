@@ -63,7 +63,8 @@ import picocli.CommandLine.Parameters;
           + " names the pool for new mirrors.",
       "",
       "A replica is not trusted: host paths, host devices, the emulator, QEMU arguments and"
-          + " security labels are left out of the definition, and listed.",
+          + " security labels are withheld from the definition, and shown. A terminal asks whether"
+          + " to keep them; --yes does not. 'varve vm define' adds them later.",
       "",
       "The host is checked before anything is copied. A machine type, CPU model, emulator or"
           + " firmware that it lacks is replaced by an equivalent, and listed. A missing network is"
@@ -202,6 +203,9 @@ final class VmRestore extends Action {
               + " --abort",
           "write: varve vm restore USER@HOST:POOL/VM --pool POOL");
     }
+    if (source != null && !dryRun) {
+      askForTrust(session, source);
+    }
     long began = System.nanoTime();
     session.onEvent(event -> announce(session, event, began));
     if (source != null && toOriginal) {
@@ -234,6 +238,18 @@ final class VmRestore extends Action {
           session.call(RestoreOperations.ABORT, new RestoreRequest(abort, pool)),
           "vm %s: the restore was discarded".formatted(abort));
     }
+  }
+
+  private void askForTrust(Session session, String from) throws IOException {
+    if (trust || disksOnly || !session.mayAsk()) {
+      return;
+    }
+    if (pool != null && !replace) {
+      createPool(session, pool);
+    }
+    // With a start, a missing protection would be refused before the question.
+    RestoreVm preview = request(session, from, true).toBuilder().start(false).live(false).build();
+    trust = WithheldText.trusts(session, session.call(RestoreOperations.RESTORE, preview));
   }
 
   private void replace(Session session, String from) throws IOException {
@@ -384,7 +400,8 @@ final class VmRestore extends Action {
     if (!announced) {
       lines.addAll(dryRun ? VmText.plannedChanges(vm.changes()) : VmText.changes(vm.changes()));
     }
-    String address = vm.address();
+    lines.addAll(WithheldText.advice(vm.name(), vm.changes(), !dryRun));
+    String address = WithheldText.lacksProtection(vm.changes()) ? null : vm.address();
     if (address != null && source != null && !dryRun && !live && !start) {
       lines.add("  start it: " + VmAddresses.virsh(address, "start"));
     }

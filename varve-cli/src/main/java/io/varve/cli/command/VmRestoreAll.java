@@ -73,6 +73,10 @@ final class VmRestoreAll {
       RestoredHost plan =
           session.call(RestoreOperations.RESTORE_HOST, request.toBuilder().dryRun(true).build());
       lines(session, plan).forEach(session::note);
+      if (!request.trustDefinition() && WithheldText.trusts(session, plan)) {
+        run(session, request.toBuilder().trustDefinition(true).build());
+        return;
+      }
       if (!session.confirmed(
           "Restores %s. Their old host must stay off."
               .formatted(Count.of(count(plan, HostRestoreState.PLANNED), "VM")))) {
@@ -140,6 +144,7 @@ final class VmRestoreAll {
             vm.state() == HostRestoreState.PLANNED
                 ? VmText.plannedChanges(restored.changes())
                 : VmText.changes(restored.changes()));
+        own.addAll(WithheldText.advice(vm.name(), restored.changes(), result.done()));
       }
       vm.steps().stream()
           .filter(step -> step.problem() != null || step.part() == HostRestorePart.DISKS)

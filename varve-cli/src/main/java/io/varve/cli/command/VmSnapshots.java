@@ -26,7 +26,6 @@ import io.varve.cli.UsageException;
 import io.varve.cli.text.Elapsed;
 import io.varve.engine.DiskAddress;
 import io.varve.engine.model.Count;
-import io.varve.ops.Enums;
 import io.varve.ops.vm.VmAddresses;
 import java.io.IOException;
 import java.time.Duration;
@@ -444,12 +443,6 @@ final class VmSnapshots {
       return lines;
     }
 
-    static List<String> changes(List<DefinitionChange> changes) {
-      return changes.stream()
-          .map(each -> "  %s %s: %s".formatted(Enums.word(each.kind()), each.item(), each.detail()))
-          .toList();
-    }
-
     private boolean isConfirmed(Session session, RevertVm request) throws IOException {
       VmRevertPreview preview;
       if (toOriginal) {
@@ -524,7 +517,7 @@ final class VmSnapshots {
                   }));
       lines.addAll(RevertText.images(reverted.images(), true));
       lines.addAll(VmText.excluded("not reverted", vm.excluded()));
-      lines.addAll(changes(reverted.definitionChanges()));
+      lines.addAll(VmText.changes(reverted.definitionChanges()));
       if (vm.problem() != null) {
         lines.add("  warning: " + vm.problem());
       }

@@ -116,25 +116,30 @@ final class VmText {
 
   /// One line for each way in which a new definition differs from its original.
   static List<String> changes(List<DefinitionChange> changes) {
-    return changes.stream()
-        .map(each -> "  %s %s: %s".formatted(Enums.word(each.kind()), each.item(), each.detail()))
-        .toList();
+    return changes.stream().flatMap(each -> change(Enums.word(each.kind()), each)).toList();
   }
 
   /// Like [#changes], for a preview.
   static List<String> plannedChanges(List<DefinitionChange> changes) {
     return changes.stream()
-        .map(each ->
-            "  %s %s: %s"
-                .formatted(
-                    switch (each.kind()) {
-                      case CHANGED -> "would change";
-                      case DROPPED -> "would drop";
-                      case UNCHECKED -> "unchecked";
-                    },
-                    each.item(),
-                    each.detail()))
+        .flatMap(each ->
+            change(
+                switch (each.kind()) {
+                  case CHANGED -> "would change";
+                  case DROPPED -> "would drop";
+                  case UNCHECKED -> "unchecked";
+                },
+                each))
         .toList();
+  }
+
+  /// A withheld item follows in full.
+  private static Stream<String> change(String verb, DefinitionChange change) {
+    return Stream.concat(
+        Stream.of("  %s %s: %s".formatted(verb, change.item(), change.detail())),
+        Stream.ofNullable(change.withheld())
+            .filter(item -> !item.xml().isEmpty())
+            .map(item -> "    " + item.xml()));
   }
 
   /// One line for each writable disk that an operation leaves out.

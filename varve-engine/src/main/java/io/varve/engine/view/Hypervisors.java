@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.view;
 
+import io.varve.engine.model.VmCloneChange;
 import io.varve.engine.vm.VmLink;
 import java.time.Duration;
 import java.util.List;
@@ -43,6 +44,9 @@ public interface Hypervisors {
 
   /// Sets whether a registered VM starts when its host boots.
   void setAutostart(String vm, boolean on);
+
+  /// See [io.varve.engine.vm.VmFactory#previewWithheld], for the domain at an address.
+  List<VmCloneChange> previewWithheld(String address);
 
   /// The name of this host.
   String hostName();

@@ -17,6 +17,7 @@ public interface Inspection {
   /// @param target see each kind
   record VmFault(String vm, VmFault.Kind kind, String problem, String cure, String target) {
     public static final String FORMER = "former";
+    public static final String APPLICABLE = "applicable";
 
     public enum Kind {
       /// The target is the hypervisor's address.
@@ -55,6 +56,11 @@ public interface Inspection {
       /// The host lacks a network or a bridge that its definition names.
       NETWORK_MISSING,
       NETWORK_INACTIVE,
+      /// A restore has withheld a function or a protection. The target is [#APPLICABLE] if trust
+      /// would add any of the items.
+      ITEMS_WITHHELD,
+      /// The same, for items that the guest does not use.
+      MINOR_ITEMS_WITHHELD,
       /// The target is the directory of the server's sockets.
       SERVER_DOWN,
       /// The hypervisor could start it with an outdated definition.

@@ -26,6 +26,8 @@ import org.jspecify.annotations.Nullable;
 ///   in `disks` leaves its backing files to its header
 /// @param hasSecrets `definition` is as [StoredVm#definition] returned it, so a display without a
 ///   password has never had one
+/// @param addsWithheld the user trusts the definition, so it gets what an earlier restore has
+///   withheld from it. Otherwise that stays withheld, even if it is `trusted` as one of this host
 public record NewVm(
     String definition,
     Map<String, Path> disks,
@@ -38,7 +40,8 @@ public record NewVm(
     boolean newGeneration,
     @Nullable Map<String, String> networks,
     Map<String, String> sources,
-    boolean hasSecrets) {
+    boolean hasSecrets,
+    boolean addsWithheld) {
   public NewVm(
       String definition,
       Map<String, Path> disks,
@@ -60,6 +63,7 @@ public record NewVm(
         false,
         null,
         Map.of(),
+        false,
         false);
   }
 
@@ -103,7 +107,8 @@ public record NewVm(
         true,
         networks,
         sources,
-        hasSecrets);
+        hasSecrets,
+        addsWithheld);
   }
 
   /// Returns a copy that is adapted to this host; see [#networks].
@@ -120,7 +125,8 @@ public record NewVm(
         newGeneration,
         Map.copyOf(names),
         sources,
-        hasSecrets);
+        hasSecrets,
+        addsWithheld);
   }
 
   /// Returns a copy with [#sources], and without these devices instead of [#excluded].
@@ -137,7 +143,8 @@ public record NewVm(
         newGeneration,
         networks,
         Map.copyOf(byDevice),
-        hasSecrets);
+        hasSecrets,
+        addsWithheld);
   }
 
   /// Returns a copy with [#hasSecrets].
@@ -154,6 +161,25 @@ public record NewVm(
         newGeneration,
         networks,
         sources,
-        true);
+        true,
+        addsWithheld);
+  }
+
+  /// Returns a copy with this value of [#addsWithheld].
+  public NewVm addingWithheld(boolean adds) {
+    return new NewVm(
+        definition,
+        disks,
+        files,
+        trusted,
+        replace,
+        identity,
+        excluded,
+        formerFiles,
+        newGeneration,
+        networks,
+        sources,
+        hasSecrets,
+        adds);
   }
 }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.vm;
 
+import io.varve.engine.model.VmCloneChange;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
@@ -15,6 +16,7 @@ import org.jspecify.annotations.Nullable;
 /// @param chains by device, its files, the top one first; empty if the hypervisor does not report
 ///   them
 /// @param networks those of its stored definition
+/// @param withheld what a restore has left out of its stored definition, until the user decides
 public record VmDescription(
     VmState state,
     @Nullable VmIdentity identity,
@@ -27,7 +29,8 @@ public record VmDescription(
     StoredDevices storedDevices,
     Map<String, Integer> countedLayers,
     Map<String, List<Path>> chains,
-    List<VmNetwork> networks) {
+    List<VmNetwork> networks,
+    List<VmCloneChange> withheld) {
   /// The storage devices of a stored definition that have no local file.
   public record StoredDevices(List<ServedDisk> served, List<NonFileDisk> others) {
     public static final StoredDevices NONE = new StoredDevices(List.of(), List.of());
@@ -58,6 +61,7 @@ public record VmDescription(
         storedDevices,
         countedLayers,
         chains,
+        List.of(),
         List.of());
   }
 

@@ -33,7 +33,21 @@ public interface VmFactory {
   /// Reads an untrusted definition, without a connection to the hypervisor.
   Summary summarize(String definition) throws VmException;
 
-  /// Makes the VM start when its host boots.
+  /// What a restore of the VM's present definition would withhold on any host.
+  default List<VmCloneChange> previewWithheld() throws VmException {
+    return List.of();
+  }
+
+  /// Adds the items of [VmDescription#withheld] to the stored definition, or discards them. Other
+  /// edits stay. It enables an autostart that has waited for this.
+  ///
+  /// @return what was changed; an item that cannot be added stays withheld
+  default List<VmCloneChange> decideWithheld(boolean trust) throws VmException {
+    return List.of();
+  }
+
+  /// Makes the VM start when its host boots. While a protection is withheld, that waits for
+  /// [#decideWithheld].
   void enableAutostart() throws VmException;
 
   default void disableAutostart() throws VmException {
@@ -98,6 +112,8 @@ public interface VmFactory {
   }
 
   /// Starts the VM unless it is running or paused.
+  ///
+  /// @throws VmException if a protection is withheld
   void start() throws VmException;
 
   /// The memory that the guest of an untrusted definition starts with.

@@ -9,7 +9,9 @@ public record VmNetwork(Kind kind, String name) {
     /// A virtual network of the hypervisor.
     NETWORK,
     /// A bridge of the host.
-    BRIDGE
+    BRIDGE,
+    /// A network device of the host, through macvtap.
+    DEVICE
   }
 
   /// Why a VM cannot start with a network.

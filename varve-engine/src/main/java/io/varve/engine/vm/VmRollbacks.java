@@ -69,6 +69,12 @@ public interface VmRollbacks {
   /// @return empty if nothing was changed
   List<VmCloneChange> define(String vm, boolean trusted);
 
+  /// What a restore has withheld from the VM's definition. Empty if it has no domain.
+  List<VmCloneChange> withheld(String vm);
+
+  /// See [VmFactory#decideWithheld]. No disk changes, and the VM may be running.
+  List<VmCloneChange> decideWithheld(String vm, boolean trust);
+
   /// True if [#define] has something to repair, and the records for it.
   boolean canDefine(String vm);
 }

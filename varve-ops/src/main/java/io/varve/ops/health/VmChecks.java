@@ -147,6 +147,8 @@ final class VmChecks {
                 .asConsequence();
         case NETWORK_MISSING -> network(fault);
         case NETWORK_INACTIVE -> network(fault).advice();
+        case ITEMS_WITHHELD -> withheld(fault);
+        case MINOR_ITEMS_WITHHELD -> withheld(fault).advice();
         case IMAGE_LOST -> lostImage(fault);
         case FIRMWARE_LOST ->
             found
@@ -154,8 +156,7 @@ final class VmChecks {
                     FindingCode.FIRMWARE_LOST,
                     vm,
                     fault.problem(),
-                    FixCommand.of(VmOperations.DEFINE, "vm define")
-                        .operand("vm", fault.vm())
+                    defineCommand(fault.vm())
                         .to("With the VM off, copy that state back from the newest snapshot"))
                 .asCause()
                 .asConsequence();
@@ -185,6 +186,27 @@ final class VmChecks {
                 .advice();
       }
     }
+  }
+
+  private Finding withheld(VmFault fault) {
+    String vm = fault.vm();
+    Fix accept = defineCommand(vm).flag("accept").to("Keep the VM as it is");
+    Fix trust =
+        defineCommand(vm)
+            .flag("trustDefinition")
+            .to("If you trust what --list shows in full, add it");
+    boolean applicable = fault.target().equals(VmFault.APPLICABLE);
+    Finding finding =
+        found.add(
+            FindingCode.DEFINITION_WITHHELD,
+            ScheduleSubject.vm(vm),
+            fault.problem(),
+            applicable ? trust : accept);
+    return applicable ? finding.or(accept) : finding;
+  }
+
+  private static FixCommand defineCommand(String vm) {
+    return FixCommand.of(VmOperations.DEFINE, "vm define").operand("vm", vm);
   }
 
   private Finding network(VmFault fault) {
@@ -266,7 +288,7 @@ final class VmChecks {
           FIRMWARE_LOST ->
           isProtected(fault.vm());
       case FOREIGN_SNAPSHOT, FOREIGN_OVERLAY, DISPLACED, CHAIN_CHANGED -> true;
-      case NETWORK_MISSING, NETWORK_INACTIVE -> true;
+      case NETWORK_MISSING, NETWORK_INACTIVE, ITEMS_WITHHELD, MINOR_ITEMS_WITHHELD -> true;
       case START_HAZARD, STORAGE_POOL -> !context.caller().isLimitedToPools();
     };
   }
@@ -343,7 +365,7 @@ final class VmChecks {
   /// Empty if it would not help.
   private Optional<FixCommand> define(String vm) {
     return !found.isBlocked(ScheduleSubject.vm(vm)) && context.internals().rollbacks().canDefine(vm)
-        ? Optional.of(FixCommand.of(VmOperations.DEFINE, "vm define").operand("vm", vm))
+        ? Optional.of(defineCommand(vm))
         : Optional.empty();
   }
 

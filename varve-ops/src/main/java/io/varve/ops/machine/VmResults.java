@@ -10,6 +10,8 @@ import io.varve.api.vm.Vm;
 import io.varve.api.vm.VmDisk;
 import io.varve.api.vm.VmSnapshot;
 import io.varve.api.vm.VmStatus;
+import io.varve.api.vm.WithheldEffect;
+import io.varve.api.vm.WithheldItem;
 import io.varve.engine.Varve;
 import io.varve.engine.model.DiskView;
 import io.varve.engine.model.PoolView;
@@ -93,11 +95,19 @@ public final class VmResults {
   }
 
   public static List<DefinitionChange> changes(List<VmCloneChange> changes) {
-    return changes.stream()
-        .map(each ->
-            new DefinitionChange(
-                Enums.convert(each.kind(), DefinitionChangeKind.class), each.item(), each.detail()))
-        .toList();
+    return changes.stream().map(VmResults::change).toList();
+  }
+
+  private static DefinitionChange change(VmCloneChange change) {
+    VmCloneChange.Withheld item = change.withheld();
+    return new DefinitionChange(
+        Enums.convert(change.kind(), DefinitionChangeKind.class),
+        change.item(),
+        change.detail(),
+        item == null
+            ? null
+            : new WithheldItem(
+                item.xml(), Enums.convert(item.effect(), WithheldEffect.class), item.applicable()));
   }
 
   /// The addresses of the VM's disks that are in pools.

@@ -11,6 +11,7 @@ import io.varve.api.schedule.SetSchedule;
 import io.varve.api.scrub.SetScrubSchedule;
 import io.varve.api.vm.ExcludedDisk;
 import io.varve.engine.Varve;
+import io.varve.engine.VarveException;
 import io.varve.engine.model.AwayLimits;
 import io.varve.engine.model.FailureCause;
 import io.varve.engine.model.HistoryPolicy;
@@ -20,6 +21,8 @@ import io.varve.engine.model.PoolView;
 import io.varve.engine.model.Schedule;
 import io.varve.engine.model.ScheduleSubject;
 import io.varve.engine.model.UpkeepEvent;
+import io.varve.engine.model.VmCloneChange;
+import io.varve.engine.model.VmCloneChange.Effect;
 import io.varve.engine.model.VmSnapshotView;
 import io.varve.engine.model.VmView;
 import io.varve.engine.view.Internals;
@@ -163,6 +166,9 @@ final class ProtectionPlanner {
       return plan;
     }
 
+    if (domain != null) {
+      noteWithheld(plan, VmAddresses.LIBVIRT + domain);
+    }
     VmView vm = known;
     RelocationReport adopted = adoption;
     return protect(
@@ -178,12 +184,36 @@ final class ProtectionPlanner {
     sources = mirrors.sources();
     pools().forEach(context::concerns);
     mirrors.add(plan);
+    noteWithheld(plan, mirrors.address());
     change = change.forVm(plan.vm());
     return protect(
         plan,
         change.now.records(),
         () -> LayerBudget.ofMirrors(varve, plan.vm(), mirrors.address()),
         mirrors.excluded());
+  }
+
+  /// Names what a restore from the VM's destinations will ask about.
+  private void noteWithheld(ProtectionPlan plan, String address) {
+    if (inUpkeep || change.isRestore || change.forVm(plan.vm()).after.isDefault(Setting.TO)) {
+      return;
+    }
+    List<VmCloneChange> withheld;
+    try {
+      withheld = context.internals().hypervisors().previewWithheld(address);
+    } catch (VarveException e) {
+      // The settings of an unreachable domain can still be changed.
+      plan.notes.add("cannot check what a restore will ask about: " + e.reason());
+      return;
+    }
+    String items =
+        withheld.stream()
+            .filter(each -> each.withheld() != null && each.withheld().effect() != Effect.MINOR)
+            .map(VmCloneChange::item)
+            .collect(Collectors.joining("; "));
+    if (!items.isEmpty()) {
+      plan.notes.add("a restore will ask before it keeps: " + items);
+    }
   }
 
   /// Adds the steps that follow those for the disks.

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.ops.vm;
 
+import io.varve.api.ApiException;
 import io.varve.api.snapshot.RequestedKind;
 import io.varve.api.vm.AddVm;
 import io.varve.api.vm.DefineVm;
@@ -24,6 +25,7 @@ import io.varve.engine.model.PoolKind;
 import io.varve.engine.model.PoolView;
 import io.varve.engine.model.SnapshotKindChoice;
 import io.varve.engine.model.SnapshotRemark;
+import io.varve.engine.model.VmCloneChange;
 import io.varve.engine.model.VmDiskView;
 import io.varve.engine.model.VmSnapshotOutcome;
 import io.varve.engine.model.VmSnapshotSpec;
@@ -31,6 +33,7 @@ import io.varve.engine.model.VmView;
 import io.varve.engine.view.Hypervisors;
 import io.varve.engine.view.Internals;
 import io.varve.engine.view.VmDirectory;
+import io.varve.engine.vm.VmRollbacks;
 import io.varve.ops.BitmapWarnings;
 import io.varve.ops.Enums;
 import io.varve.ops.Fields;
@@ -53,6 +56,7 @@ import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
+import java.util.stream.Stream;
 
 /// Registers the handlers of [VmOperations], and has those that register, show and snapshot VMs.
 public final class VmHandlers {
@@ -248,14 +252,32 @@ public final class VmHandlers {
 
   private static DefinedVm define(DefineVm request, OperationContext context) {
     context.internals().poolsOfVm(request.vm()).forEach(context::concerns);
-    Optional<String> warning = new BackupPoolGuard(context).ofMirrors(request.vm());
-    DefinedVm defined =
-        new DefinedVm(
-            request.vm(),
-            VmResults.changes(
-                context.internals().rollbacks().define(request.vm(), request.trustDefinition())));
+    return new DefinedVm(request.vm(), VmResults.changes(definitionChanges(request, context)));
+  }
+
+  private static List<VmCloneChange> definitionChanges(DefineVm request, OperationContext context) {
+    if (Stream.of(request.trustDefinition(), request.accept(), request.list())
+            .filter(it -> it)
+            .count()
+        > 1) {
+      throw ApiException.usage(
+          "`trustDefinition`, `accept` and `list` exclude each other", "give one of them");
+    }
+    String vm = request.vm();
+    VmRollbacks rollbacks = context.internals().rollbacks();
+    if (request.list()) {
+      return rollbacks.withheld(vm);
+    }
+    if (request.accept()) {
+      return rollbacks.decideWithheld(vm, false);
+    }
+    if (request.trustDefinition() && !rollbacks.withheld(vm).isEmpty()) {
+      return rollbacks.decideWithheld(vm, true);
+    }
+    Optional<String> warning = new BackupPoolGuard(context).ofMirrors(vm);
+    List<VmCloneChange> changes = rollbacks.define(vm, request.trustDefinition());
     warning.ifPresent(context::warn);
-    return defined;
+    return changes;
   }
 
   private static Vm resume(VmRequest request, OperationContext context) {

@@ -78,6 +78,12 @@ final class VmRows {
               },
               byHand(bed -> bed.libvirt.virsh("detach-interface", "web", "network", "--config"))),
           row(
+              FindingCode.DEFINITION_WITHHELD,
+              "a host device",
+              VmRows::restoreWithoutDevice,
+              RUN.then(bed -> assertThat(bed.libvirt.stored("again")).contains("0x5678")),
+              RUN.then(bed -> assertThat(bed.libvirt.stored("again")).doesNotContain("0x5678"))),
+          row(
               FindingCode.FIRMWARE_LOST,
               "for longer than the retention",
               bed -> {
@@ -272,6 +278,20 @@ final class VmRows {
               .orElseThrow(),
           "damaged");
     }
+  }
+
+  private static void restoreWithoutDevice(FindingBed bed) throws IOException {
+    bed.vm("web");
+    bed.libvirt.store(
+        bed.libvirt
+            .stored("web")
+            .replace(
+                "</devices>",
+                "<hostdev type='usb'><source><vendor id='0x1234'/><product id='0x5678'/></source>"
+                    + "</hostdev></devices>"));
+    bed.pool("vault");
+    bed.ok("disk send vm:web vault");
+    bed.ok("vm restore vault/web --pool p --as again --libvirt " + bed.daemon.uri());
   }
 
   private static void undefineUefi(FindingBed bed) throws IOException {

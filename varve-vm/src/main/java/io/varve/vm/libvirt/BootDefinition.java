@@ -30,7 +30,9 @@ final class BootDefinition {
     complete(stored, domain.ofGuest());
     nameVariables(stored, domain);
     return (stored.root().isEqualNode(unchanged) ? xml : stored.xml() + "\n")
-        + (domain.calls().autostart() ? AUTOSTART + "\n" : "");
+        + (domain.calls().autostart() || new WithheldRecord(stored.root()).defersAutostart()
+            ? AUTOSTART + "\n"
+            : "");
   }
 
   /// Like [#isSame] for a domain that is off, without another request. A definition with passwords

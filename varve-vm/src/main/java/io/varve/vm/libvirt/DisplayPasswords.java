@@ -63,6 +63,17 @@ final class DisplayPasswords {
     return xml;
   }
 
+  /// A stored definition in which the displays of these items count as having had a password, if
+  /// they had one before they were withheld.
+  static String withPasswordsOf(List<WithheldItem> items, String xml) {
+    for (WithheldItem item : items) {
+      if (item.hadPassword()) {
+        xml = xml.replace(comment(item.element().getAttribute("type")), "");
+      }
+    }
+    return xml;
+  }
+
   /// The types of the displays that a stored definition records as having no password.
   static List<String> unprotected(String xml) {
     String tail = xml.substring(Math.max(0, xml.lastIndexOf("</domain>")));

@@ -5,6 +5,7 @@ import static io.varve.engine.model.VmCloneChange.Kind.CHANGED;
 import static io.varve.engine.model.VmCloneChange.Kind.DROPPED;
 
 import io.varve.engine.model.VmCloneChange;
+import io.varve.engine.model.VmCloneChange.Effect;
 import io.varve.engine.vm.FirmwareStore;
 import io.varve.engine.vm.FirmwareStore.Kind;
 import io.varve.engine.vm.NewVm;
@@ -12,18 +13,23 @@ import io.varve.engine.vm.VariablesFile;
 import io.varve.engine.vm.VmException;
 import io.varve.engine.vm.VmFile;
 import io.varve.ffi.libvirt.LibvirtException;
+import java.io.File;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import java.util.TreeMap;
 import java.util.stream.Stream;
+import org.w3c.dom.Attr;
 import org.w3c.dom.Element;
+import org.w3c.dom.Node;
 
 /// Builds the definition of a [NewVm] for this host, and lists the files to copy. It writes
 /// nothing.
@@ -43,6 +49,12 @@ final class DomainBuilder {
   private final List<VmCloneChange> changes = new ArrayList<>();
   private final Map<Path, Copy> copies = new LinkedHashMap<>();
   private final List<VmFile> unplaced;
+  private final Withholding withheld;
+
+  /// See [DisplayPasswords#withPasswordsOf].
+  private final String storedText;
+
+  private final Set<String> removed = new HashSet<>();
   private boolean keepsFirmware;
 
   DomainBuilder(NewVm vm) throws VmException {
@@ -55,6 +67,12 @@ final class DomainBuilder {
       if (!original.getTagName().equals("domain")) {
         throw new LibvirtException(LibvirtException.XML_ERROR, "it has no <domain>");
       }
+      List<WithheldItem> earlier = new WithheldRecord(original).missing();
+      storedText = DisplayPasswords.withPasswordsOf(earlier, vm.definition());
+      withheld =
+          new Withholding(
+              original, type -> !DisplayPasswords.unprotected(storedText).contains(type));
+      complete(earlier);
       for (DefinedDisk disk : stored.disks()) {
         Path file = vm.disks().get(disk.device());
         if (vm.excluded().contains(disk.device())) {
@@ -69,7 +87,7 @@ final class DomainBuilder {
         built = Definition.parse(stored.xml());
       } else {
         AllowList.Result allowed = AllowList.apply(original);
-        changes.addAll(allowed.dropped());
+        allowed.dropped().forEach(this::drop);
         built = Definition.parse(Xml.text(allowed.domain()));
         defaults();
       }
@@ -80,6 +98,78 @@ final class DomainBuilder {
       built.renewGenerationId();
     }
     disks();
+    withheld.requireBounded();
+  }
+
+  /// Returns to the full definition if that passes the allow-list next, or the user trusts it. A
+  /// definition that is trusted only because this host has stored it keeps its items withheld.
+  private void complete(List<WithheldItem> earlier) {
+    new WithheldRecord(original).write(List.of(), false);
+    for (WithheldItem item : earlier) {
+      if ((vm.trusted() && !vm.addsWithheld()) || !new ItemMerge(original).add(item)) {
+        withheld.carry(item);
+      }
+    }
+  }
+
+  /// Withholds it, unless a trusted definition would not have it either.
+  private void drop(AllowList.Rejected rejected) {
+    Node node = rejected.node();
+    Element element = node instanceof Attr attribute ? attribute.getOwnerElement() : (Element) node;
+    String parent = element.getParentNode().getNodeName();
+    boolean useless =
+        switch (element.getTagName()) {
+          case "devices" -> true;
+          case "emulator" -> !new File(element.getTextContent().strip()).canExecute();
+          // They belong to the original's files.
+          case "auth" -> parent.equals("disk");
+          case "source" -> DefinedFiles.emulatedTpms(original).contains(element.getParentNode());
+          default -> String.valueOf(element.getNamespaceURI()).startsWith("urn:varve");
+        };
+    if (useless) {
+      changes.add(rejected.change());
+    } else {
+      withheld.add(node, null);
+    }
+  }
+
+  /// Moves a part of the new definition to the withheld items.
+  ///
+  /// @param path below `domain`, as in [WithheldItem#parts]
+  void withhold(String path, String reason) {
+    WithheldItem.at(original, path).forEach(node -> withheld.add(node, reason));
+    remove(path);
+  }
+
+  void remove(String path) {
+    for (Node node : WithheldItem.at(built.root(), path)) {
+      if (node instanceof Attr attribute) {
+        attribute.getOwnerElement().removeAttributeNode(attribute);
+      } else {
+        node.getParentNode().removeChild(node);
+      }
+    }
+  }
+
+  /// Stores the withheld items in the new definition, once that is complete.
+  ///
+  /// @param autostart it is wanted once no protection is missing
+  /// @return true if a protection is missing
+  boolean recordWithheld(boolean autostart) {
+    WithheldRecord record = new WithheldRecord(built.root());
+    List<WithheldItem> items = withheld.items();
+    boolean unprotected = items.stream().anyMatch(item -> item.effect() == Effect.PROTECTION);
+    record.write(items, autostart && unprotected);
+    return unprotected;
+  }
+
+  /// The interfaces of the new definition, and the withheld ones.
+  List<Element> allInterfaces() {
+    return Stream.concat(devices("interface").stream(), withheld.interfaces().stream()).toList();
+  }
+
+  String storedText() {
+    return storedText;
   }
 
   static VmException malformed(LibvirtException cause) {
@@ -131,14 +221,7 @@ final class DomainBuilder {
         Xml.remove(disk.element(), "mirror");
         disk.pointAt(file);
       } else if (!vm.trusted()) {
-        boolean drive = disk.isRemovable();
-        String item = "disk " + disk.device() + sourceOf(disk.device());
-        if (!drive) {
-          disk.element().getParentNode().removeChild(disk.element());
-          change(DROPPED, item, "not in the snapshot");
-        } else if (!sourceOf(disk.device()).isEmpty()) {
-          change(DROPPED, item, "not in the snapshot; the drive is empty");
-        }
+        withholdSource(disk);
       } else if (disk.isRemovable() && disk.file().filter(Files::notExists).isPresent()) {
         Xml.remove(disk.element(), "source");
         Xml.remove(disk.element(), "backingStore");
@@ -156,17 +239,53 @@ final class DomainBuilder {
           "the stored definition has no usable disk " + String.join(", ", files.keySet()),
           "Define the VM with virt-install --import.");
     }
-    for (Element disk : Xml.descendants(original, "devices", "disk")) {
-      for (String part : List.of("seclabel", "encryption")) {
-        String source = vm.sources().getOrDefault(new DefinedDisk(disk).device(), "");
-        if (!Xml.descendants(disk, "source", part).isEmpty() && !source.contains("<" + part)) {
-          change(
-              DROPPED,
-              "disk " + new DefinedDisk(disk).device() + ": " + part,
-              "it belongs to the original's file");
-        }
+    for (DefinedDisk disk : originalDisks()) {
+      String source = vm.sources().get(disk.device());
+      if (source != null || vm.disks().containsKey(disk.device())) {
+        reportFileSettings(disk, source == null ? "" : source);
       }
     }
+  }
+
+  /// @param source of the restored disk, if that has one
+  private void reportFileSettings(DefinedDisk disk, String source) {
+    if (!Xml.descendants(disk.element(), "source", "seclabel").isEmpty()
+        && !source.contains("<seclabel")) {
+      change(DROPPED, "disk " + disk.device() + ": seclabel", "it belongs to the original's file");
+    }
+    if (!source.contains("<encryption")) {
+      Stream.of("encryption", "source/encryption")
+          .flatMap(path -> WithheldItem.at(disk.element(), path).stream())
+          .forEach(encryption -> withheld.add(encryption, null));
+    }
+  }
+
+  /// For a disk or a medium that is not in the snapshot.
+  private void withholdSource(DefinedDisk disk) {
+    boolean drive = disk.isRemovable();
+    String reason = "not in the snapshot" + (drive ? "; the drive is empty" : "");
+    if (!drive) {
+      disk.element().getParentNode().removeChild(disk.element());
+    }
+    for (DefinedDisk before : originalDisks()) {
+      if (!before.device().equals(disk.device())
+          || (drive && Xml.child(before.element(), "source").isEmpty())) {
+        continue;
+      }
+      if ((drive || !before.writable()) && before.file().filter(Files::notExists).isPresent()) {
+        change(DROPPED, "disk " + disk.device() + sourceOf(disk.device()), reason);
+      } else if (!drive) {
+        withheld.add(before.element(), reason);
+      } else if (!sourceOf(disk.device()).isEmpty()) {
+        Stream.of("@type", "driver/@type", "source")
+            .flatMap(path -> WithheldItem.at(before.element(), path).stream())
+            .forEach(node -> withheld.add(node, reason));
+      }
+    }
+  }
+
+  private List<DefinedDisk> originalDisks() {
+    return Xml.descendants(original, "devices", "disk").stream().map(DefinedDisk::new).toList();
   }
 
   private static DefinedDisk parseDisk(String xml) throws VmException {
@@ -233,7 +352,7 @@ final class DomainBuilder {
   }
 
   private void removeAddresses() {
-    for (Element card : devices("interface")) {
+    for (Element card : allInterfaces()) {
       Xml.remove(card, "mac");
       Xml.remove(card, "target");
       Xml.descendants(card, "virtualport", "parameters")
@@ -245,7 +364,7 @@ final class DomainBuilder {
   /// Removes all devices of these kinds, and what was reported about them.
   void removeDevices(String... kinds) {
     devices(kinds).forEach(device -> device.getParentNode().removeChild(device));
-    changes.removeIf(change -> List.of(kinds).contains(change.item().split("[ :]", 2)[0]));
+    removed.addAll(List.of(kinds));
   }
 
   boolean isTrusted() {
@@ -386,6 +505,13 @@ final class DomainBuilder {
                     DROPPED,
                     AllowList.printable(file.name()),
                     "no firmware or TPM on this host can use it"));
-    return Stream.concat(changes.stream(), unused).distinct().toList();
+    return Stream.concat(
+            withheld.changes().stream(), Stream.concat(changes.stream(), unused).distinct())
+        .filter(change -> !isOfRemovedDevice(change))
+        .toList();
+  }
+
+  private boolean isOfRemovedDevice(VmCloneChange change) {
+    return change.kind() == DROPPED && removed.contains(change.item().split("[ :]", 2)[0]);
   }
 }

@@ -44,10 +44,13 @@ final class DomainCopy {
   static List<VmCloneChange> apply(Definition stored, Definition live, VmCopy copy)
       throws VmException {
     DomainCopy clone = new DomainCopy(stored.root(), copy);
+    List<WithheldItem> protections = new WithheldRecord(stored.root()).missingProtections();
     new CloneDisks(stored, live, copy, clone.edits).apply();
     for (Element element : Xml.children(stored.root())) {
       clone.edit(element);
     }
+    // Like its original, a clone must not start without these.
+    new WithheldRecord(stored.root()).write(protections, false);
     return clone.edits.changes();
   }
 

@@ -24,7 +24,7 @@ import java.util.Optional;
 record DomainDevices(Domain domain) {
 
   /// @param guest see [Domain#ofGuest]
-  private record Reading(VmDescription description, Definition guest) {}
+  private record Reading(VmDescription description, Definition guest, boolean defersAutostart) {}
 
   VmDescription describe() throws LibvirtException {
     return read().description;
@@ -36,7 +36,7 @@ record DomainDevices(Domain domain) {
     boolean off = description.state() == VmState.OFF;
     List<LibvirtSnapshot> snapshots = domain.calls().snapshots();
     snapshots.forEach(LibvirtSnapshot::close);
-    boolean autostart = domain.calls().autostart();
+    boolean autostart = domain.calls().autostart() || reading.defersAutostart;
     try {
       List<FirmwareStore> stores = domain.firmware(reading.guest.root());
       return new Survey(
@@ -80,8 +80,12 @@ record DomainDevices(Domain domain) {
                 .orElse(VmDescription.StoredDevices.NONE),
             counted,
             chains,
-            stored.map(HostNetworks::of).orElse(List.of()));
-    return new Reading(description, guest);
+            stored.map(HostNetworks::of).orElse(List.of()),
+            stored.isPresent() ? new WithheldDecision(domain).pending(stored.get()) : List.of());
+    return new Reading(
+        description,
+        guest,
+        stored.filter(it -> new WithheldRecord(it.root()).defersAutostart()).isPresent());
   }
 
   private Optional<Definition> stored() throws LibvirtException {

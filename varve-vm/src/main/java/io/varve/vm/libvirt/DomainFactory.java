@@ -21,6 +21,7 @@ import io.varve.ffi.libvirt.LibvirtState;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -68,17 +69,32 @@ final class DomainFactory implements VmFactory {
 
   @Override
   public void enableAutostart() throws VmException {
-    onDomain("enable the autostart of", domain -> domain.calls().setAutostart(true));
+    onDomain("enable the autostart of", domain -> new WithheldDecision(domain).setAutostart(true));
   }
 
   @Override
   public void disableAutostart() throws VmException {
-    onDomain("disable the autostart of", domain -> domain.calls().setAutostart(false));
+    onDomain(
+        "disable the autostart of", domain -> new WithheldDecision(domain).setAutostart(false));
   }
 
   @Override
   public List<VmCloneChange> preview(NewVm vm) throws VmException {
     return call("define", connection -> build(connection, vm).changes());
+  }
+
+  @Override
+  public List<VmCloneChange> previewWithheld() throws VmException {
+    List<VmCloneChange> changes = new ArrayList<>();
+    onDomain("inspect", domain -> changes.addAll(new WithheldDecision(domain).preview()));
+    return changes;
+  }
+
+  @Override
+  public List<VmCloneChange> decideWithheld(boolean trust) throws VmException {
+    List<VmCloneChange> changes = new ArrayList<>();
+    onDomain("define", domain -> changes.addAll(new WithheldDecision(domain).decide(trust)));
+    return changes;
   }
 
   @Override
@@ -91,9 +107,10 @@ final class DomainFactory implements VmFactory {
             Optional<Existing> existing = existing(connection);
             return existing.isEmpty() ? List.of() : networks.faults(existing.get().definition());
           }
-          Definition definition = new DomainBuilder(vm).definition();
-          networks.rename(definition, Objects.requireNonNullElse(vm.networks(), Map.of()));
-          return networks.faults(definition);
+          DomainBuilder builder = new DomainBuilder(vm);
+          networks.rename(
+              builder.allInterfaces(), Objects.requireNonNullElse(vm.networks(), Map.of()));
+          return networks.faults(builder.definition());
         });
   }
 
@@ -169,9 +186,24 @@ final class DomainFactory implements VmFactory {
           DomainBuilder builder = build(connection, vm);
           vm.disks().keySet().forEach(device -> builder.definition().disk(device).ifPresent(edit));
           install(builder);
+          Optional<Existing> existing = existing(connection);
+          boolean autostart = existing.filter(Existing::autostart).isPresent();
+          boolean unprotected = builder.recordWithheld(autostart);
+          if (autostart && unprotected) {
+            setAutostart(connection, false);
+          }
           connection.define(builder.definition().xml());
+          if (autostart && !unprotected) {
+            setAutostart(connection, true);
+          }
           return builder.changes();
         });
+  }
+
+  private void setAutostart(LibvirtConnection connection, boolean on) throws LibvirtException {
+    try (LibvirtDomain domain = LibvirtLink.lookUp(connection, address)) {
+      domain.setAutostart(on);
+    }
   }
 
   @Override
@@ -233,6 +265,7 @@ final class DomainFactory implements VmFactory {
         "start",
         domain -> {
           if (domain.state() == VmState.OFF) {
+            new WithheldDecision(domain).requireProtections();
             domain.calls().start();
           }
         });
@@ -333,16 +366,22 @@ final class DomainFactory implements VmFactory {
   }
 
   /// The domain that the address names now.
-  private record Existing(String name, String uuid, boolean running, Definition definition) {}
+  ///
+  /// @param autostart it is enabled, or waits for a withheld protection
+  private record Existing(
+      String name, String uuid, boolean running, boolean autostart, Definition definition) {}
 
   private Optional<Existing> existing(LibvirtConnection connection) throws LibvirtException {
     try (LibvirtDomain domain = LibvirtLink.lookUp(connection, address)) {
+      Definition definition =
+          Definition.parse(domain.xml(LibvirtDomain.XML_INACTIVE | LibvirtDomain.XML_SECURE));
       return Optional.of(
           new Existing(
               domain.name(),
               domain.uuid(),
               domain.state() != LibvirtState.SHUTOFF || domain.hasManagedSave(),
-              Definition.parse(domain.xml(LibvirtDomain.XML_INACTIVE | LibvirtDomain.XML_SECURE))));
+              domain.autostart() || new WithheldRecord(definition.root()).defersAutostart(),
+              definition));
     } catch (LibvirtException e) {
       if (e.code() != LibvirtException.NO_DOMAIN) {
         throw e;
@@ -372,10 +411,14 @@ final class DomainFactory implements VmFactory {
     if (!vm.hasSecrets()) {
       DisplayPasswords.restore(
               builder.definition(),
-              vm.definition(),
+              builder.storedText(),
               existing.map(Existing::definition).orElse(null),
               new DomainAddress(address.uri(), name))
           .forEach(each -> builder.change(each.kind(), each.item(), each.detail()));
+    }
+    if (!vm.trusted()) {
+      new HostResources(Xml.parse(connection.capabilities()).getDocumentElement())
+          .withholdMissing(builder);
     }
     Optional<HostAdaptation> host = adapt(connection, builder, vm);
     StateFolders folders = StateFolders.of(address.uri(), connection);
@@ -419,7 +462,7 @@ final class DomainFactory implements VmFactory {
       return Optional.empty();
     }
     new HostNetworks(address.uri(), connection)
-        .rename(builder.definition(), networks)
+        .rename(builder.allInterfaces(), networks)
         .forEach(each -> builder.change(each.kind(), each.item(), each.detail()));
     Optional<HostAdaptation> host = HostAdaptation.of(connection, builder);
     if (host.isPresent()) {

@@ -11,6 +11,7 @@ import io.varve.image.words.ShellWord;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
+import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -32,27 +33,35 @@ record HostNetworks(String uri, LibvirtConnection connection) {
 
   private static Optional<VmNetwork> of(Element card) {
     return Stream.of(Kind.values())
-        .filter(kind -> word(kind).equals(card.getAttribute("type")))
+        .filter(kind -> type(kind).equals(card.getAttribute("type")))
         .flatMap(kind ->
             Xml.child(card, "source").stream()
-                .map(source -> new VmNetwork(kind, source.getAttribute(word(kind)))))
+                .map(source -> new VmNetwork(kind, source.getAttribute(attribute(kind)))))
         .filter(network -> !network.name().isEmpty())
         .findFirst();
   }
 
-  /// The type of an interface, and the attribute of its source.
-  private static String word(Kind kind) {
-    return kind == Kind.NETWORK ? "network" : "bridge";
+  private static String type(Kind kind) {
+    return kind == Kind.DEVICE ? "direct" : attribute(kind);
+  }
+
+  /// The attribute of an interface's source.
+  private static String attribute(Kind kind) {
+    return switch (kind) {
+      case NETWORK -> "network";
+      case BRIDGE -> "bridge";
+      case DEVICE -> "dev";
+    };
   }
 
   /// Connects interfaces to other networks or bridges.
   ///
   /// @param names the new names, by the old ones
   /// @return one change for each old name that the definition has
-  List<VmCloneChange> rename(Definition definition, Map<String, String> names)
+  List<VmCloneChange> rename(List<Element> cards, Map<String, String> names)
       throws LibvirtException {
     List<VmCloneChange> changes = new ArrayList<>();
-    for (Element card : interfaces(definition)) {
+    for (Element card : cards) {
       VmNetwork old = of(card).orElse(null);
       String name = old == null ? null : names.get(old.name());
       if (old != null && name != null) {
@@ -77,17 +86,26 @@ record HostNetworks(String uri, LibvirtConnection connection) {
 
   /// Port groups and virtual ports belong to the former network.
   static void connect(Element card, VmNetwork network) {
+    if (network.kind() == Kind.DEVICE) {
+      // It keeps its mode.
+      Xml.children(card, "source").forEach(source -> source.setAttribute("dev", network.name()));
+      return;
+    }
     Xml.remove(card, "source");
     Xml.remove(card, "virtualport");
-    card.setAttribute("type", word(network.kind()));
-    Xml.add(card, "source").setAttribute(word(network.kind()), network.name());
+    card.setAttribute("type", type(network.kind()));
+    Xml.add(card, "source").setAttribute(attribute(network.kind()), network.name());
   }
 
   /// A name that this host lacks keeps the former kind.
   private VmNetwork resolve(String name, Kind former) throws LibvirtException {
     boolean network = connection.networks().find(name).isPresent();
-    return new VmNetwork(
-        network == hasDevice(name) ? former : network ? Kind.NETWORK : Kind.BRIDGE, name);
+    boolean device = hasDevice(name);
+    if (former != Kind.DEVICE) {
+      return new VmNetwork(network == device ? former : network ? Kind.NETWORK : Kind.BRIDGE, name);
+    }
+    boolean bridge = device && Files.isDirectory(Path.of("/sys/class/net", name, "bridge"));
+    return new VmNetwork(bridge ? Kind.BRIDGE : network && !device ? Kind.NETWORK : former, name);
   }
 
   List<VmNetwork.Fault> faults(Definition definition) throws LibvirtException {
@@ -99,6 +117,16 @@ record HostNetworks(String uri, LibvirtConnection connection) {
   }
 
   Optional<VmNetwork.Fault> fault(VmNetwork network) throws LibvirtException {
+    if (network.kind() == Kind.DEVICE) {
+      return hasDevice(network.name())
+          ? Optional.empty()
+          : Optional.of(
+              new VmNetwork.Fault(
+                  network,
+                  AllowList.printable("this host has no network " + network.label()),
+                  "Create the device in the host's network settings.",
+                  false));
+    }
     if (network.kind() == Kind.BRIDGE) {
       return missingBridge(network, network.name(), "");
     }

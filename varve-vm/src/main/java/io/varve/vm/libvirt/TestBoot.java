@@ -3,6 +3,7 @@ package io.varve.vm.libvirt;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import io.varve.engine.model.VmCloneChange;
 import io.varve.engine.vm.BootTest;
 import io.varve.engine.vm.VmNetwork;
 import io.varve.ffi.libvirt.LibvirtConnection;
@@ -63,6 +64,9 @@ final class TestBoot {
       }
     }
     builder.removeDevices("graphics", "audio", "sound", "redirdev", "channel", "serial", "console");
+    // The VMs of this host may need them.
+    List.of("vcpu/@cpuset", "cputune", "numatune", "memoryBacking/hugepages")
+        .forEach(builder::remove);
     // Not a file: SELinux lets virtlogd write only to libvirt's own log directory.
     Xml.add(devices, "serial").setAttribute("type", "pty");
     // A host may not permit a channel that the VM never had, as with Debian's SELinux policy.
@@ -84,8 +88,7 @@ final class TestBoot {
     try {
       domain = daemon.answer(() -> connection.startTransient(builder.definition().xml()));
     } catch (LibvirtException e) {
-      return new BootTest.Result(
-          false, "libvirt cannot start it: " + oneLine(e), builder.changes());
+      return new BootTest.Result(false, "libvirt cannot start it: " + oneLine(e), changes(builder));
     }
     try (LibvirtConsole console = daemon.answer(() -> connection.console(domain))) {
       test.started().close();
@@ -95,12 +98,19 @@ final class TestBoot {
           new BootTest.Result(
               failure == null,
               failure == null ? success() : failure + lastLine(),
-              builder.changes());
+              changes(builder));
       awaitBatch(console);
       return result;
     } finally {
       stop(domain);
     }
+  }
+
+  /// Nobody decides on the withheld items of a temporary VM.
+  private static List<VmCloneChange> changes(DomainBuilder builder) {
+    return builder.changes().stream()
+        .map(each -> new VmCloneChange(each.kind(), each.item(), each.detail()))
+        .toList();
   }
 
   /// A guest blocks if nobody reads its console.

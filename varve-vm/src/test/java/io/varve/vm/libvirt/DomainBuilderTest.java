@@ -250,7 +250,9 @@ class DomainBuilderTest {
         .containsOnlyOnce("<listen ")
         .contains("address=\"127.0.0.1\"")
         .doesNotContain("5901");
-    assertThat(builder.changes()).extracting(VmCloneChange::item).contains("graphics: port=5901");
+    assertThat(builder.changes())
+        .singleElement()
+        .satisfies(change -> assertThat(change.item()).startsWith("graphics: port=5901"));
   }
 
   @Test

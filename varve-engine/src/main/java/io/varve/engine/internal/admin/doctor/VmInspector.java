@@ -25,6 +25,7 @@ import io.varve.engine.internal.store.tree.ResolvedDisk;
 import io.varve.engine.internal.store.tree.Resolver;
 import io.varve.engine.model.DoctorReport;
 import io.varve.engine.model.NodeRole;
+import io.varve.engine.model.VmCloneChange;
 import io.varve.engine.model.VmStatus;
 import io.varve.engine.model.VmView;
 import io.varve.engine.view.Inspection.VmFault;
@@ -52,6 +53,7 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.UUID;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /// Checks from the host view that each VM exists, and would start on its own disks.
@@ -115,6 +117,7 @@ final class VmInspector {
     for (VmNetwork network : seen.description().networks()) {
       network(vm, network);
     }
+    withheld(vm, seen.description().withheld());
     if (vm.isMirrored()) {
       // Its definition and its disks belong to another tool.
       formerDisks(vm, Set.of());
@@ -175,6 +178,27 @@ final class VmInspector {
           lost.cure(),
           "");
     }
+  }
+
+  private void withheld(RegisteredVm vm, List<VmCloneChange> changes) throws IOException {
+    if (changes.isEmpty() || connector.catalog().unavailable(vm.name()) != null) {
+      return;
+    }
+    List<VmCloneChange.Withheld> items =
+        changes.stream().map(VmCloneChange::withheld).filter(Objects::nonNull).toList();
+    add(
+        vm,
+        items.stream().allMatch(item -> item.effect() == VmCloneChange.Effect.MINOR)
+            ? Kind.MINOR_ITEMS_WITHHELD
+            : Kind.ITEMS_WITHHELD,
+        "its restore has withheld %s%s"
+            .formatted(
+                changes.stream().map(VmCloneChange::item).collect(Collectors.joining("; ")),
+                changes.stream().anyMatch(VmCloneChange::withholdsProtection)
+                    ? ", so it lacks a protection, and Varve does not start it"
+                    : ""),
+        "",
+        items.stream().anyMatch(VmCloneChange.Withheld::applicable) ? VmFault.APPLICABLE : "");
   }
 
   private void network(RegisteredVm vm, VmNetwork network) throws VmException {

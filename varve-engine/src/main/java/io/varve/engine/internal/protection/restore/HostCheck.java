@@ -44,6 +44,7 @@ record HostCheck(
     List<VmCloneChange> changes = factory.preview(vm);
     machine.requireFilesUsed(spec, changes);
     requireKnownNetworks(changes);
+    requireProtections(changes);
     networks(factory.networkFaults(vm), true);
     requireSpace();
     return changes;
@@ -73,6 +74,27 @@ record HostCheck(
     }
   }
 
+  private boolean starts() {
+    return spec.mode() == Restores.Mode.START || spec.mode() == Restores.Mode.LIVE;
+  }
+
+  private void requireProtections(List<VmCloneChange> changes) {
+    List<VmCloneChange> missing =
+        changes.stream().filter(VmCloneChange::withholdsProtection).toList();
+    if (starts() && !missing.isEmpty()) {
+      throw new RefusedException(
+          ProblemCode.VM_REFUSED,
+          "VM '%s' would start without a protection: %s"
+              .formatted(
+                  spec.name(),
+                  missing.stream().map(VmCloneChange::item).collect(Collectors.joining("; "))),
+          "Omit %s, and decide after the restore.%s"
+              .formatted(
+                  spec.mode() == Restores.Mode.LIVE ? "--live" : "--start",
+                  spec.trusted() ? "" : " If you trust the source, add --trust-definition."));
+    }
+  }
+
   /// After a typing error, a copy could start on the network of its original.
   private void requireKnownNetworks(List<VmCloneChange> changes) {
     for (String name : spec.sharedNetworks() ? Set.<String>of() : spec.networks().keySet()) {
@@ -94,8 +116,7 @@ record HostCheck(
         all.stream()
             .filter(each -> planned == null || !planned.hasNetwork(each.network().name()))
             .toList();
-    boolean starts = spec.mode() == Restores.Mode.START || spec.mode() == Restores.Mode.LIVE;
-    if (starts && !resumed && !faults.isEmpty()) {
+    if (starts() && !resumed && !faults.isEmpty()) {
       throw new RefusedException(
           ProblemCode.VM_REFUSED,
           "VM '%s' would not start: %s"

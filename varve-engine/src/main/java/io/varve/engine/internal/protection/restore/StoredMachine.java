@@ -15,7 +15,6 @@ import io.varve.engine.replica.ReplicaDisk;
 import io.varve.engine.replica.ReplicaInventory;
 import io.varve.engine.replica.ReplicaReader;
 import io.varve.engine.replica.ReplicaState;
-import io.varve.engine.vm.FirmwareStore;
 import io.varve.engine.vm.NewVm;
 import io.varve.engine.vm.VmFile;
 import io.varve.image.storage.FileStorage;
@@ -100,12 +99,8 @@ record StoredMachine(
         .toList();
   }
 
-  /// An encrypted TPM state is unreadable without its secret.
   static boolean loses(VmCloneChange change, String file) {
-    return change.kind() == VmCloneChange.Kind.DROPPED
-        && (change.item().equals(file)
-            || (FirmwareStore.Kind.TPM.includes(file)
-                && change.item().startsWith("tpm: backend: encryption")));
+    return change.kind() == VmCloneChange.Kind.DROPPED && change.item().equals(file);
   }
 
   /// Refuses to define a VM without the saved UEFI variables or TPM state.
@@ -147,6 +142,7 @@ record StoredMachine(
             local == null ? identity : local,
             spec.exclude(),
             lost == null ? null : lost.files())
+        .addingWithheld(spec.trusted())
         .withNewGeneration()
         .adapted(spec.networks());
   }

@@ -161,6 +161,14 @@ public final class ColdRevert extends StepListOperation<ColdRevert.Reverting> {
     VmFactory factory = VmConnector.factory(machine.guestAddress());
     NewVm restored = spec.definition() ? newVm(state, coverage, spec.trusted(), List.of()) : null;
     List<VmCloneChange> changes = restored == null ? List.of() : factory.preview(restored);
+    if ((spec.resume() || plan.steps().contains(Step.START))
+        && changes.stream().anyMatch(VmCloneChange::withholdsProtection)) {
+      throw new RefusedException(
+          ProblemCode.VM_REFUSED,
+          "the definition of %s@%s would lack a protection, so the VM could not be started again"
+              .formatted(machine.name(), snapshot),
+          "Shut it down and revert without --resume, or add --trust-definition.");
+    }
     if (spec.resume()) {
       List<GivenDisk> served =
           served(machine).stream()
@@ -340,6 +348,7 @@ public final class ColdRevert extends StepListOperation<ColdRevert.Reverting> {
     boolean local = isLocal(context, state, coverage.disks());
     return new NewVm(
             Objects.requireNonNull(state.definition()), layers, files, local || trusted, true)
+        .addingWithheld(trusted)
         .withNewGeneration();
   }
 

@@ -319,6 +319,7 @@ record DefinitionRepair(
         VmConnector.factory(vm.guestAddress())
             .define(
                 new NewVm(definition, layers, files, trusted, false, definition, detached, former)
+                    .addingWithheld(trust)
                     .withNewGeneration()));
     recordFiles(vm);
     if (vm.isServed()) {

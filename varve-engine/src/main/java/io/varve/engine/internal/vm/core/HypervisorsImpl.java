@@ -18,6 +18,7 @@ import io.varve.engine.internal.store.pool.Context;
 import io.varve.engine.internal.store.pool.PoolDirectory;
 import io.varve.engine.internal.store.pool.Problems;
 import io.varve.engine.internal.store.pool.Waits;
+import io.varve.engine.model.VmCloneChange;
 import io.varve.engine.view.Hypervisors;
 import io.varve.engine.vm.VmDescription.Survey;
 import io.varve.engine.vm.VmDisk;
@@ -205,6 +206,11 @@ public record HypervisorsImpl(Context context, VmConnector connector, VmDisks di
       connector.view().invalidate(vm);
       return true;
     });
+  }
+
+  @Override
+  public List<VmCloneChange> previewWithheld(String address) {
+    return Problems.guard(() -> VmConnector.factory(address).previewWithheld());
   }
 
   @Override

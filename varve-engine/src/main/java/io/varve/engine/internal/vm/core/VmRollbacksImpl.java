@@ -22,6 +22,7 @@ import io.varve.engine.model.VmCloneChange;
 import io.varve.engine.model.VmRevertSpec;
 import io.varve.engine.model.VmStatus;
 import io.varve.engine.model.VmView;
+import io.varve.engine.vm.VmFactory;
 import io.varve.engine.vm.VmGoneException;
 import io.varve.engine.vm.VmRollbacks;
 import java.io.IOException;
@@ -55,15 +56,54 @@ public record VmRollbacksImpl(
   }
 
   @Override
+  public List<VmCloneChange> withheld(String vm) {
+    return Problems.guard(() -> {
+      connector.catalog().requireListed(vm);
+      RegisteredVm entry = connector.catalog().require(vm);
+      try {
+        return entry.hasDefinition()
+            ? connector.view().read(entry).description().withheld()
+            : List.of();
+      } catch (VmGoneException _) {
+        return List.of();
+      }
+    });
+  }
+
+  @Override
+  public List<VmCloneChange> decideWithheld(String vm, boolean trust) {
+    return Problems.guard(() -> {
+      connector.catalog().requireListed(vm);
+      connector.catalog().requireComplete(vm);
+      RegisteredVm entry = connector.catalog().require(vm);
+      if (!entry.hasDefinition()) {
+        return List.of();
+      }
+      VmFactory factory = VmConnector.factory(entry.guestAddress());
+      // A snapshot must not point the definition at a new layer while it is rewritten.
+      List<DiskAddress> own = entry.isMirrored() ? List.of() : recordedDisks(vm);
+      List<VmCloneChange> changes =
+          own.isEmpty()
+              ? factory.decideWithheld(trust)
+              : operations.onDisks(own, _ -> factory.decideWithheld(trust));
+      connector.view().invalidate(vm);
+      return changes;
+    });
+  }
+
+  private List<DiskAddress> recordedDisks(String vm) throws IOException {
+    disks.settle(vm);
+    return disks.recordedDisks(connector.catalog().require(vm)).stream()
+        .map(disk -> DiskAddress.parseDisk(disk.address()))
+        .toList();
+  }
+
+  @Override
   public List<VmCloneChange> define(String vm, boolean trusted) {
     return Problems.guard(() -> {
       connector.catalog().requireListed(vm);
       connector.catalog().requireComplete(vm);
-      disks.settle(vm);
-      List<DiskAddress> own =
-          disks.recordedDisks(connector.catalog().require(vm)).stream()
-              .map(disk -> DiskAddress.parseDisk(disk.address()))
-              .toList();
+      List<DiskAddress> own = recordedDisks(vm);
       if (own.isEmpty()) {
         throw VmDisks.noneInPools(vm, List.of());
       }
