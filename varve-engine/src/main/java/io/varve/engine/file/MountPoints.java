@@ -5,10 +5,12 @@ import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
 import io.varve.ffi.Errno;
 import io.varve.ffi.Fd;
+import io.varve.ffi.FileStat;
 import io.varve.ffi.OpenFlag;
 import io.varve.ffi.SystemCallException;
 import io.varve.image.words.ShellWord;
 import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.InvalidPathException;
@@ -24,6 +26,7 @@ public final class MountPoints {
   private static final Path CONFIGURED = Path.of("/etc/fstab");
   private static final Path MOUNTED = Path.of("/proc/self/mounts");
   private static final Pattern ESCAPE = Pattern.compile("\\\\([0-7]{3})");
+  private static final int MAX_DEPTH = 8;
 
   private MountPoints() {}
 
@@ -66,6 +69,53 @@ public final class MountPoints {
                 .formatted(folder, point, fstab),
             "Connect the drive, and run: mount " + ShellWord.of(point));
       }
+    }
+  }
+
+  /// The mount point of the file system that has an existing file; empty for the root's. The bind
+  /// mounts of a service's sandbox do not count.
+  public static Optional<Path> of(Path file) throws IOException {
+    List<Path> mounted = read(MOUNTED);
+    for (Path at = file.toRealPath(); at.getParent() != null; at = at.resolveSibling("")) {
+      if (mounted.contains(at)
+          && FileStat.of(at).device() != FileStat.of(at.resolveSibling("")).device()) {
+        return Optional.of(at);
+      }
+    }
+    return Optional.empty();
+  }
+
+  /// Refuses to create a file where a drive was mounted, and no file system is now. A directory
+  /// that contains files and is not in `/etc/fstab` has become part of its parent's file system.
+  ///
+  /// @param file without symbolic links
+  /// @param former see [#of]
+  public static void requireMountedAsBefore(Path file, Path former) throws IOException {
+    Path point = resolved(former);
+    if (!file.startsWith(point)) {
+      return;
+    }
+    // The listing triggers an automount, so it precedes the lookup.
+    boolean empty = isEmpty(point);
+    boolean configured = Files.isReadable(CONFIGURED) && read(CONFIGURED).contains(former);
+    if (read(MOUNTED).stream().noneMatch(it -> it.startsWith(point) && file.startsWith(it))
+        && (configured || empty || hasNoFiles(point))) {
+      throw new RefusedException(
+          ProblemCode.NOT_ALLOWED_HERE,
+          "%s was on a drive at %s, which is not mounted".formatted(file, former),
+          configured
+              ? "Connect the drive, and run: mount " + ShellWord.of(former)
+              : "Mount a drive there. To use the file system that has that directory instead: mkdir -p %s && touch %s"
+                  .formatted(ShellWord.of(former), ShellWord.of(former.resolve(".keep"))));
+    }
+  }
+
+  /// libvirt may have created the directories of its storage pools under an empty mount point.
+  private static boolean hasNoFiles(Path folder) throws IOException {
+    try (Stream<Path> files = Files.find(folder, MAX_DEPTH, (_, it) -> !it.isDirectory())) {
+      return files.findAny().isEmpty();
+    } catch (UncheckedIOException e) {
+      throw e.getCause();
     }
   }
 

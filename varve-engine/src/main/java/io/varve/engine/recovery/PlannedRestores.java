@@ -1,9 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.recovery;
 
+import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.Collection;
 import java.util.HashMap;
 import java.util.HashSet;
+import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.UUID;
@@ -16,8 +19,43 @@ public final class PlannedRestores {
   private final Set<String> networks = new HashSet<>();
   private final Set<UUID> origins = new HashSet<>();
   private final Map<String, Set<UUID>> relatives = new HashMap<>();
+  private final Map<Long, Long> imageBytes = new HashMap<>();
+  private final List<Claim> claims = new ArrayList<>();
   private long bytes;
   private long usableBytes;
+
+  /// An original image that a VM's restore writes.
+  ///
+  /// @param file without symbolic links
+  /// @param writable the VM writes to it, so it cannot share it
+  public record Claim(String vm, Path file, boolean writable) {}
+
+  public void addClaim(Claim claim) {
+    claims.add(claim);
+  }
+
+  /// The claims of other VMs on the images of this one.
+  public List<Claim> conflicts(String vm) {
+    List<Claim> own = claims.stream().filter(each -> each.vm.equals(vm)).toList();
+    return claims.stream()
+        .filter(other -> !other.vm.equals(vm))
+        .filter(other ->
+            own.stream()
+                .anyMatch(
+                    each -> each.file.equals(other.file) && (each.writable || other.writable)))
+        .distinct()
+        .toList();
+  }
+
+  /// @param device the number of their file system
+  public void addImages(long device, long dataBytes) {
+    imageBytes.merge(device, dataBytes, Long::sum);
+  }
+
+  /// The space that original images would take on a file system.
+  public long imageBytes(long device) {
+    return imageBytes.getOrDefault(device, 0L);
+  }
 
   public void addNetwork(String name) {
     networks.add(name);

@@ -23,6 +23,10 @@ public interface VmBackup {
   /// About how many blocks [Image#estimateData] reads.
   int SAMPLES = 256;
 
+  /// The device of the empty mirror that stands in for the disks of a domain that has none. libvirt
+  /// accepts no such name.
+  String NO_DISK = "nodisk";
+
   /// How a VM uses a drive.
   enum Kind {
     DISK,

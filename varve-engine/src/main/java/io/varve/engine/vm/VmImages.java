@@ -25,6 +25,7 @@ public interface VmImages {
   /// @param obstacle why it must not be written, as a predicate; null if it may be
   /// @param owner null unless [VmBackup#withImages] has recorded it
   /// @param source for [NewVm#sources]
+  /// @param mountPoint of the drive that had it, if that is recorded and was not the root
   record Image(
       String device,
       @Nullable Path file,
@@ -35,7 +36,8 @@ public interface VmImages {
       boolean complete,
       @Nullable String obstacle,
       @Nullable Owner owner,
-      String source) {}
+      String source,
+      @Nullable Path mountPoint) {}
 
   /// Why a VM is off on this host, which shows whether it may be running on another.
   enum Stop {

@@ -15,6 +15,7 @@ import io.varve.engine.model.ScheduleSubject;
 import io.varve.engine.recovery.Verifications;
 import io.varve.engine.view.Mirrors;
 import io.varve.engine.view.VmDirectory;
+import io.varve.ops.Addresses;
 import io.varve.ops.Enums;
 import io.varve.ops.OperationContext;
 import io.varve.ops.copy.LongerRetention;
@@ -268,7 +269,7 @@ public record PolicyResolver(OperationContext context) {
     if (!domain.persistent()) {
       return "transient";
     }
-    if (!domain.hasDisks()) {
+    if (!domain.hasDisks() && !isDiskless(domain)) {
       return "has no writable disk";
     }
     if (domain.drill()) {
@@ -282,6 +283,18 @@ public record PolicyResolver(OperationContext context) {
     return owned == domain.inPools()
         ? null
         : "its disks need a decision; see varve vm protect --help";
+  }
+
+  /// True if a domain has no disks, and its VM has not lost any.
+  public boolean isDiskless(Mirrors.Domain domain) {
+    VmDirectory.Listing vm =
+        Optional.ofNullable(domain.vm()).flatMap(directory()::find).orElse(null);
+    return !domain.hasDisks()
+        && !domain.inPools()
+        && (vm == null
+            || (vm.disks().isEmpty() && vm.lost().isEmpty())
+            || vm.disks().stream()
+                .anyMatch(disk -> mirrors().contents(Addresses.pool(disk)).media().contains(disk)));
   }
 
   public VmPolicy show(String name) throws IOException {

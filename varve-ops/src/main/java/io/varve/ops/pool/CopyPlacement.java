@@ -65,7 +65,8 @@ public final class CopyPlacement {
             .ifPresent(source -> sources.put(disk, source));
       }
     }
-    return of(own, sources, to);
+    // A domain without disks has only media.
+    return of(own.isEmpty() ? disks : own, sources, to);
   }
 
   /// @param sources where the VM has the disks that are mirrors

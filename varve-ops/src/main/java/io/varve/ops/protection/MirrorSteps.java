@@ -224,7 +224,9 @@ record MirrorSteps(
 
   void add(ProtectionPlan plan) {
     String text =
-        "leave in place; mirror "
+        (preview.disks().getFirst().device().equals(VmBackup.NO_DISK)
+                ? "none, so only its definition and firmware state are saved; mirror "
+                : "leave in place; mirror ")
             + preview.disks().stream()
                 .map(disk -> disk.device() + " as " + disk.mirror())
                 .collect(Collectors.joining(", "))

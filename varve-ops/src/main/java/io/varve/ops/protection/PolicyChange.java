@@ -6,10 +6,12 @@ import io.varve.api.protection.ProtectVm;
 import io.varve.api.protection.ProtectionPart;
 import io.varve.api.protection.ProtectionReport;
 import io.varve.api.protection.SettingOrigin;
+import io.varve.engine.RefusedException;
 import io.varve.engine.view.Mirrors;
 import io.varve.engine.view.VmDirectory;
 import io.varve.image.words.ShellWord;
 import io.varve.ops.OperationContext;
+import io.varve.ops.machine.LibvirtDomains;
 import io.varve.ops.policy.Membership;
 import io.varve.ops.policy.Policy;
 import io.varve.ops.policy.PolicyResolver;
@@ -17,9 +19,11 @@ import io.varve.ops.policy.PolicyResolver.Resolved;
 import io.varve.ops.policy.RequestSettings;
 import io.varve.ops.policy.Setting;
 import io.varve.ops.schedule.MirrorSettings;
+import io.varve.ops.vm.VmAddresses;
 import java.io.IOException;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Optional;
 import java.util.Set;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -109,6 +113,40 @@ final class PolicyChange {
     return change;
   }
 
+  /// The same change with `leaveDisks`.
+  PolicyChange inPlace() {
+    PolicyChange change =
+        new PolicyChange(
+            context, request.toBuilder().leaveDisks(true).build(), now, given, isRestore);
+    change.namesRetention = namesRetention;
+    return change;
+  }
+
+  /// True if the request names a domain without disks.
+  boolean isDiskless() {
+    String vm = now.vm();
+    VmDirectory.Guest guest =
+        vm == null ? null : context.internals().vmDirectory().guest(vm).orElse(null);
+    try {
+      return (vm == null || guest != null)
+          && Optional.ofNullable(now.domain())
+              .or(() ->
+                  context
+                      .internals()
+                      .mirrors()
+                      .domain(
+                          guest != null
+                              ? guest.address()
+                              : VmAddresses.LIBVIRT
+                                  + new LibvirtDomains(context).qualify(request.vm())))
+              .filter(new PolicyResolver(context)::isDiskless)
+              .isPresent();
+    } catch (RefusedException _) {
+      // The plan reports a hypervisor that cannot be reached.
+      return false;
+    }
+  }
+
   private static Set<Setting<?>> unset(ProtectVm request, Policy given, boolean hasRule) {
     List<Setting<?>> removable = Setting.all().stream().filter(it -> it != Setting.DISKS).toList();
     Set<Setting<?>> unset = RequestSettings.unset(request.unset(), removable, ALL, given);
@@ -169,6 +207,10 @@ final class PolicyChange {
       } else if (unset.contains(setting) || inherits(setting)) {
         policy = policy.from(inherited, setting);
       }
+    }
+    // The boot tests of the rule would fail for a domain that has nothing to boot from.
+    if (inherits(Setting.TEST_BOOT) && !policy.isDefault(Setting.TEST_BOOT) && isDiskless()) {
+      policy = policy.from(Policy.DEFAULT, Setting.TEST_BOOT);
     }
     // Repeating a retention keeps the interval that `schedule set` has given it.
     if (given.isSet(Setting.KEEP)

@@ -103,6 +103,11 @@ final class ProtectionPlanner {
 
   private ProtectionPlan steps() throws IOException {
     VmView known = registered(request.vm());
+    if ((known == null || VmResults.disksInPools(known).isEmpty())
+        && !change.asksForMirrors()
+        && change.isDiskless()) {
+      change = change.inPlace();
+    }
     MirrorSteps mirrors = MirrorSteps.of(change, known);
     if (mirrors != null) {
       return plan(mirrors);

@@ -26,7 +26,7 @@ record SimulatedImages(SimulatedLibvirt.Daemon daemon, String name) implements V
 
   private static Image image(String device, String file) {
     return new Image(
-        device, Path.of(file), "qcow2", false, true, List.of(), true, null, null, file);
+        device, Path.of(file), "qcow2", false, true, List.of(), true, null, null, file, null);
   }
 
   @Override

@@ -211,7 +211,7 @@ class LeaveDisksIT {
             "vm web: protected",
             "vm pooled: protected",
             "gone: transient",
-            "netboot: has no writable disk",
+            "vm netboot: protected",
             "drill: a drill",
             "own: has its own",
             "test-1: excepted");

@@ -46,7 +46,7 @@ record DomainImages(DomainAddress address, DomainFactory factory) implements VmI
             Path file = disk.file().orElse(volume && comment != null ? comment.file() : null);
             DefinedDisk source =
                 file == null || (trusted && disk.file().isPresent()) ? disk : plain(disk, file);
-            images.add(image(disk, file, comment == null ? null : comment.owner(), source));
+            images.add(image(disk, file, comment, source));
           }
           return images;
         });
@@ -74,7 +74,10 @@ record DomainImages(DomainAddress address, DomainFactory factory) implements VmI
   }
 
   private static Image image(
-      DefinedDisk disk, @Nullable Path file, @Nullable Owner owner, DefinedDisk source) {
+      DefinedDisk disk,
+      @Nullable Path file,
+      ImageComments.@Nullable Entry comment,
+      DefinedDisk source) {
     Element lowest = disk.element();
     while (Xml.child(lowest, "backingStore").isPresent()) {
       lowest = Xml.child(lowest, "backingStore").orElseThrow();
@@ -88,8 +91,9 @@ record DomainImages(DomainAddress address, DomainFactory factory) implements VmI
         disk.chain().stream().skip(1).toList(),
         Xml.child(lowest, "source").isEmpty(),
         obstacle(disk, file),
-        owner,
-        Xml.text(source.element()));
+        comment == null ? null : comment.owner(),
+        Xml.text(source.element()),
+        comment == null ? null : comment.mountPoint());
   }
 
   private static @Nullable String obstacle(DefinedDisk disk, @Nullable Path file) {

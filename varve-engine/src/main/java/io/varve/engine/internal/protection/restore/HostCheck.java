@@ -6,6 +6,7 @@ import io.varve.engine.RefusedException;
 import io.varve.engine.internal.access.machine.VmConnector;
 import io.varve.engine.internal.store.lifecycle.StoredValues;
 import io.varve.engine.internal.store.pool.Context;
+import io.varve.engine.internal.vm.mirror.OriginalSpace;
 import io.varve.engine.model.VmCloneChange;
 import io.varve.engine.recovery.PlannedRestores;
 import io.varve.engine.recovery.Restores;
@@ -34,6 +35,7 @@ record HostCheck(
     ReplicaReader reader,
     ReplicaInventory inventory,
     List<Restores.Disk> disks,
+    Map<Long, OriginalSpace> images,
     boolean resumed) {
   /// For a restore that defines the domain.
   ///
@@ -70,7 +72,7 @@ record HostCheck(
 
   private void requireSpace() throws IOException {
     if (!resumed) {
-      new SpaceCheck(context, reader, inventory, spec).require(disks);
+      new SpaceCheck(context, reader, inventory, spec).require(disks, images);
     }
   }
 

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.protection.restore;
 
+import io.varve.engine.AlreadyExistsException;
 import io.varve.engine.BusyException;
 import io.varve.engine.DiskAddress;
 import io.varve.engine.NotFoundException;
@@ -24,14 +25,18 @@ import io.varve.engine.internal.store.tree.Resolver;
 import io.varve.engine.internal.vm.mirror.MirrorRelease;
 import io.varve.engine.internal.vm.mirror.OriginalLayout;
 import io.varve.engine.internal.vm.mirror.OriginalLayout.Entry;
+import io.varve.engine.internal.vm.mirror.OriginalSpace;
 import io.varve.engine.internal.vm.mirror.OriginalWriter;
+import io.varve.engine.internal.vm.mirror.Placeholder;
 import io.varve.engine.model.Consistency;
+import io.varve.engine.recovery.PlannedRestores;
 import io.varve.engine.recovery.Restores;
 import io.varve.engine.recovery.Restores.Image.Action;
 import io.varve.engine.replica.ReplicaReader;
 import io.varve.engine.replica.SnapshotContent;
 import io.varve.engine.view.Mirrors;
 import io.varve.engine.vm.NewVm;
+import io.varve.engine.vm.VmBackup;
 import io.varve.engine.vm.VmImages.Guard;
 import io.varve.engine.vm.VmImages.Image;
 import io.varve.image.words.ShellWord;
@@ -92,7 +97,19 @@ final class OriginalImages implements RestoreTarget {
             context, vm.describe(), point.disks().stream().map(this::describe).toList());
     // The allow-list would strip a working definition of its host devices.
     this.definesDomain =
-        !layout.entries().stream().allMatch(Entry::attached) || (vm.isEdited() && vm.isTrusted());
+        !vm.exists()
+            || !layout.entries().stream().allMatch(Entry::attached)
+            || (vm.isEdited() && vm.isTrusted());
+  }
+
+  /// For a request that has not asked to replace anything.
+  void requireNewVm() {
+    if (attempt.earlier() == null && (vm.isRegistered() || vm.exists())) {
+      throw new AlreadyExistsException(
+          ProblemCode.VM_EXISTS,
+          "VM '%s' already exists".formatted(spec.name()),
+          "To restore its definition and firmware state over it, add --to-original.");
+    }
   }
 
   private OriginalLayout.Disk describe(Restores.Disk disk) {
@@ -112,6 +129,11 @@ final class OriginalImages implements RestoreTarget {
                 .sum();
           }
         });
+  }
+
+  @Override
+  public Restores.Spec spec(Restores.Spec requested) {
+    return spec;
   }
 
   @Override
@@ -162,6 +184,7 @@ final class OriginalImages implements RestoreTarget {
   public NewVm definition(NewVm stored) {
     Map<String, String> sources = new HashMap<>();
     layout.entries().forEach(each -> sources.put(each.disk().device(), each.image().source()));
+    sources.remove(VmBackup.NO_DISK);
     List<String> excluded = new ArrayList<>(vm.exists() ? List.of() : stored.excluded());
     for (Image drive : vm.exists() ? vm.describe().stored() : List.<Image>of()) {
       if (!sources.containsKey(drive.device())) {
@@ -194,13 +217,26 @@ final class OriginalImages implements RestoreTarget {
       images.add(
           new Restores.Image(entry.disk().device(), entry.path(), entry.image().format(), action));
     }
+    images.removeIf(each -> Placeholder.is(each.device()));
     return images;
+  }
+
+  @Override
+  public Map<Long, OriginalSpace> imageSpace() {
+    return layout.space();
   }
 
   @Override
   public void check(Steps steps) throws IOException {
     if (steps.row().historyOnly()) {
       return;
+    }
+    PlannedRestores planned = spec.planned();
+    for (Entry each : layout.entries()) {
+      if (planned != null) {
+        planned.addClaim(
+            new PlannedRestores.Claim(spec.name(), each.file(), each.image().writable()));
+      }
     }
     if (attempt.earlier() == null) {
       attempt.overlays().requireAbsent();

@@ -7,6 +7,7 @@ import io.varve.engine.NotFoundException;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
 import io.varve.engine.internal.access.machine.CloneDiskNames;
+import io.varve.engine.internal.vm.mirror.Placeholder;
 import io.varve.engine.recovery.Restores;
 import io.varve.engine.replica.ReplicaDisk;
 import io.varve.engine.replica.ReplicaInventory;
@@ -86,6 +87,11 @@ record RestorePoint(
     return states.isEmpty()
         ? of(inventory, spec, vm, null, members(disks, spec, first, found), true)
         : of(inventory, spec, vm, states.getFirst(), states.getFirst().disks(), true);
+  }
+
+  /// True for the state of a domain without disks.
+  boolean isDiskless() {
+    return state != null && disks.stream().anyMatch(disk -> Placeholder.is(disk.device()));
   }
 
   RestorePoint withDisks(List<Restores.Disk> changed) {

@@ -11,6 +11,7 @@ import io.varve.engine.internal.store.pool.Context;
 import io.varve.engine.internal.store.pool.FreeSpaceGuard;
 import io.varve.engine.internal.store.pool.PoolDirectory;
 import io.varve.engine.internal.store.tree.Resolver;
+import io.varve.engine.internal.vm.mirror.OriginalSpace;
 import io.varve.engine.model.SnapshotKind;
 import io.varve.engine.recovery.PlannedRestores;
 import io.varve.engine.recovery.Restores;
@@ -20,6 +21,7 @@ import io.varve.engine.replica.ReplicaInventory;
 import io.varve.engine.replica.ReplicaReader;
 import io.varve.engine.replica.ReplicaSnapshot;
 import io.varve.engine.replica.SnapshotChanges;
+import io.varve.ffi.FileStat;
 import io.varve.image.ImageException;
 import java.io.IOException;
 import java.nio.file.NoSuchFileException;
@@ -29,6 +31,7 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Optional;
 import java.util.Set;
 import java.util.UUID;
 import java.util.stream.Collectors;
@@ -57,7 +60,18 @@ final class SpaceCheck {
     this.spec = spec;
   }
 
-  void require(List<Restores.Disk> disks) throws IOException {
+  /// @param images the space for original images, which may share a file system with a pool
+  void require(List<Restores.Disk> disks, Map<Long, OriginalSpace> images) throws IOException {
+    PlannedRestores planned = Objects.requireNonNullElseGet(spec.planned(), PlannedRestores::new);
+    long poolDevice = FileStat.of(new Resolver(context).pool(spec.pool()).folder()).device();
+    for (Map.Entry<Long, OriginalSpace> each : images.entrySet()) {
+      long others =
+          planned.imageBytes(each.getKey()) + (each.getKey() == poolDevice ? planned.bytes() : 0);
+      Optional<StoreException> shortage = each.getValue().shortage(context, spec.name(), others);
+      if (shortage.isPresent()) {
+        throw shortage.get();
+      }
+    }
     Map<String, List<Restores.Disk>> byPool =
         disks.stream()
             .collect(
@@ -65,27 +79,32 @@ final class SpaceCheck {
     for (Map.Entry<String, List<Restores.Disk>> each : byPool.entrySet()) {
       PoolDirectory poolDir = new Resolver(context).pool(each.getKey());
       FreeSpaceGuard space = FreeSpaceGuard.in(context, poolDir.folder());
+      long device = images.isEmpty() ? poolDevice : FileStat.of(poolDir.folder()).device();
+      OriginalSpace beside = images.get(device);
+      long imageBytes = planned.imageBytes(device) + (beside == null ? 0 : beside.bytes());
       // The virtual sizes cost no request to the source, and bound the data.
       if (spec.planned() != null
           || each.getValue().stream()
                   .flatMap(disk -> replica(disk).snapshots().stream())
                   .mapToDouble(ReplicaSnapshot::size)
                   .sum()
-              > space.usable()) {
+              > space.usable() - imageBytes) {
         List<Transfer> transfers = new ArrayList<>();
         for (Restores.Disk disk : each.getValue()) {
           transfers.addAll(transfers(disk, poolDir));
         }
-        require(space, transfers);
+        require(space, transfers, planned, imageBytes);
       }
     }
+    images.forEach((device, each) -> planned.addImages(device, each.bytes()));
   }
 
-  private void require(FreeSpaceGuard space, List<Transfer> transfers) {
-    PlannedRestores planned = Objects.requireNonNullElseGet(spec.planned(), PlannedRestores::new);
+  private void require(
+      FreeSpaceGuard space, List<Transfer> transfers, PlannedRestores planned, long imageBytes) {
     double own = transfers.stream().mapToDouble(this::dataBytes).sum();
-    long needed = (long) (own + planned.bytes());
-    if (needed > space.usable()) {
+    long needed = (long) (own + planned.bytes() + imageBytes);
+    // Images alone may use the reserve of the pool.
+    if (needed > space.usable() && needed > imageBytes) {
       throw new StoreException(
           ProblemCode.NO_SPACE,
           space.lack(
@@ -97,7 +116,7 @@ final class SpaceCheck {
                   ? " Or choose another --pool, or leave out a disk with --exclude."
                   : ""));
     }
-    planned.setUsableBytes(space.usable());
+    planned.setUsableBytes(space.usable() - imageBytes);
     planned.addSnapshots(
         transfers.stream().map(each -> each.snapshot.origin()).toList(), (long) own);
   }

@@ -16,6 +16,7 @@ import io.varve.engine.replica.ReplicaInventory;
 import io.varve.engine.replica.ReplicaReader;
 import io.varve.engine.replica.ReplicaState;
 import io.varve.engine.vm.NewVm;
+import io.varve.engine.vm.VmBackup;
 import io.varve.engine.vm.VmFile;
 import io.varve.image.storage.FileStorage;
 import io.varve.image.storage.LockMode;
@@ -132,6 +133,7 @@ record StoredMachine(
             "Restore its disks with --disks-only, and create the VM yourself.");
       }
     }
+    disks.remove(VmBackup.NO_DISK);
     String local = localDefinition();
     return new NewVm(
             effectiveDefinition(),

@@ -15,6 +15,7 @@ import io.varve.engine.internal.store.journal.Args;
 import io.varve.engine.internal.store.pool.Context;
 import io.varve.engine.internal.store.pool.Problems;
 import io.varve.engine.internal.store.tree.Resolver;
+import io.varve.engine.internal.vm.mirror.Placeholder;
 import io.varve.engine.model.Cadence;
 import io.varve.engine.model.FailureCause;
 import io.varve.engine.model.Schedule;
@@ -154,6 +155,9 @@ public final class VerificationsImpl implements Verifications {
   }
 
   private Outcome verify(Spec spec, @Nullable Pattern pattern, Target target) throws IOException {
+    if (target.snapshot.disks().stream().anyMatch(disk -> Placeholder.is(disk.device()))) {
+      throw Placeholder.refusal(spec.vm(), "booted in a test");
+    }
     long start = context.now();
     BootTest.Result booted =
         new TemporaryClone(context, target.snapshot, spec).boot(target.libvirt, pattern, null);

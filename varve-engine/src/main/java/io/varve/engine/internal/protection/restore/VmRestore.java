@@ -97,7 +97,7 @@ final class VmRestore implements OverlaySwitch.Host {
   /// Reads the replica's inventory and the VM's small files.
   VmRestore(
       RestoreDependencies dependencies,
-      Restores.Spec spec,
+      Restores.Spec requested,
       Restores.Transport transport,
       Fence fence,
       ReplicaReader reader)
@@ -105,28 +105,21 @@ final class VmRestore implements OverlaySwitch.Host {
     this.services = dependencies.services();
     this.data = dependencies.data();
     this.context = dependencies.context();
-    this.spec = spec;
     this.transport = transport;
     this.fence = fence;
     this.poolDir = fence.poolDir();
-    this.overlays = new RestoreOverlays(poolDir, spec.name());
+    this.overlays = new RestoreOverlays(poolDir, requested.name());
     this.reader = reader;
     this.inventory = reader.list();
     this.losses = new RestoreLosses(context.config().progress());
     Optional<RestoreRow> earlier =
-        context.read(tx -> RestoreRow.ROWS.in(tx, poolDir.row().id()).get(spec.name()));
+        context.read(tx -> RestoreRow.ROWS.in(tx, poolDir.row().id()).get(requested.name()));
     this.recorded = earlier.isPresent();
-    earlier.ifPresent(begun -> begun.requireContinuedBy(spec.target()));
-    RestoreTarget.Attempt attempt =
-        new RestoreTarget.Attempt(
-            dependencies, spec, overlays, reader, inventory, earlier.orElse(null));
     this.target =
-        switch (spec.target()) {
-          case NEW_DISKS -> NewDisks.of(attempt);
-          case EXISTING_DISKS -> ExistingDisks.replacing(attempt);
-          case FAILBACK -> ExistingDisks.failingBack(attempt);
-          case ORIGINAL_IMAGES -> new OriginalImages(attempt);
-        };
+        new RestoreTarget.Attempt(
+                dependencies, requested, overlays, reader, inventory, earlier.orElse(null))
+            .target();
+    this.spec = target.spec(requested);
     this.point = target.point();
     // A restore to the original images cannot be discarded, but another one can supersede it.
     earlier =
@@ -217,7 +210,9 @@ final class VmRestore implements OverlaySwitch.Host {
     }
     boolean defined =
         !target.definesDomain() || (machine != null && resumed && !domainFiles().isEmpty());
-    HostCheck host = new HostCheck(context, spec, reader, inventory, point.disks(), resumed);
+    HostCheck host =
+        new HostCheck(
+            context, spec, reader, inventory, point.disks(), target.imageSpace(), resumed);
     if (machine == null || defined) {
       return report(host.keeping(isOfLibvirt() ? address : null));
     }

@@ -16,11 +16,13 @@ import io.varve.engine.internal.store.pool.PoolDirectory;
 import io.varve.engine.internal.store.state.SavedVmState;
 import io.varve.engine.internal.store.state.StateRecord;
 import io.varve.engine.internal.store.tree.ResolvedDisk;
+import io.varve.engine.internal.vm.mirror.Placeholder;
 import io.varve.engine.serve.VhostSockets;
 import io.varve.engine.vm.NonFileDisk;
 import io.varve.engine.vm.RunningVm;
 import io.varve.engine.vm.ServedDisk;
 import io.varve.engine.vm.StoredVm;
+import io.varve.engine.vm.VmBackup;
 import io.varve.engine.vm.VmDisk;
 import io.varve.engine.vm.VmException;
 import io.varve.engine.vm.VmGoneException;
@@ -86,6 +88,9 @@ record CloneOriginals(
     Layout now = known.isMirrored() ? mirrored(known) : current(vm);
     RegisteredVm entry = connector.catalog().require(vm);
     Layout layout = snapshot == null ? now : inSnapshot(entry, now, snapshot);
+    if (layout.cloned.containsKey(VmBackup.NO_DISK)) {
+      throw Placeholder.refusal(vm, "cloned");
+    }
     List<ResolvedDisk> inPools = layout.all();
 
     // The original's seed may have passwords, and cloud-init might prefer it to the clone's.

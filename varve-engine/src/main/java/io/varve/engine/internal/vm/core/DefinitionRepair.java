@@ -26,6 +26,7 @@ import io.varve.engine.internal.store.tree.Layers;
 import io.varve.engine.internal.store.tree.OwnFiles;
 import io.varve.engine.internal.store.tree.ResolvedDisk;
 import io.varve.engine.internal.vm.mirror.MirrorRelease;
+import io.varve.engine.internal.vm.mirror.Placeholder;
 import io.varve.engine.model.VmCloneChange;
 import io.varve.engine.vm.DiskReference;
 import io.varve.engine.vm.FirmwareStore;
@@ -58,7 +59,9 @@ record DefinitionRepair(
     Context context, VmConnector connector, VmDisks disks, VmSnapshots snapshots) {
 
   boolean isPossible(RegisteredVm vm) throws IOException {
-    if (!vm.hasDefinition() || (vm.isMirrored() && MirrorRelease.hasDomain(connector, vm))) {
+    if (!vm.hasDefinition()
+        || Placeholder.belongsTo(context, vm)
+        || (vm.isMirrored() && MirrorRelease.hasDomain(connector, vm))) {
       return false;
     }
     try {

@@ -129,6 +129,9 @@ public record MirrorAdoption(MirrorDisks mirrors, RegisteredVm vm, VmAdoptSpec s
             mirrors.selection().select(session, settings(), _ -> true).stream()
                 .filter(source -> source.kind() == VmBackup.Kind.DISK)
                 .toList());
+    if (planned.isEmpty()) {
+      throw Placeholder.refusal(vm.name(), "adopted");
+    }
     for (Mirrors.Disk disk : planned) {
       if (disk.size() == 0) {
         throw refusal(

@@ -123,7 +123,7 @@ public record MirrorDisks(
               source.description(),
               source.kind(),
               address,
-              session.vm().backup().size(source.device()),
+              source.equals(Placeholder.SOURCE) ? 0 : session.vm().backup().size(source.device()),
               source.supportsBitmap()));
     }
     return planned;

@@ -226,6 +226,10 @@ public final class MirrorPull {
       MirrorSpace space,
       boolean yields)
       throws IOException {
+    List<String> devices = Placeholder.others(disks.keySet());
+    if (devices.isEmpty()) {
+      return Placeholder.read(session.vm(), new Workspace());
+    }
     String since = mirrors.selection().token(disks.values());
     if (since == null) {
       // The driver is about to reuse the names of their bitmaps.
@@ -234,7 +238,7 @@ public final class MirrorPull {
     VmBackup.Request request =
         new VmBackup.Request(
             Objects.requireNonNull(vm().vmId()),
-            List.copyOf(disks.keySet()),
+            devices,
             spec.quiesce()
                 ? Objects.requireNonNullElse(
                     spec.freezeTimeout(), VmSnapshotSpec.DEFAULT_FREEZE_TIMEOUT)
@@ -253,13 +257,13 @@ public final class MirrorPull {
     boolean changed = false;
     try {
       space.require(newBytes(device -> reading.image(device).estimateData(), disks));
-      for (Map.Entry<String, ResolvedDisk> disk : disks.entrySet()) {
+      for (String device : Placeholder.others(disks.keySet())) {
         context.step(STEPS, "copy");
         changed |=
             mirrors.fill(
-                disk.getValue(),
-                reading.image(disk.getKey()),
-                space.watch(context.progress("pull " + disk.getKey())));
+                Objects.requireNonNull(disks.get(device)),
+                reading.image(device),
+                space.watch(context.progress("pull " + device)));
       }
     } catch (IOException e) {
       // It names the cause of a lost connection.
@@ -280,7 +284,7 @@ public final class MirrorPull {
     long bytes = 0;
     for (Map.Entry<String, ResolvedDisk> each : disks.entrySet()) {
       ResolvedDisk mirror = each.getValue();
-      if (!mirrors.hasSnapshot(mirror)) {
+      if (!Placeholder.is(each.getKey()) && !mirrors.hasSnapshot(mirror)) {
         Path file = mirror.poolDir().file(Layers.active(context, mirror.disk()));
         try (FileStorage stored =
             FileStorage.open(file, FileAccess.READ_ONLY, LockMode.FORCE_SHARE)) {

@@ -142,6 +142,9 @@ public record MirrorRelease(
       return define.run();
     }
     requireDomainGone(connector, vm, action);
+    if (Placeholder.belongsTo(context, vm)) {
+      throw Placeholder.refusal(name, "defined on its mirrors");
+    }
     try (PoolLocks.Held _ = lock(vm)) {
       discardPartial(vm);
       Map<UUID, MirrorRow> rows = new HashMap<>();

@@ -49,7 +49,8 @@ public record MirrorSources(Context context, VmConnector connector) {
               + " varve vm adopt.");
     }
     List<VmBackup.Source> selected = new ArrayList<>();
-    for (VmBackup.Source source : session.vm().backup().sources()) {
+    List<VmBackup.Source> sources = session.vm().backup().sources();
+    for (VmBackup.Source source : sources) {
       if (settings.excludes(source)) {
         continue;
       }
@@ -67,13 +68,23 @@ public record MirrorSources(Context context, VmConnector connector) {
                 : exclude);
       }
     }
-    if (selected.stream().noneMatch(source -> source.kind() == VmBackup.Kind.DISK)) {
+    if (sources.stream().noneMatch(source -> source.kind() == VmBackup.Kind.DISK)
+        && !hadDisks(session.name())) {
+      selected.addFirst(Placeholder.SOURCE);
+    } else if (selected.stream().noneMatch(source -> source.kind() == VmBackup.Kind.DISK)) {
       throw new RefusedException(
           ProblemCode.VM_REFUSED,
           "VM '%s' has no disk to mirror".formatted(session.name()),
           "Attach a writable disk, or exclude fewer.");
     }
     return selected;
+  }
+
+  /// The snapshots of a VM that has lost its last disk must not displace those that have its data.
+  private boolean hadDisks(String vm) throws IOException {
+    Map<String, ResolvedDisk> mirrors =
+        connector.catalog().find(vm).map(new VmMembership(context)::mirrors).orElse(Map.of());
+    return !mirrors.isEmpty() && !mirrors.containsKey(VmBackup.NO_DISK);
   }
 
   /// Describes the drives of these kinds that cannot be mirrored, and were not excluded.
@@ -140,16 +151,17 @@ public record MirrorSources(Context context, VmConnector connector) {
     Map<String, ResolvedDisk> mirrors = new VmMembership(context).mirrors(vm);
     try (VmSession session = connector.hypervisor(vm)) {
       String token = token(mirrors.values());
-      return token == null
-          || !session
-              .vm()
-              .backup()
-              .isUnchanged(
-                  select(session, Objects.requireNonNull(vm.mirrors()), mirrors::containsKey)
-                      .stream()
-                      .map(VmBackup.Source::device)
-                      .toList(),
-                  token);
+      if (token == null) {
+        return true;
+      }
+      List<String> devices =
+          Placeholder.others(
+              select(session, Objects.requireNonNull(vm.mirrors()), mirrors::containsKey).stream()
+                  .map(VmBackup.Source::device)
+                  .toList());
+      return devices.isEmpty()
+          ? !token.equals(Placeholder.TOKEN)
+          : !session.vm().backup().isUnchanged(devices, token);
     } catch (VmGoneException _) {
       return false;
     }

@@ -258,7 +258,8 @@ public record MirrorsImpl(MirrorDisks mirrors, VmProtection protection) implemen
             planned,
             dryRun ? space(session, planned) : null,
             unsaved,
-            !backup.yieldsToStart());
+            !backup.yieldsToStart()
+                && planned.stream().anyMatch(disk -> !Placeholder.is(disk.device())));
       }
     });
   }
@@ -268,6 +269,7 @@ public record MirrorsImpl(MirrorDisks mirrors, VmProtection protection) implemen
     Resolver resolver = new Resolver(mirrors.context());
     List<Mirrors.Disk> added =
         planned.stream()
+            .filter(disk -> !Placeholder.is(disk.device()))
             .filter(disk ->
                 resolver.idOf(disk.mirror()).isEmpty()
                     || !mirrors.hasSnapshot(resolver.disk(DiskAddress.parseDisk(disk.mirror()))))
@@ -336,7 +338,7 @@ public record MirrorsImpl(MirrorDisks mirrors, VmProtection protection) implemen
           session.vm().backup().sources().stream()
               .filter(source -> !settings.excludes(source))
               .map(VmBackup.Source::device)
-              .toList();
+              .collect(Collectors.toCollection(() -> new ArrayList<>(List.of(VmBackup.NO_DISK))));
       return context.read(tx -> tx.disksOfPool(pool)).stream()
           .flatMap(disk -> MirrorRow.of(context, disk).stream())
           .filter(row -> row.domain().equals(domain.uuid()) && devices.contains(row.device()))

@@ -9,6 +9,7 @@ import io.varve.engine.internal.store.tree.AutomaticNames;
 import io.varve.engine.replica.SnapshotContent;
 import io.varve.engine.vm.VmBackup;
 import io.varve.engine.vm.VmImages;
+import io.varve.ffi.FileStat;
 import io.varve.image.BackingChainException;
 import io.varve.image.CorruptImageException;
 import io.varve.image.LayerFormat;
@@ -122,6 +123,19 @@ record OriginalFile(VmImages.Image image, Path file) {
       }
     }
     return null;
+  }
+
+  /// Linux opens such a device for writing, and then fails each write.
+  boolean isReadOnlyDevice() throws IOException {
+    FileStat stat = FileStat.of(file);
+    Path flag = Path.of("/sys/dev/block/%d:%d/ro".formatted(stat.ownMajor(), stat.ownMinor()));
+    return stat.isBlockDevice() && Files.exists(flag) && Files.readString(flag).strip().equals("1");
+  }
+
+  long deviceSize() throws IOException {
+    try (FileStorage storage = FileStorage.open(file, FileAccess.READ_ONLY, LockMode.FORCE_SHARE)) {
+      return storage.size();
+    }
   }
 
   /// Fails if a process on any host has it open, or if it is a mounted device. Writes nothing.

@@ -1,18 +1,19 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.vm.mirror;
 
+import io.varve.engine.CancelledException;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
-import io.varve.engine.StoreException;
+import io.varve.engine.VarveException;
+import io.varve.engine.file.MountPoints;
 import io.varve.engine.internal.access.machine.VmConnector;
 import io.varve.engine.internal.store.lifecycle.MirrorRow;
 import io.varve.engine.internal.store.pool.Context;
-import io.varve.engine.internal.store.pool.FreeSpaceGuard;
+import io.varve.engine.internal.store.pool.Problems;
 import io.varve.engine.recovery.Restores.Image.Action;
 import io.varve.engine.replica.SnapshotContent;
 import io.varve.engine.vm.VmImages.Image;
 import io.varve.engine.vm.VmImages.Stop;
-import io.varve.ffi.FileStat;
 import io.varve.image.EncryptionException;
 import io.varve.image.UnsupportedImageException;
 import io.varve.image.words.ShellWord;
@@ -20,12 +21,12 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
-import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.function.LongSupplier;
 import java.util.function.Supplier;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
@@ -84,6 +85,7 @@ public final class OriginalLayout {
   private final Context context;
   private final Vm vm;
   private final List<Entry> entries = new ArrayList<>();
+  private Map<Long, OriginalSpace> space = Map.of();
 
   public OriginalLayout(Context context, Vm vm, List<Disk> disks) throws IOException {
     this.context = context;
@@ -105,6 +107,14 @@ public final class OriginalLayout {
   }
 
   private Entry locate(Disk disk) throws IOException {
+    if (Placeholder.is(disk.device)) {
+      Path none = Path.of("/dev/null");
+      return new Entry(
+          disk,
+          new Image(disk.device, none, "raw", false, false, List.of(), true, null, null, "", null),
+          none,
+          true);
+    }
     Image stored =
         vm.stored.stream()
             .filter(each -> each.device().equals(disk.device))
@@ -164,7 +174,8 @@ public final class OriginalLayout {
         image.complete(),
         image.obstacle(),
         stored == null ? null : stored.owner(),
-        image.source());
+        image.source(),
+        stored == null ? null : stored.mountPoint());
   }
 
   private static String exclusion(Disk disk) {
@@ -180,7 +191,8 @@ public final class OriginalLayout {
         cure);
   }
 
-  /// Checks the images as they are now, and returns what to do with each.
+  /// Checks the images as they are now, and returns what to do with each. A refusal names the
+  /// obstacles of all of them.
   ///
   /// @param begun the images that an interrupted attempt has written in place
   /// @param resumed that attempt may also have created images
@@ -201,40 +213,74 @@ public final class OriginalLayout {
           "Restore it on that host, or migrate it back first.");
     }
     ImagePaths paths = new ImagePaths(context, vm.address);
-    List<Action> actions = new ArrayList<>();
+    List<@Nullable Action> actions = new ArrayList<>();
+    List<VarveException> obstacles = new ArrayList<>();
     for (Entry entry : entries) {
-      boolean written = begun.contains(entry.file);
-      if (paths.belongsToVarve(entry.file)) {
-        throw refusal(
-            entry,
-            "belongs to a pool or to Varve's home",
-            "That snapshot is of a VM whose disks were in a pool. Omit --to-original.");
+      try {
+        actions.add(inspect(entry, paths, stop, begun.contains(entry.file), resumed));
+      } catch (CancelledException e) {
+        throw e;
+      } catch (IOException | VarveException e) {
+        actions.add(null);
+        obstacles.add(Problems.of(e));
       }
-      Action action =
-          Files.exists(entry.file)
-              ? existing(entry, paths, written, resumed)
-              : missing(entry, paths);
-      if (action != Action.KEEP || entry.image.writable()) {
-        requireExclusive(entry, paths);
-      }
-      if (action != Action.KEEP
-          && entry.original().isDevice()
-          && stop != Stop.REQUESTED
-          && !written
-          && !entry.original().isBlank()) {
-        throw refusal(
-            entry,
-            "another host may be using: the VM was not last shut down on this one",
-            "If it runs nowhere else, start it here with 'virsh start --paused', and stop it with 'virsh destroy'. If it cannot start, restore its other disks first, with --exclude %s. A new volume must start with 1 MiB of zeros."
-                .formatted(entry.disk.device));
-      }
-      actions.add(action);
     }
-    requireSpace(actions);
-    return actions;
+    space = OriginalSpace.of(entries, actions);
+    for (OriginalSpace each : space.values()) {
+      each.shortage(context, vm.name, 0).ifPresent(obstacles::add);
+    }
+    if (!obstacles.isEmpty()) {
+      throw combined(obstacles);
+    }
+    return actions.stream().map(Objects::requireNonNull).toList();
   }
 
-  private Action missing(Entry entry, ImagePaths paths) {
+  /// What the last [#inspect] needs, by the device number of each file system.
+  public Map<Long, OriginalSpace> space() {
+    return space;
+  }
+
+  private static VarveException combined(List<VarveException> obstacles) {
+    if (obstacles.size() == 1) {
+      return obstacles.getFirst();
+    }
+    return new RefusedException(
+        obstacles.getFirst().code(),
+        obstacles.stream().map(VarveException::reason).collect(Collectors.joining("; ")),
+        obstacles.stream().map(VarveException::cure).distinct().collect(Collectors.joining("\n")));
+  }
+
+  private Action inspect(Entry entry, ImagePaths paths, Stop stop, boolean written, boolean resumed)
+      throws IOException {
+    if (Placeholder.is(entry.disk.device)) {
+      return Action.KEEP;
+    }
+    if (paths.belongsToVarve(entry.file)) {
+      throw refusal(
+          entry,
+          "belongs to a pool or to Varve's home",
+          "That snapshot is of a VM whose disks were in a pool. Omit --to-original.");
+    }
+    Action action =
+        Files.exists(entry.file) ? existing(entry, paths, written, resumed) : missing(entry, paths);
+    if (action != Action.KEEP || entry.image.writable()) {
+      requireExclusive(entry, paths);
+    }
+    if (action != Action.KEEP
+        && entry.original().isDevice()
+        && stop != Stop.REQUESTED
+        && !written
+        && !entry.original().isBlank()) {
+      throw refusal(
+          entry,
+          "another host may be using: the VM was not last shut down on this one",
+          "If it runs nowhere else, start it here with 'virsh start --paused', and stop it with 'virsh destroy'. If it cannot start, restore its other disks first, with --exclude %s. A new volume must start with 1 MiB of zeros."
+              .formatted(entry.disk.device));
+    }
+    return action;
+  }
+
+  private Action missing(Entry entry, ImagePaths paths) throws IOException {
     if (entry.image.block()
         || (entry.file.startsWith("/dev") && !entry.file.startsWith("/dev/shm"))) {
       throw refusal(
@@ -248,7 +294,42 @@ public final class OriginalLayout {
           "is an unusual place for an image, and only the source names it",
           "If you trust the source, add --trust-definition.");
     }
+    Path drive = entry.image.mountPoint();
+    if (drive != null) {
+      MountPoints.requireMountedAsBefore(entry.file, drive);
+    }
+    MountPoints.requireMounted(entry.file);
+    requireWritableFolder(entry);
     return Action.CREATE;
+  }
+
+  /// Missing directories are created.
+  private void requireWritableFolder(Entry entry) {
+    Path folder = OriginalSpace.nearestExisting(entry.file.resolveSibling(""));
+    if (!Files.isDirectory(folder)) {
+      throw refusal(entry, "is under the file " + folder, "Move that file away.");
+    }
+    if (!Files.isWritable(folder)) {
+      throw refusal(
+          entry,
+          "is under the read-only directory " + folder,
+          "Mount its file system for writing, or correct its permissions.");
+    }
+  }
+
+  /// Why a block device cannot take the snapshot, as a predicate; null if it can.
+  private static @Nullable String deviceObstacle(Entry entry) throws IOException {
+    if (entry.original().isReadOnlyDevice()) {
+      return "is read-only";
+    }
+    long size = entry.original().deviceSize();
+    long data =
+        entry.image.format().equals("raw") || entry.disk.size <= size
+            ? 0
+            : OriginalSpace.estimate(entry, null);
+    return data > size
+        ? "has %d bytes, and the snapshot has about %d bytes of data".formatted(size, data)
+        : null;
   }
 
   private boolean isAllowed(Entry entry, ImagePaths paths) {
@@ -291,11 +372,19 @@ public final class OriginalLayout {
             "Copy what you need from the device, and overwrite its first MiB with zeros.");
       }
       String obstacle = damage == null ? original.obstacle(entry.disk.size) : null;
+      if (obstacle == null && original.isDevice()) {
+        obstacle = deviceObstacle(entry);
+      }
+      if (damage != null && !original.isDevice()) {
+        requireWritableFolder(entry);
+      }
       if (obstacle != null) {
         throw refusal(
             entry,
             obstacle,
-            original.isDevice() ? "Extend or replace the device." : moveAway(entry));
+            original.isDevice()
+                ? "Extend or replace the device, or make it writable."
+                : moveAway(entry));
       }
       original.requireUnused();
       return damage == null ? Action.OVERWRITE : Action.REPLACE;
@@ -349,41 +438,5 @@ public final class OriginalLayout {
           "Delete that overlay if it is obsolete, or make it standalone: qemu-img rebase -b '' "
               + ShellWord.of(overlay.toString()));
     }
-  }
-
-  /// An image that is written in place may grow too. If that fills its file system, the restore can
-  /// be continued.
-  private void requireSpace(List<Action> actions) throws IOException {
-    Map<Long, List<Entry>> byFileSystem = new LinkedHashMap<>();
-    for (int i = 0; i < entries.size(); i++) {
-      Entry entry = entries.get(i);
-      if ((actions.get(i) == Action.CREATE || actions.get(i) == Action.REPLACE)
-          && !entry.original().isDevice()) {
-        byFileSystem
-            .computeIfAbsent(
-                FileStat.of(nearestFolder(entry.file)).device(), _ -> new ArrayList<>())
-            .add(entry);
-      }
-    }
-    for (List<Entry> created : byFileSystem.values()) {
-      Path folder = nearestFolder(created.getFirst().file);
-      FreeSpaceGuard space =
-          new FreeSpaceGuard(folder, FreeSpaceGuard.in(context, folder).free(), 0);
-      if (created.stream().mapToDouble(each -> each.disk.size).sum() > space.free()) {
-        long needed =
-            (long) created.stream().mapToDouble(each -> each.disk.dataBytes.getAsLong()).sum();
-        if (needed > space.free()) {
-          throw new StoreException(
-              ProblemCode.NO_SPACE,
-              space.lack("the restore of VM '%s'".formatted(vm.name), needed),
-              "Free some space there, or mount the file system that had the images.");
-        }
-      }
-    }
-  }
-
-  private static Path nearestFolder(Path file) {
-    Path folder = file.resolveSibling("");
-    return Files.isDirectory(folder) ? folder : nearestFolder(folder);
   }
 }

@@ -168,7 +168,10 @@ public final class OriginalWriter implements Closeable {
     context.step("restore", "written");
     mirrors.update(
         resolve(mirror),
-        row -> row.withSource(row.device(), entry.path().toString(), row.medium()));
+        row ->
+            Placeholder.is(row.device())
+                ? row.withSource(row.device(), Placeholder.SOURCE.description(), true)
+                : row.withSource(row.device(), entry.path().toString(), row.medium()));
   }
 
   private void warn(String text) {
