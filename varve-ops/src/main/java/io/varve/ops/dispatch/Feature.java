@@ -68,7 +68,8 @@ enum Feature {
     switch (this) {
       case VM -> {
         VmListing.register(handlers);
-        VmHandlers.register(handlers);
+        VmHandlers.register(
+            handlers, (context, domain) -> new SentDomains(context).disksDeleted(domain));
         GroupHandlers.register(handlers);
       }
       case RELOCATE -> RelocateHandlers.register(handlers);

@@ -11,6 +11,7 @@ import io.varve.engine.VarveException;
 import io.varve.engine.recovery.Restores;
 import io.varve.engine.replica.Destination;
 import io.varve.engine.replica.ReplicaReader;
+import io.varve.engine.vm.VmBackup;
 import io.varve.image.words.ShellWord;
 import io.varve.ops.Glob;
 import io.varve.ops.OperationContext;
@@ -56,6 +57,13 @@ record HostSource(String name, List<Vm> vms, List<String> skipped, List<String> 
     boolean isTooNew() {
       VarveException problem = stored.problem();
       return problem != null && problem.code() == ProblemCode.SNAPSHOT_NOT_FOUND;
+    }
+
+    /// True for a domain without disks, whose state has only an empty mirror.
+    boolean isDiskless() {
+      Restores.Point point = stored.point();
+      return point != null
+          && point.disks().stream().anyMatch(disk -> disk.device().equals(VmBackup.NO_DISK));
     }
 
     boolean isDeleted() {

@@ -128,7 +128,7 @@ final class PolicyChange {
     VmDirectory.Guest guest =
         vm == null ? null : context.internals().vmDirectory().guest(vm).orElse(null);
     try {
-      return (vm == null || guest != null)
+      return (vm == null || guest != null || now.domain() != null)
           && Optional.ofNullable(now.domain())
               .or(() ->
                   context

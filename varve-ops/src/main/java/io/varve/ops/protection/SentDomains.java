@@ -44,7 +44,13 @@ public final class SentDomains {
   /// @param domain its UUID
   /// @param libvirt an address that selects its hypervisor
   /// @param deleted null while the domain exists
-  record Sent(String domain, String libvirt, String to, @Nullable Instant deleted) {
+  /// @param withDisks `vm delete` has deleted it, so a domain that is still defined does not count
+  record Sent(
+      String domain, String libvirt, String to, @Nullable Instant deleted, boolean withDisks) {
+    Sent deletedAt(@Nullable Instant time) {
+      return new Sent(domain, libvirt, to, time, false);
+    }
+
     String name() {
       return RecordFolder.hashed(domain + " " + to);
     }
@@ -61,10 +67,19 @@ public final class SentDomains {
 
   void add(String domain, String address, String to) throws IOException {
     String uri = address.contains("#") ? address.substring(0, address.indexOf('#') + 1) : null;
-    Sent sent = new Sent(domain, (uri == null ? VmAddresses.LIBVIRT : uri) + "*", to, null);
+    Sent sent = new Sent(domain, (uri == null ? VmAddresses.LIBVIRT : uri) + "*", to, null, false);
     if (!folder.has(sent.name())
         || !Files.readString(folder.file(sent.name())).equals(ApiJson.compact(sent))) {
       store(sent);
+    }
+  }
+
+  /// Records a `vm delete`. The next upkeep passes it on, and the next transfer undoes it.
+  public void disksDeleted(String domain) throws IOException {
+    for (Sent each : all()) {
+      if (each.domain.equals(domain) && each.deleted == null) {
+        store(new Sent(domain, each.libvirt, each.to, context.clock().instant(), true));
+      }
     }
   }
 
@@ -130,8 +145,8 @@ public final class SentDomains {
     }
     List<Sent> gone = new ArrayList<>();
     for (Sent each : records) {
-      if (defined.contains(each.domain) && each.deleted != null) {
-        store(new Sent(each.domain, each.libvirt, each.to, null));
+      if (defined.contains(each.domain) && each.deleted != null && !each.withDisks) {
+        store(each.deletedAt(null));
       } else if (!defined.contains(each.domain) && each.deleted == null) {
         gone.add(each);
       }
@@ -142,7 +157,7 @@ public final class SentDomains {
       return;
     }
     for (Sent each : gone) {
-      store(new Sent(each.domain, each.libvirt, each.to, context.clock().instant()));
+      store(each.deletedAt(context.clock().instant()));
     }
   }
 

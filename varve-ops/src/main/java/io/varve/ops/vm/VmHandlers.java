@@ -6,6 +6,7 @@ import io.varve.api.snapshot.RequestedKind;
 import io.varve.api.vm.AddVm;
 import io.varve.api.vm.DefineVm;
 import io.varve.api.vm.DefinedVm;
+import io.varve.api.vm.DeleteVm;
 import io.varve.api.vm.RemovedVm;
 import io.varve.api.vm.RenameVm;
 import io.varve.api.vm.RevertVm;
@@ -15,6 +16,7 @@ import io.varve.api.vm.StopVm;
 import io.varve.api.vm.TakenVmSnapshot;
 import io.varve.api.vm.Vm;
 import io.varve.api.vm.VmDefinition;
+import io.varve.api.vm.VmDeletion;
 import io.varve.api.vm.VmDetails;
 import io.varve.api.vm.VmOperations;
 import io.varve.api.vm.VmRequest;
@@ -64,7 +66,24 @@ public final class VmHandlers {
 
   private VmHandlers() {}
 
-  public static void register(Handlers handlers) {
+  /// Is told of each libvirt VM whose own disks were deleted.
+  public interface DeleteListener {
+    /// @param domain its UUID
+    void deleted(OperationContext context, String domain) throws IOException;
+  }
+
+  private static VmDeletion delete(
+      DeleteVm request, OperationContext context, DeleteListener listener) throws IOException {
+    Optional<String> domain =
+        context.internals().vmDirectory().guest(request.vm()).map(VmDirectory.Guest::uuid);
+    VmDeletion result = VmDeleting.of(request, context).run();
+    if (domain.isPresent() && result.mirrored() == null) {
+      listener.deleted(context, domain.get());
+    }
+    return result;
+  }
+
+  public static void register(Handlers handlers, DeleteListener listener) {
     handlers.add(VmOperations.ADD, VmHandlers::add);
     handlers.add(VmOperations.SHOW, (request, context) -> show(request, context, true));
     handlers.add(
@@ -94,7 +113,7 @@ public final class VmHandlers {
     handlers.add(VmOperations.CLONE_SNAPSHOT, VmCloning::create);
     handlers.add(VmOperations.FLATTEN, VmFlattenings::run);
     handlers.add(VmOperations.PREVIEW_FLATTEN, VmFlattenings::preview);
-    handlers.add(VmOperations.DELETE, (q, context) -> VmDeleting.of(q, context).run());
+    handlers.add(VmOperations.DELETE, (q, context) -> delete(q, context, listener));
     handlers.add(VmOperations.PREVIEW_DELETE, (q, context) -> VmDeleting.of(q, context).preview());
     handlers.add(VmOperations.DELETE_SNAPSHOT, (q, context) -> VmDeleting.of(q, context).run());
     handlers.add(

@@ -7,6 +7,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import io.varve.api.ApiException;
 import io.varve.api.backup.BackupOperations;
 import io.varve.api.backup.ListBackups;
+import io.varve.api.protection.HostProtection;
 import io.varve.api.protection.ProtectVm;
 import io.varve.api.recovery.RestoreHost;
 import io.varve.api.recovery.RestoreOperations;
@@ -81,7 +82,8 @@ final class DisklessVmTest {
   void theRuleCoversItAndAHostRestoreBringsItBack(String source) throws IOException {
     Map<String, Object> rule =
         Map.of("pool", "main", "keep", "3d", "to", List.of(source), "testBoot", "1d");
-    assertThat(bed.rule(rule).ok()).isTrue();
+    HostProtection covered = bed.rule(rule);
+    assertThat(covered.ok()).as("%s", covered).isTrue();
     pxe.memory = 7;
     Files.writeString(pxe.variables, "enrolled keys");
     bed.nextDay();

@@ -13,6 +13,7 @@ import io.varve.api.recovery.HostRestoreVm;
 import io.varve.api.recovery.RestoreHost;
 import io.varve.api.recovery.RestoreOperations;
 import io.varve.api.recovery.RestoredHost;
+import io.varve.api.vm.VmOperations;
 import io.varve.engine.model.Schedule;
 import io.varve.engine.model.VmDeleteSpec;
 import io.varve.engine.view.Internals;
@@ -129,7 +130,7 @@ final class StateSelectionTest {
     DriveBed.call(bed.host, ProtectionOperations.UNPROTECT, Map.of("vm", "ended"));
     night(web);
     Instant early = pause();
-    bed.host.varve.vms().delete("deleted", new VmDeleteSpec(Duration.ZERO, true));
+    DriveBed.call(bed.host, VmOperations.DELETE, Map.of("vm", "deleted"));
     undefined.domain.stored().delete();
     bed.upkeep();
     Instant late = pause();
