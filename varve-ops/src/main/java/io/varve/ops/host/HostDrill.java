@@ -106,7 +106,7 @@ public final class HostDrill {
     return new Drill.Vm(
         new Verifications.Spec(
             request.pool(), entry.name(), pattern(entry.vm()), timeout, libvirt, exclude, null),
-        !entry.request().disksOnly() && !entry.vm().isDiskless(),
+        !entry.request().disksOnly(),
         new Drill.Source() {
           @Override
           public Restores.Spec select() throws IOException {

@@ -17,6 +17,7 @@ import io.varve.engine.internal.store.state.StateRecord;
 import io.varve.engine.internal.store.state.VmStates;
 import io.varve.engine.internal.store.tree.Layers;
 import io.varve.engine.internal.store.tree.ResolvedDisk;
+import io.varve.engine.internal.vm.mirror.Placeholder;
 import io.varve.engine.recovery.Verifications;
 import java.io.IOException;
 import java.util.ArrayList;
@@ -42,6 +43,10 @@ record BootableSnapshot(SavedVmState state, String name, List<Member> disks) {
 
   PoolDirectory poolDir() {
     return disks.getFirst().disk().poolDir();
+  }
+
+  boolean isDiskless() {
+    return disks.stream().anyMatch(disk -> Placeholder.is(disk.device()));
   }
 
   /// Whether its first disk is backed by it, as opposed to a branch that a revert abandoned.

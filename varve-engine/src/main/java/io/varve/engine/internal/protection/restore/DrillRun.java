@@ -9,6 +9,7 @@ import io.varve.engine.internal.access.machine.VmConnector;
 import io.varve.engine.internal.store.pool.Context;
 import io.varve.engine.internal.store.pool.FreeSpaceGuard;
 import io.varve.engine.internal.store.pool.Problems;
+import io.varve.engine.internal.vm.mirror.Placeholder;
 import io.varve.engine.recovery.Drill;
 import io.varve.engine.recovery.Verifications;
 import java.io.Closeable;
@@ -140,6 +141,12 @@ final class DrillRun {
       report(
           new Drill.Result(
               name, Drill.Outcome.DISKS_ONLY, restored, null, "it has no libvirt domain", ""));
+      return null;
+    }
+    if (disks.plan().disks().stream().anyMatch(disk -> Placeholder.is(disk.device()))) {
+      report(
+          new Drill.Result(
+              name, Drill.Outcome.DISKS_ONLY, restored, null, "it has no disk to boot", ""));
       return null;
     }
     try {

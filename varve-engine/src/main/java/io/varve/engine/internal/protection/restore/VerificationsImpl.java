@@ -155,7 +155,7 @@ public final class VerificationsImpl implements Verifications {
   }
 
   private Outcome verify(Spec spec, @Nullable Pattern pattern, Target target) throws IOException {
-    if (target.snapshot.disks().stream().anyMatch(disk -> Placeholder.is(disk.device()))) {
+    if (target.snapshot.isDiskless()) {
       throw Placeholder.refusal(spec.vm(), "booted in a test");
     }
     long start = context.now();
