@@ -16,6 +16,7 @@ import {
   usePattern,
 } from "../protection/choices";
 import { REPLACE_EFFECT, restoreRemarks, showPlan } from "../protection/RestoreDialog";
+import { useTrust } from "../protection/Withheld";
 import { usePoolChoice } from "../settings/PoolChoice";
 import { ActionDialog } from "../ui/ActionDialog";
 import { useChoice } from "../ui/choice";
@@ -42,7 +43,7 @@ export function RestoreBackupDialog({ repository, backup }: Props) {
   // The image of a disk without a VM is named after the disk, and not after a device.
   const [disksOnly, disksOnlyInput] = useFlag(backup.files.includes(`${backup.name}.raw`));
   const [wantsLive, liveInput] = useFlag();
-  const [wantsTrust, trustInput] = useFlag();
+  const [wantsTrust, trustField] = useTrust();
   const [allowDamage, damageInput] = useFlag();
   const [exclude, excludeOptions, excludeField] = useExcludedDisks();
   const [wantsReplace, replaceInput] = useFlag();
@@ -113,6 +114,7 @@ export function RestoreBackupDialog({ repository, backup }: Props) {
           {poolField}
         </>
       )}
+      {!disksOnly && trustField}
       <Details label="More settings">
         {excludeField}
         {networkField}
@@ -121,12 +123,6 @@ export function RestoreBackupDialog({ repository, backup }: Props) {
           <>
             {!replace && libvirtField}
             <Checkbox label="Start it at once, and copy while it runs" name="live" {...liveInput} />
-            <Checkbox
-              label="Trust its definition"
-              description="Keeps host paths and devices. Anyone who can write a backup then controls this host."
-              name="trustDefinition"
-              {...trustInput}
-            />
           </>
         )}
         <Checkbox label="Replace damaged blocks with zeros" name="allowDamage" {...damageInput} />

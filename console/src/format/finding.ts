@@ -7,6 +7,7 @@ import { sentence } from "./units";
 const TITLES: Partial<Record<Schemas["FindingCode"], string>> = {
   "chain-changed": "Changed by another program",
   "chain-near-limit": "Too many layers",
+  "definition-withheld": "Parts of the definition withheld",
   "definition-wrong": "Wrong VM definition",
   "destination-loss": "Data lost at a destination",
   "disk-displaced": "Disk replaced",

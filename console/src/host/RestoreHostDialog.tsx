@@ -7,7 +7,8 @@ import { plainTerms } from "../format/message";
 import { place } from "../format/place";
 import { count, sentence, stateTime } from "../format/units";
 import { useNetworkMapping } from "../protection/choices";
-import { OriginalImages, restoreRemarks } from "../protection/RestoreDialog";
+import { OriginalImages, planRemarks, restoreRemarks } from "../protection/RestoreDialog";
+import { WithheldQuestion } from "../protection/Withheld";
 import { ActionDialog } from "../ui/ActionDialog";
 import { CommandLine } from "../ui/CommandLine";
 import { Brief, Details } from "../ui/Details";
@@ -23,7 +24,8 @@ type Step = Schemas["HostRestoreStep"];
 const failures = (steps: Step[]) =>
   steps.flatMap(({ problem, cure }) => (problem ? `${problem}. ${cure ?? ""}` : []));
 
-function remarks({ steps, vms, withheld, skipped, hooks, warnings = [] }: Report): string[] {
+function remarks({ done, steps, vms, withheld, skipped, hooks, warnings = [] }: Report): string[] {
+  const ofVm = done ? restoreRemarks : planRemarks;
   return [
     ...failures(steps),
     ...vms.flatMap((vm) => failures(vm.steps).map((text) => `VM ${vm.name}: ${text}`)),
@@ -32,7 +34,7 @@ function remarks({ steps, vms, withheld, skipped, hooks, warnings = [] }: Report
     ),
     ...(hooks.length > 0 ? ["Alerts and other hooks are not restored. Set them again."] : []),
     ...vms.flatMap(({ name, restored }) =>
-      (restored ? restoreRemarks(restored) : []).map((text) => `VM ${name}: ${text}`),
+      (restored ? ofVm(restored) : []).map((text) => `VM ${name}: ${text}`),
     ),
     ...skipped.map((each) => `Skips ${each}`),
     ...warnings,
@@ -75,6 +77,7 @@ function showPlan(report: Report) {
           </Tag>
           {stepLines(steps)}
           <OriginalImages images={restored?.images ?? []} />
+          <WithheldQuestion vm={name} changes={restored?.changes ?? []} />
         </div>
       ))}
       {report.hooks.length > 0 && (

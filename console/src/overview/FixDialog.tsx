@@ -8,8 +8,10 @@ import { transport } from "../api/transport";
 import { fixText } from "../format/finding";
 import { message } from "../format/message";
 import { place } from "../format/place";
+import { WithheldItems } from "../protection/Withheld";
 import { ActionDialog } from "../ui/ActionDialog";
 import { Brief } from "../ui/Details";
+import { usePlan } from "../ui/plan";
 import { Note } from "../ui/states";
 import type { Contract, fixRequest } from "./fixRequest";
 
@@ -38,6 +40,13 @@ type Props = {
 /** Runs any fix, and reports whether the finding has gone. */
 export function FixDialog({ item, fix, request: { url, method, body } }: Props) {
   const restores = fix.operationId === "restoreVm";
+  // The finding only names the items, and the user must see them before a decision.
+  const { vm = "" } = fix.arguments;
+  const withheld = usePlan(
+    { vm },
+    () => result(api.POST("/vms/{vm}/define", { params: { path: { vm } }, body: { list: true } })),
+    ({ changes }) => <WithheldItems changes={changes} />,
+  );
   async function run() {
     const { changes = [], warnings = [] } = await result(
       outcome<{ changes?: Schemas["DefinitionChange"][]; warnings?: string[] }>(
@@ -62,6 +71,7 @@ export function FixDialog({ item, fix, request: { url, method, body } }: Props) 
       submitLabel={restores ? "Restore" : "Run"}
       command={fix.command ?? ""}
       destructive={Boolean(fix.discards)}
+      plan={item.code === "definition-withheld" ? withheld : undefined}
       run={run}
     >
       <div>

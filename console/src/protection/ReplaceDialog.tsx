@@ -12,6 +12,7 @@ import { useFlag } from "../ui/state";
 import { Note } from "../ui/states";
 import { useProtectionDestinations } from "./queries";
 import { ORIGINAL_EFFECT, REPLACE_EFFECT, restoreRemarks, showPlan } from "./RestoreDialog";
+import { useTrust } from "./Withheld";
 
 type Props = { vm: string; destinations: string[]; mirrored: boolean };
 
@@ -27,9 +28,11 @@ export function ReplaceDialog({ vm, destinations, mirrored }: Props) {
   });
   const [live, liveInput] = useFlag();
   const [toOriginal, originalInput] = useFlag(mirrored);
+  const [trustDefinition, trustField] = useTrust();
   const body = {
     source: `${from}/${vm}`,
     ...(toOriginal ? { toOriginal } : { replace: true, live }),
+    trustDefinition,
   };
   const restore = (dryRun: boolean) =>
     result((dryRun ? api : longApi).POST("/restores", { body: { ...body, dryRun } }));
@@ -51,6 +54,7 @@ export function ReplaceDialog({ vm, destinations, mirrored }: Props) {
         `${from || "SOURCE"}/${vm}`,
         toOriginal ? "--to-original" : "--replace",
         live && !toOriginal && "--live",
+        trustDefinition && "--trust-definition",
       )}
       ready={from !== ""}
       plan={plan}
@@ -64,6 +68,7 @@ export function ReplaceDialog({ vm, destinations, mirrored }: Props) {
       {!toOriginal && (
         <Checkbox label="Start it at once, and copy while it runs" name="live" {...liveInput} />
       )}
+      {trustField}
     </ActionDialog>
   );
 }

@@ -19,6 +19,7 @@ import { ErrorNote, Note, Warnings } from "../ui/states";
 import { useExcludedDisks, useLibvirtChoice, useNetworkMapping } from "./choices";
 import { backupsQuery } from "./queries";
 import { type Preset, useReplicaChoice } from "./ReplicaChoice";
+import { useTrust, WithheldQuestion } from "./Withheld";
 
 type Restored = Schemas["RestoredVm"] & { warnings?: string[] };
 
@@ -51,6 +52,10 @@ export function restoreRemarks({ disks, changes, warnings = [] }: Restored): str
   ];
 }
 
+/** For a plan, which shows the withheld items in full. */
+export const planRemarks = (vm: Restored) =>
+  restoreRemarks({ ...vm, changes: vm.changes.filter(({ withheld }) => !withheld) });
+
 export function showPlan(vm: Restored) {
   return (
     <>
@@ -59,7 +64,8 @@ export function showPlan(vm: Restored) {
         {count(vm.snapshots.length, "snapshot")}.
       </Note>
       <OriginalImages images={vm.images} />
-      <Warnings of={restoreRemarks(vm)} />
+      <WithheldQuestion vm={vm.name} changes={vm.changes} />
+      <Warnings of={planRemarks(vm)} />
     </>
   );
 }
@@ -114,7 +120,7 @@ export function RestoreDialog({ state, ...preset }: Preset & { state?: Schemas["
   const copy = !replace && !toOriginal;
   const disksOnly = wantsDisksOnly && !toOriginal;
   const [name, nameInput] = useText(exists && !failback ? `${replica?.vm}-restored` : "");
-  const [trustDefinition, trustInput] = useFlag();
+  const [trustDefinition, trustField] = useTrust();
   const [allowDamage, damageInput] = useFlag();
   const [exclude, excludeOptions, excludeField] = useExcludedDisks();
   const [network, networkOptions, networkField] = useNetworkMapping(replace || !disksOnly);
@@ -208,6 +214,7 @@ export function RestoreDialog({ state, ...preset }: Preset & { state?: Schemas["
       {!toOriginal && (
         <Checkbox label="Start it at once, and copy while it runs" name="live" {...liveInput} />
       )}
+      {(replace || !disksOnly) && trustField}
       <Details label="More settings">
         {!replace && !disksOnly && libvirtField}
         {excludeField}
@@ -228,12 +235,6 @@ export function RestoreDialog({ state, ...preset }: Preset & { state?: Schemas["
             />
           </>
         )}
-        <Checkbox
-          label="Trust its definition"
-          description="Keeps host paths and devices. Anyone who can write to the source then controls this host."
-          name="trustDefinition"
-          {...trustInput}
-        />
         <Checkbox label="Replace damaged blocks with zeros" name="allowDamage" {...damageInput} />
       </Details>
     </ActionDialog>

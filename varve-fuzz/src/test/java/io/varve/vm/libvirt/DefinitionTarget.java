@@ -93,6 +93,12 @@ public final class DefinitionTarget implements FuzzTarget {
     builder.firmware(List.of(), Path.of("/pool/variables"), true);
     builder.changes();
     requireNoPath(Definition.parse(builder.definition().xml()).root());
+
+    // The withheld items are input too, and a second restore must not put them into effect.
+    builder.recordWithheld(false);
+    NewVm again =
+        new NewVm(builder.definition().xml(), Map.of("vda", DISK), List.of(), false, false);
+    requireNoPath(new DomainBuilder(again).definition().root());
   }
 
   private static void requireNoPath(Element element) {

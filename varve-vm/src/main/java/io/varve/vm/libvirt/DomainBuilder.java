@@ -13,7 +13,6 @@ import io.varve.engine.vm.VariablesFile;
 import io.varve.engine.vm.VmException;
 import io.varve.engine.vm.VmFile;
 import io.varve.ffi.libvirt.LibvirtException;
-import java.io.File;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -87,7 +86,7 @@ final class DomainBuilder {
         built = Definition.parse(stored.xml());
       } else {
         AllowList.Result allowed = AllowList.apply(original);
-        allowed.dropped().forEach(this::drop);
+        changes.addAll(withheld.addAll(allowed.dropped()));
         built = Definition.parse(Xml.text(allowed.domain()));
         defaults();
       }
@@ -112,27 +111,6 @@ final class DomainBuilder {
     }
   }
 
-  /// Withholds it, unless a trusted definition would not have it either.
-  private void drop(AllowList.Rejected rejected) {
-    Node node = rejected.node();
-    Element element = node instanceof Attr attribute ? attribute.getOwnerElement() : (Element) node;
-    String parent = element.getParentNode().getNodeName();
-    boolean useless =
-        switch (element.getTagName()) {
-          case "devices" -> true;
-          case "emulator" -> !new File(element.getTextContent().strip()).canExecute();
-          // They belong to the original's files.
-          case "auth" -> parent.equals("disk");
-          case "source" -> DefinedFiles.emulatedTpms(original).contains(element.getParentNode());
-          default -> String.valueOf(element.getNamespaceURI()).startsWith("urn:varve");
-        };
-    if (useless) {
-      changes.add(rejected.change());
-    } else {
-      withheld.add(node, null);
-    }
-  }
-
   /// Moves a part of the new definition to the withheld items.
   ///
   /// @param path below `domain`, as in [WithheldItem#parts]
@@ -149,6 +127,12 @@ final class DomainBuilder {
         node.getParentNode().removeChild(node);
       }
     }
+  }
+
+  /// Keeps the withheld items that the domain has now, which this host trusts already.
+  void keepPresent(Definition present) {
+    withheld.release(item ->
+        new ItemMerge(present.root()).hasExactly(item) && new ItemMerge(built.root()).add(item));
   }
 
   /// Stores the withheld items in the new definition, once that is complete.

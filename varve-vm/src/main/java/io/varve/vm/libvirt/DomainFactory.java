@@ -408,6 +408,11 @@ final class DomainFactory implements VmFactory {
     String uuid =
         existing.isPresent() ? existing.get().uuid() : freeUuid(connection, builder, vm.identity());
     builder.identify(name, uuid);
+    if (!vm.trusted()) {
+      new HostResources(Xml.parse(connection.capabilities()).getDocumentElement())
+          .withholdMissing(builder);
+    }
+    existing.ifPresent(domain -> builder.keepPresent(domain.definition()));
     if (!vm.hasSecrets()) {
       DisplayPasswords.restore(
               builder.definition(),
@@ -415,10 +420,6 @@ final class DomainFactory implements VmFactory {
               existing.map(Existing::definition).orElse(null),
               new DomainAddress(address.uri(), name))
           .forEach(each -> builder.change(each.kind(), each.item(), each.detail()));
-    }
-    if (!vm.trusted()) {
-      new HostResources(Xml.parse(connection.capabilities()).getDocumentElement())
-          .withholdMissing(builder);
     }
     Optional<HostAdaptation> host = adapt(connection, builder, vm);
     StateFolders folders = StateFolders.of(address.uri(), connection);

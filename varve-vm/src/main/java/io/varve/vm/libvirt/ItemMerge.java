@@ -61,6 +61,17 @@ record ItemMerge(Element domain) {
     return missing;
   }
 
+  /// True if the definition has the item's element without any difference but a password.
+  boolean hasExactly(WithheldItem item) {
+    String wanted = item.xml();
+    return siblings(item).stream()
+        .map(each -> (Element) each.cloneNode(true))
+        .anyMatch(own -> {
+          own.removeAttribute("passwd");
+          return new WithheldItem(item.parent(), own, List.of(), false).xml().equals(wanted);
+        });
+  }
+
   private boolean hasWhole(WithheldItem item, Set<Element> matched) {
     boolean replaced =
         !DEFAULTED.contains(item.name()) && !item.name().equals("disk") && !isExtension(item);

@@ -131,9 +131,14 @@ record WithheldItem(String parent, Element element, List<String> parts, boolean 
     return String.join(" ", words);
   }
 
+  /// Without indentation.
+  String xml() {
+    return Xml.text(element).replaceAll(">\\s+<", "><");
+  }
+
   /// The whole element in one line that is safe for a terminal, without its passwords.
   String shown() {
-    String line = masked(Xml.text(element).replaceAll(">\\s+<", "><"));
+    String line = masked(xml());
     return INVISIBLE
         .matcher(line)
         .replaceAll(

@@ -33,11 +33,12 @@ record WithheldRecord(Element domain) {
 
   /// The items that the user has not added or replaced since.
   List<WithheldItem> missing() {
+    List<Element> entries =
+        records().stream().flatMap(record -> Xml.children(record).stream()).toList();
     List<WithheldItem> all =
-        records().stream()
-            .flatMap(record -> Xml.children(record).stream())
-            .map(WithheldRecord::read)
-            .toList();
+        entries.size() > Withholding.MAX_ITEMS
+            ? List.of(unreadable(records().getFirst()))
+            : entries.stream().map(WithheldRecord::read).toList();
     return new ItemMerge(domain).missing(all);
   }
 

@@ -3,6 +3,7 @@ package io.varve.vm.libvirt;
 
 import io.varve.engine.model.VmCloneChange;
 import io.varve.engine.vm.VmException;
+import java.io.File;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
@@ -20,7 +21,7 @@ import org.w3c.dom.Node;
 /// setting.
 final class Withholding {
   /// Together they keep the record far below the size limit of a stored definition.
-  private static final int MAX_ITEMS = 1000;
+  static final int MAX_ITEMS = 1000;
 
   private static final int MAX_CHARACTERS = 1 << 20;
 
@@ -49,10 +50,44 @@ final class Withholding {
     carried.add(item);
   }
 
+  /// Withholds what the allow-list has rejected.
+  ///
+  /// @return the changes for the parts that a trusted definition would not have either
+  List<VmCloneChange> addAll(List<AllowList.Rejected> rejected) throws VmException {
+    if (rejected.size() > MAX_ITEMS) {
+      throw tooMuch();
+    }
+    List<VmCloneChange> dropped = new ArrayList<>();
+    for (AllowList.Rejected each : rejected) {
+      if (isUseless(elementOf(each.node()))) {
+        dropped.add(each.change());
+      } else {
+        add(each.node(), null);
+      }
+    }
+    return dropped;
+  }
+
+  private boolean isUseless(Element element) {
+    Node parent = element.getParentNode();
+    return switch (element.getTagName()) {
+      case "devices" -> true;
+      case "emulator" -> !new File(element.getTextContent().strip()).canExecute();
+      // These two belong to the original's files.
+      case "auth" -> parent.getNodeName().equals("disk");
+      case "source" -> DefinedFiles.emulatedTpms(original).contains(parent);
+      default -> String.valueOf(element.getNamespaceURI()).startsWith("urn:varve");
+    };
+  }
+
+  private static Element elementOf(Node node) {
+    return node instanceof Attr attribute ? attribute.getOwnerElement() : (Element) node;
+  }
+
   /// @param node an element or attribute of the stored definition
   /// @param reason null for [WithheldItem#reason]
   void add(Node node, @Nullable String reason) {
-    Element unit = node instanceof Attr attribute ? attribute.getOwnerElement() : (Element) node;
+    Element unit = elementOf(node);
     String path = node instanceof Attr ? "@" + node.getNodeName() : WHOLE;
     while (!isUnit(unit)) {
       Element parent = (Element) unit.getParentNode();
@@ -71,6 +106,12 @@ final class Withholding {
     return parent.isSameNode(original)
         || (parent.getParentNode().isSameNode(original)
             && List.of(WithheldItem.DEVICES, WithheldItem.METADATA).contains(parent.getNodeName()));
+  }
+
+  /// Removes the items that a predicate accepts. It sees each item once.
+  void release(Predicate<WithheldItem> released) {
+    parts.keySet().removeIf(unit -> released.test(item(unit)));
+    carried.removeIf(released);
   }
 
   /// The withheld interfaces, and those with withheld parts.
@@ -100,12 +141,15 @@ final class Withholding {
 
   void requireBounded() throws VmException {
     if (parts.size() + carried.size() > MAX_ITEMS
-        || items().stream().mapToLong(item -> Xml.text(item.element()).length()).sum()
-            > MAX_CHARACTERS) {
-      throw new VmException(
-          "the stored definition has too much that is not known to be safe",
-          "Restore with --disks-only, and create the VM yourself.");
+        || items().stream().mapToLong(item -> item.xml().length()).sum() > MAX_CHARACTERS) {
+      throw tooMuch();
     }
+  }
+
+  private static VmException tooMuch() {
+    return new VmException(
+        "the stored definition has too much that is not known to be safe",
+        "Restore with --disks-only, and create the VM yourself.");
   }
 
   /// Even a user with read-only access to libvirt can read the metadata, so it gets no password.

@@ -160,6 +160,20 @@ class WithheldItemsTest {
         .containsExactly("interface");
   }
 
+  @Test
+  void aDomainKeepsOnlyTheItemsThatItHasExactly() throws Exception {
+    String arguments =
+        "<qemu:commandline><qemu:arg value='%s'/><qemu:arg value='%s'/></qemu:commandline>";
+    DomainBuilder builder = restore(domain(arguments.formatted("a", "b"), USB), Trust.NONE);
+
+    builder.keepPresent(Definition.parse(domain(arguments.formatted("b", "a"), USB)));
+
+    assertThat(builder.definition().xml()).contains("0x4711").doesNotContain("qemu:arg");
+    assertThat(builder.changes())
+        .extracting(VmCloneChange::item)
+        .containsExactly("qemu:commandline");
+  }
+
   private static String with(String xml, String devices) {
     return xml.replace("</devices>", devices + "</devices>");
   }
