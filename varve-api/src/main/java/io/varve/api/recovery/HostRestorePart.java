@@ -7,6 +7,8 @@ import io.varve.api.Doc;
 public enum HostRestorePart {
   /// Reading the source.
   SOURCE,
+  /// The pool to restore to.
+  POOL,
   /// A libvirt network.
   NETWORK,
   /// The rule for all domains.

@@ -9,7 +9,7 @@ public enum HostRestoreState {
   PLANNED,
   /// This request has restored it.
   RESTORED,
-  /// This host had it already, and its disks are not touched.
+  /// This host has its disks, its domain and its registration as they were asked for.
   PRESENT,
   /// It cannot be restored, or its restore is unfinished.
   FAILED

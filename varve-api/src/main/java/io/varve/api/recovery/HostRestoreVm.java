@@ -12,7 +12,8 @@ public record HostRestoreVm(
     @Doc("The host that sent it last; null if the source does not record that.")
         @Nullable String host,
     @Doc("It was running when it was last sent.") boolean wasRunning,
-    @Doc("Null unless it is planned or was restored by this request.")
+    @Doc("Null unless this request copies its data, and in a plan can preview that.")
         @Nullable RestoredVm restored,
-    @Doc("Its other steps, and the reason if its restore has failed.")
-        List<HostRestoreStep> steps) {}
+    @Doc("Its other steps, and the reason if its restore has failed.") List<HostRestoreStep> steps,
+    @Doc("The existing images and backing files that it needs in `attach`.")
+        List<String> unconfirmed) {}

@@ -7,7 +7,9 @@ import java.time.Instant;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-@Doc("Restores all VMs of a lost host, and their settings. Repeat it to do what is left.")
+@Doc(
+    "Compares the VMs of a source with this host, and restores what is missing. Repeat it to do"
+        + " what is left.")
 public record RestoreHost(
     @Doc(
             "A backup repository as `repo::NAME`, or a pool of replicas as `POOL`, `USER@HOST:POOL`"
@@ -28,6 +30,17 @@ public record RestoreHost(
             "Write the disks that were left in place to their original paths. Check those with"
                 + " `dryRun` first.")
         boolean toOriginal,
+    @AdminOnly
+        @Doc(
+            "Restore over VMs that are off, if they are unreadable or not in the state that"
+                + " `before` selects. Their present state is saved first. `toOriginal` allows that"
+                + " too.")
+        boolean replace,
+    @AdminOnly
+        @Doc(
+            "Confirms that these existing images and backing files belong to the VMs that name"
+                + " them.")
+        List<String> attach,
     @Doc("Networks or bridges to replace, each as `OLD=NEW`.") List<String> network,
     @Doc("The URI of libvirt; by default `qemu:///system`, or else that of virsh.")
         @Nullable String libvirt,
@@ -41,8 +54,8 @@ public record RestoreHost(
   public static Builder of(String source, String pool) {
     return new Builder(
         new RestoreHost(
-            source, pool, List.of(), List.of(), null, false, false, false, List.of(), null, false,
-            false, null, false, false));
+            source, pool, List.of(), List.of(), null, false, false, false, false, List.of(),
+            List.of(), null, false, false, null, false, false));
   }
 
   public Builder toBuilder() {
@@ -59,6 +72,8 @@ public record RestoreHost(
     private boolean start;
     private boolean takeOver;
     private boolean toOriginal;
+    private boolean replace;
+    private List<String> attach;
     private List<String> network;
     private @Nullable String libvirt;
     private boolean trustDefinition;
@@ -76,6 +91,8 @@ public record RestoreHost(
       start = from.start;
       takeOver = from.takeOver;
       toOriginal = from.toOriginal;
+      replace = from.replace;
+      attach = from.attach;
       network = from.network;
       libvirt = from.libvirt;
       trustDefinition = from.trustDefinition;
@@ -112,6 +129,16 @@ public record RestoreHost(
 
     public Builder toOriginal(boolean value) {
       toOriginal = value;
+      return this;
+    }
+
+    public Builder replace(boolean value) {
+      replace = value;
+      return this;
+    }
+
+    public Builder attach(List<String> value) {
+      attach = value;
       return this;
     }
 
@@ -160,6 +187,8 @@ public record RestoreHost(
           start,
           takeOver,
           toOriginal,
+          replace,
+          attach,
           network,
           libvirt,
           trustDefinition,

@@ -44,9 +44,12 @@ import picocli.CommandLine.Parameters;
       "",
       "A backup is repo::NAME/VM. Only that backup is restored, without other snapshots.",
       "",
-      "With --all, SOURCE is a repository or a pool of replicas. The command shows one plan, then"
-          + " restores each VM with its networks and its protection, and continues past a VM that"
-          + " fails. --start starts those that were running. Repeat it to do what is left.",
+      "With --all, SOURCE is a repository or a pool of replicas. The command compares each VM with"
+          + " this host, shows one plan, and adds what is missing: disks, domains, networks and"
+          + " protection. Intact disks keep their data, unless --before selects an earlier state"
+          + " and --replace or --to-original allows overwriting them. It stops no VM, and continues"
+          + " past one that fails. --start starts those that were running. Repeat it to do what is"
+          + " left.",
       "",
       "--all --drill rehearses that. It restores temporary copies into --pool, boots them on an"
           + " isolated network in batches that fit the memory, reports on each, and deletes them."
@@ -81,6 +84,7 @@ import picocli.CommandLine.Parameters;
       "  varve vm restore nas:vault/shop --pool main --pool-dir /srv/varve",
       "  varve vm restore repo::offsite/shop --replace --start",
       "  varve vm restore repo::offsite --all --pool main --start --take-over",
+      "  varve vm restore repo::offsite --all --pool main --before 3d --replace",
       "  varve vm restore usb/shop --to-original",
       "  varve vm restore repo::offsite --all --drill --pool main",
       "  varve vm restore --resume shop",
@@ -313,8 +317,7 @@ final class VmRestore extends Action {
         || source == null
         || pool == null
         || Stream.of(name, resume, abort).anyMatch(Objects::nonNull)
-        || Stream.of(live, disksOnly, failback, replace, list, !exclude.isEmpty())
-            .anyMatch(it -> it)) {
+        || Stream.of(live, disksOnly, failback, list, !exclude.isEmpty()).anyMatch(it -> it)) {
       throw new UsageException(
           "the restore of a host needs a source, --all and --pool, and no option for a single VM",
           "write: varve vm restore repo::NAME --all --pool POOL");
@@ -324,6 +327,7 @@ final class VmRestore extends Action {
             session,
             RestoreHost.of(source, pool)
                 .start(start)
+                .replace(replace)
                 .toOriginal(toOriginal)
                 .network(networks)
                 .libvirt(libvirt)

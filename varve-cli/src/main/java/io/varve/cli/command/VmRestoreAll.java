@@ -53,9 +53,21 @@ final class VmRestoreAll {
               + " and retention runs there")
   boolean takeOver;
 
+  @Option(
+      names = "--attach",
+      paramLabel = "IMAGE",
+      description =
+          "with --all: confirm that this existing image or backing file belongs to the VM that"
+              + " names it; repeatable")
+  List<String> attach = new ArrayList<>();
+
   /// True if an option is given that needs `--all`.
   boolean hasOptions() {
-    return !except.isEmpty() || !fromHost.isEmpty() || before != null || takeOver;
+    return !except.isEmpty()
+        || !fromHost.isEmpty()
+        || before != null
+        || takeOver
+        || !attach.isEmpty();
   }
 
   /// Adds these options to a request.
@@ -65,21 +77,51 @@ final class VmRestoreAll {
         .fromHost(fromHost)
         .before(before == null ? null : Times.until(session, "--before", before))
         .takeOver(takeOver)
+        .attach(attach)
         .build();
   }
 
-  static void run(Session session, RestoreHost request) throws IOException {
+  private static RestoredHost preview(Session session, RestoreHost request) {
+    return session.call(RestoreOperations.RESTORE_HOST, request.toBuilder().dryRun(true).build());
+  }
+
+  /// Asks about the existing images that only the source names, and adds those that are confirmed.
+  private static RestoreHost askForImages(Session session, RestoreHost request, RestoredHost plan)
+      throws IOException {
+    List<String> confirmed = new ArrayList<>(request.attach());
+    for (HostRestoreVm vm : plan.vms()) {
+      if (!vm.unconfirmed().isEmpty()
+          && session.mayAsk()
+          && session.agrees(
+              "The source says that these files are the disks of VM %s. Its guest could read and write them:%n  %s"
+                  .formatted(vm.name(), String.join("\n  ", vm.unconfirmed())),
+              "Attach them as they are?")) {
+        confirmed.addAll(vm.unconfirmed());
+      }
+    }
+    return request.toBuilder().attach(confirmed).build();
+  }
+
+  static void run(Session session, RestoreHost given) throws IOException {
+    RestoreHost request = given;
     if (!request.dryRun() && session.asks()) {
-      RestoredHost plan =
-          session.call(RestoreOperations.RESTORE_HOST, request.toBuilder().dryRun(true).build());
+      RestoredHost plan = preview(session, request);
+      request = askForImages(session, request, plan);
+      if (!request.equals(given)) {
+        plan = preview(session, request);
+      }
       lines(session, plan).forEach(session::note);
       if (!request.trustDefinition() && WithheldText.trusts(session, plan)) {
         run(session, request.toBuilder().trustDefinition(true).build());
         return;
       }
       if (!session.confirmed(
-          "Restores %s. Their old host must stay off."
-              .formatted(Count.of(count(plan, HostRestoreState.PLANNED), "VM")))) {
+          "Restores %s. They must not run on another host.%s"
+              .formatted(
+                  Count.of(count(plan, HostRestoreState.PLANNED), "VM"),
+                  request.replace() || request.toOriginal()
+                      ? " Disks that are overwritten are saved as a snapshot first."
+                      : ""))) {
         return;
       }
     }

@@ -62,6 +62,8 @@ final class VmRestoreDrill {
             restore.start(),
             restore.takeOver(),
             restore.toOriginal(),
+            restore.replace(),
+            !restore.attach().isEmpty(),
             restore.trustDefinition(),
             restore.allowDamage(),
             restore.dryRun(),

@@ -42,6 +42,7 @@ import io.varve.engine.internal.vm.refresh.ChainRefresh;
 import io.varve.engine.model.PoolView;
 import io.varve.engine.model.Relocation;
 import io.varve.engine.model.VmAdoptSpec;
+import io.varve.engine.recovery.LocalVms;
 import io.varve.engine.recovery.Restores;
 import io.varve.engine.recovery.Verifications;
 import io.varve.engine.replica.Replicas;
@@ -306,6 +307,11 @@ public final class Engine implements Varve, Internals {
   @Override
   public Replicas replicas() {
     return protection.replicas;
+  }
+
+  @Override
+  public LocalVms localVms() {
+    return protection.localVms();
   }
 
   @Override

@@ -48,6 +48,8 @@ public interface Restores {
   /// @param trusted see [io.varve.engine.vm.NewVm#trusted]
   /// @param vmId chooses among the VMs of that name; null if there is only one
   /// @param exclude the devices of disks to restore the VM without
+  /// @param keep the images that [Target#ORIGINAL_IMAGES] uses as they are. The caller has
+  ///   established that they are the VM's
   /// @param allowDamage restore a damaged snapshot, with zeros in place of its damaged blocks
   /// @param networks the new names of the VM's networks and bridges, by their old ones
   /// @param sharedNetworks `networks` is for several VMs, so this one need not have them all
@@ -63,6 +65,7 @@ public interface Restores {
       Mode mode,
       @Nullable UUID vmId,
       List<String> exclude,
+      List<Path> keep,
       boolean allowDamage,
       Target target,
       Map<String, String> networks,
@@ -81,6 +84,7 @@ public interface Restores {
               false,
               Mode.DEFINE,
               null,
+              List.of(),
               List.of(),
               false,
               Target.NEW_DISKS,
@@ -109,6 +113,7 @@ public interface Restores {
       private Mode mode;
       private @Nullable UUID vmId;
       private List<String> exclude;
+      private List<Path> keep;
       private boolean allowDamage;
       private Target target;
       private Map<String, String> networks;
@@ -126,6 +131,7 @@ public interface Restores {
         mode = from.mode;
         vmId = from.vmId;
         exclude = from.exclude;
+        keep = from.keep;
         allowDamage = from.allowDamage;
         target = from.target;
         networks = from.networks;
@@ -178,6 +184,11 @@ public interface Restores {
         return this;
       }
 
+      public Builder keep(List<Path> value) {
+        keep = value;
+        return this;
+      }
+
       public Builder allowDamage(boolean value) {
         allowDamage = value;
         return this;
@@ -215,6 +226,7 @@ public interface Restores {
             mode,
             vmId,
             exclude,
+            keep,
             allowDamage,
             target,
             networks,
@@ -251,7 +263,7 @@ public interface Restores {
       CREATE,
       /// The image is unreadable. A file is renamed and created again; a blank device is formatted.
       REPLACE,
-      /// The image has the snapshot's contents already.
+      /// The image has the snapshot's contents already, or is in [Spec#keep].
       KEEP
     }
   }
@@ -336,14 +348,20 @@ public interface Restores {
 
   /// The snapshot that a restore would select.
   ///
-  /// @param domain it has the definition of a libvirt domain
+  /// @param origins the [io.varve.engine.replica.ReplicaSnapshot#origin] of each disk's snapshot
+  /// @param definition untrusted; null unless it is that of a libvirt domain
   /// @param missingDisks the devices of that domain's other writable disks
   record Point(
       String snapshot,
       Instant taken,
       List<Disk> disks,
-      boolean domain,
-      List<String> missingDisks) {}
+      List<UUID> origins,
+      @Nullable String definition,
+      List<String> missingDisks) {
+    public boolean domain() {
+      return definition != null;
+    }
+  }
 
   /// Lists what a source can restore, by name. Former disks of its VMs are not listed.
   ///

@@ -7,6 +7,7 @@ import io.varve.engine.integrity.Integrity;
 import io.varve.engine.model.PoolView;
 import io.varve.engine.model.Relocation;
 import io.varve.engine.model.VmAdoptSpec;
+import io.varve.engine.recovery.LocalVms;
 import io.varve.engine.recovery.Restores;
 import io.varve.engine.recovery.Verifications;
 import io.varve.engine.replica.Replicas;
@@ -102,6 +103,8 @@ public interface Internals {
   Replicas replicas();
 
   Restores restores();
+
+  LocalVms localVms();
 
   Verifications verifications();
 

@@ -101,7 +101,7 @@ public final class HostDrill {
         plan.source().damage());
   }
 
-  private Drill.Vm vm(HostSource source, HostRestorePlan.Entry entry, Duration timeout) {
+  private Drill.Vm vm(HostSource source, VmPlan entry, Duration timeout) {
     List<String> exclude = Objects.requireNonNullElse(entry.request().exclude(), List.of());
     return new Drill.Vm(
         new Verifications.Spec(

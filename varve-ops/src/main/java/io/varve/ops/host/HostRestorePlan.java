@@ -4,11 +4,9 @@ package io.varve.ops.host;
 import io.varve.api.ApiException;
 import io.varve.api.Problem;
 import io.varve.api.recovery.RestoreHost;
-import io.varve.api.recovery.RestoreVm;
 import io.varve.engine.DiskAddress;
 import io.varve.engine.NotFoundException;
 import io.varve.engine.StoreException;
-import io.varve.engine.VarveException;
 import io.varve.engine.recovery.Restores;
 import io.varve.engine.replica.Destination;
 import io.varve.engine.replica.ReplicaReader;
@@ -16,7 +14,6 @@ import io.varve.engine.view.VmDirectory;
 import io.varve.image.words.ShellWord;
 import io.varve.ops.Addresses;
 import io.varve.ops.OperationContext;
-import io.varve.ops.Problems;
 import io.varve.ops.peer.Destinations;
 import io.varve.ops.peer.ReplicaLinks;
 import io.varve.ops.protection.HostSettings;
@@ -25,57 +22,36 @@ import java.io.Closeable;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.IdentityHashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.UUID;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
-import org.jspecify.annotations.Nullable;
 
-/// Compares a [HostSource] with this host, and so decides what is left to restore. It stores
-/// nothing: the registered VMs, the unfinished restores and the [PendingSettings] show how far an
-/// earlier run got.
+/// Matches the VMs of a [HostSource] with those of this host, and has a [VmPlan] for each. Making
+/// it changes nothing.
 ///
 /// @param skipped see [HostSource#skipped]
-record HostRestorePlan(HostSource source, List<Entry> entries, List<String> skipped) {
-  /// @param present its name on this host; null if it has to be restored
-  /// @param request restores it, and does not start it
-  /// @param refusal why it cannot be restored; null unless the plan knows that
-  /// @param own this host has written its settings to the source, so there are none to restore
-  /// @param unfinished an earlier run has begun to restore it
-  record Entry(
-      HostSource.Vm vm,
-      @Nullable String present,
-      RestoreVm request,
-      @Nullable Problem refusal,
-      boolean own,
-      boolean unfinished) {
-    boolean needsRestore() {
-      return refusal == null && present == null;
-    }
-
-    String name() {
-      return present == null ? vm.name() : present;
-    }
-  }
-
+/// @param lacksPool the request's pool is lost, and a VM needs it
+record HostRestorePlan(
+    HostSource source, List<VmPlan> entries, List<String> skipped, boolean lacksPool) {
   /// Pins what remains to be restored, until the result is closed. If that fails, each restore
   /// still pins its own snapshots.
   Closeable pin(RestoreHost request, OperationContext context) throws IOException {
     Map<UUID, String> snapshots = new HashMap<>();
     Set<String> backups = new HashSet<>();
-    for (Entry entry : entries) {
-      Restores.Point point = entry.vm.stored().point();
+    for (VmPlan entry : entries) {
+      Restores.Point point = entry.vm().stored().point();
       if (entry.needsRestore() && point != null) {
         point.disks().forEach(disk -> snapshots.put(disk.snapshot(), disk.replica()));
-        Optional.ofNullable(entry.vm.selector()).ifPresent(backups::add);
+        Optional.ofNullable(entry.vm().selector()).ifPresent(backups::add);
       }
     }
     if (snapshots.isEmpty() || request.dryRun()) {
@@ -105,58 +81,61 @@ record HostRestorePlan(HostSource source, List<Entry> entries, List<String> skip
   }
 
   static HostRestorePlan of(RestoreHost request, OperationContext context) throws IOException {
-    context.varve().pools().show(request.pool());
+    boolean poolLost = context.internals().localVms().isLost(request.pool());
     HostSource source = HostSource.read(request, context);
-    Set<String> unfinished =
-        context.internals().restores().pending().stream()
-            .map(Restores.Pending::name)
-            .collect(Collectors.toSet());
-    Map<HostSource.Vm, String> present = new IdentityHashMap<>();
+    VmDirectory directory = context.internals().vmDirectory();
+    // A connected VM comes before the record that an old pool has of it.
     List<VmDirectory.Listing> registered =
-        context.internals().vmDirectory().list().stream()
+        directory.list().stream()
             .filter(vm -> !isOnlyMirrors(vm, source, context))
+            .sorted(Comparator.comparing(vm -> directory.guest(vm.name()).isEmpty()))
             .toList();
+    Map<HostSource.Vm, VmPlanner.Local> present = new IdentityHashMap<>();
     PendingSettings pending = new PendingSettings(context.home(), source.name());
     for (int i = 0; i < source.vms().size(); i++) {
       HostSource.Vm vm = source.vms().get(i);
-      Optional<String> name =
-          unfinished.contains(vm.name())
-              ? Optional.empty()
-              : localName(vm, registered, request.pool(), context);
-      if (name.isPresent()) {
+      Optional<VmPlanner.Local> local =
+          byIdentity(vm, registered, context)
+              .or(() ->
+                  poolLost
+                      ? Optional.empty()
+                      : bySnapshots(vm, registered, request.pool(), context));
+      if (local.isPresent()) {
         if (isOfThisHost(vm, context)) {
           source.vms().set(i, pending.read(vm).map(vm::withSettings).orElse(vm));
         }
-        present.put(source.vms().get(i), name.get());
+        present.put(source.vms().get(i), local.get());
       }
     }
-    return of(request, context, source, present, unfinished, registered);
+    return of(
+        request, context, source, present, new VmPlanner(request, context, source, true), poolLost);
   }
 
   /// The plan for a host that has none of the VMs.
   static HostRestorePlan onEmptyHost(RestoreHost request, OperationContext context)
       throws IOException {
     context.varve().pools().show(request.pool());
+    HostSource source = HostSource.read(request, context);
     return of(
         request,
         context,
-        HostSource.read(request, context),
+        source,
         new IdentityHashMap<>(),
-        Set.of(),
-        List.of());
+        new VmPlanner(request, context, source, false),
+        false);
   }
 
   private static HostRestorePlan of(
       RestoreHost request,
       OperationContext context,
       HostSource source,
-      Map<HostSource.Vm, String> present,
-      Set<String> unfinished,
-      List<VmDirectory.Listing> registered)
+      Map<HostSource.Vm, VmPlanner.Local> present,
+      VmPlanner planner,
+      boolean poolLost)
       throws IOException {
     List<String> skipped = new ArrayList<>(source.skipped());
     List<HostSource.Vm> selected = ofHosts(source, present.keySet(), request, context, skipped);
-    List<Entry> entries = new ArrayList<>();
+    List<VmPlan> entries = new ArrayList<>();
     for (HostSource.Vm vm : selected) {
       List<HostSource.Vm> namesakes =
           selected.stream().filter(each -> each.name().equals(vm.name())).toList();
@@ -164,32 +143,14 @@ record HostRestorePlan(HostSource source, List<Entry> entries, List<String> skip
       if (!present.containsKey(vm)
           && namesakes.stream()
               .filter(each -> host(vm).isEmpty() || host(vm).equals(host(each)))
-              .anyMatch(each -> vm.name().equals(present.get(each)))) {
+              .flatMap(each -> Stream.ofNullable(present.get(each)))
+              .anyMatch(local -> vm.name().equals(local.name()))) {
         skipped.add(vm.name() + ": another VM of this name is restored");
         continue;
       }
-      RestoreVm single = single(source, vm, request, unfinished.contains(vm.name()));
-      VarveException unreadable = vm.stored().problem();
-      Problem refusal =
-          present.containsKey(vm)
-              ? lostDisks(present.get(vm), single, registered)
-              : unreadable != null
-                  ? Problems.of(unreadable)
-                  : namesakes.stream()
-                              .filter(each -> !present.containsKey(each) && !each.isTooNew())
-                              .count()
-                          > 1
-                      ? ambiguous(vm, single)
-                      : null;
-      String name = present.get(vm);
-      entries.add(
-          new Entry(
-              vm,
-              name,
-              single,
-              refusal,
-              name != null && isOwn(vm, name, source, context),
-              unfinished.contains(vm.name())));
+      long candidates =
+          namesakes.stream().filter(each -> !present.containsKey(each) && !each.isTooNew()).count();
+      entries.add(planner.plan(vm, present.get(vm), candidates > 1));
     }
     if (entries.isEmpty()) {
       throw new ApiException(
@@ -202,20 +163,12 @@ record HostRestorePlan(HostSource source, List<Entry> entries, List<String> skip
                   .collect(Collectors.joining("; ")),
               "List what it has: varve replica vms " + ShellWord.of(source.name())));
     }
-    return new HostRestorePlan(source, entries, skipped);
+    return new HostRestorePlan(
+        source, entries, skipped, poolLost && entries.stream().anyMatch(VmPlan::needsRestore));
   }
 
-  private static boolean isOfThisHost(HostSource.Vm vm, OperationContext context) {
+  static boolean isOfThisHost(HostSource.Vm vm, OperationContext context) {
     return host(vm).filter(context.internals().hypervisors().hostName()::equals).isPresent();
-  }
-
-  /// The lost host may have had the name of this one.
-  private static boolean isOwn(
-      HostSource.Vm vm, String name, HostSource source, OperationContext context)
-      throws IOException {
-    return isOfThisHost(vm, context)
-        && context.internals().vmDirectory().destinations(name).contains(source.name())
-        && new PendingSettings(context.home(), source.name()).read(vm).isEmpty();
   }
 
   /// A pool of mirrors lists the VMs of the lost host, which this host does not have.
@@ -274,33 +227,41 @@ record HostRestorePlan(HostSource source, List<Entry> entries, List<String> skip
     return Optional.ofNullable(vm.settings()).map(HostSettings::host);
   }
 
-  /// A restored VM has the id or the UUID of its original, and a restored disk its snapshot.
-  private static Optional<String> localName(
+  /// A restored VM has the id or the UUID of its original.
+  private static Optional<VmPlanner.Local> byIdentity(
+      HostSource.Vm vm, List<VmDirectory.Listing> registered, OperationContext context) {
+    VmDirectory directory = context.internals().vmDirectory();
+    UUID id = vm.stored().id();
+    HostSettings settings = vm.settings();
+    return registered.stream()
+        .map(VmDirectory.Listing::name)
+        .filter(name ->
+            (id != null && directory.id(name).filter(id::equals).isPresent())
+                || (settings != null
+                    && name.equals(vm.name())
+                    && directory
+                        .guest(name)
+                        .filter(it -> settings.domain().equals(it.uuid()))
+                        .isPresent()))
+        .findFirst()
+        .map(name -> new VmPlanner.Local(name, true));
+  }
+
+  /// A restored disk has its snapshot.
+  private static Optional<VmPlanner.Local> bySnapshots(
       HostSource.Vm vm,
       List<VmDirectory.Listing> registered,
       String pool,
       OperationContext context) {
-    VmDirectory directory = context.internals().vmDirectory();
-    UUID id = vm.stored().id();
-    HostSettings settings = vm.settings();
-    for (VmDirectory.Listing each : registered) {
-      if ((id != null && directory.id(each.name()).filter(id::equals).isPresent())
-          || (settings != null
-              && each.name().equals(vm.name())
-              && directory
-                  .guest(each.name())
-                  .filter(it -> settings.domain().equals(it.uuid()))
-                  .isPresent())) {
-        return Optional.of(each.name());
-      }
-    }
     Restores.Point point = vm.stored().point();
     boolean complete =
         point != null
             && (!point.domain()
                 || registered.stream().anyMatch(each -> each.name().equals(vm.name())))
             && point.disks().stream().allMatch(disk -> hasSnapshot(pool, disk, point, context));
-    return complete ? Optional.of(vm.name()) : Optional.empty();
+    return point != null && complete
+        ? Optional.of(new VmPlanner.Local(vm.name(), point.domain()))
+        : Optional.empty();
   }
 
   private static boolean hasSnapshot(
@@ -315,65 +276,5 @@ record HostRestorePlan(HostSource source, List<Entry> entries, List<String> skip
     } catch (NotFoundException _) {
       return false;
     }
-  }
-
-  private static RestoreVm single(
-      HostSource source, HostSource.Vm vm, RestoreHost request, boolean unfinished) {
-    Restores.Point point = vm.stored().point();
-    HostSettings settings = vm.settings();
-    boolean toOriginal = request.toOriginal() && settings != null && settings.isInPlace();
-    boolean replica = !Destinations.parse(source.name()).isRepository();
-    return RestoreVm.of(source.name() + "/" + vm.name() + (replica ? "#" + vm.stored().key() : ""))
-        // An unfinished restore continues with its snapshot, even if there is a newer one by now.
-        .snapshot(unfinished && request.before() == null ? null : vm.selector())
-        .pool(request.pool())
-        .libvirt(request.libvirt())
-        .disksOnly(point != null && !point.domain())
-        .exclude(
-            point == null || settings == null
-                ? List.of()
-                : point.missingDisks().stream().filter(settings::excludes).toList())
-        .toOriginal(toOriginal)
-        .network(point != null && point.domain() ? request.network() : List.of())
-        .trustDefinition(request.trustDefinition())
-        .allowDamage(request.allowDamage())
-        .asOf(request.asOf())
-        .interactive(request.interactive())
-        .dryRun(request.dryRun())
-        .build();
-  }
-
-  /// The command line of a request, without the options that all VMs share.
-  static String command(RestoreVm request) {
-    return "varve vm restore "
-        + ShellWord.of(
-            request.source() + (request.snapshot() == null ? "" : "@" + request.snapshot()))
-        + (request.toOriginal() ? " --to-original" : "")
-        + (request.libvirt() == null ? "" : " --libvirt " + ShellWord.of(request.libvirt()));
-  }
-
-  private static @Nullable Problem lostDisks(
-      @Nullable String name, RestoreVm single, List<VmDirectory.Listing> registered) {
-    return registered.stream()
-        .filter(each -> each.name().equals(name) && !each.lost().isEmpty())
-        .findFirst()
-        .map(each ->
-            Problem.of(
-                409,
-                "vm-exists",
-                "it is registered here, and has lost " + String.join(", ", each.lost()),
-                "Restore over it: " + command(single) + " --replace"))
-        .orElse(null);
-  }
-
-  private static Problem ambiguous(HostSource.Vm vm, RestoreVm single) {
-    Restores.Point point = Objects.requireNonNull(vm.stored().point());
-    return Problem.of(
-        409,
-        "conflict",
-        "the source has several VMs of this name; this one has @%s of %s"
-            .formatted(point.snapshot(), point.taken()),
-        "Restore the one that you want, and repeat this command: %s --pool %s"
-            .formatted(command(single), single.pool()));
   }
 }

@@ -36,7 +36,7 @@ record HostSurroundings(
     Hypervisors hypervisors = context.internals().hypervisors();
     List<HostRestoreStep> steps = new ArrayList<>();
     byName.forEach((name, it) ->
-        HostRestore.attempt(
+        Attempts.attempt(
             steps,
             NETWORK,
             name,

@@ -16,7 +16,7 @@ import io.varve.engine.internal.store.StoreComponents;
 import io.varve.engine.internal.store.pool.Context;
 import io.varve.engine.internal.vm.VmComponents;
 import io.varve.engine.internal.vm.mirror.MirrorUpkeep;
-import io.varve.engine.recovery.Restores;
+import io.varve.engine.recovery.LocalVms;
 import io.varve.engine.recovery.Verifications;
 import io.varve.engine.replica.Replicas;
 import io.varve.engine.view.VmSchedules;
@@ -79,7 +79,11 @@ public final class ProtectionComponents {
     replicas = new CopiesImpl(replication, services, schedules);
   }
 
-  public Restores restores() {
+  public LocalVms localVms() {
+    return restores().localVms(vm.reattachment());
+  }
+
+  public RestoresImpl restores() {
     return new RestoresImpl(
         store.context,
         store.resolver,

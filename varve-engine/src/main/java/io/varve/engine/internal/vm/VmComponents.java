@@ -25,6 +25,7 @@ import io.varve.engine.internal.vm.core.VmClones;
 import io.varve.engine.internal.vm.core.VmDeletes;
 import io.varve.engine.internal.vm.core.VmFileRestore;
 import io.varve.engine.internal.vm.core.VmGroupsImpl;
+import io.varve.engine.internal.vm.core.VmReattachment;
 import io.varve.engine.internal.vm.core.VmRevert;
 import io.varve.engine.internal.vm.core.VmRollbacksImpl;
 import io.varve.engine.internal.vm.core.VmSnapshots;
@@ -242,6 +243,10 @@ public final class VmComponents {
 
   public Hypervisors hypervisors() {
     return new HypervisorsImpl(store.context, access.connector, access.vmDisks);
+  }
+
+  public VmReattachment reattachment() {
+    return new VmReattachment(vms, access.operations);
   }
 
   public Mirrors mirrors() {

@@ -493,6 +493,23 @@ public final class VmCatalog {
     connections.delete(name);
   }
 
+  /// The names of a VM's pools that this home does not have, or whose directory is gone or empty.
+  public List<String> lostPools(String name) throws IOException {
+    List<RecordedDisk> pending = connections.find(name).map(VmConnection::disks).orElse(null);
+    List<String> lost = new ArrayList<>(pending == null ? record(name).missing() : List.of());
+    for (String pool :
+        disks(name).stream().map(RecordedDisk::pool).filter(Objects::nonNull).distinct().toList()) {
+      if (context
+          .read(tx -> tx.pool(pool))
+          .map(PoolDirectory::new)
+          .map(PoolDirectory::isAbsent)
+          .orElse(true)) {
+        lost.add(pool);
+      }
+    }
+    return lost;
+  }
+
   /// Why a recorded pool of this VM cannot be used; null if all can.
   public @Nullable VarveException unavailable(String name) throws IOException {
     Optional<VmConnection> vm = connections.find(name);

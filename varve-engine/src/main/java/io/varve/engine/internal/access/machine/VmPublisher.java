@@ -203,6 +203,36 @@ public final class VmPublisher {
     }
   }
 
+  /// Connects a VM that only its pools list, in one atomic write.
+  ///
+  /// @param vm under its listed name, with its new address and identity
+  public void connect(RegisteredVm vm, Mirrors.@Nullable Settings mirrors) throws IOException {
+    VmRow row = Objects.requireNonNull(catalog.record(vm.name()).newest());
+    connections.create(
+        VmConnection.named(vm.name())
+            .withAddress(vm.address(), vm.id())
+            .withRows(row.id(), row.pools())
+            .withMirrors(mirrors));
+  }
+
+  /// Records the disks of a VM that has lost pools, in one atomic write of its connection. Connects
+  /// it if necessary.
+  ///
+  /// @param disks they need not exist
+  public void relocate(RegisteredVm vm, List<RecordedDisk> disks) throws IOException {
+    VmConnection changed =
+        connections
+            .find(vm.name())
+            .orElse(
+                VmConnection.named(vm.name())
+                    .withRows(Objects.requireNonNull(vm.vmId()), List.of()))
+            .withAddress(vm.address(), vm.id())
+            .withMirrors(vm.mirrors())
+            .withDisks(disks);
+    connections.write(changed);
+    tryPublish(changed);
+  }
+
   /// Makes the recorded disks of a VM its own.
   public void clearMirrors(String name) throws IOException {
     connections.write(connections.find(name).orElseThrow().withMirrors(null));

@@ -29,7 +29,7 @@ import java.util.UUID;
 import java.util.function.UnaryOperator;
 
 /// An open snapshot of this home.
-final class LocalContent implements SnapshotContent {
+public final class LocalContent implements SnapshotContent {
   private final Sources.Opened opened;
   private final Context context;
   private final PoolDirectory poolDir;
@@ -38,7 +38,7 @@ final class LocalContent implements SnapshotContent {
   /// The ranges with known damage when it was opened, which are not read.
   private final RangeSet damaged;
 
-  LocalContent(ReplicationDependencies dependencies, DiskAddress snapshot) {
+  public LocalContent(ReplicationDependencies dependencies, DiskAddress snapshot) {
     this.context = dependencies.context();
     ResolvedDisk disk = dependencies.resolver().disk(snapshot);
     this.poolDir = disk.poolDir();

@@ -365,7 +365,11 @@ public final class TreeFetch {
 
   private SharedBases.@Nullable Base sharedBase(ReplicaSnapshot next, @Nullable Replica disk)
       throws IOException {
-    return !shares || (disk != null && disk.hasSnapshots())
+    // Of the disks that are restored in place, only one that no longer exists can become a clone.
+    boolean fixed =
+        !inPlace.isEmpty()
+            && (disk != null || !poolDir.row().name().equals(targetOf(next).to.pool()));
+    return !shares || fixed || (disk != null && disk.hasSnapshots())
         ? null
         : new SharedBases(context, poolDir, source, listed)
             .find(replicaOf(next), next, disk == null ? null : disk.disk().family());

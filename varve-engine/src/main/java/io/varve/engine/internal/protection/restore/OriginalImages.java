@@ -82,6 +82,10 @@ final class OriginalImages implements RestoreTarget {
   private final RestoredDisks disks;
   private final OriginalLayout layout;
   private final boolean definesDomain;
+
+  /// The domain keeps all of its images, so only the mirrors are restored. The VM may be running.
+  private final boolean onlyMirrors;
+
   private List<Action> actions = List.of();
 
   OriginalImages(Attempt attempt) throws IOException {
@@ -99,7 +103,11 @@ final class OriginalImages implements RestoreTarget {
     this.definesDomain =
         !vm.exists()
             || !layout.entries().stream().allMatch(Entry::attached)
-            || (vm.isEdited() && vm.isTrusted());
+            || (spec.keep().isEmpty() && vm.isEdited() && vm.isTrusted());
+    this.onlyMirrors =
+        !spec.keep().isEmpty()
+            && !definesDomain
+            && layout.entries().stream().allMatch(layout::isKept);
   }
 
   /// For a request that has not asked to replace anything.
@@ -251,6 +259,9 @@ final class OriginalImages implements RestoreTarget {
       disks.check();
     }
     actions = inspect();
+    if (onlyMirrors) {
+      return;
+    }
     if (!vm.images().enforcesGuards()) {
       attempt.warn(
           "libvirt lacks Varve's hook, so nothing prevents a start of VM '%s' on partly restored disks. See: varve doctor"
@@ -278,7 +289,9 @@ final class OriginalImages implements RestoreTarget {
   }
 
   private List<Action> inspect() throws IOException {
-    vm.requireOff();
+    if (!onlyMirrors) {
+      vm.requireOff();
+    }
     return layout.inspect(begun(), attempt.earlier() != null);
   }
 
@@ -369,15 +382,19 @@ final class OriginalImages implements RestoreTarget {
       steps.advance(RestoreRow.Target.ORIGINAL_IMAGES);
       copies.forEach(
           copy -> hold(copy, SOURCE_HOLDER, "it is being written to the original image"));
-      forbidStart(Objects.requireNonNull(entry.vmId()));
-      prepareDomain(kept);
+      if (!onlyMirrors) {
+        forbidStart(Objects.requireNonNull(entry.vmId()));
+        prepareDomain(kept);
+      }
       TreeFetch tree = tree(attempt.reader());
       for (int i = 0; i < copies.size(); i++) {
         try (SnapshotContent content = tree.open(copies.get(i))) {
           writer.write(layout.entries().get(i), actions.get(i), copies.get(i), content);
         }
       }
-      restoreDomain(steps, kept);
+      if (!onlyMirrors) {
+        restoreDomain(steps, kept);
+      }
       context.step("restore", "mirrors");
       steps.revertAll();
       SequencedMap<String, DiskAddress> byDevice = new LinkedHashMap<>();

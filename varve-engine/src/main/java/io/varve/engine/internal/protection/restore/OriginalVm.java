@@ -85,7 +85,8 @@ final class OriginalVm {
             exists ? images.present() : List.of(),
             definition == null ? List.of() : images.stored(definition, isTrusted()),
             isTrusted(),
-            spec.trusted());
+            spec.trusted(),
+            spec.keep());
   }
 
   private @Nullable RegisteredVm registered() throws IOException {

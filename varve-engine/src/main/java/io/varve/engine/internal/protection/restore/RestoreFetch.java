@@ -64,7 +64,8 @@ final class RestoreFetch {
 
   /// A copy, such as that of a boot test, must prove that the source has all of its data.
   static boolean sharesData(Restores.Spec spec) {
-    return spec.target() == Restores.Target.NEW_DISKS && spec.name().equals(spec.vm());
+    return (spec.target() == Restores.Target.NEW_DISKS || spec.replace())
+        && spec.name().equals(spec.vm());
   }
 
   TreeFetch tree() {

@@ -27,7 +27,9 @@ import io.varve.engine.internal.store.pool.PoolDirectory;
 import io.varve.engine.internal.store.pool.PoolLocks;
 import io.varve.engine.internal.store.pool.Problems;
 import io.varve.engine.internal.store.tree.Resolver;
+import io.varve.engine.internal.vm.core.VmReattachment;
 import io.varve.engine.recovery.Histories;
+import io.varve.engine.recovery.LocalVms;
 import io.varve.engine.recovery.Restores;
 import io.varve.engine.replica.ReplicaReader;
 import io.varve.engine.vm.RunningVm;
@@ -36,6 +38,9 @@ import io.varve.engine.vm.VmDisk;
 import io.varve.engine.vm.VmGoneException;
 import io.varve.engine.vm.VmState;
 import java.io.IOException;
+import java.net.URLDecoder;
+import java.net.URLEncoder;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -179,6 +184,10 @@ public final class RestoresImpl implements Restores {
     });
   }
 
+  public LocalVms localVms(VmReattachment reattachment) {
+    return new LocalVmsImpl(dependencies, reattachment);
+  }
+
   @Override
   public Histories histories() {
     return new HistoriesImpl(context, replication, services);
@@ -207,6 +216,11 @@ public final class RestoresImpl implements Restores {
         .with("trusted", spec.trusted())
         .with("mode", spec.mode())
         .withList("exclude", spec.exclude())
+        .withList(
+            "keep",
+            spec.keep().stream()
+                .map(path -> URLEncoder.encode(path.toString(), StandardCharsets.UTF_8))
+                .toList())
         .with(
             "networks",
             spec.networks().entrySet().stream()
@@ -233,6 +247,11 @@ public final class RestoresImpl implements Restores {
         .trusted(args.flag("trusted"))
         .mode(Mode.valueOf(args.text("mode")))
         .exclude(args.textOrNull("exclude") == null ? List.of() : args.list("exclude"))
+        .keep(
+            (args.textOrNull("keep") == null ? List.<String>of() : args.list("keep"))
+                .stream()
+                    .map(path -> Path.of(URLDecoder.decode(path, StandardCharsets.UTF_8)))
+                    .toList())
         .networks(networks(args))
         .sharedNetworks(Boolean.parseBoolean(args.textOrNull("shared-networks")))
         .allowDamage(Boolean.parseBoolean(args.textOrNull("allow-damage")))

@@ -205,9 +205,14 @@ record SourceSurvey(
       VmConnector.summarize(definition).ifPresent(summary -> missing.addAll(summary.disks()));
       point.disks().forEach(disk -> missing.remove(disk.device()));
     }
+    List<UUID> origins =
+        point.disks().stream()
+            .map(disk -> inventory.disk(disk.replica()).flatMap(it -> it.snapshot(disk.snapshot())))
+            .map(snapshot -> snapshot.orElseThrow().origin())
+            .toList();
     return Optional.of(
         new Restores.Point(
-            point.name(), point.taken(), point.disks(), definition != null, missing));
+            point.name(), point.taken(), point.disks(), origins, definition, missing));
   }
 
   /// The first disk's snapshot, on whichever branch the VM was at that time.

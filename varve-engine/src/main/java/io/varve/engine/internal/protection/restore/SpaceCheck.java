@@ -138,8 +138,11 @@ final class SpaceCheck {
       if (spec.target() != Restores.Target.NEW_DISKS && has(poolDir, at)) {
         reused = at.id();
       } else {
-        reused =
-            own == null && RestoreFetch.sharesData(spec) ? sharedBase(disk, at, poolDir) : null;
+        boolean shares =
+            RestoreFetch.sharesData(spec)
+                && (!spec.replace()
+                    || new Resolver(context).idOf(disk.address(spec).toString()).isEmpty());
+        reused = own == null && shares ? sharedBase(disk, at, poolDir) : null;
         transfers.add(new Transfer(disk.replica(), own == null ? reused : own.id(), at));
       }
       at = own;

@@ -83,7 +83,7 @@ record DefinitionRepair(
     try {
       layers = corrections(vm);
     } catch (VmGoneException _) {
-      return define(vm, trusted);
+      return define(vm, disks.look(vm.name()).found(), trusted, NewVm::withNewGeneration, false);
     }
     VmDescription seen = connector.view().of(vm).description();
     for (Drift drift : vm.drifts(context).ofFiles(seen.disks())) {
@@ -115,8 +115,20 @@ record DefinitionRepair(
                   ? "driver type qcow2"
                   : "%s instead of %s".formatted(each.file(), each.disk().file())));
     }
+    changes.addAll(restoreFirmware(vm, false));
+    return changes;
+  }
+
+  boolean lacksFirmware(RegisteredVm vm) throws IOException {
+    return !lostFiles(vm).isEmpty();
+  }
+
+  List<VmCloneChange> restoreFirmware(RegisteredVm vm, boolean dryRun) throws IOException {
+    List<VmCloneChange> changes = new ArrayList<>();
     for (LostFile file : lostFiles(vm)) {
-      ReturnFiles.replace(file.saved.file(), file.target);
+      if (!dryRun) {
+        ReturnFiles.replace(file.saved.file(), file.target);
+      }
       changes.add(
           new VmCloneChange(
               VmCloneChange.Kind.CHANGED,
@@ -125,7 +137,9 @@ record DefinitionRepair(
                   .formatted(
                       file.state.name(), Instant.ofEpochSecond(file.state.takenMillis() / 1000))));
     }
-    recordFiles(vm);
+    if (!dryRun) {
+      recordFiles(vm);
+    }
     return changes;
   }
 
@@ -188,7 +202,7 @@ record DefinitionRepair(
 
   /// A running VM shows which disk belongs on each device. Otherwise its newest snapshot does, and
   /// only missing files and foreign images are replaced.
-  private List<NewLayer> corrections(RegisteredVm vm) throws IOException {
+  List<NewLayer> corrections(RegisteredVm vm) throws IOException {
     HostView.Observation seen = connector.view().read(vm);
     VmDescription description = seen.description();
     if (description.managedSave() != null) {
@@ -265,14 +279,20 @@ record DefinitionRepair(
             VmConnector.addressBeside(vm.guestAddress(), other.name()).equals(vm.guestAddress()));
   }
 
-  private List<VmCloneChange> define(RegisteredVm vm, boolean trust) throws IOException {
+  /// Changes the VM that a snapshot describes, before it is defined.
+  interface Adjustment {
+    NewVm apply(NewVm stored) throws IOException;
+  }
+
+  List<VmCloneChange> define(
+      RegisteredVm vm, List<ResolvedDisk> own, boolean trust, Adjustment adjustment, boolean dryRun)
+      throws IOException {
     if (isNameTaken(vm)) {
       throw new RefusedException(
           ProblemCode.VM_REFUSED,
           "another domain has the name of VM '%s'".formatted(vm.name()),
           VmFirmware.RENAME_NAMESAKE);
     }
-    List<ResolvedDisk> own = disks.look(vm.name()).found();
     SavedVmState state =
         newestState(own)
             .orElseThrow(() ->
@@ -318,12 +338,15 @@ record DefinitionRepair(
                 VmCloneChange.Kind.CHANGED, saved.name(), "as of @" + state.record().name()));
       }
     }
-    changes.addAll(
-        VmConnector.factory(vm.guestAddress())
-            .define(
-                new NewVm(definition, layers, files, trusted, false, definition, detached, former)
-                    .addingWithheld(trust)
-                    .withNewGeneration()));
+    NewVm defined =
+        adjustment.apply(
+            new NewVm(definition, layers, files, trusted, false, definition, detached, former)
+                .addingWithheld(trust));
+    if (dryRun) {
+      changes.addAll(VmConnector.factory(vm.guestAddress()).preview(defined));
+      return changes;
+    }
+    changes.addAll(VmConnector.factory(vm.guestAddress()).define(defined));
     recordFiles(vm);
     if (vm.isServed()) {
       disks.updateAddress(vm.name());
@@ -337,7 +360,7 @@ record DefinitionRepair(
   }
 
   /// The newest intact state that has a definition with all of these disks.
-  private Optional<SavedVmState> newestState(List<ResolvedDisk> own) throws IOException {
+  Optional<SavedVmState> newestState(List<ResolvedDisk> own) throws IOException {
     for (SavedVmState state : intactStates(own)) {
       if (hasAll(state, own) && state.bootDefinition() != null) {
         return Optional.of(state);

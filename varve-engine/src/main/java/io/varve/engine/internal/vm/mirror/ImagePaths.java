@@ -32,7 +32,7 @@ import org.jspecify.annotations.Nullable;
 /// What else on this host depends on a path, and where an untrusted definition may have images.
 /// Reads only the headers of other files.
 final class ImagePaths {
-  private static final int MAX_DEPTH = 256;
+  static final int MAX_DEPTH = 256;
   private static final int QCOW_MAGIC = 0x514649fb;
   private static final int LONGEST_NAME = 1023;
   private static final Path DEFAULT_POOL = Path.of("/var/lib/libvirt/images");
@@ -150,7 +150,7 @@ final class ImagePaths {
 
   /// Reads only that field, so that it also works for an image that is encrypted, damaged or in
   /// use. Null if the file is no qcow2 overlay.
-  private static @Nullable Path backingFile(Path image) throws IOException {
+  static @Nullable Path backingFile(Path image) throws IOException {
     if (!Files.isReadable(image)
         || !(Files.isRegularFile(image) || FileStat.of(image).isBlockDevice())) {
       return null;

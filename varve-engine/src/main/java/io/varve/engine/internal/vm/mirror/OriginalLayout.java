@@ -49,6 +49,7 @@ public final class OriginalLayout {
   /// @param stored the drives in the snapshot's definition
   /// @param trusted that definition is from this host, or `vouched`
   /// @param vouched the user has declared that its paths are the VM's
+  /// @param keep see [io.varve.engine.recovery.Restores.Spec#keep]
   public record Vm(
       String name,
       String address,
@@ -56,7 +57,8 @@ public final class OriginalLayout {
       List<Image> present,
       List<Image> stored,
       boolean trusted,
-      boolean vouched) {}
+      boolean vouched,
+      List<Path> keep) {}
 
   /// One disk of the snapshot.
   ///
@@ -108,7 +110,7 @@ public final class OriginalLayout {
 
   private Entry locate(Disk disk) throws IOException {
     if (Placeholder.is(disk.device)) {
-      Path none = Path.of("/dev/null");
+      Path none = Placeholder.IMAGE;
       return new Entry(
           disk,
           new Image(disk.device, none, "raw", false, false, List.of(), true, null, null, "", null),
@@ -124,6 +126,9 @@ public final class OriginalLayout {
     Image image = attached == null ? stored : withOwner(attached, stored);
     Path path = image == null ? null : image.file();
     String obstacle = image == null ? "has no known image" : image.obstacle();
+    if (path != null && attached != null && vm.keep.contains(path)) {
+      obstacle = null;
+    }
     if (path != null
         && (!path.isAbsolute() || path.toString().matches("(?s).*[\\p{Cc}\\p{Cf}].*"))) {
       obstacle = "has an invalid path";
@@ -252,7 +257,7 @@ public final class OriginalLayout {
 
   private Action inspect(Entry entry, ImagePaths paths, Stop stop, boolean written, boolean resumed)
       throws IOException {
-    if (Placeholder.is(entry.disk.device)) {
+    if (Placeholder.is(entry.disk.device) || (entry.attached && isKept(entry))) {
       return Action.KEEP;
     }
     if (paths.belongsToVarve(entry.file)) {
@@ -278,6 +283,11 @@ public final class OriginalLayout {
               .formatted(entry.disk.device));
     }
     return action;
+  }
+
+  /// True if the image is used as it is.
+  public boolean isKept(Entry entry) {
+    return vm.keep.contains(entry.path()) && Files.exists(entry.file);
   }
 
   private Action missing(Entry entry, ImagePaths paths) throws IOException {
@@ -353,12 +363,18 @@ public final class OriginalLayout {
   private Action existing(Entry entry, ImagePaths paths, boolean written, boolean resumed)
       throws IOException {
     OriginalFile original = entry.original();
-    boolean own = isOwn(entry) || vm.vouched || written;
+    boolean own = isOwn(entry) || vm.vouched || written || isKept(entry);
     if (!own && (original.isDevice() || !isAllowed(entry, paths))) {
       throw foreign(entry);
     }
     try {
       String damage = original.damage();
+      if (isKept(entry)) {
+        if (damage != null) {
+          throw refusal(entry, "is unreadable: " + damage, moveAway(entry));
+        }
+        return Action.KEEP;
+      }
       if (damage == null && !written && (resumed || !entry.image.writable()) && hasContent(entry)) {
         return Action.KEEP;
       }

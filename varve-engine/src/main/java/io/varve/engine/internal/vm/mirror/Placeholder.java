@@ -11,6 +11,7 @@ import io.varve.engine.vm.RunningVm;
 import io.varve.engine.vm.VmBackup;
 import io.varve.engine.vm.VmState;
 import java.io.IOException;
+import java.nio.file.Path;
 import java.util.Collection;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
@@ -21,6 +22,9 @@ import org.jspecify.annotations.Nullable;
 /// their snapshots. This mirror gives such a domain all of that. It counts as a medium, so it is
 /// dropped without a finding once the domain has a disk.
 public final class Placeholder {
+  /// Stands for the image that it does not have.
+  public static final Path IMAGE = Path.of("/dev/null");
+
   static final VmBackup.Source SOURCE =
       new VmBackup.Source(VmBackup.NO_DISK, "no disk", VmBackup.Kind.MEDIUM, false, false, null);
 
