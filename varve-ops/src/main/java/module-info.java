@@ -78,6 +78,8 @@ module io.varve.ops {
       tools.jackson.databind;
   opens io.varve.ops.failover to
       tools.jackson.databind;
+  opens io.varve.ops.goal to
+      tools.jackson.databind;
   opens io.varve.ops.health to
       tools.jackson.databind;
   opens io.varve.ops.hook to

@@ -20,5 +20,7 @@ public enum HostRestorePart {
   /// Starting a VM.
   START,
   /// The snapshots, replication and boot tests of a VM.
-  PROTECTION
+  PROTECTION,
+  /// A libvirt storage pool.
+  STORAGE_POOL
 }

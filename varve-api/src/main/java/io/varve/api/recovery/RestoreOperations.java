@@ -21,6 +21,12 @@ public final class RestoreOperations {
           .runs(Placement.QUORUM)
           .returns(RestoredHost.class);
 
+  public static final Operation<AcceptRestore, AcceptedRestore> ACCEPT =
+      Operation.post("acceptRestore", "/host-restores/accept", AcceptRestore.class)
+          .requires(Permission.ADMINISTER, "Accepts what a restore has left different")
+          .runs(Placement.LOCAL)
+          .returns(AcceptedRestore.class);
+
   public static final Operation<DrillHost, DrillReport> DRILL =
       Operation.post("drillHost", "/drills", DrillHost.class)
           .requires(Permission.ADMINISTER, "Rehearses the restore of a host with temporary VMs")

@@ -119,6 +119,9 @@ public enum FindingCode {
   DISK_UNCOVERED(AttentionKind.VM_PROBLEM),
   /// The latest boot test failed.
   BOOT_TEST_FAILED(AttentionKind.VM_PROBLEM),
+  /// This host differs from what a restore was asked for: a VM, its protection, a network, a
+  /// storage pool or the rule. Advice while the restore is running.
+  RESTORE_INCOMPLETE(AttentionKind.VM_PROBLEM),
   /// Advice: a protected VM was removed.
   PROTECTION_SUSPENDED(AttentionKind.VM_PROBLEM),
   /// Advice: the libvirt hook is missing, or a VM with a shared disk has autostart.

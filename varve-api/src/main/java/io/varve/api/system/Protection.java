@@ -14,4 +14,8 @@ public record Protection(
     @Doc("The retention at its destinations, or `all`; null if each has its own rule.")
         @Nullable String destKeep,
     @Doc("How long its destinations may be away, each `TIME` or `DESTINATION=TIME`.")
-        List<String> away) {}
+        List<String> away,
+    @Doc(
+            "A restore has not resumed all of its former protection, so it does not count as"
+                + " protected.")
+        boolean stopped) {}

@@ -16,6 +16,7 @@ import io.varve.api.system.DriveState;
 import io.varve.api.system.NewestReplica;
 import io.varve.api.system.OverviewRow;
 import io.varve.api.system.PoolSummary;
+import io.varve.api.system.Protection;
 import io.varve.api.system.Redundancy;
 import io.varve.api.system.SystemRequest;
 import io.varve.cli.ExitCode;
@@ -102,11 +103,16 @@ final class StatusAction extends Action {
           + " found"
           + (vms.isEmpty() ? "" : ", affecting " + Words.names(vms));
     }
-    long covered = status.vms().stream().filter(vm -> vm.protection().keep() != null).count();
-    return covered + unprotected == 0
+    List<Protection> scheduled =
+        status.vms().stream()
+            .map(OverviewRow::protection)
+            .filter(each -> each.keep() != null)
+            .toList();
+    long covered = scheduled.stream().filter(each -> !each.stopped()).count();
+    return scheduled.size() + unprotected == 0
         ? "no problems found"
         : "no problems found; %d of %s protected"
-            .formatted(covered, Count.of(covered + unprotected, "VM"));
+            .formatted(covered, Count.of(scheduled.size() + unprotected, "VM"));
   }
 
   /// The locks of repositories, the drives and the last drill.

@@ -255,6 +255,9 @@ final class VmGroup {
       if (protection == null) {
         return "unknown";
       }
+      if (protection.stopped()) {
+        return "! not resumed since its restore";
+      }
       String to = protection.to().isEmpty() ? "" : " to " + String.join(", ", protection.to());
       if (protection.keep() == null) {
         return to.isEmpty() ? "none" : "only copies" + to;

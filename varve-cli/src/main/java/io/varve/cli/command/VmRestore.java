@@ -4,6 +4,7 @@ package io.varve.cli.command;
 import io.varve.api.pool.CreatePool;
 import io.varve.api.pool.ListPools;
 import io.varve.api.pool.PoolOperations;
+import io.varve.api.recovery.AcceptRestore;
 import io.varve.api.recovery.DrillHost;
 import io.varve.api.recovery.ListRestores;
 import io.varve.api.recovery.PendingRestore;
@@ -184,10 +185,22 @@ final class VmRestore extends Action {
 
   @Mixin VmRestoreDrill drill = new VmRestoreDrill();
 
+  @Mixin VmRestoreAccept acceptance = new VmRestoreAccept();
+
   private boolean announced;
 
   @Override
   void run(Session session) throws IOException {
+    if (acceptance.accept) {
+      // The other options of the restore may remain in the command.
+      if (!host.all || source == null || drill.isWanted()) {
+        throw new UsageException(
+            "--accept needs a source and --all, and excludes --drill",
+            "write: varve vm restore repo::NAME --all --accept");
+      }
+      VmRestoreAccept.run(session, new AcceptRestore(source, dryRun));
+      return;
+    }
     if (host.all || host.hasOptions() || drill.isWanted()) {
       restoreAll(session);
       return;

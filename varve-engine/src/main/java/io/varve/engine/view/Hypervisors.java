@@ -2,6 +2,7 @@
 package io.varve.engine.view;
 
 import io.varve.engine.model.VmCloneChange;
+import io.varve.engine.vm.Comparison;
 import io.varve.engine.vm.VmLink;
 import java.time.Duration;
 import java.util.List;
@@ -40,7 +41,11 @@ public interface Hypervisors {
   VmLink.Surroundings surroundings(String vm);
 
   /// See [VmLink#restoreNetwork].
-  String restoreNetwork(String address, VmLink.Network network, boolean trusted, boolean dryRun);
+  Comparison restoreNetwork(
+      String address, VmLink.Network network, boolean trusted, boolean dryRun);
+
+  /// See [VmLink#restoreStoragePool]. Varve's home and pools are reserved.
+  Comparison restoreStoragePool(String address, VmLink.UsedPool pool, boolean dryRun);
 
   /// Sets whether a registered VM starts when its host boots.
   void setAutostart(String vm, boolean on);

@@ -100,21 +100,49 @@ public interface VmLink {
     return Optional.empty();
   }
 
-  /// Creates a network from an untrusted description, unless one has its name. Then starts it and
-  /// enables its autostart, as far as the description has them.
+  /// Creates a network from an untrusted description, or adds its fixed leases and DNS hosts to the
+  /// one of that name. Then starts it and enables its autostart, as far as the description has
+  /// them.
   ///
   /// @param where any address on the hypervisor
   /// @param trusted see [NewVm#trusted]
-  /// @return what was done, or would be
-  default String restoreNetwork(String where, Network network, boolean trusted, boolean dryRun)
+  /// @param dryRun only compare
+  default Comparison restoreNetwork(String where, Network network, boolean trusted, boolean dryRun)
       throws VmException {
     throw new VmException("Varve cannot create networks of kind '" + scheme() + "'", "");
+  }
+
+  /// The storage pools that have a disk or a medium of the VM at an address.
+  default List<UsedPool> storagePoolsOf(String where) throws VmException {
+    return List.of();
+  }
+
+  /// Like [#restoreNetwork], for a storage pool. It changes no directory that exists.
+  ///
+  /// @param reserved directories in which it defines no pool
+  default Comparison restoreStoragePool(
+      String where, UsedPool pool, List<Path> reserved, boolean dryRun) throws VmException {
+    throw new VmException("Varve cannot create storage pools of kind '" + scheme() + "'", "");
   }
 
   /// What the hypervisor has set up for a VM outside its definition.
   ///
   /// @param networks those of its networks that exist
-  record Surroundings(String uuid, boolean autostart, List<Network> networks) {}
+  record Surroundings(
+      String uuid, boolean autostart, List<Network> networks, List<UsedPool> storagePools) {}
+
+  /// A storage pool that a VM uses.
+  ///
+  /// @param type in the hypervisor's terms, such as `dir`
+  /// @param path of its directory; empty if it has none
+  /// @param mountPoint of the file system with that directory; empty if it is unknown
+  record UsedPool(
+      String name,
+      String type,
+      String path,
+      String mountPoint,
+      boolean active,
+      boolean autostart) {}
 
   /// A virtual network of a hypervisor.
   record Network(String name, String definition, boolean active, boolean autostart) {}

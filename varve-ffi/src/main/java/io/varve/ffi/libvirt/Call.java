@@ -49,6 +49,26 @@ enum Call {
   POOL_XML("virStoragePoolGetXMLDesc", 2),
   /// `int virStoragePoolFree(virStoragePoolPtr pool)`
   FREE_POOL("virStoragePoolFree", 1),
+  /// `virStoragePoolPtr virStoragePoolDefineXML(virConnectPtr conn, const char *xml, unsigned int
+  /// flags)`
+  DEFINE_POOL("virStoragePoolDefineXML", 3),
+  /// `int virStoragePoolBuild(virStoragePoolPtr pool, unsigned int flags)`
+  BUILD_POOL("virStoragePoolBuild", 2),
+  /// `int virStoragePoolCreate(virStoragePoolPtr pool, unsigned int flags)`
+  START_POOL("virStoragePoolCreate", 2),
+  /// `int virStoragePoolIsActive(virStoragePoolPtr pool)`
+  POOL_ACTIVE("virStoragePoolIsActive", 1),
+  /// `int virStoragePoolIsPersistent(virStoragePoolPtr pool)`
+  POOL_PERSISTENT("virStoragePoolIsPersistent", 1),
+  /// `int virStoragePoolGetAutostart(virStoragePoolPtr pool, int *autostart)`
+  POOL_AUTOSTART("virStoragePoolGetAutostart", 2),
+  /// `int virStoragePoolSetAutostart(virStoragePoolPtr pool, int autostart)`
+  SET_POOL_AUTOSTART("virStoragePoolSetAutostart", 2),
+  /// `int virNetworkIsPersistent(virNetworkPtr net)`
+  NETWORK_PERSISTENT("virNetworkIsPersistent", 1),
+  /// `int virNetworkUpdate(virNetworkPtr network, unsigned int command, unsigned int section, int
+  /// parentIndex, const char *xml, unsigned int flags)`
+  UPDATE_NETWORK("virNetworkUpdate", 6),
   /// `virNetworkPtr virNetworkLookupByName(virConnectPtr conn, const char *name)`
   LOOKUP_NETWORK("virNetworkLookupByName", 2),
   /// `char *virNetworkGetXMLDesc(virNetworkPtr network, unsigned int flags)`, for [#FREE]

@@ -161,49 +161,9 @@ public final class LibvirtConnection implements AutoCloseable {
     }
   }
 
-  /// The definitions of all storage pools; none if the daemon has no storage driver.
-  public List<String> storagePools() throws LibvirtException {
-    MemorySegment connection = pointer();
-    List<MemorySegment> pools = new ArrayList<>();
-    try (Arena arena = Arena.ofConfined()) {
-      MemorySegment array = arena.allocate(ValueLayout.ADDRESS);
-      int count = library.number(Call.POOLS, connection, array, 0);
-      MemorySegment entries =
-          array.get(ValueLayout.ADDRESS, 0).reinterpret(count * ValueLayout.ADDRESS.byteSize());
-      for (int i = 0; i < count; i++) {
-        pools.add(entries.getAtIndex(ValueLayout.ADDRESS, i));
-      }
-      library.invoke(Call.FREE, entries);
-      List<String> definitions = new ArrayList<>();
-      for (MemorySegment pool : pools) {
-        definitions.add(library.takeText(Call.POOL_XML, pool, 0));
-      }
-      return definitions;
-    } catch (LibvirtException e) {
-      if (e.code() == LibvirtException.NO_SUPPORT
-          || String.valueOf(e.getMessage()).contains("virtstoraged")) {
-        return List.of();
-      }
-      throw e;
-    } finally {
-      pools.forEach(pool -> library.invoke(Call.FREE_POOL, pool));
-    }
-  }
-
-  /// The definition of a storage pool, active or not.
-  ///
-  /// @throws LibvirtException with [LibvirtException#NO_STORAGE_POOL] if there is none
-  public String storagePoolXml(String name) throws LibvirtException {
-    MemorySegment connection = pointer();
-    try (Arena arena = Arena.ofConfined()) {
-      MemorySegment text = arena.allocateFrom(name);
-      MemorySegment pool = library.pointer(Call.LOOKUP_POOL, connection, text);
-      try {
-        return library.takeText(Call.POOL_XML, pool, 0);
-      } finally {
-        library.invoke(Call.FREE_POOL, pool);
-      }
-    }
+  /// The daemon's storage pools; valid until this connection is closed.
+  public LibvirtStoragePools storagePools() {
+    return new LibvirtStoragePools(library, pointer());
   }
 
   /// The daemon's virtual networks; valid until this connection is closed.

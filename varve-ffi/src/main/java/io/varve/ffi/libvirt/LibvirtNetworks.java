@@ -12,7 +12,28 @@ public final class LibvirtNetworks {
   public record Network(String xml, boolean active) {}
 
   /// @param xml its definition for the next start
-  public record Stored(String xml, boolean active, boolean autostart) {}
+  public record Stored(String xml, boolean active, boolean autostart, boolean persistent) {}
+
+  /// A `virNetworkUpdateSection`.
+  public enum Section {
+    DHCP_HOST(4),
+    DNS_HOST(10);
+
+    private final int code;
+
+    Section(int code) {
+      this.code = code;
+    }
+  }
+
+  /// `VIR_NETWORK_UPDATE_COMMAND_ADD_LAST`
+  private static final int ADD_LAST = 3;
+
+  /// `VIR_NETWORK_UPDATE_AFFECT_LIVE`
+  private static final int AFFECT_LIVE = 1;
+
+  /// `VIR_NETWORK_UPDATE_AFFECT_CONFIG`
+  private static final int AFFECT_CONFIG = 2;
 
   /// `VIR_NETWORK_XML_INACTIVE`
   private static final int XML_INACTIVE = 1;
@@ -50,7 +71,8 @@ public final class LibvirtNetworks {
             return new Stored(
                 library.takeText(Call.NETWORK_XML, network, XML_INACTIVE),
                 library.number(Call.NETWORK_ACTIVE, network) > 0,
-                autostart.get(ValueLayout.JAVA_INT, 0) != 0);
+                autostart.get(ValueLayout.JAVA_INT, 0) != 0,
+                library.number(Call.NETWORK_PERSISTENT, network) > 0);
           }
         });
   }
@@ -72,6 +94,24 @@ public final class LibvirtNetworks {
   public boolean enableAutostart(String name) throws LibvirtException {
     return with(name, network -> library.number(Call.SET_NETWORK_AUTOSTART, network, 1))
         .isPresent();
+  }
+
+  /// Adds an element to the running network, or to its stored definition. Returns false if there is
+  /// no network of that name.
+  ///
+  /// @param parent the index of the `ip` element that gets a DHCP host; otherwise -1
+  public boolean add(String name, Section section, int parent, String xml, boolean live)
+      throws LibvirtException {
+    try (Arena arena = Arena.ofConfined()) {
+      MemorySegment text = arena.allocateFrom(xml);
+      int flags = live ? AFFECT_LIVE : AFFECT_CONFIG;
+      return with(
+              name,
+              network ->
+                  library.number(
+                      Call.UPDATE_NETWORK, network, ADD_LAST, section.code, parent, text, flags))
+          .isPresent();
+    }
   }
 
   /// Starts a network without storing its definition. It outlives the connection.

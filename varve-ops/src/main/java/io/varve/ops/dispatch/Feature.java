@@ -13,6 +13,7 @@ import io.varve.ops.doctor.DoctorHandlers;
 import io.varve.ops.export.ExportHandlers;
 import io.varve.ops.failover.ClusterVms;
 import io.varve.ops.files.FileHandlers;
+import io.varve.ops.goal.GoalEnd;
 import io.varve.ops.hook.HookHandlers;
 import io.varve.ops.host.HostDrill;
 import io.varve.ops.host.HostRestore;
@@ -85,8 +86,9 @@ enum Feature {
       case POOL -> PoolHandlers.register(handlers);
       case PROTECTION -> ProtectionHandlers.register(handlers);
       case RECOVERY -> {
-        RestoreHandlers.register(handlers, SingleRestore::protect);
+        RestoreHandlers.register(handlers, SingleRestore::complete);
         handlers.add(RestoreOperations.RESTORE_HOST, HostRestore::run);
+        handlers.add(RestoreOperations.ACCEPT, GoalEnd::accept);
         handlers.add(RestoreOperations.DRILL, HostDrill::run);
         VerificationHandlers.register(handlers);
       }

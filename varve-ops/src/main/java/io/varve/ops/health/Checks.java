@@ -8,6 +8,7 @@ import io.varve.engine.model.FailureCause;
 import io.varve.engine.model.FailureCause.Step;
 import io.varve.engine.model.ScheduleSubject;
 import io.varve.ops.OperationContext;
+import io.varve.ops.goal.GoalEnd;
 import io.varve.ops.hook.Failure;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -71,6 +72,7 @@ public final class Checks {
             new Check("cluster", cluster::vms),
             new Check("cluster", cluster::takeover),
             new Check("VMs", vms::coverage),
+            new Check("restores", new RestoreChecks(context, inventory, found)::run),
             new Check("hooks", upkeep::hooks),
             new Check("schedules", schedules::snapshots),
             new Check("snapshots", new FutureDateCheck(context, inventory, found)::run),
@@ -105,6 +107,9 @@ public final class Checks {
   public static Findings afterUpkeep(
       OperationContext context, @Nullable String pool, List<Failure> failures) {
     Inventory inventory = inventory(context);
+    inventory
+        .gaps()
+        .attempt("restores", null, () -> runAction(() -> GoalEnd.settle(context)), false);
     List<UpkeepFailure> all = new ArrayList<>();
     if (pool != null) {
       inventory.gaps().list("results of upkeep", () -> UpkeepFailure.read(context)).stream()

@@ -15,6 +15,8 @@ import io.varve.engine.view.Internals;
 import io.varve.engine.view.VmDirectory;
 import io.varve.ops.OperationContext;
 import io.varve.ops.copy.Absences;
+import io.varve.ops.goal.Difference;
+import io.varve.ops.goal.Differences;
 import io.varve.ops.sharing.OwnerHosts;
 import java.time.Duration;
 import java.time.Instant;
@@ -35,6 +37,7 @@ import org.jspecify.annotations.Nullable;
 /// @param vmsByDisk the reverse of `recorded`
 /// @param replicas by the disk's address
 /// @param jobs including the finished ones
+/// @param differences from what restores were asked for
 public record Inventory(
     Instant time,
     List<PoolView> pools,
@@ -47,6 +50,7 @@ public record Inventory(
     OwnerHosts owners,
     Promises promises,
     Absences absences,
+    List<Difference> differences,
     Gaps gaps) {
   /// The clocks of a cluster's hosts may differ by this much.
 
@@ -90,6 +94,7 @@ public record Inventory(
         owners,
         promises,
         absences,
+        gaps.list("restores", () -> Differences.read(context, _ -> true)),
         gaps);
   }
 

@@ -6,12 +6,14 @@ import io.varve.api.system.Protection;
 import io.varve.engine.model.Keep;
 import io.varve.engine.model.ScheduleView;
 import io.varve.ops.Addresses;
+import io.varve.ops.goal.Differences;
 import io.varve.ops.policy.Policy;
 import io.varve.ops.policy.PolicyResolver;
 import io.varve.ops.policy.Setting;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
@@ -19,6 +21,7 @@ import org.jspecify.annotations.Nullable;
 public final class ProtectionIndex {
   private final PolicyResolver.All policies;
   private final Map<String, List<Verification>> bootTests;
+  private final Set<String> stopped;
 
   public ProtectionIndex(Inventory inventory) {
     this.policies =
@@ -28,14 +31,15 @@ public final class ProtectionIndex {
             inventory.replicas());
     this.bootTests =
         inventory.promises().bootTests().stream().collect(Collectors.groupingBy(Verification::vm));
+    this.stopped = Differences.stopped(inventory.differences());
   }
 
   /// @param vm null for a disk without a VM
   public Protection of(@Nullable String vm, List<String> disks) {
-    return summary(policies.of(vm, disks), disks);
+    return summary(policies.of(vm, disks), disks, vm != null && stopped.contains(vm));
   }
 
-  public static Protection summary(Policy policy, List<String> disks) {
+  public static Protection summary(Policy policy, List<String> disks, boolean stopped) {
     List<Keep> kept =
         disks.stream()
             .map(policy.schedules()::get)
@@ -46,7 +50,8 @@ public final class ProtectionIndex {
         policy.values(Setting.TO),
         policy.values(Setting.TEST_BOOT).stream().findFirst().orElse(null),
         policy.values(Setting.DEST_KEEP).stream().findFirst().orElse(null),
-        policy.values(Setting.AWAY));
+        policy.values(Setting.AWAY),
+        stopped);
   }
 
   /// Tests of a replica in another pool do not count: it may be that of another host's VM.

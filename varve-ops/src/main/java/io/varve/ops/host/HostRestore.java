@@ -77,7 +77,15 @@ public final class HostRestore {
         request.toBuilder()
             .libvirt(new LibvirtDomains(context).connection(request.libvirt()))
             .build();
-    return new HostRestore(placed, context, HostRestorePlan.of(placed, context)).run();
+    HostRestore restore = new HostRestore(placed, context, HostRestorePlan.of(placed, context));
+    RestoredHost result;
+    try (Closeable _ = restore.pending.running(placed)) {
+      result = restore.run();
+    }
+    if (!request.dryRun()) {
+      restore.pending.finish(context);
+    }
+    return result;
   }
 
   private RestoredHost run() throws IOException {
@@ -102,6 +110,9 @@ public final class HostRestore {
             .map(HostSource.Vm::settings)
             .filter(Objects::nonNull)
             .toList();
+    HostSurroundings around =
+        new HostSurroundings(request, context, plan.source().name(), newestFirst);
+    pending.begin(around, plan.entries(), settings);
     for (VmPlan entry : plan.entries()) {
       HostSettings old = entry.vm().settings();
       if (old != null
@@ -109,11 +120,8 @@ public final class HostRestore {
           && entry.seen().registration() != LocalVms.Registration.IN_SHARED_POOLS) {
         settings.reserve(old);
       }
-      if (old != null && !entry.own() && !request.dryRun()) {
-        pending.store(entry.vm(), old);
-      }
     }
-    steps.addAll(new HostSurroundings(request, context, newestFirst).restore(planned));
+    steps.addAll(around.restore(planned));
     newestFirst.stream()
         .filter(each -> each.rule() != null)
         .findFirst()
@@ -121,7 +129,7 @@ public final class HostRestore {
             Attempts.attempt(steps, RULE, "the rule for all domains", () -> settings.rule(old)));
     List<HostRestoreVm> vms;
     try (Closeable _ = plan.pin(request, context)) {
-      VmSteps each = new VmSteps(request, context, settings, planned, plan.lacksPool());
+      VmSteps each = new VmSteps(request, context, settings, pending, planned, plan.lacksPool());
       vms = new RestoreQueue(request, context, plan, each, planned).run();
     }
     new ProtectionResumption(request, context, plan, settings).run(vms);
@@ -139,13 +147,6 @@ public final class HostRestore {
         Stream.concat(steps.stream(), vms.stream().flatMap(vm -> vm.steps().stream()))
             .allMatch(step -> step.problem() == null);
     List<String> withheld = withheld();
-    if (ok && withheld.isEmpty() && !request.dryRun()) {
-      for (int i = 0; i < vms.size(); i++) {
-        if (request.start() || !vms.get(i).wasRunning()) {
-          pending.delete(plan.entries().get(i).vm());
-        }
-      }
-    }
     return new RestoredHost(
         plan.source().name(),
         !request.dryRun(),

@@ -14,6 +14,9 @@ import io.varve.engine.replica.ReplicaReader;
 import io.varve.image.words.ShellWord;
 import io.varve.ops.OperationContext;
 import io.varve.ops.Problems;
+import io.varve.ops.goal.Goal;
+import io.varve.ops.goal.GoalEnd;
+import io.varve.ops.goal.Goals;
 import io.varve.ops.peer.Destinations;
 import io.varve.ops.policy.Membership;
 import io.varve.ops.policy.PolicyResolver;
@@ -24,9 +27,12 @@ import io.varve.ops.protection.HostSettings;
 import io.varve.ops.protection.SettingsRestore;
 import io.varve.ops.recovery.RestoreHandlers;
 import io.varve.ops.repository.SelectedBackup;
+import java.io.Closeable;
 import java.io.IOException;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
+import java.util.UUID;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -39,23 +45,45 @@ import org.jspecify.annotations.Nullable;
 public final class SingleRestore {
   private SingleRestore() {}
 
-  /// See [RestoreHandlers.Protector]. The VM is complete, so a failure is only a warning.
-  public static @Nullable String protect(
-      OperationContext context, Restores.Spec spec, String replica, Restores.Transport transport) {
+  /// See [RestoreHandlers.Protector]. The VM is complete, so a failure is only a warning and a
+  /// finding.
+  public static @Nullable String complete(
+      OperationContext context,
+      Restores.Spec spec,
+      String replica,
+      Restores.Transport transport,
+      boolean isNew) {
     if (!context.caller().has(Permission.ADMINISTER) || context.caller().isLimitedToPools()) {
       return null;
     }
+    Goals goals = new Goals(context.home());
     try {
+      markRestored(goals, spec.name());
+      if (!isNew) {
+        return null;
+      }
       PolicyResolver.Resolved now = new PolicyResolver(context).of(spec.name(), false);
       Membership membership = now.membership();
       if (!now.records().isUnprotected() || (membership != null && membership.ended())) {
         return null;
       }
-      String text;
-      try (ReplicaReader reader = transport.connect()) {
-        text = reader.settings(replica);
+      String protection = null;
+      try (Closeable _ = goals.share()) {
+        // It stays if the settings cannot be read.
+        store(context, spec, Goal.Protection.UNKNOWN);
+        String text;
+        try (ReplicaReader reader = transport.connect()) {
+          text = reader.settings(replica);
+        }
+        if (text == null) {
+          // Nothing shows that it was protected, and the status lists it as unprotected.
+          store(context, spec, null);
+        } else {
+          protection = protect(context, spec, HostSettings.parse(text), membership);
+        }
       }
-      return text == null ? null : protect(context, spec, HostSettings.parse(text), membership);
+      GoalEnd.settle(context);
+      return protection;
     } catch (CancelledException e) {
       throw e;
     } catch (IOException | VarveException | ApiException | IllegalArgumentException e) {
@@ -69,12 +97,38 @@ public final class SingleRestore {
     }
   }
 
+  /// The restore of a host may have failed on this VM.
+  private static void markRestored(Goals goals, String name) throws IOException {
+    for (Map.Entry<String, Goal> each : goals.all().entrySet()) {
+      Goal.Vm vm = each.getValue().vm();
+      if (vm != null && vm.name().equals(name) && vm.stage() != Goal.Stage.RESTORED) {
+        goals.update(
+            each.getKey(),
+            goal ->
+                Goal.of(goal.source(), goal.request(), vm.at(Goal.Stage.RESTORED, null, false)));
+      }
+    }
+  }
+
+  private static void store(
+      OperationContext context, Restores.Spec spec, Goal.@Nullable Protection protection)
+      throws IOException {
+    UUID id = context.internals().vmDirectory().id(spec.name()).orElse(null);
+    Goal.Vm vm =
+        new Goal.Vm(spec.name(), id, null, List.of(), Goal.Stage.RESTORED, null, false, protection);
+    Goal goal = Goal.of(source(spec), null, vm);
+    new Goals(context.home()).store(Goals.name(goal.source(), goal.subject()), goal, null);
+  }
+
+  private static String source(Restores.Spec spec) {
+    SelectedBackup backup = SelectedBackup.parse(spec.source());
+    return backup == null ? spec.source() : Destination.repository(backup.repository()).toString();
+  }
+
   private static @Nullable String protect(
       OperationContext context, Restores.Spec spec, HostSettings old, @Nullable Membership member)
       throws IOException {
-    SelectedBackup backup = SelectedBackup.parse(spec.source());
-    String source =
-        backup == null ? spec.source() : Destination.repository(backup.repository()).toString();
+    String source = source(spec);
     Set<String> ofRule =
         member == null ? Set.of() : RequestSettings.of(member.rule()).get(Setting.TO);
     // Two hosts may have one name.
@@ -90,6 +144,12 @@ public final class SingleRestore {
                 ofRule.contains(to)
                     || (isOldHost
                         && (to.equals(source) || !Destinations.parse(to).isRemotePool())));
+    Goal.Protection wanted = settings.goal(old);
+    // The destinations of this host's rule take the place of those of the old one.
+    store(
+        context,
+        spec,
+        !ofRule.isEmpty() && old.inherits(Setting.TO) ? wanted.withoutDestinations() : wanted);
     String protection = settings.protectAlone(spec.name(), old);
 
     List<String> present = context.internals().vmDirectory().destinations(spec.name());

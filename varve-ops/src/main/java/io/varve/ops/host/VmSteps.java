@@ -38,6 +38,7 @@ final class VmSteps {
   private final RestoreHost request;
   private final OperationContext context;
   private final SettingsRestore settings;
+  private final PendingSettings pending;
   private final PlannedRestores planned;
   private final RestoreProgress progress;
 
@@ -48,11 +49,13 @@ final class VmSteps {
       RestoreHost request,
       OperationContext context,
       SettingsRestore settings,
+      PendingSettings pending,
       PlannedRestores planned,
       boolean lacksPool) {
     this.request = request;
     this.context = context;
     this.settings = settings;
+    this.pending = pending;
     this.planned = planned;
     this.lacksPool = lacksPool;
     this.progress = new RestoreProgress(context.home());
@@ -128,6 +131,7 @@ final class VmSteps {
               steps,
               ObstacleText.unconfirmedFiles(plan, request));
       if (!request.dryRun()) {
+        pending.reached(plan, result, request);
         context.event(result);
       }
       return result;
@@ -243,7 +247,7 @@ final class VmSteps {
                   VmComparison.lost(plan.seen()).isEmpty()
                       ? ""
                       : ", which may be newer than the restored disks; --before returns all disks"
-                            + " to one instant"));
+                          + " to one instant"));
     }
     if (plan.data() == VmComparison.Data.CONTINUED) {
       notes.add(

@@ -148,6 +148,7 @@ public final class MetricsCollector {
       case UPKEEP_STOPPED -> item.affects().isEmpty();
       case REPLICATION_FAILED -> item.subjectKind() == SubjectKind.DISK;
       case BOOT_TEST_FAILED -> true;
+      case RESTORE_INCOMPLETE -> item.subjectKind() == SubjectKind.VM;
       default ->
           item.kind() == AttentionKind.SCHEDULE_FAILED
               || item.kind() == AttentionKind.REPLICA_STALE;

@@ -4,6 +4,8 @@ package io.varve.ops.protection;
 import io.varve.api.protection.ProtectHost;
 import io.varve.api.protection.SettingOrigin;
 import io.varve.api.schedule.ScheduleScope;
+import io.varve.ops.goal.StoredNetwork;
+import io.varve.ops.goal.StoredPool;
 import io.varve.ops.hook.HookOutline;
 import io.varve.ops.json.ApiJson;
 import io.varve.ops.policy.Policy;
@@ -34,6 +36,7 @@ import tools.jackson.databind.node.ObjectNode;
 /// @param schedules the VM's own, and those of the disks that follow another; empty up to 0.3.0
 /// @param pool the id of its first disk's pool; null up to 0.3.0
 /// @param events null if there are none
+/// @param storagePools libvirt's, as far as the VM uses them; empty up to 0.3.0
 public record HostSettings(
     int format,
     String host,
@@ -44,16 +47,14 @@ public record HostSettings(
     Map<String, List<String>> policy,
     List<String> own,
     @Nullable ProtectHost rule,
-    List<Network> networks,
+    List<StoredNetwork> networks,
     List<HookOutline> hooks,
     @Nullable String group,
     List<StoredSchedule> schedules,
     @Nullable UUID pool,
-    @Nullable VmEvents events) {
+    @Nullable VmEvents events,
+    List<StoredPool> storagePools) {
   static final int FORMAT = 1;
-
-  /// See [VmLink.Network].
-  public record Network(String name, String definition, boolean active, boolean autostart) {}
 
   /// Reads an untrusted text, and replaces its control characters.
   ///
@@ -66,6 +67,8 @@ public record HostSettings(
       }
       requireTexts(json, "host", "via", "domain");
       json.path("networks").forEach(each -> requireTexts(each, "name", "definition"));
+      json.path("storagePools")
+          .forEach(each -> requireTexts(each, "name", "type", "path", "mountPoint"));
       json.path("hooks").forEach(each -> requireTexts(each, "name", "on", "target"));
       json.path("schedules").forEach(each -> requireTexts(each, "scope", "keep", "every"));
       json.at("/events/reverts").forEach(each -> requireTimes(each, "at", "to", "last"));
@@ -178,8 +181,22 @@ public record HostSettings(
                     ((ObjectNode) ApiJson.tree(rule)).put("destKeep", RepositoryTarget.KEEP_ALL),
                     ProtectHost.class);
     return new HostSettings(
-        format, host, via, domain, running, autostart, changed, own, unlimited, networks, hooks,
-        group, schedules, pool, events);
+        format,
+        host,
+        via,
+        domain,
+        running,
+        autostart,
+        changed,
+        own,
+        unlimited,
+        networks,
+        hooks,
+        group,
+        schedules,
+        pool,
+        events,
+        storagePools);
   }
 
   /// These settings without `running` and `autostart`.

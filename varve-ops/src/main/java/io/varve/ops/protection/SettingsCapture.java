@@ -20,6 +20,8 @@ import io.varve.ops.Addresses;
 import io.varve.ops.ByteSize;
 import io.varve.ops.OperationContext;
 import io.varve.ops.Problems;
+import io.varve.ops.goal.StoredNetwork;
+import io.varve.ops.goal.StoredPool;
 import io.varve.ops.hook.HookOutline;
 import io.varve.ops.json.ApiJson;
 import io.varve.ops.policy.HostRules;
@@ -101,15 +103,13 @@ public record SettingsCapture(OperationContext context) {
         values,
         Setting.all().stream().filter(each -> isOwn(each, policy, now)).map(Setting::word).toList(),
         membership != null ? membership.rule() : ruleAt(address),
-        domain.networks().stream()
-            .map(it ->
-                new HostSettings.Network(it.name(), it.definition(), it.active(), it.autostart()))
-            .toList(),
+        domain.networks().stream().map(StoredNetwork::of).toList(),
         HookOutline.all(context),
         schedule == null ? null : schedule.group(),
         schedules,
         pool.map(context.internals().poolIds()::get).orElse(null),
-        events(vm, schedule, sent.deleted(to)));
+        events(vm, schedule, sent.deleted(to)),
+        domain.storagePools().stream().map(StoredPool::of).toList());
   }
 
   private @Nullable VmEvents events(

@@ -29,6 +29,8 @@ import io.varve.engine.view.VmSchedules;
 import io.varve.image.words.ShellWord;
 import io.varve.ops.OperationContext;
 import io.varve.ops.Problems;
+import io.varve.ops.goal.Differences;
+import io.varve.ops.goal.Goal;
 import io.varve.ops.policy.HostRules;
 import io.varve.ops.policy.Membership;
 import io.varve.ops.policy.Policy;
@@ -88,6 +90,25 @@ public final class SettingsRestore {
   /// The old destinations of a VM. This host may know the source under another name.
   public List<String> destinations(HostSettings old) {
     return old.values(TO).stream().map(to -> renamed(to, old)).distinct().toList();
+  }
+
+  /// The protection that a VM is to get.
+  public Goal.Protection goal(HostSettings old) {
+    List<String> to = destinations(old);
+    try {
+      return new Goal.Protection(
+          true,
+          old.values(KEEP).stream().findFirst().orElse(null),
+          to,
+          away(old.toPolicy(false), to, old).values(),
+          old.values(Setting.TEST_BOOT).stream().findFirst().orElse(null),
+          old.isInPlace()
+              && old.pool() != null
+              && old.pool().equals(context.internals().poolIds().get(source)));
+    } catch (ApiException _) {
+      // The step that protects the VM reports the invalid value.
+      return Goal.Protection.UNKNOWN;
+    }
   }
 
   private String renamed(String to, HostSettings old) {
@@ -163,9 +184,7 @@ public final class SettingsRestore {
     ProtectHost present = store.rule().orElse(null);
     Policy policy = RequestSettings.of(former);
     Policy now = present == null ? Policy.DEFAULT : RequestSettings.of(present);
-    if (present != null
-        && policy.changesTo(now).stream()
-            .anyMatch(it -> !OF_DESTINATIONS.contains(Setting.of(it.setting())))) {
+    if (present != null && Differences.isAnotherRule(policy, now)) {
       return "this host has another rule, which stays; the old one had " + policy.summary();
     }
     policy = withUsable(policy, now.get(TO), old);

@@ -9,6 +9,7 @@ import io.varve.ops.Handlers;
 import io.varve.ops.NameFilter;
 import io.varve.ops.OperationContext;
 import io.varve.ops.Page;
+import io.varve.ops.goal.Differences;
 import io.varve.ops.health.Gaps;
 import io.varve.ops.health.ProtectionIndex;
 import io.varve.ops.machine.VmResults;
@@ -17,6 +18,7 @@ import io.varve.ops.sharing.OwnerHosts;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 
 /// Lists the VMs with their protection.
 public final class VmListing {
@@ -48,12 +50,15 @@ public final class VmListing {
   /// Uses the recorded disks, so that a VM that has lost a file still shows its protection.
   private static List<Vm> withProtection(List<Vm> vms, OperationContext context) {
     PolicyResolver.All policies = new PolicyResolver(context).all();
+    Set<String> stopped = Differences.stopped(Differences.read(context, goal -> goal.vm() != null));
     Map<String, List<String>> disks = new HashMap<>();
     context.internals().vmDirectory().list().forEach(vm -> disks.put(vm.name(), vm.disks()));
     return vms.stream()
         .map(vm -> {
           List<String> own = disks.getOrDefault(vm.name(), List.of());
-          return vm.withProtection(ProtectionIndex.summary(policies.of(vm.name(), own), own));
+          return vm.withProtection(
+              ProtectionIndex.summary(
+                  policies.of(vm.name(), own), own, stopped.contains(vm.name())));
         })
         .toList();
   }

@@ -42,12 +42,17 @@ public final class RestoreHandlers {
 
   /// Protects a VM that a restore has brought back under its own name.
   public interface Protector {
-    Protector NONE = (_, _, _, _) -> null;
+    Protector NONE = (_, _, _, _, _) -> null;
 
     /// @param replica the name of its first disk at the source
+    /// @param isNew false if it was restored over a registered VM, which keeps its protection
     /// @return its protection, in words; null if that stays as it is
     @Nullable String protect(
-        OperationContext context, Restores.Spec spec, String replica, Restores.Transport transport);
+        OperationContext context,
+        Restores.Spec spec,
+        String replica,
+        Restores.Transport transport,
+        boolean isNew);
   }
 
   public static void register(Handlers handlers, Protector protector) {
@@ -150,8 +155,8 @@ public final class RestoreHandlers {
     return of(
         spec,
         plan,
-        isNew && plan.address() != null && spec.name().equals(spec.vm())
-            ? protector.protect(context, spec, plan.disks().getFirst().replica(), links)
+        plan.address() != null && spec.name().equals(spec.vm())
+            ? protector.protect(context, spec, plan.disks().getFirst().replica(), links, isNew)
             : null);
   }
 

@@ -120,6 +120,7 @@ class ChecksTest {
         OwnerHosts.NONE,
         new Promises(schedules, replicas, checksums, bootSchedules, bootTests, List.of()),
         Absences.NONE,
+        List.of(),
         gaps);
   }
 
@@ -571,7 +572,7 @@ class ChecksTest {
     schedules.add(new ScheduleView(own, 2, 0, null, null, 0, null));
     bootSchedules.add(new VerificationSchedule("p", "shop", "1d", null, 60, null, null, null));
     assertThat(index().of("shop", DISKS))
-        .isEqualTo(new Protection("7d", List.of(), "1d", "12m", List.of()));
+        .isEqualTo(new Protection("7d", List.of(), "1d", "12m", List.of(), false));
     schedule("disk:p/b", "none", null, null);
     assertThat(index().of("shop", DISKS).keep()).isNull();
   }

@@ -156,7 +156,8 @@ class ProtectionTest {
         .allMatch(disk -> snapshots(disk) == 1);
     assertThat(snapshots("main/other")).isZero();
     assertThat(Internals.of(bed.varve()).integrity().status("main").schedule()).isNotNull();
-    assertThat(protection()).isEqualTo(new Protection("7d", List.of("usb"), null, null, List.of()));
+    assertThat(protection())
+        .isEqualTo(new Protection("7d", List.of("usb"), null, null, List.of(), false));
     assertThat(status().ok()).isTrue();
     assertThat(bed.call(RestoreOperations.LIST_VMS, new ListRestorableVms(null)))
         .singleElement()
@@ -212,12 +213,14 @@ class ProtectionTest {
     protect("7d", "usb");
 
     protect("3d");
-    assertThat(protection()).isEqualTo(new Protection("3d", List.of("usb"), null, null, List.of()));
+    assertThat(protection())
+        .isEqualTo(new Protection("3d", List.of("usb"), null, null, List.of(), false));
     protect(null, "spare");
     assertThat(protection())
-        .isEqualTo(new Protection("3d", List.of("spare"), null, null, List.of()));
+        .isEqualTo(new Protection("3d", List.of("spare"), null, null, List.of(), false));
     protect(null, "none");
-    assertThat(protection()).isEqualTo(new Protection("3d", List.of(), null, null, List.of()));
+    assertThat(protection())
+        .isEqualTo(new Protection("3d", List.of(), null, null, List.of(), false));
     assertThat(List.of("main/a", "usb/a", "spare/a")).allMatch(disk -> snapshots(disk) == 1);
   }
 
@@ -239,7 +242,8 @@ class ProtectionTest {
     now = now.plus(Duration.ofDays(1));
     upkeep();
 
-    assertThat(protection()).isEqualTo(new Protection(null, List.of(), null, null, List.of()));
+    assertThat(protection())
+        .isEqualTo(new Protection(null, List.of(), null, null, List.of(), false));
     assertThat(List.of("main/a", "usb/a")).allMatch(disk -> snapshots(disk) == 1);
     assertThat(status().ok()).isTrue();
   }

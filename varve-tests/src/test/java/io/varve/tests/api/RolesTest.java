@@ -47,7 +47,7 @@ class RolesTest extends ApiTest {
           acceptDamage listHooks removeHook scrub setHook setScrubSchedule showVmDefinition testHook
           defineVm takeInVm protectVmGroup
           scheduleVerification unscheduleVerification restoreVm resumeRestore abortRestore
-          restoreHost drillHost
+          restoreHost drillHost acceptRestore
           addRepository listRepositories removeRepository lockRepository
           createBackups listBackups checkBackups deleteBackup
           """);

@@ -34,7 +34,7 @@ record DaemonInventory(String uri, LibvirtConnection connection) {
 
   List<StoragePool> storagePools() throws LibvirtException {
     List<StoragePool> pools = new ArrayList<>();
-    for (String xml : connection.storagePools()) {
+    for (String xml : connection.storagePools().definitions()) {
       Element pool = Xml.parse(xml).getDocumentElement();
       DomainAddress name =
           new DomainAddress(uri, Xml.child(pool, "name").orElseThrow().getTextContent());

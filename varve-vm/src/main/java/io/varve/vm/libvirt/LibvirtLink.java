@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.vm.libvirt;
 
+import io.varve.engine.vm.Comparison;
 import io.varve.engine.vm.NoAnswerException;
 import io.varve.engine.vm.RunningVm;
 import io.varve.engine.vm.VmException;
@@ -173,7 +174,8 @@ public final class LibvirtLink implements VmLink {
 
   @Override
   public List<Network> networks(String where, List<String> names) throws VmException {
-    return list(where, "networks", connection -> new StoredNetworks(connection).read(names));
+    String uri = DomainAddress.parse(where).uri();
+    return list(where, "networks", connection -> new StoredNetworks(uri, connection).read(names));
   }
 
   @Override
@@ -189,21 +191,50 @@ public final class LibvirtLink implements VmLink {
   }
 
   @Override
-  public String restoreNetwork(String where, Network network, boolean trusted, boolean dryRun)
+  public Comparison restoreNetwork(String where, Network network, boolean trusted, boolean dryRun)
       throws VmException {
+    return setUp(
+        where,
+        "network '%s'".formatted(network.name()),
+        "Create it yourself, or use another one with --network %s=NEW.".formatted(network.name()),
+        (uri, connection) -> new StoredNetworks(uri, connection).restore(network, trusted, dryRun));
+  }
+
+  @Override
+  public List<UsedPool> storagePoolsOf(String where) throws VmException {
+    DomainAddress address = DomainAddress.parse(where);
+    return list(
+        where,
+        "storage pools",
+        connection -> new StoredPools(address.uri(), connection).usedBy(address));
+  }
+
+  @Override
+  public Comparison restoreStoragePool(
+      String where, UsedPool pool, List<Path> reserved, boolean dryRun) throws VmException {
+    return setUp(
+        where,
+        "storage pool '%s'".formatted(pool.name()),
+        "Remove the cause and repeat the command, or create it yourself.",
+        (uri, connection) -> new StoredPools(uri, connection).restore(pool, reserved, dryRun));
+  }
+
+  private interface SetUp {
+    Comparison run(String uri, LibvirtConnection connection) throws LibvirtException, VmException;
+  }
+
+  private Comparison setUp(String where, String what, String cure, SetUp work) throws VmException {
     Daemon daemon = daemon(DomainAddress.parse(where));
     LibvirtConnection connection = open(daemon);
     try {
       return daemon.answer(() -> {
         try (connection) {
-          return new StoredNetworks(connection).restore(network, trusted, dryRun);
+          return work.run(daemon.uri(), connection);
         }
       });
     } catch (LibvirtException e) {
       throw new VmException(
-          "libvirt cannot set up network '%s': %s".formatted(network.name(), e.getMessage()),
-          "Create it yourself, or use another one with --network %s=NEW.".formatted(network.name()),
-          e);
+          "libvirt cannot set up %s: %s".formatted(what, e.getMessage()), cure, e);
     }
   }
 

@@ -2,6 +2,8 @@
 package io.varve.vm.libvirt;
 
 import io.varve.engine.model.VmCloneChange;
+import io.varve.engine.vm.Comparison;
+import io.varve.engine.vm.Comparison.Difference;
 import io.varve.engine.vm.VmException;
 import io.varve.engine.vm.VmLink;
 import io.varve.engine.vm.VmLink.Network;
@@ -10,15 +12,18 @@ import io.varve.ffi.libvirt.LibvirtException;
 import io.varve.ffi.libvirt.LibvirtNetworks;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import org.w3c.dom.Document;
 import org.w3c.dom.Element;
 
-/// Reads the networks that a domain uses, and creates them on another host.
-record StoredNetworks(LibvirtConnection connection) {
-  private static final Pattern NAME = Pattern.compile("\\w[\\w .+-]{0,63}");
+/// Reads the networks that a domain uses, and creates or completes them on another host.
+record StoredNetworks(String uri, LibvirtConnection connection) {
+  static final Pattern NAME = Pattern.compile("\\w[\\w .+-]{0,63}");
 
   /// See [AllowList]. Not allowed are the host's routes, firewall zones, files and interfaces, and
   /// the options of dnsmasq.
@@ -67,7 +72,7 @@ record StoredNetworks(LibvirtConnection connection) {
   }
 
   /// See [VmLink#restoreNetwork].
-  String restore(Network wanted, boolean trusted, boolean dryRun)
+  Comparison restore(Network wanted, boolean trusted, boolean dryRun)
       throws LibvirtException, VmException {
     String name = wanted.name();
     if (!NAME.matcher(name).matches()) {
@@ -77,36 +82,121 @@ record StoredNetworks(LibvirtConnection connection) {
     }
     LibvirtNetworks networks = connection.networks();
     LibvirtNetworks.Stored present = networks.stored(name).orElse(null);
-    List<String> steps = new ArrayList<>();
-    List<VmCloneChange> dropped = new ArrayList<>();
+    Element former = Xml.parse(wanted.definition()).getDocumentElement();
+    List<Difference> differences = new ArrayList<>();
+    String kind = null;
     if (present == null) {
-      Element network = build(wanted, trusted, dropped);
-      steps.add("define as " + describe(network));
+      Element network = build(wanted, trusted, new ArrayList<>());
+      differences.add(Difference.closedBy("define as " + describe(network), "it does not exist"));
       if (!dryRun) {
         networks.define(Xml.text(network));
       }
+      differences.addAll(NetworkParts.complete(former, network, false, edit(name)).differences());
+      FixedHost.in(former).stream()
+          .filter(host -> !host.isIn(network))
+          .forEach(host ->
+              differences.add(Difference.left("it lacks the " + host, "Add it: " + edit(name))));
     } else {
-      String own = describe(Xml.parse(present.xml()).getDocumentElement());
-      String former = describe(Xml.parse(wanted.definition()).getDocumentElement());
-      steps.add("exists as " + own + (own.equals(former) ? "" : ", but was " + former));
+      Element own = Xml.parse(present.xml()).getDocumentElement();
+      kind = describe(own);
+      differences.addAll(completeParts(name, former, own, present, trusted, dryRun));
+      differences.addAll(addHosts(name, former, own, present, trusted, dryRun));
     }
-    // An active network may be transient, and is the administrator's in any case.
-    if (present == null || !present.active()) {
-      if (wanted.autostart()) {
-        steps.add("enable autostart");
-        if (!dryRun) {
-          networks.enableAutostart(name);
-        }
-      }
-      if (wanted.active()) {
-        steps.add("start");
-        if (!dryRun) {
-          networks.start(name);
-        }
+    if (wanted.autostart() && (present == null || (present.persistent() && !present.autostart()))) {
+      differences.add(Difference.closedBy("enable autostart", "it does not start with the host"));
+      if (!dryRun) {
+        networks.enableAutostart(name);
       }
     }
-    dropped.forEach(each -> steps.add("leave out " + each.item()));
-    return String.join("; ", steps);
+    if (wanted.active() && (present == null || !present.active())) {
+      differences.add(Difference.closedBy("start", "it is not active"));
+      if (!dryRun) {
+        networks.start(name);
+      }
+    }
+    return new Comparison(kind, differences);
+  }
+
+  /// Compares all but the fixed hosts. A network of another kind is the administrator's.
+  private List<Difference> completeParts(
+      String name,
+      Element former,
+      Element own,
+      LibvirtNetworks.Stored present,
+      boolean trusted,
+      boolean dryRun)
+      throws LibvirtException {
+    String edit = edit(name);
+    if (!describe(own).equals(describe(former))) {
+      return List.of(
+          Difference.left(
+              "it is %s, but was %s".formatted(describe(own), describe(former)),
+              "Change it, and restart it: " + edit));
+    }
+    NetworkParts parts = NetworkParts.complete(former, own, trusted && present.persistent(), edit);
+    if (parts.changed() && !dryRun) {
+      connection.networks().define(Xml.text(own));
+    }
+    return parts.differences();
+  }
+
+  /// Adds each fixed host to the stored and to the running network, unless it conflicts in either.
+  private List<Difference> addHosts(
+      String name,
+      Element former,
+      Element own,
+      LibvirtNetworks.Stored present,
+      boolean trusted,
+      boolean dryRun)
+      throws LibvirtException {
+    Map<Boolean, Element> byLiveness = new TreeMap<>();
+    if (present.persistent()) {
+      byLiveness.put(false, own);
+    }
+    LibvirtNetworks.Network running =
+        present.active() ? connection.networks().find(name).orElse(null) : null;
+    if (running != null) {
+      byLiveness.put(true, Xml.parse(running.xml()).getDocumentElement());
+    }
+    String cure = "Correct the network, and repeat the restore: " + edit(name);
+    List<Difference> differences = new ArrayList<>();
+    for (FixedHost host : FixedHost.in(former)) {
+      List<Boolean> lacking =
+          byLiveness.keySet().stream().filter(live -> !host.isIn(byLiveness.get(live))).toList();
+      String problem = "it lacks the " + host;
+      Optional<String> conflict =
+          lacking.stream()
+              .flatMap(live -> host.conflict(byLiveness.get(live), former).stream())
+              .findFirst();
+      if (conflict.isPresent()) {
+        differences.add(Difference.left(problem + ", " + conflict.get(), cure));
+      } else if (!trusted
+          && lacking.stream().anyMatch(live -> host.subnet(byLiveness.get(live)) < 0)) {
+        // It could redirect a public name for this host's other guests.
+        differences.add(Difference.untrusted(problem + ", which is outside its subnet"));
+      } else if (!lacking.isEmpty()) {
+        try {
+          for (boolean live : lacking) {
+            Element network = byLiveness.get(live);
+            int parent =
+                host.section() == LibvirtNetworks.Section.DHCP_HOST ? host.subnet(network) : -1;
+            String xml = Xml.text(host.addTo(network));
+            if (!dryRun) {
+              connection.networks().add(name, host.section(), parent, xml, live);
+            }
+          }
+          differences.add(Difference.closedBy("add the " + host, problem));
+        } catch (LibvirtException e) {
+          differences.add(
+              Difference.left(problem + ", which libvirt refuses: " + e.getMessage(), cure));
+        }
+      }
+    }
+    return differences;
+  }
+
+  private String edit(String name) {
+    return new DomainAddress(uri, name).virsh("net-edit");
   }
 
   static Element build(Network wanted, boolean trusted, List<VmCloneChange> dropped)
@@ -151,8 +241,7 @@ record StoredNetworks(LibvirtConnection connection) {
       Xml.child(network, "bridge").ifPresent(each -> parts.add(each.getAttribute("name")));
     }
     for (Element ip : Xml.children(network, "ip")) {
-      String size = ip.getAttribute(ip.hasAttribute("prefix") ? "prefix" : "netmask");
-      parts.add(ip.getAttribute("address") + (size.isEmpty() ? "" : "/" + size));
+      parts.add(Subnet.of(ip).map(Subnet::toString).orElse(ip.getAttribute("address")));
     }
     return parts.stream().map(AllowList::printable).collect(Collectors.joining(" "));
   }

@@ -37,7 +37,7 @@ final class Volumes {
       throws LibvirtException {
     Element pool;
     try {
-      pool = Xml.parse(connection.storagePoolXml(name)).getDocumentElement();
+      pool = Xml.parse(connection.storagePools().definition(name)).getDocumentElement();
     } catch (LibvirtException e) {
       if (e.code() == LibvirtException.NO_STORAGE_POOL) {
         return Optional.empty();

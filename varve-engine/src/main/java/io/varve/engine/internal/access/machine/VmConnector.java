@@ -7,6 +7,7 @@ import io.varve.engine.internal.store.pool.Context;
 import io.varve.engine.internal.store.pool.EngineCall;
 import io.varve.engine.internal.store.tree.OwnFiles;
 import io.varve.engine.internal.store.tree.ResolvedDisk;
+import io.varve.engine.vm.Comparison;
 import io.varve.engine.vm.RunningVm;
 import io.varve.engine.vm.StoredVm;
 import io.varve.engine.vm.VmDisk;
@@ -106,10 +107,23 @@ public final class VmConnector {
   }
 
   /// See [VmLink#restoreNetwork].
-  public static String restoreNetwork(
+  public static Comparison restoreNetwork(
       String address, VmLink.Network network, boolean trusted, boolean dryRun) throws VmException {
     return VmLinks.of(address)
         .restoreNetwork(address.substring(address.indexOf(':') + 1), network, trusted, dryRun);
+  }
+
+  /// See [VmLink#storagePoolsOf].
+  public static List<VmLink.UsedPool> storagePoolsOf(String address) throws VmException {
+    return VmLinks.of(address).storagePoolsOf(address.substring(address.indexOf(':') + 1));
+  }
+
+  /// See [VmLink#restoreStoragePool].
+  public static Comparison restoreStoragePool(
+      String address, VmLink.UsedPool pool, List<Path> reserved, boolean dryRun)
+      throws VmException {
+    return VmLinks.of(address)
+        .restoreStoragePool(address.substring(address.indexOf(':') + 1), pool, reserved, dryRun);
   }
 
   /// Deletes a VM's stored definition from its hypervisor, if it has one.

@@ -20,6 +20,7 @@ import io.varve.engine.internal.store.pool.Problems;
 import io.varve.engine.internal.store.pool.Waits;
 import io.varve.engine.model.VmCloneChange;
 import io.varve.engine.view.Hypervisors;
+import io.varve.engine.vm.Comparison;
 import io.varve.engine.vm.VmDescription.Survey;
 import io.varve.engine.vm.VmDisk;
 import io.varve.engine.vm.VmException;
@@ -41,6 +42,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /// Implements [Hypervisors].
@@ -182,15 +184,41 @@ public record HypervisorsImpl(Context context, VmConnector connector, VmDisks di
               .filter(each -> each.kind() == VmNetwork.Kind.NETWORK)
               .map(VmNetwork::name)
               .toList();
+      List<Path> own = ownDirectories();
+      // virt-manager creates a storage pool for the directory of any disk, Varve's layers included.
+      List<VmLink.UsedPool> pools =
+          VmConnector.storagePoolsOf(VmConnector.addressBeside(entry.guestAddress(), identity.id()))
+              .stream()
+              .filter(pool -> own.stream().noneMatch(Path.of(pool.path())::startsWith))
+              .toList();
       return new VmLink.Surroundings(
-          identity.id(), seen.autostart(), VmConnector.networks(entry.guestAddress(), networks));
+          identity.id(),
+          seen.autostart(),
+          VmConnector.networks(entry.guestAddress(), networks),
+          pools);
     });
   }
 
   @Override
-  public String restoreNetwork(
+  public Comparison restoreNetwork(
       String address, VmLink.Network network, boolean trusted, boolean dryRun) {
     return Problems.guard(() -> VmConnector.restoreNetwork(address, network, trusted, dryRun));
+  }
+
+  @Override
+  public Comparison restoreStoragePool(String address, VmLink.UsedPool pool, boolean dryRun) {
+    return Problems.guard(
+        () -> VmConnector.restoreStoragePool(address, pool, ownDirectories(), dryRun));
+  }
+
+  private List<Path> ownDirectories() throws IOException {
+    return Stream.concat(
+            Stream.of(context.config().home()),
+            context.read(CatalogTx::pools).stream()
+                .map(PoolDirectory::new)
+                .filter(PoolDirectory::virtual)
+                .map(PoolDirectory::root))
+        .toList();
   }
 
   @Override

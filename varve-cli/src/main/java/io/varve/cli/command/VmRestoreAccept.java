@@ -1,0 +1,35 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.cli.command;
+
+import io.varve.api.recovery.AcceptRestore;
+import io.varve.api.recovery.AcceptedRestore;
+import io.varve.api.recovery.RestoreOperations;
+import io.varve.engine.model.Count;
+import java.util.ArrayList;
+import java.util.List;
+import picocli.CommandLine.Option;
+
+/// `varve vm restore SOURCE --all --accept`.
+final class VmRestoreAccept {
+  @Option(
+      names = "--accept",
+      description =
+          "with --all: restore nothing, and accept what earlier restores from SOURCE have left"
+              + " different")
+  boolean accept;
+
+  static void run(Session session, AcceptRestore request) {
+    AcceptedRestore result = session.call(RestoreOperations.ACCEPT, request);
+    List<String> lines = new ArrayList<>();
+    lines.add(
+        result.differences().isEmpty()
+            ? result.source() + ": no restore has left a difference"
+            : "%s: %s %s"
+                .formatted(
+                    result.source(),
+                    result.done() ? "accepted" : "would accept",
+                    Count.of(result.differences().size(), "difference")));
+    result.differences().forEach(each -> lines.add("  " + each));
+    session.answer(result, lines);
+  }
+}
