@@ -36,6 +36,9 @@ function remarks({ done, steps, vms, withheld, skipped, hooks, warnings = [] }: 
     ...vms.flatMap(({ name, restored }) =>
       (restored ? ofVm(restored) : []).map((text) => `VM ${name}: ${text}`),
     ),
+    ...(done ? vms : []).flatMap((vm) =>
+      vm.withheld.map(({ item }) => `VM ${vm.name}: ${item} is withheld until you decide`),
+    ),
     ...skipped.map((each) => `Skips ${each}`),
     ...warnings,
   ];
@@ -69,7 +72,7 @@ function showPlan(report: Report) {
         {stepLines(report.steps)}
       </Note>
       <Warnings of={remarks(report)} />
-      {report.vms.map(({ name, state, restored, steps }) => (
+      {report.vms.map(({ name, state, restored, steps, withheld }) => (
         <div key={name}>
           <span className="name">{name}</span>{" "}
           <Tag tone={state === "failed" ? "bad" : undefined}>
@@ -77,7 +80,7 @@ function showPlan(report: Report) {
           </Tag>
           {stepLines(steps)}
           <OriginalImages images={restored?.images ?? []} />
-          <WithheldQuestion vm={name} changes={restored?.changes ?? []} />
+          <WithheldQuestion vm={name} changes={[...(restored?.changes ?? []), ...withheld]} />
         </div>
       ))}
       {report.hooks.length > 0 && (

@@ -2,6 +2,7 @@
 package io.varve.api.recovery;
 
 import io.varve.api.Doc;
+import io.varve.api.vm.DefinitionChange;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
@@ -16,4 +17,6 @@ public record HostRestoreVm(
         @Nullable RestoredVm restored,
     @Doc("Its other steps, and the reason if its restore has failed.") List<HostRestoreStep> steps,
     @Doc("The existing images and backing files that it needs in `attach`.")
-        List<String> unconfirmed) {}
+        List<String> unconfirmed,
+    @Doc("What is withheld from its definition, unless `restored` lists that.")
+        List<DefinitionChange> withheld) {}

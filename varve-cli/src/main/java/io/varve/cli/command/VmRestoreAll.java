@@ -186,8 +186,9 @@ final class VmRestoreAll {
             vm.state() == HostRestoreState.PLANNED
                 ? VmText.plannedChanges(restored.changes())
                 : VmText.changes(restored.changes()));
-        own.addAll(WithheldText.advice(vm.name(), restored.changes(), result.done()));
       }
+      own.addAll(VmText.changes(vm.withheld()));
+      own.addAll(WithheldText.advice(vm.name(), WithheldText.changes(vm), result.done()));
       vm.steps().stream()
           .filter(step -> step.problem() != null || step.part() == HostRestorePart.DISKS)
           .forEach(step -> own.addAll(describe("  ", step)));

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.cli.command;
 
+import io.varve.api.recovery.HostRestoreVm;
 import io.varve.api.recovery.RestoredHost;
 import io.varve.api.recovery.RestoredVm;
 import io.varve.api.vm.DefinitionChange;
@@ -34,16 +35,17 @@ final class WithheldText {
   /// Like [#trusts(Session, RestoredVm)], for a plan that was shown.
   static boolean trusts(Session session, RestoredHost plan) throws IOException {
     List<String> vms =
-        plan.vms().stream()
-            .flatMap(vm -> Stream.ofNullable(vm.restored()))
-            .filter(vm -> needsTrust(vm.changes()))
-            .map(RestoredVm::name)
-            .toList();
+        plan.vms().stream().filter(vm -> needsTrust(changes(vm))).map(HostRestoreVm::name).toList();
     return session.mayAsk()
         && !vms.isEmpty()
         && session.agrees(
             RISK + " You can also decide for each VM later, with varve vm define.",
             "Trust the source, and keep the items of %s?".formatted(String.join(", ", vms)));
+  }
+
+  static List<DefinitionChange> changes(HostRestoreVm vm) {
+    RestoredVm restored = vm.restored();
+    return restored == null || !vm.withheld().isEmpty() ? vm.withheld() : restored.changes();
   }
 
   private static boolean needsTrust(List<DefinitionChange> changes) {

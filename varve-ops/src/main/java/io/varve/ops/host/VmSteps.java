@@ -19,9 +19,11 @@ import io.varve.engine.model.VmCloneChange;
 import io.varve.engine.recovery.LocalVms;
 import io.varve.engine.recovery.PlannedRestores;
 import io.varve.engine.recovery.Restores;
+import io.varve.engine.vm.VmRollbacks;
 import io.varve.ops.Enums;
 import io.varve.ops.OperationContext;
 import io.varve.ops.host.RestoreProgress.Note;
+import io.varve.ops.machine.VmResults;
 import io.varve.ops.policy.Setting;
 import io.varve.ops.protection.HostSettings;
 import io.varve.ops.protection.SettingsRestore;
@@ -30,6 +32,7 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /// Runs the steps of a [VmPlan], or in a dry run describes them, and then sets the VM's autostart
@@ -84,6 +87,7 @@ final class VmSteps {
   /// @param reporting receives the progress of the copy
   HostRestoreVm run(VmPlan plan, OperationContext reporting) {
     List<HostRestoreStep> steps = new ArrayList<>();
+    List<VmCloneChange> withheld = new ArrayList<>();
     RestoredVm restored = null;
     Problem problem = plan.refusal();
     List<HostRestoreStep> notes =
@@ -93,7 +97,7 @@ final class VmSteps {
             .toList();
     try {
       if (plan.hasSteps()) {
-        restored = close(plan, reporting, steps);
+        restored = close(plan, reporting, steps, withheld);
       }
       if (problem == null && !request.dryRun()) {
         confirm(plan, reporting);
@@ -108,6 +112,9 @@ final class VmSteps {
       HostRestoreState state = HostRestoreState.FAILED;
       if (problem == null) {
         describe(plan, steps);
+        if (restored == null || restored.changes().stream().allMatch(it -> it.withheld() == null)) {
+          attempt(steps, DISKS, "check its withheld items", () -> decide(plan, withheld));
+        }
         complete(plan, steps);
         state =
             !plan.hasSteps()
@@ -129,7 +136,8 @@ final class VmSteps {
               old != null && old.running(),
               problem == null ? restored : null,
               steps,
-              ObstacleText.unconfirmedFiles(plan, request));
+              ObstacleText.unconfirmedFiles(plan, request),
+              VmResults.changes(withheld));
       if (!request.dryRun()) {
         pending.reached(plan, result, request);
         context.event(result);
@@ -140,9 +148,14 @@ final class VmSteps {
 
   /// Closes the difference.
   ///
+  /// @param withheld receives what a new definition lacks
   /// @return null if nothing is copied, or if a dry run cannot preview that
   private @Nullable RestoredVm close(
-      VmPlan plan, OperationContext reporting, List<HostRestoreStep> steps) throws IOException {
+      VmPlan plan,
+      OperationContext reporting,
+      List<HostRestoreStep> steps,
+      List<VmCloneChange> withheld)
+      throws IOException {
     boolean real = !request.dryRun();
     if (real) {
       boolean defines = plan.seen().domain() == LocalVms.Domain.MISSING;
@@ -169,7 +182,7 @@ final class VmSteps {
                   "create its lost %s in pool %s"
                       .formatted(plan.seen().inPlace() ? "mirrors" : "disks", request.pool())));
         }
-        case VmComparison.Define _ -> define(plan, local, steps);
+        case VmComparison.Define _ -> withheld.addAll(define(plan, local, steps));
         case VmComparison.Restore _ -> {
           // A preview needs the effects of the earlier steps.
           if (real || (steps.isEmpty() && !(lacksPool && !plan.subject().listed()))) {
@@ -186,7 +199,8 @@ final class VmSteps {
     return restored;
   }
 
-  private void define(VmPlan plan, LocalVms local, List<HostRestoreStep> steps) {
+  /// Returns the withheld items.
+  private List<VmCloneChange> define(VmPlan plan, LocalVms local, List<HostRestoreStep> steps) {
     List<VmCloneChange> changes =
         local.define(
             plan.subject(),
@@ -197,10 +211,40 @@ final class VmSteps {
     if (plan.seen().domain() == LocalVms.Domain.MISSING) {
       steps.add(done(DISKS, "define it on its intact disks"));
     }
-    for (VmCloneChange each : changes) {
-      steps.add(
-          done(DISKS, "%s %s: %s".formatted(Enums.word(each.kind()), each.item(), each.detail())));
+    changes.stream()
+        .filter(each -> each.withheld() == null)
+        .map(each -> "%s %s: %s".formatted(Enums.word(each.kind()), each.item(), each.detail()))
+        .forEach(text -> steps.add(done(DISKS, text)));
+    return changes.stream().filter(each -> each.withheld() != null).toList();
+  }
+
+  /// With trust, a domain gets what an earlier restore has withheld from it.
+  ///
+  /// @param withheld receives the items that are left
+  private @Nullable String decide(VmPlan plan, List<VmCloneChange> withheld) {
+    if (!plan.hasDomain()
+        || !withheld.isEmpty()
+        || (request.dryRun()
+            && (!plan.subject().listed() || plan.seen().domain() == LocalVms.Domain.MISSING))) {
+      return null;
     }
+    VmRollbacks rollbacks = context.internals().rollbacks();
+    List<VmCloneChange> pending = rollbacks.withheld(plan.name());
+    if (pending.isEmpty() || !request.trustDefinition()) {
+      withheld.addAll(pending);
+      return null;
+    }
+    (request.dryRun()
+            ? pending.stream().filter(it -> it.withheld() != null && !it.withheld().applicable())
+            : rollbacks.decideWithheld(plan.name(), true).stream())
+        .filter(it -> it.withheld() != null)
+        .forEach(withheld::add);
+    String added =
+        pending.stream()
+            .map(VmCloneChange::item)
+            .filter(item -> withheld.stream().noneMatch(left -> left.item().equals(item)))
+            .collect(Collectors.joining("; "));
+    return added.isEmpty() ? null : "add what was withheld: " + added;
   }
 
   /// Records that the VM has the earlier state, before a start changes that.

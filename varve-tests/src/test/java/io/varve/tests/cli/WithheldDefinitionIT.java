@@ -103,7 +103,9 @@ class WithheldDefinitionIT {
 
   @Test
   void theFullDefinitionSurvivesTwoRestoresAndLaterEdits() throws IOException {
-    web("<os><kernel>/boot/web</kernel></os><cputune><vcpupin vcpu='0' cpuset='0'/></cputune>", DEVICES);
+    web(
+        "<os><kernel>/boot/web</kernel></os><cputune><vcpupin vcpu='0' cpuset='0'/></cputune>",
+        DEVICES);
     assertThat(ok("vm protect web --keep 7d --to vault --dry-run"))
         .containsPattern("a restore will ask .*kernel.*interface user.*hostdev usb");
     bed.virsh("desc", "web", "--config", "edited");
@@ -172,6 +174,27 @@ class WithheldDefinitionIT {
     assertThat(bed.stored("yes") + bed.stored("no")).doesNotContain("0x5678");
     assertThat(bed.stored("trusted")).contains("0x5678");
     assertThat(bed.stored("web")).contains("0x5678");
+  }
+
+  @Test
+  void aRepeatedHostRestoreAddsWhatWasWithheld() throws IOException {
+    web("", USB);
+    ok("vm protect web --keep 7d --to vault");
+    bed.virsh("undefine", "web");
+    Cli next = new Cli(bed.folder.resolve("next"));
+    next.ok("pool", "rescan", bed.folder.resolve("vault").toString());
+    next.ok("pool", "rescan", bed.folder.resolve("new").toString());
+    String command = restore("vault --all --pool new --yes");
+
+    for (int i = 0; i < 2; i++) {
+      assertThat(next.ok(command.split(" ")).out()).contains("varve vm define web --accept");
+      assertThat(bed.stored("web")).doesNotContain("0x5678");
+    }
+    next.ok((command + " --trust-definition --dry-run").split(" "));
+    assertThat(bed.stored("web")).doesNotContain("0x5678");
+    next.ok((command + " --trust-definition").split(" "));
+
+    assertThat(bed.stored("web")).contains("0x5678").doesNotContain("withheld");
   }
 
   private String answer(String input, String arguments) {
