@@ -100,6 +100,9 @@ public interface LocalVms {
   /// restore has abandoned it.
   boolean continues(Subject vm, UUID layer);
 
+  /// True if a VM is registered without the mirrors that its pool has, until [#connect].
+  boolean lacksMirrorSettings(String vm);
+
   /// Registers a VM that only its pools list, with its id and its schedule. Atomic.
   ///
   /// @param exclude the devices that get no mirror

@@ -85,7 +85,7 @@ final class VmPlanner {
                 begun == null ? null : target(begun, seen)),
             seen);
     Restores.Spec resumed = begun == null ? null : begun.spec();
-    RestoreVm single = single(vm, subject, comparison, begun);
+    RestoreVm single = single(vm, subject, seen, comparison, begun);
     VarveException unreadable = vm.stored().problem();
     boolean needsSource =
         data == Data.DIFFERENT
@@ -161,6 +161,7 @@ final class VmPlanner {
   private RestoreVm single(
       HostSource.Vm vm,
       LocalVms.Subject subject,
+      Observation seen,
       VmComparison comparison,
       Restores.@Nullable Pending begun) {
     Restores.Point point = subject.point();
@@ -171,8 +172,16 @@ final class VmPlanner {
     boolean replica = !Destinations.parse(source.name()).isRepository();
     Restores.Spec resumed = begun == null ? null : begun.spec();
     List<String> exclude = new ArrayList<>(excluded(vm));
-    if (replace) {
-      exclude.addAll(resumed == null ? restore.keep() : resumed.exclude());
+    if (resumed != null) {
+      exclude.addAll(resumed.exclude());
+    }
+    for (String device : restore.keep()) {
+      // An image that is kept still needs its mirror. One that the domain no longer has does not.
+      if (replace
+          || (seen.domain() != LocalVms.Domain.MISSING
+              && seen.disks().stream().noneMatch(disk -> device.equals(disk.device())))) {
+        exclude.add(device);
+      }
     }
     // A registered VM stays in its own pools and its own hypervisor.
     boolean placed = replace || (subject.listed() && begun == null);

@@ -19,6 +19,7 @@ import io.varve.engine.model.VmCloneChange;
 import io.varve.engine.recovery.LocalVms;
 import io.varve.engine.recovery.PlannedRestores;
 import io.varve.engine.recovery.Restores;
+import io.varve.engine.vm.VmBackup;
 import io.varve.engine.vm.VmRollbacks;
 import io.varve.ops.Enums;
 import io.varve.ops.OperationContext;
@@ -253,7 +254,7 @@ final class VmSteps {
     if (point == null
         || point.disks().isEmpty()
         || plan.data() == VmComparison.Data.ANY
-        || (plan.data() == VmComparison.Data.CONTINUED)) {
+        || plan.data() == VmComparison.Data.CONTINUED) {
       return;
     }
     LocalVms.Subject before = plan.subject();
@@ -282,7 +283,9 @@ final class VmSteps {
   private void describe(VmPlan plan, List<HostRestoreStep> steps) {
     List<String> notes = new ArrayList<>();
     List<String> kept =
-        plan.comparison().restore().map(VmComparison.Restore::keep).orElse(List.of());
+        plan.comparison().restore().map(VmComparison.Restore::keep).orElse(List.of()).stream()
+            .filter(device -> !device.equals(VmBackup.NO_DISK))
+            .toList();
     if (!kept.isEmpty()) {
       notes.add(
           "keep the present data of %s%s"
@@ -293,7 +296,12 @@ final class VmSteps {
                       : ", which may be newer than the restored disks; --before returns all disks"
                           + " to one instant"));
     }
-    if (plan.data() == VmComparison.Data.CONTINUED) {
+    if (plan.data() == VmComparison.Data.DIFFERENT
+        && plan.needsRestore()
+        && !plan.isNew()
+        && plan.seen().disks().size() > VmComparison.lost(plan.seen()).size()) {
+      notes.add("replace its present state, which is saved as a snapshot first");
+    } else if (plan.data() == VmComparison.Data.CONTINUED) {
       notes.add(
           "it was already returned to %s, and keeps what it has written since. To return it again: %s"
               .formatted(ObstacleText.state(plan), plan.overwriteCommand()));

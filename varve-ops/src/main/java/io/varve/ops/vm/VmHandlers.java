@@ -32,6 +32,7 @@ import io.varve.engine.model.VmDiskView;
 import io.varve.engine.model.VmSnapshotOutcome;
 import io.varve.engine.model.VmSnapshotSpec;
 import io.varve.engine.model.VmView;
+import io.varve.engine.recovery.LocalVms;
 import io.varve.engine.view.Hypervisors;
 import io.varve.engine.view.Internals;
 import io.varve.engine.view.VmDirectory;
@@ -55,6 +56,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Collections;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
@@ -293,10 +295,21 @@ public final class VmHandlers {
     if (request.trustDefinition() && !rollbacks.withheld(vm).isEmpty()) {
       return rollbacks.decideWithheld(vm, true);
     }
+    if (context.internals().localVms().lacksMirrorSettings(vm)) {
+      return defineOnImages(request, context.internals().localVms());
+    }
     Optional<String> warning = new BackupPoolGuard(context).ofMirrors(vm);
     List<VmCloneChange> changes = rollbacks.define(vm, request.trustDefinition());
     warning.ifPresent(context::warn);
     return changes;
+  }
+
+  /// After the loss of the home, `vm add` cannot know that a VM without a domain has mirrors.
+  private static List<VmCloneChange> defineOnImages(DefineVm request, LocalVms local) {
+    LocalVms.Subject vm = new LocalVms.Subject(request.vm(), true, null, null, true, "", null);
+    local.define(vm, request.trustDefinition(), List.of(), Map.of(), true);
+    local.connect(vm, List.of());
+    return local.define(vm, request.trustDefinition(), List.of(), Map.of(), false);
   }
 
   private static Vm resume(VmRequest request, OperationContext context) {

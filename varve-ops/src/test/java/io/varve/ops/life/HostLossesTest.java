@@ -10,6 +10,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.varve.api.recovery.HostRestoreStep;
 import io.varve.api.recovery.RestoreHost;
 import io.varve.api.recovery.RestoredHost;
+import io.varve.api.vm.VmOperations;
+import io.varve.engine.DiskAddress;
 import io.varve.engine.model.VmRevertSpec;
 import io.varve.testkit.MemoryFolder;
 import java.io.IOException;
@@ -68,6 +70,18 @@ final class HostLossesTest {
   }
 
   @Test
+  void aVmThatWasAddedWithoutItsDomainIsDefinedOnItsImages() throws IOException {
+    bed.write(2);
+    GuestState newest = bed.domain("files").read();
+    bed.reinstall();
+
+    bed.host.varve.vms().add("files", "libvirt:" + bed.host.libvirt.uri() + "#files");
+    DriveBed.call(bed.host, VmOperations.DEFINE, Map.of("vm", "files"));
+
+    assertThat(bed.domain("files").read()).isEqualTo(newest);
+  }
+
+  @Test
   void imagesThatOnlyTheSourceNamesNeedAConfirmation() throws IOException {
     bed.write(2);
     GuestState newest = bed.domain("files").read();
@@ -100,6 +114,10 @@ final class HostLossesTest {
 
     assertThat(bed.states()).isEqualTo(saved);
     assertThat(bed.domain("files").files.get("vda")).hasParent(bed.images);
+    assertThat(List.of("main/app", "main/template"))
+        .as("a clone and its template share their data again")
+        .anyMatch(
+            disk -> bed.host.varve.disks().show(DiskAddress.parse(disk)).clonedFrom() != null);
     assertThat(bed.restore(bed.request(source))).isEmpty();
     bed.assertProtected();
   }

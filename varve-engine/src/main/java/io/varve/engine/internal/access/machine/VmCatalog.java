@@ -140,7 +140,9 @@ public final class VmCatalog {
       throw new RefusedException(
           ProblemCode.VM_REFUSED,
           "VM '" + name + "' was registered from another home",
-          connectHint(name));
+          connectHint(name)
+              + " If this host was reinstalled, restore all of its VMs instead: varve vm restore"
+              + " SOURCE --all --pool POOL");
     }
     return entry;
   }

@@ -208,8 +208,10 @@ public final class VmPublisher {
   /// @param vm under its listed name, with its new address and identity
   public void connect(RegisteredVm vm, Mirrors.@Nullable Settings mirrors) throws IOException {
     VmRow row = Objects.requireNonNull(catalog.record(vm.name()).newest());
-    connections.create(
-        VmConnection.named(vm.name())
+    connections.write(
+        connections
+            .find(vm.name())
+            .orElse(VmConnection.named(vm.name()))
             .withAddress(vm.address(), vm.id())
             .withRows(row.id(), row.pools())
             .withMirrors(mirrors));

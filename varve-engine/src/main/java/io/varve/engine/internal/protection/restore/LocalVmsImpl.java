@@ -67,6 +67,12 @@ final class LocalVmsImpl implements LocalVms {
   }
 
   @Override
+  public boolean lacksMirrorSettings(String vm) {
+    return Problems.guard(() ->
+        dependencies.connector().catalog().find(vm).isPresent() && !reattachment.isConnected(vm));
+  }
+
+  @Override
   public void connect(Subject vm, List<String> exclude) {
     Problems.guard(() -> {
       context.step("restore", "connect");

@@ -81,7 +81,7 @@ final class ObservedVm {
     Restores.Point point = subject.point();
     this.selected = point == null ? List.of() : point.disks();
     this.definition = point == null ? null : point.definition();
-    this.connected = subject.listed() && catalog.find(subject.name()).isPresent();
+    this.connected = subject.listed() && reattachment.isConnected(subject.name());
     this.lostPools = subject.listed() ? catalog.lostPools(subject.name()) : List.of();
     String hypervisor =
         "libvirt:" + (subject.libvirt() == null ? "" : subject.libvirt() + "#") + subject.name();

@@ -151,6 +151,10 @@ final class OriginalImages implements RestoreTarget {
 
   @Override
   public RestoreRow.@Nullable Target firstStage() {
+    // Without a row, the next attempt would take a new mirror for another VM's disk.
+    if (vm.isRegistered() && disks.existing().size() < point.disks().size()) {
+      return RestoreRow.Target.ORIGINAL_IMAGES;
+    }
     // An abort deletes new disks, which must not be the source.
     return vm.isRegistered() || vm.isOwnSource() ? null : RestoreRow.Target.NEW_DISKS;
   }

@@ -58,6 +58,20 @@ public final class VmReattachment {
     return Optional.ofNullable(state == null ? null : state.bootDefinition());
   }
 
+  /// False also if `vm add` has connected a VM without a domain, and so without its mirrors.
+  public boolean isConnected(String name) throws IOException {
+    return connector
+        .catalog()
+        .find(name)
+        .filter(vm -> vm.isMirrored() || !vm.hasDefinition() || !hasMirrors(vm))
+        .isPresent();
+  }
+
+  private boolean hasMirrors(RegisteredVm vm) {
+    return disks.recordedDisks(vm).stream()
+        .anyMatch(disk -> MirrorRow.of(context, disk.disk()).isPresent());
+  }
+
   /// The record of a listed VM. If it is not connected, the one that [#connect] would store.
   ///
   /// @param hypervisor any address there
@@ -66,7 +80,7 @@ public final class VmReattachment {
   public RegisteredVm entry(String name, String hypervisor, @Nullable String fallback)
       throws IOException {
     RegisteredVm listed = connector.catalog().requireListed(name);
-    if (!listed.address().isEmpty()) {
+    if (isConnected(name)) {
       return listed;
     }
     String definition =
@@ -74,11 +88,14 @@ public final class VmReattachment {
     if (definition == null) {
       return listed;
     }
-    VmFactory factory = VmConnector.factory(hypervisor);
+    VmFactory factory =
+        VmConnector.factory(listed.address().isEmpty() ? hypervisor : listed.address());
     String domain = Objects.requireNonNullElse(factory.summarize(definition).name(), name);
     return new RegisteredVm(
         name,
-        VmConnector.addressBeside(hypervisor, domain),
+        listed.address().isEmpty()
+            ? VmConnector.addressBeside(hypervisor, domain)
+            : listed.address(),
         factory.images().uuidOf(definition).orElse(null),
         connector.catalog().id(name).orElse(null),
         listed.disks(),
@@ -100,7 +117,9 @@ public final class VmReattachment {
           VmCatalog.connectHint(vm.name()));
     }
     Optional<RegisteredVm> owner =
-        connector.registered(vm.address(), new VmIdentity(vm.id(), vm.name()));
+        connector
+            .registered(vm.address(), new VmIdentity(vm.id(), vm.name()))
+            .filter(other -> !other.name().equals(vm.name()));
     if (owner.isPresent()) {
       throw new RefusedException(
           ProblemCode.VM_EXISTS,
