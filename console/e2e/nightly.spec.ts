@@ -277,6 +277,8 @@ test("a new home restores from a repository, and warns of existing disks", async
   await page.getByLabel("Trust the definitions").check();
   await page.getByText("More settings").click();
   await page.getByLabel("libvirt connection").fill(libvirt.uri);
+  // Without a time, the intact disk of web would keep its data.
+  await page.getByLabel("Only backups before").fill("0s");
   await plan(page, "Overwrites the existing disks of web");
   await submit(page);
   await expect(notices(page)).toContainText("Restored 2 VMs.");

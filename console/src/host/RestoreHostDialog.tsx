@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
-import { Checkbox, Stack } from "@mantine/core";
+import { Button, Checkbox, Stack } from "@mantine/core";
+import { useState } from "react";
 import { api, result, type Schemas } from "../api/client";
 import { longApi } from "../api/operations";
-import { command } from "../format/command";
+import { command, option } from "../format/command";
 import { plainTerms } from "../format/message";
 import { place } from "../format/place";
 import { count, sentence, stateTime } from "../format/units";
@@ -56,7 +57,26 @@ const stepLines = (steps: Step[]) =>
       </div>
     ));
 
-function showPlan(report: Report) {
+type AttachProps = { vm: string; files: string[]; onAttach: (files: string[]) => void };
+
+function AttachQuestion({ vm, files, onAttach }: AttachProps) {
+  if (files.length === 0) return null;
+  return (
+    <Note tone="warn" title={`Are these the disks of ${vm}?`}>
+      <div>Only the source says so. Its guest could read and write them.</div>
+      {files.map((file) => (
+        <div key={file}>
+          <code>{file}</code>
+        </div>
+      ))}
+      <Button variant="default" onClick={() => onAttach(files)}>
+        Attach them as they are
+      </Button>
+    </Note>
+  );
+}
+
+function showPlan(report: Report, onAttach: AttachProps["onAttach"]) {
   const overwritten = report.vms
     .filter(({ restored }) => restored?.images?.some(({ action }) => action === "overwrite"))
     .map(({ name }) => name);
@@ -95,6 +115,8 @@ function showPlan(report: Report) {
 export function RestoreHostDialog(preset: Preset) {
   const source = useHostSource(preset, "restore");
   const [toOriginal, originalInput] = useFlag(true);
+  const [replace, replaceInput] = useFlag();
+  const [attach, setAttach] = useState<string[]>([]);
   const [start, startInput] = useFlag(true);
   const [takeOver, takeOverInput] = useFlag();
   const [trustDefinition, trustInput] = useFlag();
@@ -103,6 +125,8 @@ export function RestoreHostDialog(preset: Preset) {
   const body = {
     ...source.body,
     toOriginal,
+    replace,
+    attach,
     start,
     takeOver,
     trustDefinition,
@@ -111,7 +135,11 @@ export function RestoreHostDialog(preset: Preset) {
   };
   const restore = (dryRun: boolean) =>
     result((dryRun ? api : longApi).POST("/host-restores", { body: { ...body, dryRun } }));
-  const plan = usePlan(body, () => restore(true), showPlan);
+  const plan = usePlan(
+    body,
+    () => restore(true),
+    (report) => showPlan(report, (files) => setAttach([...attach, ...files])),
+  );
   async function run() {
     const report = await restore(false);
     return {
@@ -129,6 +157,8 @@ export function RestoreHostDialog(preset: Preset) {
         "vm restore",
         source.options,
         toOriginal && "--to-original",
+        replace && "--replace",
+        attach.flatMap((file) => option("--attach", file)),
         start && "--start",
         takeOver && "--take-over",
         trustDefinition && "--trust-definition",
@@ -140,8 +170,8 @@ export function RestoreHostDialog(preset: Preset) {
       run={run}
     >
       <div>
-        Restores the VMs that Varve does not manage here yet. <strong>Keep the old host off</strong>
-        : they have the same MAC addresses.
+        Restores what this host lacks. Intact disks keep their data, unless you choose an earlier
+        time. <strong>Keep the old host off</strong>: its VMs have the same MAC addresses.
       </div>
       {source.fields}
       <Checkbox
@@ -149,6 +179,12 @@ export function RestoreHostDialog(preset: Preset) {
         description="For disks that were left in place. Otherwise the VMs run from the pool."
         name="toOriginal"
         {...originalInput}
+      />
+      <Checkbox
+        label="Restore over existing VMs"
+        description="For an earlier time, or damaged disks. They must be off, and are saved in a snapshot first."
+        name="replace"
+        {...replaceInput}
       />
       <Checkbox label="Start the VMs that were running" name="start" {...startInput} />
       <Checkbox
