@@ -3,6 +3,7 @@ package io.varve.api.recovery;
 
 import io.varve.api.Doc;
 import io.varve.api.vm.DefinitionChange;
+import java.time.Instant;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
@@ -19,4 +20,9 @@ public record HostRestoreVm(
     @Doc("The existing images and backing files that it needs in `attach`.")
         List<String> unconfirmed,
     @Doc("What is withheld from its definition, unless `restored` lists that.")
-        List<DefinitionChange> withheld) {}
+        List<DefinitionChange> withheld,
+    @Doc("The name of the selected state; null if the source has none that can be used.")
+        @Nullable String snapshot,
+    @Doc("When that state was taken.") @Nullable Instant taken,
+    @Doc("Null unless it had been deleted by the selected time: when its host noticed that.")
+        @Nullable Instant deleted) {}

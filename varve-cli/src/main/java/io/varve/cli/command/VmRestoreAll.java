@@ -16,8 +16,10 @@ import io.varve.cli.text.Table.Column;
 import io.varve.engine.model.Count;
 import io.varve.ops.Enums;
 import java.io.IOException;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Objects;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -162,6 +164,7 @@ final class VmRestoreAll {
         new Table(
             Column.left("VM"),
             Column.left("STATE"),
+            Column.left("SNAPSHOT"),
             Column.left("TAKEN"),
             Column.right("SIZE"),
             Column.left("START"),
@@ -169,10 +172,12 @@ final class VmRestoreAll {
     List<String> details = new ArrayList<>();
     for (HostRestoreVm vm : result.vms()) {
       RestoredVm restored = vm.restored();
+      Instant taken = restored == null ? vm.taken() : restored.taken();
       table.row(
           vm.name(),
           Enums.word(vm.state()),
-          restored == null ? "-" : Times.precise(session, restored.taken()),
+          restored == null ? Objects.requireNonNullElse(vm.snapshot(), "-") : restored.snapshot(),
+          taken == null ? "-" : Times.precise(session, taken),
           restored == null
               ? "-"
               : session.size(restored.disks().stream().mapToLong(RestoredDisk::sizeBytes).sum()),

@@ -372,6 +372,12 @@ public interface Restores {
   /// A VM of a [#survey], with another state of its history.
   Stored reselect(ReplicaReader reader, String source, Stored vm, State state);
 
+  /// The part of a [#preview] that needs neither a pool nor the source: the missing original images
+  /// of a state can be created. It adds their paths to `planned`.
+  ///
+  /// @param libvirt the daemon's URI; null for the system's
+  void requirePlaces(String vm, @Nullable String libvirt, Point point, PlannedRestores planned);
+
   /// Checks everything that [#restore] checks first, and changes nothing.
   Plan preview(Spec spec, Transport transport);
 

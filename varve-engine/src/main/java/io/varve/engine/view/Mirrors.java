@@ -119,6 +119,10 @@ public interface Mirrors {
   /// @param media the addresses of the mirrors of media
   record Contents(int disks, int replicas, Map<String, String> sources, Set<String> media) {
     public static final Contents NONE = new Contents(0, 0, Map.of(), Set.of());
+
+    public boolean isMirror(String disk) {
+      return sources.containsKey(disk) || media.contains(disk);
+    }
   }
 
   /// Reads only the pool's metadata.

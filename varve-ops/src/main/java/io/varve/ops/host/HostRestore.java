@@ -130,7 +130,8 @@ public final class HostRestore {
     List<HostRestoreVm> vms;
     try (Closeable _ = plan.pin(request, context)) {
       VmSteps each = new VmSteps(request, context, settings, pending, planned, plan.lacksPool());
-      vms = new RestoreQueue(request, context, plan, each, planned).run();
+      HostRestorePlan checked = new OriginalObstacles(context, each, planned).apply(plan);
+      vms = new RestoreQueue(request, context, checked, each, planned).run();
     }
     new ProtectionResumption(request, context, plan, settings).run(vms);
     settings

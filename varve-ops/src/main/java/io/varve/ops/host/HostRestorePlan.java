@@ -178,7 +178,7 @@ record HostRestorePlan(
         && vm.disks().stream().map(Addresses::pool).allMatch(source.name()::equals)
         && context.internals().vmDirectory().guest(vm.name()).isEmpty()
         && vm.disks().stream()
-            .anyMatch(context.internals().mirrors().contents(source.name()).sources()::containsKey);
+            .anyMatch(context.internals().mirrors().contents(source.name())::isMirror);
   }
 
   /// The VMs of another host may still be running there.

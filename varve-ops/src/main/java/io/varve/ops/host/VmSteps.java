@@ -129,6 +129,7 @@ final class VmSteps {
         steps.add(Attempts.failed(DISKS, text, problem));
       }
       HostSettings old = plan.vm().settings();
+      Restores.Point point = plan.subject().point();
       HostRestoreVm result =
           new HostRestoreVm(
               plan.name(),
@@ -138,7 +139,10 @@ final class VmSteps {
               problem == null ? restored : null,
               steps,
               ObstacleText.unconfirmedFiles(plan, request),
-              VmResults.changes(withheld));
+              VmResults.changes(withheld),
+              point == null ? null : point.snapshot(),
+              point == null ? null : point.taken(),
+              plan.vm().deleted());
       if (!request.dryRun()) {
         pending.reached(plan, result, request);
         context.event(result);
@@ -312,7 +316,7 @@ final class VmSteps {
       VmPlanner.excluded(plan.vm()).stream()
           .filter(_ -> plan.needsRestore() && plan.seen().domain() == LocalVms.Domain.MISSING)
           .forEach(device -> notes.add("without " + device + ", which was excluded"));
-      if (plan.isNew() && plan.subject().inPlace()) {
+      if (plan.isNew() && plan.subject().inPlace() && !plan.vm().isDiskless()) {
         notes.add(
             "its disks go into pool %s, not to their original paths".formatted(request.pool()));
       }

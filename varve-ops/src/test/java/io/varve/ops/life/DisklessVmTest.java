@@ -103,6 +103,41 @@ final class DisklessVmTest {
   }
 
   @Test
+  void itComesBackFromItsMirrorAfterTheLossOfTheSystemDrive() throws IOException {
+    protect();
+    Host reinstalled = bed.drives.newHost("kvm3");
+    bed.drives.add(reinstalled, USB, drive.resolve("usb"), false);
+    reinstalled.varve.pools().forget("main", true);
+    reinstalled.varve.pools().rescan(bed.host.folder.resolve("main"));
+    GuestState saved = pxe.read();
+    pxe.stored().delete();
+    Files.delete(pxe.variables);
+
+    RestoredHost result = reinstalled.call(RestoreOperations.RESTORE_HOST, all(reinstalled));
+
+    assertThat(result.ok()).as("%s", result).isTrue();
+    assertThat(reinstalled.libvirt.find("pxe").read()).isEqualTo(saved);
+    assertThat(reinstalled.problems()).isEmpty();
+  }
+
+  @Test
+  void theLossOfItsMirrorLeavesItsNewerFirmwareState() throws IOException {
+    protect();
+    Files.writeString(pxe.variables, "newer");
+    LossBed.delete(bed.host.folder.resolve("main"));
+
+    RestoredHost result = bed.host.call(RestoreOperations.RESTORE_HOST, all(bed.host));
+
+    assertThat(result.ok()).as("%s", result).isTrue();
+    assertThat(pxe.variables).hasContent("newer");
+    bed.nextDay();
+  }
+
+  private static RestoreHost all(Host on) {
+    return RestoreHost.of(USB, "main").libvirt(on.libvirt.uri()).takeOver(true).build();
+  }
+
+  @Test
   void onlyAChangeGetsABackupAndStatusReportsOneThatFails() throws IOException {
     protect();
     bed.nextDay();

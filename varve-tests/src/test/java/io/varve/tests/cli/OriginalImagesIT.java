@@ -294,7 +294,7 @@ class OriginalImagesIT {
       sh("rm -r %s", folder);
       assertThat(fresh.ok(restore + " --dry-run")).contains("create " + files.getFirst());
       assertThat(folder).doesNotExist();
-      assertThat(fresh.ok(restore.replace("/web", " --all")))
+      assertThat(fresh.ok(restore.replace("/web", " --all --take-over")))
           .contains("created " + files.getFirst());
       assertThat(fresh.files("web")).isEqualTo(files);
       MirrorBed.assertEqual(fresh.contents("web"), good);

@@ -28,8 +28,10 @@ import io.varve.engine.internal.store.pool.PoolLocks;
 import io.varve.engine.internal.store.pool.Problems;
 import io.varve.engine.internal.store.tree.Resolver;
 import io.varve.engine.internal.vm.core.VmReattachment;
+import io.varve.engine.internal.vm.mirror.OriginalPlace;
 import io.varve.engine.recovery.Histories;
 import io.varve.engine.recovery.LocalVms;
+import io.varve.engine.recovery.PlannedRestores;
 import io.varve.engine.recovery.Restores;
 import io.varve.engine.replica.ReplicaReader;
 import io.varve.engine.vm.RunningVm;
@@ -136,6 +138,24 @@ public final class RestoresImpl implements Restores {
         before,
         context.config().clock().instant(),
         context.config().progress()::warning);
+  }
+
+  @Override
+  public void requirePlaces(
+      String vm, @Nullable String libvirt, Point point, PlannedRestores planned) {
+    String definition = point.definition();
+    if (definition == null) {
+      return;
+    }
+    Problems.guard(() -> {
+      String address = VmRestore.address(Spec.of("", vm, "").libvirt(libvirt).build(), vm);
+      OriginalPlace.requireAll(
+          vm,
+          VmConnector.factory(address).images().stored(definition, false),
+          point.disks(),
+          planned);
+      return true;
+    });
   }
 
   @Override

@@ -5,7 +5,6 @@ import io.varve.engine.CancelledException;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
 import io.varve.engine.VarveException;
-import io.varve.engine.file.MountPoints;
 import io.varve.engine.internal.access.machine.VmConnector;
 import io.varve.engine.internal.store.lifecycle.MirrorRow;
 import io.varve.engine.internal.store.pool.Context;
@@ -129,8 +128,7 @@ public final class OriginalLayout {
     if (path != null && attached != null && vm.keep.contains(path)) {
       obstacle = null;
     }
-    if (path != null
-        && (!path.isAbsolute() || path.toString().matches("(?s).*[\\p{Cc}\\p{Cf}].*"))) {
+    if (path != null && !OriginalPlace.isValid(path)) {
       obstacle = "has an invalid path";
     }
     if (image == null || path == null || obstacle != null) {
@@ -189,11 +187,7 @@ public final class OriginalLayout {
   }
 
   private RefusedException refusal(Entry entry, String predicate, String cure) {
-    return new RefusedException(
-        ProblemCode.VM_REFUSED,
-        "disk %s of VM '%s' cannot be restored to %s, which %s"
-            .formatted(entry.disk.device, vm.name, entry.path(), predicate),
-        cure);
+    return OriginalPlace.refusal(vm.name, entry.disk.device, entry.path(), predicate, cure);
   }
 
   /// Checks the images as they are now, and returns what to do with each. A refusal names the
@@ -245,7 +239,7 @@ public final class OriginalLayout {
     return space;
   }
 
-  private static VarveException combined(List<VarveException> obstacles) {
+  static VarveException combined(List<VarveException> obstacles) {
     if (obstacles.size() == 1) {
       return obstacles.getFirst();
     }
@@ -291,40 +285,14 @@ public final class OriginalLayout {
   }
 
   private Action missing(Entry entry, ImagePaths paths) throws IOException {
-    if (entry.image.block()
-        || (entry.file.startsWith("/dev") && !entry.file.startsWith("/dev/shm"))) {
-      throw refusal(
-          entry,
-          "is a missing block device",
-          "Create or activate it, with at least %d bytes.".formatted(entry.disk.size));
-    }
+    OriginalPlace.requireCreatable(vm.name, entry.image, entry.file, entry.disk.size);
     if (!entry.attached && !wasPulled(entry) && !isAllowed(entry, paths)) {
       throw refusal(
           entry,
           "is an unusual place for an image, and only the source names it",
           "If you trust the source, add --trust-definition.");
     }
-    Path drive = entry.image.mountPoint();
-    if (drive != null) {
-      MountPoints.requireMountedAsBefore(entry.file, drive);
-    }
-    MountPoints.requireMounted(entry.file);
-    requireWritableFolder(entry);
     return Action.CREATE;
-  }
-
-  /// Missing directories are created.
-  private void requireWritableFolder(Entry entry) {
-    Path folder = OriginalSpace.nearestExisting(entry.file.resolveSibling(""));
-    if (!Files.isDirectory(folder)) {
-      throw refusal(entry, "is under the file " + folder, "Move that file away.");
-    }
-    if (!Files.isWritable(folder)) {
-      throw refusal(
-          entry,
-          "is under the read-only directory " + folder,
-          "Mount its file system for writing, or correct its permissions.");
-    }
   }
 
   /// Why a block device cannot take the snapshot, as a predicate; null if it can.
@@ -392,7 +360,7 @@ public final class OriginalLayout {
         obstacle = deviceObstacle(entry);
       }
       if (damage != null && !original.isDevice()) {
-        requireWritableFolder(entry);
+        OriginalPlace.requireWritableFolder(vm.name, entry.image, entry.file);
       }
       if (obstacle != null) {
         throw refusal(
