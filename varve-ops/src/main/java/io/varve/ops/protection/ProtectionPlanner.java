@@ -217,7 +217,7 @@ final class ProtectionPlanner {
             .map(VmCloneChange::item)
             .collect(Collectors.joining("; "));
     if (!items.isEmpty()) {
-      plan.notes.add("a restore will ask before it keeps: " + items);
+      plan.notes.add("a restore will ask about: " + items);
     }
   }
 

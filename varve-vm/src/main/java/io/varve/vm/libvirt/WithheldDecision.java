@@ -8,7 +8,6 @@ import io.varve.engine.vm.NewVm;
 import io.varve.engine.vm.VmException;
 import io.varve.engine.vm.VmState;
 import io.varve.ffi.libvirt.LibvirtException;
-import io.varve.image.words.ShellWord;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -56,8 +55,7 @@ record WithheldDecision(Domain domain) {
               .formatted(
                   domain.name(),
                   missing.stream().map(WithheldItem::label).collect(Collectors.joining("; "))),
-          "Review it, and then use --trust-definition or --accept: varve vm define %s --list"
-              .formatted(ShellWord.of(domain.name())));
+          "Add it or accept its loss, with the command that 'varve status' shows.");
     }
   }
 
