@@ -92,7 +92,7 @@ function showPlan(report: Report, onAttach: AttachProps["onAttach"]) {
         {stepLines(report.steps)}
       </Note>
       <Warnings of={remarks(report)} />
-      {report.vms.map(({ name, state, restored, steps, withheld }) => (
+      {report.vms.map(({ name, state, restored, steps, unconfirmed = [], withheld }) => (
         <div key={name}>
           <span className="name">{name}</span>{" "}
           <Tag tone={state === "failed" ? "bad" : undefined}>
@@ -100,6 +100,7 @@ function showPlan(report: Report, onAttach: AttachProps["onAttach"]) {
           </Tag>
           {stepLines(steps)}
           <OriginalImages images={restored?.images ?? []} />
+          <AttachQuestion vm={name} files={unconfirmed} onAttach={onAttach} />
           <WithheldQuestion vm={name} changes={[...(restored?.changes ?? []), ...withheld]} />
         </div>
       ))}

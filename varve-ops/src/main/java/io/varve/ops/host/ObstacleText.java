@@ -68,6 +68,12 @@ final class ObstacleText {
               ProblemCode.DISK_NOT_FOUND,
               "it has lost %s, and %s lacks at least one of them".formatted(lost, state(plan)),
               "Restore the disks that it has, and detach the others: " + plan.overwriteCommand());
+      case UNREGISTERED ->
+          refusal(
+              ProblemCode.VM_REFUSED,
+              "libvirt has its domain, which is not registered and has lost its disks",
+              "To give that domain the restored disks, repeat the command with --replace. "
+                  + except);
       case UNCONFIRMED -> unconfirmed(plan, request);
       case MISDIRECTED ->
           refusal(

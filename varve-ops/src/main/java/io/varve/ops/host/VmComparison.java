@@ -72,6 +72,8 @@ record VmComparison(List<Step> steps, @Nullable Obstacle obstacle) {
     PARTLY_LOST,
     /// The selected state lacks a disk that is lost.
     NOT_IN_SOURCE,
+    /// Its domain has lost its disks, but is not registered, so only the source ties it to the VM.
+    UNREGISTERED,
     /// Only the source claims that an existing image is the VM's.
     UNCONFIRMED,
     /// Its domain names other files than its disks.
@@ -164,6 +166,9 @@ record VmComparison(List<Step> steps, @Nullable Obstacle obstacle) {
     }
     if (mayOverwrite(request)) {
       return null;
+    }
+    if (seen.registration() == Registration.NONE && !seen.inPlace()) {
+      return Obstacle.UNREGISTERED;
     }
     if (differs && hasData) {
       return Obstacle.DIFFERENT;

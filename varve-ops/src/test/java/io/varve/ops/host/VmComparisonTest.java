@@ -54,7 +54,8 @@ final class VmComparisonTest {
           NONE            | MISSING          | su  | ANY       | in-place attach       | UNREADABLE
           NONE            | MISSING          | ss  | DIFFERENT | in-place              | NEW_DISKS
           NONE            | RUNNING          | ii  | ANY       | in-place              | ORIGINAL_IMAGES[vda,vdb]
-          NONE            | OFF              | mm  | ANY       |                       | Relocate EXISTING_DISKS
+          NONE            | OFF              | mm  | ANY       |                       | UNREGISTERED
+          NONE            | OFF              | mm  | ANY       | replace               | Relocate EXISTING_DISKS
           # A lost data drive
           CONNECTED       | OFF              | mm  | ANY       | lost-main             | Relocate EXISTING_DISKS
           CONNECTED       | OFF              | mm  | DIFFERENT | lost-main             | Relocate EXISTING_DISKS

@@ -2,7 +2,6 @@
 package io.varve.ops.life;
 
 import static io.varve.api.recovery.HostRestoreState.FAILED;
-import static io.varve.ops.life.LossBed.REPLICAS;
 import static io.varve.ops.life.LossBed.REPOSITORY;
 import static io.varve.ops.life.LossBed.VMS;
 import static org.assertj.core.api.Assertions.assertThat;
@@ -28,7 +27,8 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/// The restore of a host that has lost only a part of what it had.
+/// The restore of a host that has lost only a part of what it had. [InterruptedHostRestoreTest] has
+/// the same losses with a pool of replicas.
 final class HostLossesTest {
   @TempDir(factory = MemoryFolder.class)
   Path root;
@@ -53,19 +53,18 @@ final class HostLossesTest {
         .toList();
   }
 
-  @ParameterizedTest
-  @ValueSource(strings = {REPOSITORY, REPLICAS})
-  void aReinstalledSystemGetsItsVmsOnTheirOwnDisks(String source) throws IOException {
+  @Test
+  void aReinstalledSystemGetsItsVmsOnTheirOwnDisks() throws IOException {
     bed.write(2);
     Map<String, GuestState> newest = bed.states();
     Map<String, Path> images = Map.copyOf(bed.domain("files").files);
     bed.reinstall();
 
-    assertThat(bed.restore(bed.request(source).takeOver(true))).isEqualTo(VMS);
+    assertThat(bed.restore(bed.request(REPOSITORY).takeOver(true))).isEqualTo(VMS);
 
     assertThat(bed.states()).isEqualTo(newest);
     assertThat(bed.domain("files").files).isEqualTo(images);
-    assertThat(bed.restore(bed.request(source).takeOver(true))).isEmpty();
+    assertThat(bed.restore(bed.request(REPOSITORY).takeOver(true))).isEmpty();
     bed.assertProtected();
   }
 
@@ -102,15 +101,14 @@ final class HostLossesTest {
     bed.assertProtected();
   }
 
-  @ParameterizedTest
-  @ValueSource(strings = {REPOSITORY, REPLICAS})
-  void aLostDataDriveIsFilledAgain(String source) throws IOException {
+  @Test
+  void aLostDataDriveIsFilledAgain() throws IOException {
     Map<String, GuestState> saved = bed.states();
     bed.write(2);
     LossBed.delete(bed.pool);
     LossBed.delete(bed.images);
 
-    assertThat(bed.restore(bed.request(source))).isEqualTo(VMS);
+    assertThat(bed.restore(bed.request(REPOSITORY))).isEqualTo(VMS);
 
     assertThat(bed.states()).isEqualTo(saved);
     assertThat(bed.domain("files").files.get("vda")).hasParent(bed.images);
@@ -118,7 +116,7 @@ final class HostLossesTest {
         .as("a clone and its template share their data again")
         .anyMatch(
             disk -> bed.host.varve.disks().show(DiskAddress.parse(disk)).clonedFrom() != null);
-    assertThat(bed.restore(bed.request(source))).isEmpty();
+    assertThat(bed.restore(bed.request(REPOSITORY))).isEmpty();
     bed.assertProtected();
   }
 
@@ -141,6 +139,23 @@ final class HostLossesTest {
   }
 
   @Test
+  void aDomainThatHasLostItsRecordAndItsDisksNeedsConsent() throws IOException {
+    GuestState saved = bed.domain("app").read();
+    SimulatedDomain app = bed.domain("app");
+    LossBed.delete(bed.pool);
+    bed.reinstall();
+    SimulatedDomain left = bed.host.libvirt.define("app", app.uuid);
+    left.files.putAll(app.files);
+    RestoreHost.Builder request = bed.request(REPOSITORY).except(List.of("files", "template"));
+
+    assertThat(codes(bed.attempt(request))).containsExactly("vm-refused");
+    assertThat(bed.restore(request.replace(true))).containsExactly("app");
+
+    assertThat(left.files).isNotEqualTo(app.files);
+    assertThat(left.read()).isEqualTo(saved);
+  }
+
+  @Test
   void lostMirrorsCostNoDataOfTheImages() throws IOException {
     bed.write(2);
     Files.writeString(bed.domain("files").variables, "newer");
@@ -153,21 +168,20 @@ final class HostLossesTest {
     bed.assertProtected();
   }
 
-  @ParameterizedTest
-  @ValueSource(strings = {REPOSITORY, REPLICAS})
-  void anEarlierStateNeedsConsentAndIsRestoredOnce(String source) throws IOException {
+  @Test
+  void anEarlierStateNeedsConsentAndIsRestoredOnce() throws IOException {
     Map<String, GuestState> good = bed.states();
     Instant before = bed.night();
     bed.write(66);
     bed.night();
     Map<String, GuestState> bad = bed.states();
 
-    assertThat(bed.restore(bed.request(source).replace(true))).isEmpty();
-    assertThat(codes(bed.attempt(bed.request(source).before(before))))
+    assertThat(bed.restore(bed.request(REPOSITORY).replace(true))).isEmpty();
+    assertThat(codes(bed.attempt(bed.request(REPOSITORY).before(before))))
         .containsExactly("vm-exists", "vm-exists");
     assertThat(bed.states()).isEqualTo(bad);
 
-    RestoreHost.Builder request = bed.request(source).before(before).replace(true);
+    RestoreHost.Builder request = bed.request(REPOSITORY).before(before).replace(true);
     assertThat(bed.restore(request)).containsExactly("app", "files");
     assertThat(bed.states()).isEqualTo(good);
 

@@ -211,6 +211,9 @@ final class RetentionLife {
   void restoreHost(String from) throws IOException {
     night();
     begin("lose the host, and restore it from %s", from);
+    for (Path file : site.host.libvirt.find("web").files.values()) {
+      Files.delete(file);
+    }
     site.loseHost();
     site.host.call(
         RestoreOperations.RESTORE_HOST,

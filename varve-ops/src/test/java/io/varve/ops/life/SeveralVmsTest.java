@@ -182,6 +182,13 @@ class SeveralVmsTest {
     }
     bed.nextDay();
 
+    Map<String, GuestState> lost = new HashMap<>();
+    for (SimulatedDomain each : good) {
+      lost.put(each.name, each.read());
+      for (Path image : each.files.values()) {
+        Files.delete(image);
+      }
+    }
     Host other = bed.drives.newHost("kvm2");
     if (to.startsWith("repo::")) {
       bed.drives.add(other, to, drive.resolve("vms"), false);
@@ -198,7 +205,7 @@ class SeveralVmsTest {
       assertThat(
               SimulatedLibvirt.at(each.address.replace(bed.host.libvirt.uri(), other.libvirt.uri()))
                   .read())
-          .isEqualTo(each.read());
+          .isEqualTo(lost.get(each.name));
     }
   }
 

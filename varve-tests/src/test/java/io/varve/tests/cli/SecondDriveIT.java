@@ -91,6 +91,11 @@ class SecondDriveIT {
     ok(varve, "pool rescan " + pool);
     ok(varve, "pool create new " + directory(libvirt, "new"));
     String restore = "vm restore second --all --yes --pool new --libvirt " + libvirt.uri();
+    assertThat(varve.run(restore.split(" ")).out())
+        .as("the drive's own mirrors do not confirm the images")
+        .contains("--attach " + images.resolve("db.raw"));
+    Files.delete(images.resolve("shop.raw"));
+    Files.delete(images.resolve("db.raw"));
     String output = ok(varve, restore + " --start");
 
     assertThat(libvirt.virsh("list --name --state-running").ok().out().strip()).isEqualTo("shop");
