@@ -39,7 +39,7 @@ record StateHistory(List<State> states, List<Revert> reverts, Set<String> ungrou
         backups.stream().map(StateHistory::state).toList(), List.copyOf(reverts), ungrouped);
   }
 
-  static State state(Backup backup) {
+  private static State state(Backup backup) {
     return new State(backup.id(), backup.manifest().snapshot(), backup.taken(), false);
   }
 

@@ -24,6 +24,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.function.BiFunction;
 import java.util.function.Function;
 import java.util.function.Predicate;
 import java.util.stream.Collectors;
@@ -105,41 +106,44 @@ final class StateSelection {
   }
 
   void addBackups(Repository repository, BackupList list) {
-    for (List<Backup> history : list.histories()) {
-      Backup last = history.getLast();
-      HostSettings latest = HostSettings.parseOrNull(last.manifest().settings());
-      Stream.ofNullable(latest).forEach(settings::add);
-      Backup backup = before == null ? last : select(history, before);
-      // Closing this reader would close the repository.
-      Function<Backup, List<Restores.Stored>> survey =
-          each ->
-              context.internals().restores().survey(repository.reader(List.of(each)), source, null);
-      for (Restores.Stored stored : survey.apply(backup == null ? last : backup)) {
-        Vm vm = backup == null ? Vm.tooNew(stored) : of(stored, backup);
-        HostSettings selected = vm.settings();
-        // The settings of a long history are parsed only if they can change the selection.
-        boolean complete = before != null || (selected != null && selected.group() != null);
-        add(
-            new Candidate(
-                vm,
-                StateHistory.of(complete ? history : List.of(last)),
-                state -> {
-                  Backup other =
-                      history.stream()
-                          .filter(each -> each.id().equals(state.selector()))
-                          .findFirst()
-                          .orElseThrow();
-                  return of(survey.apply(other).getFirst(), other);
-                }),
-            last,
-            latest);
-      }
+    list.histories().forEach(history -> addBackups(repository, history));
+  }
+
+  /// @param history of one VM or disk, oldest first
+  private void addBackups(Repository repository, List<Backup> history) {
+    Backup last = history.getLast();
+    HostSettings latest = HostSettings.parseOrNull(last.manifest().settings());
+    Stream.ofNullable(latest).forEach(settings::add);
+    BiFunction<Restores.Stored, Backup, Vm> describe =
+        (stored, backup) -> {
+          boolean isClone = backup.manifest().disks().stream().anyMatch(Manifest.Disk::isClone);
+          Vm vm = Vm.of(stored, backup.id(), isClone ? 1 : 0);
+          return backup.equals(last) ? vm : vm.keepingHistory(latest, context);
+        };
+    Function<State, Vm> reader =
+        state -> {
+          Backup backup =
+              history.stream()
+                  .filter(each -> each.id().equals(state.selector()))
+                  .findFirst()
+                  .orElseThrow();
+          return describe.apply(survey(repository, backup).getFirst(), backup);
+        };
+    Backup selected = before == null ? last : select(history, before);
+    // The settings of a long history are parsed only if they can change the selection.
+    StateHistory states =
+        StateHistory.of(
+            before != null || (latest != null && latest.group() != null) ? history : List.of(last));
+    for (Restores.Stored each : survey(repository, selected == null ? last : selected)) {
+      add(
+          new Candidate(
+              selected == null ? Vm.tooNew(each) : describe.apply(each, selected), states, reader));
     }
   }
 
-  private static Vm of(Restores.Stored stored, Backup backup) {
-    boolean isClone = backup.manifest().disks().stream().anyMatch(Manifest.Disk::isClone);
-    return Vm.of(stored, backup.id(), isClone ? 1 : 0);
+  private List<Restores.Stored> survey(Repository repository, Backup backup) {
+    // Closing this reader would close the repository.
+    return context.internals().restores().survey(repository.reader(List.of(backup)), source, null);
   }
 
   private @Nullable Backup select(List<Backup> history, Instant time) {
@@ -147,19 +151,6 @@ final class StateSelection {
         new BackupDates(history, context.clock().instant()).before(time);
     choice.warnings(Backup::label).forEach(context::warn);
     return choice.state();
-  }
-
-  private void add(Candidate candidate, Backup last, @Nullable HostSettings latest) {
-    Function<Vm, Vm> keepingHistory =
-        vm ->
-            vm.isTooNew() || last.id().equals(vm.selector())
-                ? vm
-                : vm.keepingHistory(latest, context);
-    add(
-        new Candidate(
-            keepingHistory.apply(candidate.vm),
-            candidate.history,
-            candidate.reader.andThen(keepingHistory)));
   }
 
   private void add(Candidate candidate) {

@@ -121,6 +121,17 @@ public final class SentDomains {
     if (!context.caller().has(Permission.ADMINISTER) || context.caller().isLimitedToPools()) {
       return;
     }
+    try {
+      compareAndMark();
+    } catch (CancelledException e) {
+      throw e;
+    } catch (IOException | VarveException e) {
+      // The snapshots of this upkeep must not depend on it.
+      context.warn("deleted domains were not recorded: " + Problems.of(e).detail());
+    }
+  }
+
+  private void compareAndMark() throws IOException {
     for (List<Sent> each : all().stream().collect(Collectors.groupingBy(Sent::libvirt)).values()) {
       compare(each);
     }
