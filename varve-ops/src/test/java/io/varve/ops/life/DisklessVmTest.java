@@ -9,6 +9,7 @@ import io.varve.api.backup.BackupOperations;
 import io.varve.api.backup.ListBackups;
 import io.varve.api.protection.HostProtection;
 import io.varve.api.protection.ProtectVm;
+import io.varve.api.protection.ProtectionOperations;
 import io.varve.api.recovery.RestoreHost;
 import io.varve.api.recovery.RestoreOperations;
 import io.varve.api.recovery.RestoreVm;
@@ -198,6 +199,7 @@ final class DisklessVmTest {
     }
 
     assertThat(done).contains("register", "define");
+    DriveBed.call(next, ProtectionOperations.PROTECT, Map.of("vm", "pxe", "to", List.of(USB)));
     assertThat(next.libvirt.find("pxe").read()).isEqualTo(pxe.read());
     assertThat(next.problems()).isEmpty();
   }

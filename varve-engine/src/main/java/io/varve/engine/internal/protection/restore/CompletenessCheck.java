@@ -64,7 +64,7 @@ record CompletenessCheck(
   private void requireFirmware(StoredMachine machine, ReplicaState state) throws IOException {
     Optional<String> lacking =
         FirmwareCoverage.lacking(
-            VmRestore.summarize(spec, machine.definition()),
+            RestoredDomain.summarize(spec, machine.definition()),
             state.reached(),
             machine.files().stream().map(VmFile::name).toList());
     if (lacking.isPresent()) {
@@ -105,7 +105,7 @@ record CompletenessCheck(
       if (definition == null) {
         return List.of();
       }
-      VmFactory.Summary summary = VmRestore.summarize(spec, definition);
+      VmFactory.Summary summary = RestoredDomain.summarize(spec, definition);
       // A disk that was outside the pools then may have been adopted since.
       boolean local =
           machine != null && machine.localDefinition() != null && target.coversAllDisks();

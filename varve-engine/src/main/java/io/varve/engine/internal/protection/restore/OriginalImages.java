@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.engine.internal.protection.restore;
 
-import io.varve.engine.AlreadyExistsException;
 import io.varve.engine.BusyException;
 import io.varve.engine.DiskAddress;
 import io.varve.engine.NotFoundException;
@@ -110,14 +109,8 @@ final class OriginalImages implements RestoreTarget {
             && layout.entries().stream().allMatch(layout::isKept);
   }
 
-  /// For a request that has not asked to replace anything.
-  void requireNewVm() {
-    if (attempt.earlier() == null && (vm.isRegistered() || vm.exists())) {
-      throw new AlreadyExistsException(
-          ProblemCode.VM_EXISTS,
-          "VM '%s' already exists".formatted(spec.name()),
-          "To restore its definition and firmware state over it, add --to-original.");
-    }
+  boolean vmExists() {
+    return vm.isRegistered() || vm.exists();
   }
 
   private OriginalLayout.Disk describe(Restores.Disk disk) {
@@ -137,11 +130,6 @@ final class OriginalImages implements RestoreTarget {
                 .sum();
           }
         });
-  }
-
-  @Override
-  public Restores.Spec spec(Restores.Spec requested) {
-    return spec;
   }
 
   @Override

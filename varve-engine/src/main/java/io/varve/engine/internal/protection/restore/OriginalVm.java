@@ -112,7 +112,8 @@ final class OriginalVm {
     // Records the present name and UUID of its domain.
     new ReplacedVm(attempt.dependencies(), attempt.overlays()).finishOperations();
     known = catalog.require(spec.name());
-    String given = VmConnector.addressBeside(VmRestore.address(spec, spec.name()), spec.name());
+    String given =
+        VmConnector.addressBeside(RestoredDomain.address(spec, spec.name()), spec.name());
     if (!catalog.pools(spec.name()).getFirst().equals(spec.pool())
         || (spec.libvirt() != null
             && !given.equals(VmConnector.addressBeside(known.guestAddress(), spec.name())))) {
@@ -240,9 +241,9 @@ final class OriginalVm {
   }
 
   private String storedAddress() throws VmException {
-    String name = VmRestore.summarize(spec, requireDefinition()).name();
+    String name = RestoredDomain.summarize(spec, requireDefinition()).name();
     String domain = name == null ? spec.name() : name;
-    return VmConnector.addressBeside(VmRestore.address(spec, domain), domain);
+    return VmConnector.addressBeside(RestoredDomain.address(spec, domain), domain);
   }
 
   private String storedUuid(VmImages images) throws VmException {

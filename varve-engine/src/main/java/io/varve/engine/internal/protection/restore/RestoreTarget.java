@@ -7,7 +7,6 @@ import io.varve.engine.internal.protection.restore.live.RestoreOverlays;
 import io.varve.engine.internal.store.lifecycle.RestoreRow;
 import io.varve.engine.internal.store.pool.Context;
 import io.varve.engine.internal.vm.mirror.OriginalSpace;
-import io.varve.engine.internal.vm.mirror.Placeholder;
 import io.varve.engine.recovery.Restores;
 import io.varve.engine.replica.ReplicaInventory;
 import io.varve.engine.replica.ReplicaReader;
@@ -31,53 +30,6 @@ sealed interface RestoreTarget permits NewDisks, ExistingDisks, OriginalImages {
       ReplicaReader reader,
       ReplicaInventory inventory,
       @Nullable RestoreRow earlier) {
-    /// A domain without disks has nothing that could go into a pool, so it is always restored in
-    /// place, with its mirror. Only a restore of its disks alone is not.
-    RestoreTarget target() throws IOException {
-      boolean mayRedirect =
-          spec.mode() != Restores.Mode.DISKS_ONLY
-              && spec.target() != Restores.Target.ORIGINAL_IMAGES;
-      if (earlier != null) {
-        if (mayRedirect
-            && inventory.stateOf(earlier.snapshot()).stream()
-                .flatMap(state -> state.disks().stream())
-                .anyMatch(disk -> Placeholder.is(disk.device()))) {
-          return inPlace();
-        }
-        earlier.requireContinuedBy(spec.target());
-      }
-      RestoreTarget requested =
-          switch (spec.target()) {
-            case NEW_DISKS -> NewDisks.of(this);
-            case EXISTING_DISKS -> ExistingDisks.replacing(this);
-            case FAILBACK -> ExistingDisks.failingBack(this);
-            case ORIGINAL_IMAGES -> new OriginalImages(this);
-          };
-      return mayRedirect && requested.point().isDiskless() ? inPlace() : requested;
-    }
-
-    private OriginalImages inPlace() throws IOException {
-      if (!spec.name().equals(spec.vm())) {
-        throw Placeholder.refusal(spec.vm(), "restored under another name");
-      }
-      OriginalImages target =
-          new OriginalImages(
-              new Attempt(
-                  dependencies,
-                  spec.toBuilder()
-                      .target(Restores.Target.ORIGINAL_IMAGES)
-                      .mode(spec.mode() == Restores.Mode.LIVE ? Restores.Mode.START : spec.mode())
-                      .build(),
-                  overlays,
-                  reader,
-                  inventory,
-                  earlier));
-      if (spec.target() == Restores.Target.NEW_DISKS) {
-        target.requireNewVm();
-      }
-      return target;
-    }
-
     Context context() {
       return dependencies.context();
     }
@@ -115,11 +67,6 @@ sealed interface RestoreTarget permits NewDisks, ExistingDisks, OriginalImages {
     void complete() throws IOException;
 
     void restoreAutostart() throws IOException;
-  }
-
-  /// The request as this target carries it out.
-  default Restores.Spec spec(Restores.Spec requested) {
-    return requested;
   }
 
   /// The selected snapshot, with the addresses that its disks have here.

@@ -148,7 +148,7 @@ public final class RestoresImpl implements Restores {
       return;
     }
     Problems.guard(() -> {
-      String address = VmRestore.address(Spec.of("", vm, "").libvirt(libvirt).build(), vm);
+      String address = RestoredDomain.address(Spec.of("", vm, "").libvirt(libvirt).build(), vm);
       OriginalPlace.requireAll(
           vm,
           VmConnector.factory(address).images().stored(definition, false),
@@ -369,7 +369,7 @@ public final class RestoresImpl implements Restores {
             .toList();
     if (spec != null && spec.mode() != Mode.DISKS_ONLY && !row.replaces()) {
       undefine(
-          VmRestore.address(spec, row.domain()),
+          RestoredDomain.address(spec, row.domain()),
           overlays,
           disks.stream().map(services.disks()::path).toList());
     }

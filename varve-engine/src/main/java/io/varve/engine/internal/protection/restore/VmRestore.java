@@ -115,11 +115,12 @@ final class VmRestore implements OverlaySwitch.Host {
     Optional<RestoreRow> earlier =
         context.read(tx -> RestoreRow.ROWS.in(tx, poolDir.row().id()).get(requested.name()));
     this.recorded = earlier.isPresent();
-    this.target =
-        new RestoreTarget.Attempt(
-                dependencies, requested, overlays, reader, inventory, earlier.orElse(null))
-            .target();
-    this.spec = target.spec(requested);
+    ChosenTarget chosen =
+        ChosenTarget.of(
+            new RestoreTarget.Attempt(
+                dependencies, requested, overlays, reader, inventory, earlier.orElse(null)));
+    this.target = chosen.target();
+    this.spec = chosen.spec();
     this.point = target.point();
     // A restore to the original images cannot be discarded, but another one can supersede it.
     earlier =
@@ -134,7 +135,7 @@ final class VmRestore implements OverlaySwitch.Host {
             : StoredMachine.read(
                 reader, inventory, point.state(), spec, fence, losses, target.lostDomain());
     String identity = machine == null ? null : machine.identity();
-    String domain = identity == null ? null : summarize(spec, identity).name();
+    String domain = identity == null ? null : RestoredDomain.summarize(spec, identity).name();
     Target stage =
         earlier
             .map(RestoreRow::target)
@@ -154,21 +155,14 @@ final class VmRestore implements OverlaySwitch.Host {
           "the unfinished restore of '%s' began with other disks".formatted(spec.name()),
           "Repeat its --exclude options, or discard it: varve vm restore --abort " + spec.name());
     }
-    this.address = Objects.requireNonNullElse(target.address(), address(spec, row.domain()));
+    this.address =
+        Objects.requireNonNullElse(target.address(), RestoredDomain.address(spec, row.domain()));
   }
 
   private List<String> diskNames(Target stage) {
     return point.disks().stream()
         .map(disk -> stage == Target.NEW_DISKS ? disk.name() : disk.address(spec).toString())
         .toList();
-  }
-
-  static String address(Restores.Spec spec, String domain) {
-    return "libvirt:" + (spec.libvirt() == null ? "" : spec.libvirt() + "#") + domain;
-  }
-
-  static VmFactory.Summary summarize(Restores.Spec spec, String definition) throws VmException {
-    return VmConnector.factory(address(spec, spec.name())).summarize(definition);
   }
 
   /// Refuses what cannot succeed, before anything is changed.
@@ -446,7 +440,7 @@ final class VmRestore implements OverlaySwitch.Host {
   private List<Path> liveFiles() throws IOException {
     List<Restores.Disk> readOnly = List.of();
     if (machine != null && target.definesDomain()) {
-      List<String> writable = summarize(spec, machine.effectiveDefinition()).disks();
+      List<String> writable = RestoredDomain.summarize(spec, machine.effectiveDefinition()).disks();
       readOnly = point.disks().stream().filter(disk -> !writable.contains(disk.device())).toList();
     }
     if (!readOnly.isEmpty()) {
@@ -573,7 +567,8 @@ final class VmRestore implements OverlaySwitch.Host {
   }
 
   private void restoreAutostart(StoredMachine stored) throws VmException {
-    if (stored.identity() == null || !summarize(spec, stored.effectiveDefinition()).autostart()) {
+    if (stored.identity() == null
+        || !RestoredDomain.summarize(spec, stored.effectiveDefinition()).autostart()) {
       return;
     }
     if (ClusterRow.isShared(context, poolDir)) {
