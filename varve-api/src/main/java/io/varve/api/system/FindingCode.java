@@ -94,7 +94,7 @@ public enum FindingCode {
   /// medium. A disk that has left the VM is reported until it returns or you accept that.
   DEFINITION_WRONG(AttentionKind.VM_PROBLEM),
   /// A restore has withheld a device, a setting or a protection, and the user has not decided on
-  /// it. Advice for a serial port's log file and for metadata.
+  /// it. Advice for a serial port's log file, metadata, and a file that the host lacks.
   DEFINITION_WITHHELD(AttentionKind.VM_PROBLEM),
   /// The UEFI variables or the TPM state of a protected VM are gone.
   FIRMWARE_LOST(AttentionKind.VM_PROBLEM),

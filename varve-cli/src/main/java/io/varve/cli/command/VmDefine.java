@@ -47,12 +47,13 @@ final class VmDefine extends Action {
   void run(Session session) {
     DefinedVm defined = session.call(VmOperations.DEFINE, new DefineVm(name, trust, accept, list));
     boolean none = defined.changes().isEmpty();
+    boolean same = defined.changes().stream().allMatch(each -> each.withheld() != null);
     String result =
-        list ? (none ? "nothing is withheld" : "withheld") : (none ? "unchanged" : "defined");
+        list ? (none ? "nothing is withheld" : "withheld") : (same ? "unchanged" : "defined");
     List<String> lines = new ArrayList<>(List.of("vm %s: %s".formatted(name, result)));
     lines.addAll(VmText.changes(defined.changes()));
     lines.addAll(WithheldText.advice(name, defined.changes(), true));
-    if (trust && defined.changes().stream().anyMatch(each -> each.withheld() != null)) {
+    if (trust && WithheldText.failsTrust(defined.changes())) {
       session.exitWith(ExitCode.ERROR);
     }
     session.answer(defined, lines);

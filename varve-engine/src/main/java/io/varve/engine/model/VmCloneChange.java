@@ -20,16 +20,22 @@ public record VmCloneChange(Kind kind, String item, String detail, @Nullable Wit
     return withheld != null && withheld.effect == Effect.PROTECTION;
   }
 
+  /// True for a withheld item that trust would add.
+  public boolean awaitsTrust() {
+    return withheld != null && withheld.applicable;
+  }
+
   /// A withheld item.
   ///
   /// @param xml the whole device or setting, with passwords masked and control characters escaped
   /// @param effect what the VM loses without it
   /// @param applicable false if trust cannot bring it back, like the encryption of a restored disk
-  public record Withheld(String xml, Effect effect, boolean applicable) {}
+  /// @param cure how the user supplies it without trust; may be empty
+  public record Withheld(String xml, Effect effect, boolean applicable, String cure) {}
 
   /// What a VM loses without a withheld item.
   public enum Effect {
-    /// Nothing that its guest uses, such as a log file.
+    /// Nothing that its guest uses, such as a log file, or a medium whose file this host lacks.
     MINOR,
     /// A device or a setting.
     FUNCTION,

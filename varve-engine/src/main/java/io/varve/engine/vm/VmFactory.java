@@ -5,6 +5,7 @@ import io.varve.engine.model.VmCloneChange;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /// Creates one VM from a stored definition. Each call uses its own connection to the hypervisor.
@@ -41,8 +42,10 @@ public interface VmFactory {
   /// Adds the items of [VmDescription#withheld] to the stored definition, or discards them. Other
   /// edits stay. It enables an autostart that has waited for this.
   ///
+  /// @param networks for the interfaces that are added, as in [NewVm#networks]
   /// @return what was changed; an item that cannot be added stays withheld
-  default List<VmCloneChange> decideWithheld(boolean trust) throws VmException {
+  default List<VmCloneChange> decideWithheld(boolean trust, Map<String, String> networks)
+      throws VmException {
     return List.of();
   }
 

@@ -6,6 +6,7 @@ import io.varve.engine.model.ExcludedDisk;
 import io.varve.engine.model.VmCloneChange;
 import io.varve.engine.model.VmView;
 import java.util.List;
+import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /// Reverts a VM, optionally with its memory or its stored definition. Every method may be called
@@ -73,7 +74,7 @@ public interface VmRollbacks {
   List<VmCloneChange> withheld(String vm);
 
   /// See [VmFactory#decideWithheld]. No disk changes, and the VM may be running.
-  List<VmCloneChange> decideWithheld(String vm, boolean trust);
+  List<VmCloneChange> decideWithheld(String vm, boolean trust, Map<String, String> networks);
 
   /// True if [#define] has something to repair, and the records for it.
   boolean canDefine(String vm);

@@ -195,14 +195,23 @@ final class VmChecks {
         defineCommand(vm)
             .flag("trustDefinition")
             .to("If you trust what --list shows in full, add it");
-    boolean applicable = fault.target().equals(VmFault.APPLICABLE);
+    List<Fix> fixes = new ArrayList<>();
+    // A display returns to the network only if it has its password by then.
+    if (!fault.cure().isEmpty()) {
+      fixes.add(FixCommand.manual(fault.cure()));
+    }
+    if (fault.target().equals(VmFault.APPLICABLE)) {
+      fixes.add(trust);
+    }
+    fixes.add(accept);
     Finding finding =
         found.add(
             FindingCode.DEFINITION_WITHHELD,
             ScheduleSubject.vm(vm),
             fault.problem(),
-            applicable ? trust : accept);
-    return applicable ? finding.or(accept) : finding;
+            fixes.removeFirst());
+    fixes.forEach(finding::or);
+    return finding;
   }
 
   private static FixCommand defineCommand(String vm) {

@@ -235,13 +235,15 @@ final class VmSteps {
     }
     VmRollbacks rollbacks = context.internals().rollbacks();
     List<VmCloneChange> pending = rollbacks.withheld(plan.name());
-    if (pending.isEmpty() || !request.trustDefinition()) {
+    if (!request.trustDefinition() || pending.stream().noneMatch(VmCloneChange::awaitsTrust)) {
       withheld.addAll(pending);
       return null;
     }
     (request.dryRun()
-            ? pending.stream().filter(it -> it.withheld() != null && !it.withheld().applicable())
-            : rollbacks.decideWithheld(plan.name(), true).stream())
+            ? pending.stream().filter(it -> !it.awaitsTrust())
+            : rollbacks
+                .decideWithheld(plan.name(), true, RestoreHandlers.networks(request.network()))
+                .stream())
         .filter(it -> it.withheld() != null)
         .forEach(withheld::add);
     String added =

@@ -290,10 +290,11 @@ public final class VmHandlers {
       return rollbacks.withheld(vm);
     }
     if (request.accept()) {
-      return rollbacks.decideWithheld(vm, false);
+      return rollbacks.decideWithheld(vm, false, Map.of());
     }
-    if (request.trustDefinition() && !rollbacks.withheld(vm).isEmpty()) {
-      return rollbacks.decideWithheld(vm, true);
+    List<VmCloneChange> pending = request.trustDefinition() ? rollbacks.withheld(vm) : List.of();
+    if (pending.stream().anyMatch(VmCloneChange::awaitsTrust)) {
+      return rollbacks.decideWithheld(vm, true, Map.of());
     }
     if (context.internals().localVms().lacksMirrorSettings(vm)) {
       return defineOnImages(request, context.internals().localVms());
@@ -301,7 +302,7 @@ public final class VmHandlers {
     Optional<String> warning = new BackupPoolGuard(context).ofMirrors(vm);
     List<VmCloneChange> changes = rollbacks.define(vm, request.trustDefinition());
     warning.ifPresent(context::warn);
-    return changes;
+    return Stream.concat(changes.stream(), pending.stream()).toList();
   }
 
   /// After the loss of the home, `vm add` cannot know that a VM without a domain has mirrors.

@@ -110,11 +110,13 @@ final class BootDefinition {
 
   /// Ignores the files of writable disks, which change with each snapshot. A display that has
   /// gained a password is a change, because `earlier` would restore it to the network without one.
+  /// So is one that has lost its password, which a restore of `earlier` would report as missing.
   static boolean isSame(String earlier, String now) throws LibvirtException {
     String current = settings(now);
     try {
       return settings(earlier).equals(current)
-          && DisplayPasswords.unprotected(now).containsAll(DisplayPasswords.unprotected(earlier));
+          && DisplayPasswords.unprotected(now).containsAll(DisplayPasswords.unprotected(earlier))
+          && DisplayPasswords.withPassword(now).containsAll(DisplayPasswords.withPassword(earlier));
     } catch (LibvirtException _) {
       // A malformed definition differs, so a new snapshot replaces it.
       return false;

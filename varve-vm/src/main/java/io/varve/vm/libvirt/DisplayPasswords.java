@@ -14,9 +14,9 @@ import org.w3c.dom.Element;
 
 /// The passwords of VNC, SPICE and RDP displays, which snapshots do not store.
 ///
-/// A comment after the stored XML names each display that had none. Any other display counts as one
-/// that had a password, because earlier releases wrote no such comment. libvirt's QEMU driver
-/// allows one display of each type.
+/// A comment after the stored XML records whether a display had one. Earlier releases wrote no such
+/// comment, so a display without it may have had one. libvirt's QEMU driver allows one display of
+/// each type.
 final class DisplayPasswords {
   private static final List<String> TYPES = List.of("vnc", "spice", "rdp");
   private static final List<String> CREDENTIALS =
@@ -47,18 +47,18 @@ final class DisplayPasswords {
   /// @param whole a definition with its passwords
   static String comments(Definition whole) {
     return displays(whole).stream()
-        .filter(display -> !display.hasAttribute("passwd"))
-        .map(display -> comment(display.getAttribute("type")) + "\n")
+        .map(
+            display -> comment(display.getAttribute("type"), display.hasAttribute("passwd")) + "\n")
         .collect(Collectors.joining());
   }
 
-  private static String comment(String type) {
-    return "<!-- varve: no password for " + type + " -->";
+  private static String comment(String type, boolean password) {
+    return "<!-- varve: %spassword for %s -->".formatted(password ? "" : "no ", type);
   }
 
   static String strip(String xml) {
     for (String type : TYPES) {
-      xml = xml.replace(comment(type), "");
+      xml = xml.replace(comment(type, false), "").replace(comment(type, true), "");
     }
     return xml;
   }
@@ -68,7 +68,7 @@ final class DisplayPasswords {
   static String withPasswordsOf(List<WithheldItem> items, String xml) {
     for (WithheldItem item : items) {
       if (item.hadPassword()) {
-        xml = xml.replace(comment(item.element().getAttribute("type")), "");
+        xml = xml.replace(comment(item.element().getAttribute("type"), false), "");
       }
     }
     return xml;
@@ -76,8 +76,22 @@ final class DisplayPasswords {
 
   /// The types of the displays that a stored definition records as having no password.
   static List<String> unprotected(String xml) {
+    return recorded(xml, false);
+  }
+
+  /// The types of the displays that a stored definition records as having a password.
+  static List<String> withPassword(String xml) {
+    return recorded(xml, true);
+  }
+
+  /// How the user sets a password.
+  static String cure(DomainAddress address) {
+    return "add passwd='...' to <graphics> with: " + address.virsh("edit");
+  }
+
+  private static List<String> recorded(String xml, boolean password) {
     String tail = xml.substring(Math.max(0, xml.lastIndexOf("</domain>")));
-    return TYPES.stream().filter(type -> tail.contains(comment(type))).toList();
+    return TYPES.stream().filter(type -> tail.contains(comment(type, password))).toList();
   }
 
   /// Gives each display of `next` the password that it has in the existing domain. If there is none
@@ -109,8 +123,7 @@ final class DisplayPasswords {
           new VmCloneChange(
               VmCloneChange.Kind.CHANGED,
               "graphics " + type,
-              "%s; to set one, add passwd='...' to <graphics> with: %s"
-                  .formatted(detail, address.virsh("edit"))));
+              detail + "; to set one, " + cure(address)));
     }
     return changes;
   }

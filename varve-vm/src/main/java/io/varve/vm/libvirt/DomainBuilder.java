@@ -26,6 +26,7 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 import org.w3c.dom.Attr;
 import org.w3c.dom.Element;
 import org.w3c.dom.Node;
@@ -135,6 +136,22 @@ final class DomainBuilder {
         new ItemMerge(present.root()).hasExactly(item) && new ItemMerge(built.root()).add(item));
   }
 
+  /// Gives the displays the passwords that they have in the existing domain, and withholds the
+  /// others that the snapshot is known to have had.
+  ///
+  /// @param existing with its passwords; null for a new domain
+  void restorePasswords(@Nullable Definition existing, DomainAddress address) {
+    changes.addAll(DisplayPasswords.restore(built, storedText, existing, address));
+    withheld.addPasswords(DisplayPasswords.withPassword(storedText));
+    List<String> present = DisplayPasswords.withPassword(DisplayPasswords.comments(built));
+    withheld.release(
+        item -> item.isPassword() && present.contains(item.element().getAttribute("type")));
+  }
+
+  List<WithheldItem> withheldItems() {
+    return withheld.items();
+  }
+
   /// Stores the withheld items in the new definition, once that is complete.
   ///
   /// @param autostart it is wanted once no protection is missing
@@ -205,17 +222,12 @@ final class DomainBuilder {
         Xml.remove(disk.element(), "mirror");
         disk.pointAt(file);
       } else if (!vm.trusted()) {
-        withholdSource(disk);
-      } else if (disk.isRemovable() && disk.file().filter(Files::notExists).isPresent()) {
+        withholdSource(disk, "not in the snapshot");
+      } else if ((disk.isRemovable() || !disk.writable())
+          && disk.file().filter(Files::notExists).isPresent()) {
         Xml.remove(disk.element(), "source");
         Xml.remove(disk.element(), "backingStore");
-        change(
-            DROPPED,
-            "disk " + disk.device() + sourceOf(disk.device()),
-            "its file is missing; the drive is empty");
-      } else if (!disk.writable() && disk.file().filter(Files::notExists).isPresent()) {
-        disk.remove();
-        change(DROPPED, "disk " + disk.device() + sourceOf(disk.device()), "its file is missing");
+        withholdSource(disk, "its file is missing");
       }
     }
     if (!files.isEmpty()) {
@@ -245,9 +257,9 @@ final class DomainBuilder {
   }
 
   /// For a disk or a medium that is not in the snapshot.
-  private void withholdSource(DefinedDisk disk) {
+  private void withholdSource(DefinedDisk disk, String cause) {
     boolean drive = disk.isRemovable();
-    String reason = "not in the snapshot" + (drive ? "; the drive is empty" : "");
+    String reason = cause + (drive ? "; the drive is empty" : "");
     if (!drive) {
       disk.element().getParentNode().removeChild(disk.element());
     }
@@ -256,9 +268,7 @@ final class DomainBuilder {
           || (drive && Xml.child(before.element(), "source").isEmpty())) {
         continue;
       }
-      if ((drive || !before.writable()) && before.file().filter(Files::notExists).isPresent()) {
-        change(DROPPED, "disk " + disk.device() + sourceOf(disk.device()), reason);
-      } else if (!drive) {
+      if (!drive) {
         withheld.add(before.element(), reason);
       } else if (!sourceOf(disk.device()).isEmpty()) {
         Stream.of("@type", "driver/@type", "source")

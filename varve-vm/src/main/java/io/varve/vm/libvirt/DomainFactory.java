@@ -91,9 +91,11 @@ final class DomainFactory implements VmFactory {
   }
 
   @Override
-  public List<VmCloneChange> decideWithheld(boolean trust) throws VmException {
+  public List<VmCloneChange> decideWithheld(boolean trust, Map<String, String> networks)
+      throws VmException {
     List<VmCloneChange> changes = new ArrayList<>();
-    onDomain("define", domain -> changes.addAll(new WithheldDecision(domain).decide(trust)));
+    onDomain(
+        "define", domain -> changes.addAll(new WithheldDecision(domain).decide(trust, networks)));
     return changes;
   }
 
@@ -313,6 +315,10 @@ final class DomainFactory implements VmFactory {
   @Override
   public BootTest.Result boot(NewVm vm, BootTest test) throws IOException {
     DomainBuilder builder = new DomainBuilder(vm);
+    Optional<BootTest.Result> refused = TestBoot.refusal(builder);
+    if (refused.isPresent()) {
+      return refused.get();
+    }
     builder.identify(address.domain(), test.uuid().toString());
     try (LibvirtConnection connection = connector.open()) {
       Optional<HostAdaptation> host = daemon.answer(() -> adapt(connection, builder, vm));
@@ -414,12 +420,8 @@ final class DomainFactory implements VmFactory {
     }
     existing.ifPresent(domain -> builder.keepPresent(domain.definition()));
     if (!vm.hasSecrets()) {
-      DisplayPasswords.restore(
-              builder.definition(),
-              builder.storedText(),
-              existing.map(Existing::definition).orElse(null),
-              new DomainAddress(address.uri(), name))
-          .forEach(each -> builder.change(each.kind(), each.item(), each.detail()));
+      builder.restorePasswords(
+          existing.map(Existing::definition).orElse(null), new DomainAddress(address.uri(), name));
     }
     Optional<HostAdaptation> host = adapt(connection, builder, vm);
     StateFolders folders = StateFolders.of(address.uri(), connection);

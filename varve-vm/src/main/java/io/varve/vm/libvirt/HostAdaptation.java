@@ -136,6 +136,9 @@ final class HostAdaptation {
           "Install QEMU for it, or ");
     }
     if (!own.isEmpty() && !own.equals(packaged)) {
+      if (!AllowList.isPackagedEmulator(own)) {
+        builder.withhold("devices/emulator", "its file is missing");
+      }
       builder.removeDevices("emulator");
       changed("emulator " + own, packaged);
     }

@@ -54,11 +54,25 @@ record ItemMerge(Element domain) {
     Set<Element> matched = new HashSet<>();
     List<WithheldItem> missing = new ArrayList<>();
     for (WithheldItem item : items) {
-      if (item.isWhole() ? !hasWhole(item, matched) : lacksParts(item)) {
+      if (item.isPassword()
+          ? lacksPassword(item, missing)
+          : item.isWhole() ? !hasWhole(item, matched) : lacksParts(item)) {
         missing.add(item);
       }
     }
     return missing;
+  }
+
+  /// @param missing the earlier items, which may include the whole display
+  private boolean lacksPassword(WithheldItem item, List<WithheldItem> missing) {
+    return inPlaceOf(item)
+        .map(display -> !display.hasAttribute("passwd"))
+        .orElseGet(() ->
+            missing.stream()
+                .anyMatch(other ->
+                    other.isWhole()
+                        && other.name().equals(item.name())
+                        && hasSameType(other.element(), item.element())));
   }
 
   /// True if the definition has the item's element without any difference but a password.

@@ -46,6 +46,23 @@ final class TestBoot {
     this.test = test;
   }
 
+  /// The result for a VM that must not be booted. See [WithheldItem#preventsTest].
+  static Optional<BootTest.Result> refusal(DomainBuilder builder) {
+    List<String> missing =
+        builder.withheldItems().stream()
+            .filter(WithheldItem::preventsTest)
+            .map(WithheldItem::label)
+            .toList();
+    return missing.isEmpty()
+        ? Optional.empty()
+        : Optional.of(
+            new BootTest.Result(
+                false,
+                "it was not booted, because a test would lack its protection: "
+                    + String.join("; ", missing),
+                List.of()));
+  }
+
   /// Removes the devices through which a guest reaches anything outside, and adds those that the
   /// test reads.
   static void isolate(DomainBuilder builder, BootTest test) {

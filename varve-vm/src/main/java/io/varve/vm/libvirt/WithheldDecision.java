@@ -14,6 +14,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.stream.Collectors;
+import org.w3c.dom.Element;
 
 /// What follows from the [WithheldRecord] of a defined domain, until the user has decided.
 record WithheldDecision(Domain domain) {
@@ -21,7 +22,7 @@ record WithheldDecision(Domain domain) {
   List<VmCloneChange> pending(Definition stored) throws LibvirtException {
     WithheldRecord record = new WithheldRecord(stored.root());
     List<VmCloneChange> pending = new ArrayList<>();
-    record.missing().forEach(item -> pending.add(item.change(item.reason())));
+    record.missing().forEach(item -> pending.add(item.pending(address())));
     if (record.defersAutostart()
         && record.missingProtections().isEmpty()
         && !domain.calls().autostart()) {
@@ -30,7 +31,7 @@ record WithheldDecision(Domain domain) {
               Kind.DROPPED,
               "autostart",
               "it was left off while a protection was missing",
-              new VmCloneChange.Withheld("", Effect.FUNCTION, true)));
+              new VmCloneChange.Withheld("", Effect.FUNCTION, true, "")));
     }
     return pending;
   }
@@ -75,7 +76,7 @@ record WithheldDecision(Domain domain) {
   }
 
   /// See [io.varve.engine.vm.VmFactory#decideWithheld].
-  List<VmCloneChange> decide(boolean trust) throws LibvirtException {
+  List<VmCloneChange> decide(boolean trust, Map<String, String> networks) throws LibvirtException {
     StoredDefinition stored = new StoredDefinition(domain);
     Definition definition = stored.read();
     WithheldRecord record = new WithheldRecord(definition.root());
@@ -89,6 +90,7 @@ record WithheldDecision(Domain domain) {
     String done = domain.state() == VmState.OFF ? "added" : "added, from the VM's next start";
     List<WithheldItem> missing = record.missing();
     record.write(List.of(), false);
+    changes.addAll(mapNetworks(missing, networks));
     for (WithheldItem item : missing) {
       if (!trust) {
         changes.add(new VmCloneChange(Kind.DROPPED, item.label(), accepted(item)));
@@ -98,7 +100,9 @@ record WithheldDecision(Domain domain) {
       } else {
         left.add(item);
         changes.add(
-            item.change(item.isApplicable() ? "another disk has its device" : item.reason()));
+            item.isApplicable()
+                ? item.change("another disk has its device")
+                : item.pending(address()));
       }
     }
     changes.addAll(
@@ -106,7 +110,7 @@ record WithheldDecision(Domain domain) {
             definition,
             DisplayPasswords.withPasswordsOf(added, DisplayPasswords.comments(definition)),
             null,
-            new DomainAddress(domain.uri(), domain.name())));
+            address()));
     boolean defers = autostart && left.stream().anyMatch(it -> it.effect() == Effect.PROTECTION);
     record.write(left, defers);
     stored.write(definition);
@@ -115,6 +119,24 @@ record WithheldDecision(Domain domain) {
       changes.add(new VmCloneChange(Kind.CHANGED, "autostart", "enabled"));
     }
     return changes;
+  }
+
+  /// The restore that has withheld an interface may have mapped it already. So a name that is a new
+  /// one stays, or a repeated command would undo an exchange of two networks.
+  private List<VmCloneChange> mapNetworks(List<WithheldItem> items, Map<String, String> networks)
+      throws LibvirtException {
+    Map<String, String> names = new HashMap<>(networks);
+    names.keySet().removeAll(networks.values());
+    List<Element> cards =
+        items.stream()
+            .filter(item -> item.isWhole() && item.name().equals("interface"))
+            .map(WithheldItem::element)
+            .toList();
+    return new HostNetworks(domain.uri(), domain.connection()).rename(cards, names);
+  }
+
+  private DomainAddress address() {
+    return new DomainAddress(domain.uri(), domain.name());
   }
 
   private static String accepted(WithheldItem item) {

@@ -3,6 +3,8 @@ package io.varve.vm.libvirt;
 
 import io.varve.engine.model.VmCloneChange;
 import io.varve.engine.model.VmCloneChange.Effect;
+import java.io.File;
+import java.nio.file.Files;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
@@ -29,6 +31,8 @@ record WithheldItem(String parent, Element element, List<String> parts, boolean 
   /// The element that stands for a record which cannot be read.
   static final String UNREADABLE = "unreadable";
 
+  private static final List<String> DISPLAY_PASSWORD = List.of("@passwd");
+
   private static final Set<String> PROTECTIONS =
       Set.of("launchSecurity", "keywrap", "lease", "tpm", "redirfilter", UNREADABLE);
   private static final Set<String> PROTECTING_PARTS = Set.of("encryption", "filterref", "vlan");
@@ -40,6 +44,17 @@ record WithheldItem(String parent, Element element, List<String> parts, boolean 
 
   private static final Pattern INVISIBLE = Pattern.compile("[\\p{Cc}\\p{Cf}\\p{Zl}\\p{Zp}]");
 
+  /// The password that a display had. The item has only the rest of the display.
+  static WithheldItem passwordOf(Element display) {
+    Element copy = (Element) display.cloneNode(true);
+    copy.removeAttribute("passwd");
+    return new WithheldItem(DEVICES, copy, DISPLAY_PASSWORD, true);
+  }
+
+  boolean isPassword() {
+    return name().equals("graphics") && parts.equals(DISPLAY_PASSWORD);
+  }
+
   String name() {
     return element.getTagName();
   }
@@ -48,19 +63,46 @@ record WithheldItem(String parent, Element element, List<String> parts, boolean 
     return parts.isEmpty();
   }
 
-  /// False for the encryption of a disk, whose restored image is not encrypted.
+  /// False if trust cannot supply it.
   boolean isApplicable() {
-    return !name().equals(UNREADABLE)
-        && !(name().equals("disk") && steps().anyMatch("encryption"::equals));
+    return !name().equals(UNREADABLE) && !isDiskEncryption() && !isPassword() && !lacksFile();
+  }
+
+  private boolean isDiskEncryption() {
+    return name().equals("disk") && steps().anyMatch("encryption"::equals);
+  }
+
+  /// True for an emulator, a medium or a read-only disk whose file this host lacks at present.
+  private boolean lacksFile() {
+    if (name().equals("emulator")) {
+      return !new File(element.getTextContent().strip()).canExecute();
+    }
+    DefinedDisk disk = new DefinedDisk(element);
+    return name().equals("disk")
+        && (isWhole() || parts.contains("source"))
+        && (disk.isRemovable() || !disk.writable())
+        && disk.file().filter(Files::notExists).isPresent();
+  }
+
+  /// True if even an isolated test must not boot without it: the guest's memory would be readable,
+  /// or its TPM's state would not. A test has no use for filters, VLANs and leases, and the user
+  /// has chosen to keep a plain copy of an encrypted disk.
+  boolean preventsTest() {
+    return switch (name()) {
+      case "launchSecurity", UNREADABLE -> true;
+      case "tpm" -> !at(element, "backend/encryption").isEmpty();
+      default -> false;
+    };
   }
 
   Effect effect() {
     if (parent.equals(METADATA) || isLogFile()) {
       return Effect.MINOR;
     }
-    return (isWhole() ? PROTECTIONS.contains(name()) : steps().anyMatch(PROTECTING_PARTS::contains))
-        ? Effect.PROTECTION
-        : Effect.FUNCTION;
+    if (isWhole() ? PROTECTIONS.contains(name()) : steps().anyMatch(PROTECTING_PARTS::contains)) {
+      return Effect.PROTECTION;
+    }
+    return lacksFile() ? Effect.MINOR : Effect.FUNCTION;
   }
 
   /// The guest has the same port without it.
@@ -100,6 +142,9 @@ record WithheldItem(String parent, Element element, List<String> parts, boolean 
 
   /// Such as `hostdev usb 0x1234 0x5678`, or `serial: type=file`.
   String label() {
+    if (isPassword()) {
+      return AllowList.printable("graphics %s: password".formatted(element.getAttribute("type")));
+    }
     String text =
         parts.stream()
             .flatMap(part -> at(element, part).stream())
@@ -150,11 +195,24 @@ record WithheldItem(String parent, Element element, List<String> parts, boolean 
   }
 
   VmCloneChange change(String reason) {
+    return change(reason, "");
+  }
+
+  /// The item as its domain reports it.
+  VmCloneChange pending(DomainAddress address) {
+    if (!isPassword()) {
+      return change(reason());
+    }
+    String cure = DisplayPasswords.cure(address);
+    return change(reason() + "; to set one, " + cure, "To set a password, " + cure);
+  }
+
+  private VmCloneChange change(String reason, String cure) {
     return new VmCloneChange(
         VmCloneChange.Kind.DROPPED,
         label(),
         reason,
-        new VmCloneChange.Withheld(shown(), effect(), isApplicable()));
+        new VmCloneChange.Withheld(shown(), effect(), isApplicable(), cure));
   }
 
   /// Why it is left out, unless the caller knows better.
@@ -162,8 +220,12 @@ record WithheldItem(String parent, Element element, List<String> parts, boolean 
     if (isApplicable()) {
       return AllowList.REASON;
     }
-    return name().equals(UNREADABLE)
-        ? "this release cannot read what was withheld"
-        : "the restored image is not encrypted";
+    if (name().equals(UNREADABLE)) {
+      return "this release cannot read what was withheld";
+    }
+    if (isPassword()) {
+      return "snapshots do not store it";
+    }
+    return isDiskEncryption() ? "the restored image is not encrypted" : "its file is missing";
   }
 }

@@ -3,7 +3,6 @@ package io.varve.vm.libvirt;
 
 import io.varve.engine.model.VmCloneChange;
 import io.varve.engine.vm.VmException;
-import java.io.File;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
@@ -36,7 +35,7 @@ final class Withholding {
 
   private final Map<Element, String> reasons = new LinkedHashMap<>();
 
-  /// Those of an earlier restore that stay as they are.
+  /// Passwords, and the items of an earlier restore that stay as they are.
   private final List<WithheldItem> carried = new ArrayList<>();
 
   /// @param original this changes the elements that it withholds
@@ -48,6 +47,19 @@ final class Withholding {
 
   void carry(WithheldItem item) {
     carried.add(item);
+  }
+
+  /// Withholds the password of each display of these types. An earlier item stays, because it has
+  /// the address that the display had before it was bound to localhost.
+  void addPasswords(List<String> types) {
+    for (Element display : Xml.descendants(original, WithheldItem.DEVICES, "graphics")) {
+      String type = display.getAttribute("type");
+      if (types.contains(type)
+          && carried.stream()
+              .noneMatch(it -> it.isPassword() && it.element().getAttribute("type").equals(type))) {
+        carried.add(WithheldItem.passwordOf(display));
+      }
+    }
   }
 
   /// Withholds what the allow-list has rejected.
@@ -72,7 +84,6 @@ final class Withholding {
     Node parent = element.getParentNode();
     return switch (element.getTagName()) {
       case "devices" -> true;
-      case "emulator" -> !new File(element.getTextContent().strip()).canExecute();
       // These two belong to the original's files.
       case "auth" -> parent.getNodeName().equals("disk");
       case "source" -> DefinedFiles.emulatedTpms(original).contains(parent);

@@ -60,7 +60,14 @@ class DisplayPasswordsIT {
             assertThat(changes).isEmpty();
           } else {
             assertThat(dump(daemon)).contains("listen='127.0.0.1'").doesNotContain(ADDRESS);
-            assertThat(changes).extracting(VmCloneChange::item).containsExactly("graphics vnc");
+            assertThat(changes)
+                .extracting(VmCloneChange::item)
+                .containsExactly("graphics vnc: password", "graphics vnc");
+            assertThat(changes.getFirst().withheld().effect())
+                .isEqualTo(VmCloneChange.Effect.FUNCTION);
+            assertThat(factory.preview(newVm(DisplayPasswords.strip(stored))))
+                .as("as 0.3.0 stored it")
+                .noneMatch(change -> change.withheld() != null);
           }
         }
         daemon.virsh("undefine", "web").ok();

@@ -76,6 +76,13 @@ class DisplayPasswordsTest {
   }
 
   @Test
+  void aRemovedPasswordIsAnEdit() throws Exception {
+    String earlier = domain(VNC) + "\n<!-- varve: password for vnc -->\n";
+    assertThat(BootDefinition.isSame(earlier, domain(VNC) + NO_VNC_PASSWORD)).isFalse();
+    assertThat(BootDefinition.isSame(domain(VNC), earlier)).isTrue();
+  }
+
+  @Test
   void aNewPasswordIsAnEditAndAnUpgradeIsNot() throws Exception {
     assertThat(BootDefinition.isSame(domain(VNC) + NO_VNC_PASSWORD, domain(VNC))).isFalse();
     assertThat(BootDefinition.isSame(domain(VNC), domain(VNC) + NO_VNC_PASSWORD)).isTrue();

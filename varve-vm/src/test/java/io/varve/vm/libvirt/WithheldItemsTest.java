@@ -8,10 +8,12 @@ import io.varve.engine.model.VmCloneChange;
 import io.varve.engine.model.VmCloneChange.Effect;
 import io.varve.engine.vm.NewVm;
 import io.varve.engine.vm.VmException;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -210,6 +212,32 @@ class WithheldItemsTest {
           .singleElement()
           .matches(change -> change.withholdsProtection() && !change.withheld().applicable());
     }
+  }
+
+  @ParameterizedTest
+  @ValueSource(
+      strings = {
+        "<disk type='file' device='cdrom'><source file='%s'/><target dev='sda'/><readonly/></disk>",
+        "<disk type='file' device='disk'><source file='%s'/><target dev='vdb'/><readonly/></disk>",
+        "<emulator>%s</emulator>"
+      })
+  void aFileThatTheHostLacksIsAdviceUntilTrustCanAddIt(String device, @TempDir Path folder)
+      throws Exception {
+    Path file = folder.resolve("absent");
+    String full = domain("", device.formatted(file));
+    // HostAdaptation replaces a trusted emulator.
+    String xml =
+        restore(full, device.contains("disk") ? Trust.USER : Trust.NONE).definition().xml();
+    for (String stored : List.of(reduced(full), xml, restore(xml, Trust.USER).definition().xml())) {
+      assertThat(stored).doesNotContain("absent");
+      assertThat(missing(stored))
+          .singleElement()
+          .matches(item -> item.effect() == Effect.MINOR && !item.isApplicable());
+    }
+
+    assertThat(Files.createFile(file).toFile().setExecutable(true)).isTrue();
+    assertThat(reduced(xml)).doesNotContain("absent");
+    assertThat(restore(xml, Trust.USER).definition().xml()).contains("absent");
   }
 
   @Test

@@ -197,7 +197,11 @@ final class VmInspector {
                 changes.stream().anyMatch(VmCloneChange::withholdsProtection)
                     ? ", so it lacks a protection, and Varve does not start it"
                     : ""),
-        "",
+        items.stream()
+            .map(VmCloneChange.Withheld::cure)
+            .filter(cure -> !cure.isEmpty())
+            .findFirst()
+            .orElse(""),
         items.stream().anyMatch(VmCloneChange.Withheld::applicable) ? VmFault.APPLICABLE : "");
   }
 

@@ -28,6 +28,7 @@ import io.varve.engine.vm.VmRollbacks;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 
 /// Gathers the facts for a [RevertPlan], and previews or executes it.
 public record VmRollbacksImpl(
@@ -71,7 +72,8 @@ public record VmRollbacksImpl(
   }
 
   @Override
-  public List<VmCloneChange> decideWithheld(String vm, boolean trust) {
+  public List<VmCloneChange> decideWithheld(
+      String vm, boolean trust, Map<String, String> networks) {
     return Problems.guard(() -> {
       connector.catalog().requireListed(vm);
       connector.catalog().requireComplete(vm);
@@ -84,8 +86,8 @@ public record VmRollbacksImpl(
       List<DiskAddress> own = entry.isMirrored() ? List.of() : recordedDisks(vm);
       List<VmCloneChange> changes =
           own.isEmpty()
-              ? factory.decideWithheld(trust)
-              : operations.onDisks(own, _ -> factory.decideWithheld(trust));
+              ? factory.decideWithheld(trust, networks)
+              : operations.onDisks(own, _ -> factory.decideWithheld(trust, networks));
       connector.view().invalidate(vm);
       return changes;
     });
