@@ -112,12 +112,18 @@ final class HostLossesTest {
 
     assertThat(bed.states()).isEqualTo(saved);
     assertThat(bed.domain("files").files.get("vda")).hasParent(bed.images);
-    assertThat(List.of("main/app", "main/template"))
-        .as("a clone and its template share their data again")
-        .anyMatch(
-            disk -> bed.host.varve.disks().show(DiskAddress.parse(disk)).clonedFrom() != null);
     assertThat(bed.restore(bed.request(REPOSITORY))).isEmpty();
     bed.assertProtected();
+  }
+
+  @Test
+  void aCloneSharesItsTemplateAgain() throws IOException {
+    LossBed.delete(bed.pool);
+
+    bed.restore(bed.request(LossBed.REPLICAS).except(List.of("files")));
+
+    assertThat(bed.host.varve.disks().show(DiskAddress.parse("main/app")).clonedFrom())
+        .isEqualTo("template@golden");
   }
 
   @Test

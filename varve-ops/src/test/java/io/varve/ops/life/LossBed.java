@@ -5,6 +5,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.tuple;
 
 import io.varve.api.backup.BackupOperations;
+import io.varve.api.copy.CopyOperations;
+import io.varve.api.copy.SendDisks;
 import io.varve.api.protection.PolicySetting;
 import io.varve.api.protection.ProtectionOperations;
 import io.varve.api.protection.ProtectionSetting;
@@ -71,6 +73,10 @@ final class LossBed implements AutoCloseable {
       template.write("vda", cell, 100 + cell);
     }
     template.snapshot("golden");
+    // The replica of a clone shares only what its pool has already.
+    host.call(
+        CopyOperations.SEND,
+        new SendDisks("vm:template", REPLICAS, false, false, null, false, false));
     host.varve.clones().fast(DiskAddress.parse("main/template@golden"), "app");
     host.varve.disks().create("main", "app-data", DiskSpec.of(128 << 10));
     SimulatedDomain app = host.libvirt.define("app", null);
