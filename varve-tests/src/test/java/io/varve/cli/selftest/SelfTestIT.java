@@ -13,6 +13,7 @@ import io.varve.testkit.Shards;
 import io.varve.testkit.ToolRun;
 import io.varve.testkit.Tools;
 import io.varve.tests.cli.Cli;
+import io.varve.tests.PrivateLibvirt;
 import java.io.IOException;
 import java.nio.channels.FileChannel;
 import java.nio.file.Files;

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-package io.varve.cli.selftest;
+package io.varve.tests;
 
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
@@ -8,7 +8,6 @@ import io.varve.testkit.DaemonLogs;
 import io.varve.testkit.Tiers;
 import io.varve.testkit.ToolRun;
 import io.varve.testkit.Tools;
-import io.varve.tests.Checkout;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -16,11 +15,11 @@ import java.util.List;
 
 /// The namespaces of `dev/full-guest/private-libvirt`. They have their own `qemu:///system` and
 /// `/var/lib`, and QEMU runs as an unprivileged user.
-final class PrivateLibvirt implements AutoCloseable {
+public final class PrivateLibvirt implements AutoCloseable {
   private final Process process;
   private final long init;
 
-  PrivateLibvirt(Path folder) throws IOException {
+  public PrivateLibvirt(Path folder) throws IOException {
     Tiers.require("libvirt");
     List.of("libvirtd", "virsh", "nsenter", "qemu-system-x86_64").forEach(Tools::require);
     assumeTrue(
@@ -42,16 +41,16 @@ final class PrivateLibvirt implements AutoCloseable {
   }
 
   /// The command that runs a script there. Its only child is the shell.
-  List<String> command(String script) {
+  public List<String> command(String script) {
     return List.of("nsenter", "-t", Long.toString(init), "-m", "-n", "-p", "sh", "-ec", script);
   }
 
-  ToolRun run(String script) throws IOException {
+  public ToolRun run(String script) throws IOException {
     return ToolRun.of(command("unset VARVE_HOME LIBVIRT_DEFAULT_URI\n" + script));
   }
 
   /// Returns the output of a script that must succeed.
-  String sh(String script) throws IOException {
+  public String sh(String script) throws IOException {
     return run(script).ok().out();
   }
 

@@ -1,0 +1,198 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.tests.host;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.varve.testkit.Effort;
+import io.varve.testkit.ToolRun;
+import io.varve.tests.host.Observation.Difference;
+import io.varve.tests.host.ReferenceHost.Backup;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Set;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.MethodSource;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.json.JsonMapper;
+
+/// The [ReferenceHost] loses a part, and the commands of the guide bring it back.
+///
+/// Drive `a` has the nights of eight and four days ago, and `b`, which is connected, also last
+/// night's. The guests have written since.
+///
+/// A run has one loss, which `-Dvarve.variation` selects; the release tier has all. With
+/// `-Dvarve.loss=NAME` it has that one.
+@Tag("libvirt")
+@Tag("essential")
+class ReferenceHostIT {
+  private static final String DELETED = "gone";
+
+  enum Loss {
+    WHOLE_HOST,
+    SYSTEM_DRIVE,
+    IMAGES_DRIVE,
+    GUESTS_DATA,
+    ONE_VM
+  }
+
+  /// @param drive the connected backup drive
+  /// @param options of the restore
+  private record Recovery(String drive, String options, Observation expected) {
+    String command() {
+      return "varve vm restore repo::%s --all --pool main --to-original --start --take-over --yes %s"
+          .formatted(drive, options);
+    }
+  }
+
+  @TempDir Path folder;
+  private ReferenceHost host;
+
+  static Stream<Loss> losses() {
+    String named = System.getProperty("varve.loss");
+    if (named != null) {
+      return Stream.of(Loss.valueOf(named));
+    }
+    return Effort.isExhaustive()
+        ? Stream.of(Loss.values())
+        : Stream.of(Loss.values()[Math.floorMod(Effort.variation(), Loss.values().length)]);
+  }
+
+  @ParameterizedTest
+  @MethodSource("losses")
+  void theRestoredHostIsTheOneThatWasLost(Loss loss) throws IOException {
+    try (ReferenceHost started = new ReferenceHost(folder)) {
+      host = started;
+      host.setUp();
+      Recovery recovery = suffer(loss);
+      List<Backup> history = host.backups();
+
+      restoreWithKills(recovery);
+      restoreWithoutTrust(recovery);
+      ToolRun trusted = host.run(recovery.command() + " --trust-definition");
+      Observation restored = host.observe();
+      assertThat(differences(restored, recovery)).as(trusted.toString()).isEmpty();
+      for (String vm : restored.running()) {
+        assertThat(host.sh("says " + vm).strip()).isEqualTo("I am " + vm);
+      }
+      assertThat(restored.get(DELETED, "power")).doesNotContain("running");
+      assertThat(restored.get(DELETED, "autostart")).noneMatch(line -> line.endsWith("enable"));
+
+      backUpToANewDrive(recovery);
+      host.sh("connect %s /srv/backup; on_day +1 varve upkeep".formatted(recovery.drive()));
+      assertThat(host.backups()).containsAll(history);
+    }
+  }
+
+  private Recovery suffer(Loss loss) throws IOException {
+    host.sh("work 1; on_day -4 varve upkeep");
+    Observation onDriveA = host.observe();
+    host.sh("connect b /srv/backup; work 2; on_day -1 varve upkeep");
+    Observation lastNight = host.observe();
+    host.sh("work 3");
+    Observation now = host.observe();
+    assertThat(now.running()).containsExactly("app", "clone1", "db", "files", "mail");
+    assertThat(now.differencesFrom(lastNight)).hasSizeGreaterThan(10);
+
+    return switch (loss) {
+      case WHOLE_HOST -> {
+        host.reinstall();
+        host.eraseBlockDevice();
+        host.sh(
+            """
+            drive images 256M; connect images /srv/images
+            connect a /srv/backup; add_repository a
+            varve pool create main /srv/images/varve
+            """);
+        yield new Recovery("a", "", onDriveA);
+      }
+      case SYSTEM_DRIVE -> {
+        host.reinstall();
+        host.sh(
+            """
+            connect images /srv/images; connect mirrors /srv/mirrors
+            connect b /srv/backup; add_repository b
+            varve pool rescan /srv/images/varve
+            varve pool rescan /srv/mirrors/varve
+            """);
+        yield new Recovery("b", "", now);
+      }
+      case IMAGES_DRIVE -> {
+        host.sh("power_off; umount /srv/images; drive images 256M; connect images /srv/images");
+        yield new Recovery("b", "", lastNight);
+      }
+      case GUESTS_DATA -> {
+        host.sh("power_off");
+        yield new Recovery("b", "--before 3d --replace", onDriveA);
+      }
+      case ONE_VM -> {
+        host.sh("virsh 'destroy mail; undefine mail'; rm $images/mail.qcow2");
+        yield new Recovery("b", "", now.with(lastNight, key -> key.subject().equals("mail")));
+      }
+    };
+  }
+
+  /// Each run prints more lines than the one before it, until one ends by itself.
+  private void restoreWithKills(Recovery recovery) throws IOException {
+    int lines = 1 + Math.floorMod(Effort.variation(), 4);
+    boolean killed;
+    do {
+      killed = host.run("killed_after %d %s".formatted(lines++, recovery.command())).exit() == 0;
+      Observation seen = host.observe();
+      for (String vm : seen.running()) {
+        assertThat(seen.get(vm, "data")).as(vm).isEqualTo(recovery.expected().get(vm, "data"));
+      }
+    } while (killed && Effort.isExhaustive());
+  }
+
+  /// The backup's host paths and devices are withheld, so something may remain different.
+  private void restoreWithoutTrust(Recovery recovery) throws IOException {
+    ToolRun restore = host.run(recovery.command());
+    List<Difference> differences = differences(host.observe(), recovery);
+    ToolRun status = host.run("varve status --json");
+    String report = restore + "\n" + status;
+    for (Difference each : differences) {
+      assertThat(status.exit()).as("%s%n%s", each, report).isNotZero();
+      assertThat(problems(status))
+          .as("%s%n%s", each, report)
+          .anyMatch(problem -> names(problem, each));
+      if (each.key().aspect().equals("data")) {
+        assertThat(restore.exit()).as("%s%n%s", each, report).isNotZero();
+      }
+    }
+  }
+
+  private static List<JsonNode> problems(ToolRun status) {
+    return JsonMapper.shared()
+        .readTree(status.out())
+        .get("attention")
+        .valueStream()
+        .filter(each -> each.get("urgent").asBoolean())
+        .toList();
+  }
+
+  private static boolean names(JsonNode problem, Difference difference) {
+    return Set.of("CODES").contains(problem.get("code").asString())
+        && problem.toString().matches(".*\\b%s\\b.*".formatted(difference.key().subject()));
+  }
+
+  private static List<Difference> differences(Observation seen, Recovery recovery) {
+    return seen.differencesFrom(recovery.expected()).stream()
+        .filter(each -> !each.key().subject().equals(DELETED))
+        .toList();
+  }
+
+  private void backUpToANewDrive(Recovery recovery) throws IOException {
+    host.sh(
+        """
+        drive c 256M; connect c /srv/backup; add_repository c
+        varve vm protect --all --to repo::%s --to repo::c
+        work 4; on_day +1 varve upkeep; on_day +1 varve status
+        """
+            .formatted(recovery.drive()));
+    assertThat(host.backups()).extracting(Backup::vm).containsAll(recovery.expected().domains());
+  }
+}
