@@ -167,6 +167,13 @@ END
   virsh -q 'start secure --paused; destroy secure; autostart app; autostart mail; autostart gone'
 }
 
+# No backup has the password of the file server's display.
+set_display_password() {
+  virsh dumpxml --inactive files |
+    sed -E "s/<graphics .*/<graphics type='vnc' passwd='secret'>/; /<listen /d" |
+    virsh -q define /dev/stdin
+}
+
 # Makes the images' drive 80 % full.
 fill_drive() {
   read -r size used < <(df -B1 --output=size,used /srv/images | tail -1)

@@ -23,10 +23,12 @@ digest() {
 # fact SUBJECT ASPECT: prints each line of its input behind the two.
 fact() { sed "s/^ */$1\t$2\t/; /\t\$/d"; }
 
-# The names of the files in a pool of Varve change with each snapshot.
+# The names of the files in a pool of Varve change with each snapshot. libvirt's default path of
+# the UEFI variables is the same, whether the definition states it or not.
 definition() {
   virsh dumpxml --inactive --security-info "$1" |
     sed -E '/^      <backingStore /,/^      <\/backingStore>/d; /<backingStore\/>/d
+      \#<nvram>/var/lib/libvirt/qemu/nvram/'"$1"'_VARS.fd</nvram>#d
       s#/layers/[^ ]*\.qcow2#/layers/LAYER#'
 }
 
@@ -36,8 +38,8 @@ observe() {
     virsh domstate "$vm" | fact "$vm" power
     virsh dominfo "$vm" | grep Autostart | fact "$vm" autostart
     disks "$vm" | while read -r device format path; do
-      echo "$device $(digest "$format" "$path")"
-    done | fact "$vm" data
+      digest "$format" "$path" | fact "$vm" "data of $device"
+    done
     for file in "/var/lib/libvirt/qemu/nvram/${vm}_VARS.fd" \
       "/var/lib/libvirt/swtpm/$(virsh domuuid "$vm")/tpm2/tpm2-00.permall"; do
       [ ! -e "$file" ] || sha256sum "$file"

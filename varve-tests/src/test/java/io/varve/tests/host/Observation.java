@@ -15,8 +15,12 @@ import java.util.stream.Stream;
 /// The facts that `observe.sh` has printed about a host.
 record Observation(Map<Key, List<String>> facts) {
   /// @param subject the name of a domain, a network or a storage pool
-  /// @param aspect such as `definition`, `data` or `power`
-  record Key(String subject, String aspect) {}
+  /// @param aspect such as `definition`, `data of vda` or `power`
+  record Key(String subject, String aspect) {
+    boolean isData() {
+      return aspect.startsWith("data of ");
+    }
+  }
 
   record Difference(Key key, List<String> missing, List<String> added) {}
 

@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.varve.testkit.Effort;
 import io.varve.testkit.ToolRun;
 import io.varve.tests.host.Observation.Difference;
+import io.varve.tests.host.Observation.Key;
 import io.varve.tests.host.ReferenceHost.Backup;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -43,7 +44,7 @@ class ReferenceHostIT {
   /// @param options of the restore
   private record Recovery(String drive, String options, Observation expected) {
     String command() {
-      return "varve vm restore repo::%s --all --pool main --to-original --start --take-over --yes %s"
+      return "varve vm restore repo::%s --all --pool main --start --yes %s"
           .formatted(drive, options);
     }
   }
@@ -71,10 +72,13 @@ class ReferenceHostIT {
       List<Backup> history = host.backups();
 
       restoreWithKills(recovery);
-      restoreWithoutTrust(recovery);
-      ToolRun trusted = host.run(recovery.command() + " --trust-definition");
+      restore(recovery, "");
+      Report trusted = restore(recovery, "--trust-definition");
+      if (!trusted.differences().isEmpty()) {
+        host.sh("set_display_password");
+      }
       Observation restored = host.observe();
-      assertThat(differences(restored, recovery)).as(trusted.toString()).isEmpty();
+      assertThat(differences(restored, recovery)).as(trusted.output()).isEmpty();
       for (String vm : restored.running()) {
         assertThat(host.sh("says " + vm).strip()).isEqualTo("I am " + vm);
       }
@@ -107,7 +111,7 @@ class ReferenceHostIT {
             connect a /srv/backup; add_repository a
             varve pool create main /srv/images/varve
             """);
-        yield new Recovery("a", "", onDriveA);
+        yield new Recovery("a", "--take-over --to-original", onDriveA);
       }
       case SYSTEM_DRIVE -> {
         host.reinstall();
@@ -118,11 +122,12 @@ class ReferenceHostIT {
             varve pool rescan /srv/images/varve
             varve pool rescan /srv/mirrors/varve
             """);
-        yield new Recovery("b", "", now);
+        yield new Recovery("b", "--take-over", now);
       }
       case IMAGES_DRIVE -> {
         host.sh("power_off; umount /srv/images; drive images 256M; connect images /srv/images");
-        yield new Recovery("b", "", lastNight);
+        Key blockDevice = new Key("files", "data of vdb");
+        yield new Recovery("b", "", lastNight.with(now, blockDevice::equals));
       }
       case GUESTS_DATA -> {
         host.sh("power_off");
@@ -142,27 +147,29 @@ class ReferenceHostIT {
     do {
       killed = host.run("killed_after %d %s".formatted(lines++, recovery.command())).exit() == 0;
       Observation seen = host.observe();
-      for (String vm : seen.running()) {
-        assertThat(seen.get(vm, "data")).as(vm).isEqualTo(recovery.expected().get(vm, "data"));
-      }
+      assertThat(differences(seen, recovery))
+          .noneMatch(each -> each.key().isData() && seen.running().contains(each.key().subject()));
     } while (killed && Effort.isExhaustive());
   }
 
-  /// The backup's host paths and devices are withheld, so something may remain different.
-  private void restoreWithoutTrust(Recovery recovery) throws IOException {
-    ToolRun restore = host.run(recovery.command());
+  private record Report(List<Difference> differences, String output) {}
+
+  /// Whatever remains different must fail the status, which names it.
+  private Report restore(Recovery recovery, String options) throws IOException {
+    ToolRun restore = host.run(recovery.command() + " " + options);
     List<Difference> differences = differences(host.observe(), recovery);
     ToolRun status = host.run("varve status --json");
-    String report = restore + "\n" + status;
+    String report = restore + "\n" + problems(status);
     for (Difference each : differences) {
       assertThat(status.exit()).as("%s%n%s", each, report).isNotZero();
       assertThat(problems(status))
           .as("%s%n%s", each, report)
           .anyMatch(problem -> names(problem, each));
-      if (each.key().aspect().equals("data")) {
+      if (each.key().isData()) {
         assertThat(restore.exit()).as("%s%n%s", each, report).isNotZero();
       }
     }
+    return new Report(differences, report);
   }
 
   private static List<JsonNode> problems(ToolRun status) {
@@ -175,7 +182,7 @@ class ReferenceHostIT {
   }
 
   private static boolean names(JsonNode problem, Difference difference) {
-    return Set.of("CODES").contains(problem.get("code").asString())
+    return Set.of("definition-withheld", "restore-incomplete").contains(problem.get("code").asString())
         && problem.toString().matches(".*\\b%s\\b.*".formatted(difference.key().subject()));
   }
 
