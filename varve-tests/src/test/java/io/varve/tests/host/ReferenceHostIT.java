@@ -13,6 +13,7 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.Set;
 import java.util.stream.Stream;
+import org.assertj.core.api.AutoCloseableSoftAssertions;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -52,6 +53,9 @@ class ReferenceHostIT {
   @TempDir Path folder;
   private ReferenceHost host;
 
+  /// A run takes minutes, so it reports all differences.
+  private final AutoCloseableSoftAssertions softly = new AutoCloseableSoftAssertions();
+
   static Stream<Loss> losses() {
     String named = System.getProperty("varve.loss");
     if (named != null) {
@@ -65,7 +69,8 @@ class ReferenceHostIT {
   @ParameterizedTest
   @MethodSource("losses")
   void theRestoredHostIsTheOneThatWasLost(Loss loss) throws IOException {
-    try (ReferenceHost started = new ReferenceHost(folder)) {
+    try (ReferenceHost started = new ReferenceHost(folder);
+        softly) {
       host = started;
       host.setUp();
       Recovery recovery = suffer(loss);
@@ -78,16 +83,18 @@ class ReferenceHostIT {
         host.sh("set_display_password");
       }
       Observation restored = host.observe();
-      assertThat(differences(restored, recovery)).as(trusted.output()).isEmpty();
+      softly.assertThat(differences(restored, recovery)).as(trusted.output()).isEmpty();
       for (String vm : restored.running()) {
         assertThat(host.sh("says " + vm).strip()).isEqualTo("I am " + vm);
       }
-      assertThat(restored.get(DELETED, "power")).doesNotContain("running");
-      assertThat(restored.get(DELETED, "autostart")).noneMatch(line -> line.endsWith("enable"));
+      softly.assertThat(restored.get(DELETED, "power")).doesNotContain("running");
+      softly
+          .assertThat(restored.get(DELETED, "autostart"))
+          .noneMatch(line -> line.endsWith("enable"));
 
       backUpToANewDrive(recovery);
       host.sh("connect %s /srv/backup; on_day +1 varve upkeep".formatted(recovery.drive()));
-      assertThat(host.backups()).containsAll(history);
+      softly.assertThat(host.backups()).containsAll(history);
     }
   }
 
@@ -147,7 +154,8 @@ class ReferenceHostIT {
     do {
       killed = host.run("killed_after %d %s".formatted(lines++, recovery.command())).exit() == 0;
       Observation seen = host.observe();
-      assertThat(differences(seen, recovery))
+      softly
+          .assertThat(differences(seen, recovery))
           .noneMatch(each -> each.key().isData() && seen.running().contains(each.key().subject()));
     } while (killed && Effort.isExhaustive());
   }
@@ -161,12 +169,13 @@ class ReferenceHostIT {
     ToolRun status = host.run("varve status --json");
     String report = restore + "\n" + problems(status);
     for (Difference each : differences) {
-      assertThat(status.exit()).as("%s%n%s", each, report).isNotZero();
-      assertThat(problems(status))
+      softly.assertThat(status.exit()).as("%s%n%s", each, report).isNotZero();
+      softly
+          .assertThat(problems(status))
           .as("%s%n%s", each, report)
           .anyMatch(problem -> names(problem, each));
       if (each.key().isData()) {
-        assertThat(restore.exit()).as("%s%n%s", each, report).isNotZero();
+        softly.assertThat(restore.exit()).as("%s%n%s", each, report).isNotZero();
       }
     }
     return new Report(differences, report);
@@ -182,7 +191,8 @@ class ReferenceHostIT {
   }
 
   private static boolean names(JsonNode problem, Difference difference) {
-    return Set.of("definition-withheld", "restore-incomplete").contains(problem.get("code").asString())
+    return Set.of("definition-withheld", "restore-incomplete")
+            .contains(problem.get("code").asString())
         && problem.toString().matches(".*\\b%s\\b.*".formatted(difference.key().subject()));
   }
 
@@ -200,6 +210,9 @@ class ReferenceHostIT {
         work 4; on_day +1 varve upkeep; on_day +1 varve status
         """
             .formatted(recovery.drive()));
-    assertThat(host.backups()).extracting(Backup::vm).containsAll(recovery.expected().domains());
+    softly
+        .assertThat(host.backups())
+        .extracting(Backup::vm)
+        .containsAll(recovery.expected().domains());
   }
 }
