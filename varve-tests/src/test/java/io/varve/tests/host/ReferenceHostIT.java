@@ -207,9 +207,13 @@ class ReferenceHostIT {
         """
         drive c 256M; connect c /srv/backup; add_repository c
         varve vm protect --all --to repo::%s --to repo::c
-        work 4; on_day +1 varve upkeep; on_day +1 varve status
         """
             .formatted(recovery.drive()));
+    if (recovery.options().contains("--take-over")) {
+      // The new system has never seen the other drive.
+      host.sh("varve vm restore repo::%s --all --accept".formatted(recovery.drive()));
+    }
+    host.sh("work 4; on_day +1 varve upkeep; on_day +1 varve status");
     softly
         .assertThat(host.backups())
         .extracting(Backup::vm)
