@@ -19,6 +19,7 @@ import io.varve.ops.cluster.Membership;
 import io.varve.ops.dispatch.Dispatcher;
 import io.varve.ops.json.ApiJson;
 import java.io.IOException;
+import java.lang.reflect.RecordComponent;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.InstantSource;
@@ -109,7 +110,7 @@ final class Host implements AutoCloseable {
   }
 
   void apply(Fix fix) {
-    Map<String, String> arguments = new HashMap<>(fix.arguments());
+    Map<String, Object> arguments = new HashMap<>(fix.arguments());
     // A simulated domain does not run.
     arguments.remove("start");
     apply(
@@ -120,7 +121,12 @@ final class Host implements AutoCloseable {
         arguments);
   }
 
-  private <Q extends Record> void apply(Operation<Q, ?> operation, Map<String, String> arguments) {
+  private <Q extends Record> void apply(Operation<Q, ?> operation, Map<String, Object> arguments) {
+    for (RecordComponent field : operation.requestType().getRecordComponents()) {
+      if (field.getType() == List.class) {
+        arguments.computeIfPresent(field.getName(), (_, text) -> List.of(text.toString().split(",")));
+      }
+    }
     call(operation, ApiJson.mapper().convertValue(arguments, operation.requestType()));
   }
 

@@ -19,7 +19,7 @@ final class PoolPaths {
   /// The directories of the system, of other programs and of users' settings.
   private static final Pattern SYSTEM =
       Pattern.compile(
-          "/|/(bin|boot|dev|efi|etc|lib[^/]*|proc|run|sbin|snap|sys|usr)(/.*)?|/(root|tmp|var|home|home/[^/]+)"
+          "/|/(bin|boot|dev|efi|etc|lib(32|64|exec|x32)?|proc|run|sbin|snap|sys|usr)(/.*)?|/(root|tmp|var|home|home/[^/]+)"
               + "|/var/(backups|cache|lib|lock|log|mail|run|spool|www)(/.*)?|.*/\\..*");
 
   /// Those among them in which images are customary.
