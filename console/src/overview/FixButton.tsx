@@ -29,6 +29,8 @@ async function runJobs(pool: string) {
   };
 }
 
+const LABELS: Record<string, string> = { restoreVm: "Restore", acceptRestore: "Accept" };
+
 type Props = { item: Schemas["AttentionItem"]; fix: Schemas["Fix"]; fallback?: string };
 
 /** For a fix without a dialog of its own. */
@@ -39,7 +41,7 @@ function GeneralButton({ item, fix, fallback }: Props) {
   if (request) {
     return (
       <ActionButton needs="admin" dialog={<FixDialog item={item} fix={fix} request={request} />}>
-        {fix.operationId === "restoreVm" ? "Restore" : "Apply"}
+        {LABELS[fix.operationId ?? ""] ?? "Apply"}
       </ActionButton>
     );
   }

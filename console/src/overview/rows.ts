@@ -18,7 +18,8 @@ export const rowName = ({ name }: Pick<Row, "name">) => name.replace(/^[\w+]+:\/
 const hasNoPolicy = ({ kind, protection }: Row) =>
   kind !== "disk" && !protection.keep && protection.to.length === 0;
 
-export const isUnprotected = (row: Row) => hasNoPolicy(row) && !row.excepted;
+export const isUnprotected = (row: Row) =>
+  row.protection.stopped || (hasNoPolicy(row) && !row.excepted);
 
 /** Why a VM with a schedule or a destination would be lost with its disks, if it would. */
 export function exposure(row: Row) {
@@ -45,7 +46,14 @@ export function domainRows(domains: Schemas["Domain"][]): Row[] {
         problem: null,
         bootTest: null,
         redundancy: null,
-        protection: { keep: null, to: [], testBoot: null, destKeep: null, away: [] },
+        protection: {
+          keep: null,
+          to: [],
+          testBoot: null,
+          destKeep: null,
+          away: [],
+          stopped: false,
+        },
       }),
     )
     .filter((row) => !rowName(row).startsWith("varve-verify-"));

@@ -2,7 +2,7 @@
 import { expect, test } from "vitest";
 import type { Schemas } from "../api/client";
 import { domainRows, type Row, withExceptions } from "./rows";
-import { verdicts } from "./verdict";
+import { trouble, verdicts } from "./verdict";
 
 const scratch = domainRows([{ name: "scratch" }]);
 const web = scratch.map(
@@ -34,4 +34,14 @@ test("a domain is no problem if the rule of its own libvirt leaves it out", () =
 
 test("a host is not declared well before its domains are known", () => {
   expect(verdicts(web, [], false)).toEqual([]);
+});
+
+test("a VM whose protection has not resumed since its restore is not protected", () => {
+  const stopped = web.map((row) => ({ ...row, protection: { ...row.protection, stopped: true } }));
+  const item = { ...problem("restore-incomplete", "destination", "vault"), affects: ["vm:web"] };
+  expect(verdicts(stopped, [item], true).map(({ text }) => text)).toEqual([
+    "1 problem: Restore incomplete",
+    "1 VM is not protected: web",
+  ]);
+  expect(stopped.map((row) => trouble(row, [item]))).toEqual(["Restore incomplete"]);
 });

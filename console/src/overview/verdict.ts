@@ -17,10 +17,12 @@ const severity = (item: Item) => Number(item.urgent) + Number(isLoss(item));
 /** Losses, then other problems, then advice. */
 export const worstFirst = (items: Item[]) => items.toSorted((a, b) => severity(b) - severity(a));
 
-const concerns = ({ subjectKind, subject, affects }: Item, row: Row) =>
-  subjectKind === "vm"
-    ? row.kind === "vm" && (subject === row.name || affects.includes(`vm:${row.name}`))
-    : row.disks.includes(subject);
+export function concerns(item: Item, row: Pick<Row, "kind" | "name" | "disks">): boolean {
+  const affected = row.kind === "vm" && item.affects.includes(`vm:${row.name}`);
+  if (item.code === "restore-incomplete") return affected;
+  if (item.subjectKind !== "vm") return row.disks.includes(item.subject);
+  return affected || (row.kind === "vm" && item.subject === row.name);
+}
 
 export const isLost = (row: Row, items: Item[]) =>
   items.some((item) => isLoss(item) && concerns(item, row));

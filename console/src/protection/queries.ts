@@ -30,10 +30,8 @@ export const vmStatusQuery = (vm: string) =>
       const row = rows.find(({ kind, name }) => kind === "vm" && name === vm);
       return {
         row,
-        attention: attention.filter(({ subjectKind, subject, affects }) =>
-          subjectKind === "vm"
-            ? subject === vm || affects.includes(`vm:${vm}`)
-            : row?.disks.includes(subject),
+        attention: attention.filter((item) =>
+          concerns(item, row ?? { kind: "vm", name: vm, disks: [] }),
         ),
       };
     },

@@ -153,5 +153,7 @@ public interface VmLink {
   /// A directory whose files a hypervisor lists as volumes, and offers to delete.
   ///
   /// @param removal the command that makes it forget the directory, and deletes no file
-  record StoragePool(String name, Path directory, String removal) {}
+  /// @param restored only a backup has named it, so it is no evidence that the directory is for
+  ///   images
+  record StoragePool(String name, Path directory, String removal, boolean restored) {}
 }

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.varve.api.ApiException;
+import io.varve.api.Observer;
 import io.varve.api.metrics.MetricsOperations;
 import io.varve.api.protection.ProtectVm;
 import io.varve.api.protection.ProtectionOperations;
@@ -87,7 +88,7 @@ final class RestoreDifferencesTest {
   private void assertStopped(String... vms) {
     assertThat(status().vms()).filteredOn(vm -> vm.protection().stopped()).extracting(OverviewRow::name).containsExactly(vms);
     assertThat(DriveBed.call(host, VmOperations.LIST, Map.of()).vms()).filteredOn(vm -> vm.protection().stopped()).extracting(Vm::name).containsExactly(vms);
-    assertThat(DriveBed.call(host, MetricsOperations.SHOW, Map.of()).families())
+    assertThat(DriveBed.call(host, MetricsOperations.READ, Map.of()))
         .filteredOn(each -> each.name().equals("varve_protection_lapsed"))
         .flatExtracting(each -> each.samples())
         .extracting(each -> each.labels().get("name"))
@@ -207,11 +208,12 @@ final class RestoreDifferencesTest {
     host.steps =
         (_, _) -> {
           host.steps = StepHook.NONE;
-          during.addAll(findings());
+          during.addAll(
+              host.call(ProtectionOperations.STATUS, new SystemRequest(), Observer.NONE).attention());
           throw new Killed();
         };
     assertThatThrownBy(() -> restore(all().takeOver(true))).isInstanceOfAny(Killed.class, ApiException.class);
-    assertThat(during).singleElement().matches(item -> !item.urgent());
+    assertThat(during).filteredOn(item -> item.code() == FindingCode.RESTORE_INCOMPLETE).singleElement().matches(item -> !item.urgent());
 
     follow(finding().fix());
 

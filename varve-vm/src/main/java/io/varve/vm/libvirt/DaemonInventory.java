@@ -46,7 +46,8 @@ record DaemonInventory(String uri, LibvirtConnection connection) {
                     new StoragePool(
                         name.domain(),
                         Path.of(path.getTextContent()),
-                        name.virsh("pool-destroy") + "; " + name.virsh("pool-undefine"))));
+                        name.virsh("pool-destroy") + "; " + name.virsh("pool-undefine"),
+ StoredPools.isRestored(pool))));
       }
     }
     return pools;

@@ -10,6 +10,7 @@ import io.varve.ffi.libvirt.LibvirtException;
 import io.varve.ffi.libvirt.LibvirtStoragePools;
 import io.varve.image.words.ShellWord;
 import java.io.IOException;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -18,6 +19,7 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
+import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 import org.w3c.dom.Document;
 import org.w3c.dom.Element;
@@ -191,6 +193,18 @@ record StoredPools(String uri, LibvirtConnection connection) {
             : start);
   }
 
+  /// True if a restore has defined this pool.
+  static boolean isRestored(Element pool) {
+    return Xml.child(pool, "uuid")
+        .map(Element::getTextContent)
+        .equals(Xml.child(pool, "name").map(name -> marker(name.getTextContent())));
+  }
+
+  /// A pool has no metadata, so its UUID is the marker.
+  private static String marker(String name) {
+    return UUID.nameUUIDFromBytes(("varve restore " + name).getBytes(StandardCharsets.UTF_8)).toString();
+  }
+
   /// Without permissions, libvirt leaves those of a directory alone, and creates one with its
   /// defaults.
   private static String definition(Pool pool) {
@@ -199,6 +213,7 @@ record StoredPools(String uri, LibvirtConnection connection) {
     document.appendChild(root);
     root.setAttribute("type", DIRECTORY);
     Xml.add(root, "name").setTextContent(pool.name);
+    Xml.add(root, "uuid").setTextContent(marker(pool.name));
     Xml.add(Xml.add(root, "target"), "path").setTextContent(pool.path);
     return Xml.text(root);
   }

@@ -7,6 +7,7 @@ import io.varve.engine.vm.Comparison;
 import io.varve.engine.vm.Comparison.Difference;
 import io.varve.engine.vm.VmLink;
 import io.varve.testkit.LibvirtDaemon;
+import io.varve.testkit.Tools;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.util.List;
@@ -30,6 +31,8 @@ class ExistingNetworkIT {
   @BeforeAll
   static void start() throws IOException {
     daemon = LibvirtDaemon.startAsRoot();
+    Files.createSymbolicLink(daemon.images().resolveSibling("bin/dnsmasq"), Tools.require("dnsmasq"));
+    Files.setPosixFilePermissions(daemon.images().getParent(), java.nio.file.attribute.PosixFilePermissions.fromString("rwxr-xr-x"));
   }
 
   @AfterAll

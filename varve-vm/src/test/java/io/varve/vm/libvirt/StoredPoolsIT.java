@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.tuple;
 
 import io.varve.engine.vm.Comparison.Difference;
+import io.varve.engine.vm.VmLink.StoragePool;
 import io.varve.engine.vm.VmLink.UsedPool;
 import io.varve.testkit.LibvirtDaemon;
 import io.varve.testkit.ToolRun;
@@ -89,6 +90,7 @@ class StoredPoolsIT {
     }
 
     assertThat(link.storagePoolsOf(daemon.uri() + "#web")).isEqualTo(used);
+    assertThat(link.storagePools(daemon.uri() + "#*")).extracting(StoragePool::name, StoragePool::restored).contains(tuple("files", true), tuple("unused", false));
     assertThat(path("volumes")).isDirectory();
     assertThat(Files.readAttributes(path("files"), "unix:mode,uid,gid")).isEqualTo(attributes);
   }

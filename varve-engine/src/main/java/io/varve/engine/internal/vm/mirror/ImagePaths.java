@@ -47,12 +47,18 @@ final class ImagePaths {
   private final List<DomainFile> defined;
   private final List<Path> storagePools = new ArrayList<>();
 
+  /// Those of them that the administrator has defined.
+  private final List<Path> trustedPools = new ArrayList<>();
+
   /// @param address of any VM of the hypervisor
   ImagePaths(Context context, String address) throws IOException {
     this.context = context;
     this.defined = VmConnector.definedFiles(address);
     for (StoragePool pool : VmConnector.storagePools(address)) {
       storagePools.add(real(pool.directory()));
+      if (!pool.restored()) {
+        trustedPools.add(storagePools.getLast());
+      }
     }
   }
 
@@ -94,7 +100,7 @@ final class ImagePaths {
     return !SYSTEM.matcher(file.toString()).matches()
         && (IMAGE_NAME.matcher(String.valueOf(file.getFileName())).matches()
             || file.startsWith(DEFAULT_POOL)
-            || storagePools.stream().anyMatch(pool -> pool.equals(file.getParent())));
+            || trustedPools.stream().anyMatch(pool -> pool.equals(file.getParent())));
   }
 
   /// The name of another domain that has this file as a disk; null if none has.
