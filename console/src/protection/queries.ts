@@ -2,6 +2,7 @@
 import { queryOptions, useQuery } from "@tanstack/react-query";
 import { api, result } from "../api/client";
 import { fetchOverview, poolsQuery } from "../api/queries";
+import { concerns } from "../overview/verdict";
 
 export const verificationsQuery = queryOptions({
   queryKey: ["verifications"],

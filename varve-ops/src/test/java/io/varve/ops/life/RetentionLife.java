@@ -8,6 +8,7 @@ import io.varve.api.copy.CopyOperations;
 import io.varve.api.protection.HostProtection;
 import io.varve.api.protection.ProtectionOperations;
 import io.varve.api.protection.ProtectionReport;
+import io.varve.api.recovery.AcceptRestore;
 import io.varve.api.recovery.RestoreHost;
 import io.varve.api.recovery.RestoreOperations;
 import io.varve.api.recovery.RestoreVm;
@@ -223,6 +224,7 @@ final class RetentionLife {
     }
     if (!site.known().containsAll(DESTINATIONS)) {
       editRule(Map.of("to", site.known(), "away", away()));
+      site.host.call(RestoreOperations.ACCEPT, new AcceptRestore(from, false));
     }
     upkeep();
     check();

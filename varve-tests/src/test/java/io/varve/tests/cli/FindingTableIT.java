@@ -68,6 +68,7 @@ class FindingTableIT {
             UpkeepRows.ALL,
             DestinationRows.ALL,
             HistoryRows.ALL,
+            RestoreRows.ALL,
             PruneRows.ALL)
         .flatMap(List::stream);
   }

@@ -429,6 +429,10 @@ class LostHostIT {
     for (String vm : VMS) {
       assertThat(policy(varve, vm).replace("rescue", "dir")).isEqualTo(POLICIES.get(vm));
     }
+    assertThat(varve.run("status").code()).as("parts of the network are withheld").isOne();
+    assertThat(ok(varve, "vm restore repo::rescue --all --accept"))
+        .contains("network lan", "tftp")
+        .doesNotContain("VM ");
     ok(varve, "status");
     assertThat(ok(varve, "disk list vault -H").lines()).hasSameSizeAs(VMS);
     assertThat(ToolRun.of(List.of("grep", "-rl", SECRET, remote + "/vault")).out()).isEmpty();

@@ -6,6 +6,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.varve.api.pool.Pool;
 import io.varve.api.pool.PoolList;
 import io.varve.api.protection.Status;
+import io.varve.api.system.AttentionItem;
+import io.varve.api.system.FindingCode;
+import io.varve.api.system.Fix;
 import io.varve.api.system.Redundancy;
 import io.varve.ops.json.ApiJson;
 import io.varve.testkit.LibvirtDaemon;
@@ -109,7 +112,16 @@ class SecondDriveIT {
         .results()
         .forEach(command -> ok(varve, command.group(1)));
     ok(varve, "upkeep");
+    Status status = ApiJson.read(varve.run("status", "--json").out(), Status.class);
+    assertThat(status.vms()).hasSize(2).allMatch(vm -> vm.protection().stopped());
+    AttentionItem finding = status.attention().getFirst();
+    assertThat(finding.code()).isEqualTo(FindingCode.RESTORE_INCOMPLETE);
+    for (Fix fix : List.of(finding.fix(), finding.alternatives().getFirst())) {
+      ok(varve, fix.command().substring("varve ".length()) + " --yes");
+    }
+    ok(varve, "upkeep");
     ok(varve, "status");
+    assertThat(redundancy(varve, "db").otherStorage()).isTrue();
     assertThat(ok(varve, "snapshot list second/db")).contains("auto-");
     libvirt.virsh("destroy", "shop").ok();
   }

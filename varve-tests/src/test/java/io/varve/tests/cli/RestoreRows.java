@@ -1,0 +1,24 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.tests.cli;
+
+import static io.varve.api.system.FindingCode.RESTORE_INCOMPLETE;
+import static io.varve.tests.cli.FindingRow.RUN;
+import static io.varve.tests.cli.FindingRow.row;
+
+import java.io.IOException;
+import java.util.List;
+
+/// The rows of [FindingTableIT] for what a restore has left different.
+final class RestoreRows {
+  static final List<FindingRow> ALL =
+      List.of(row(RESTORE_INCOMPLETE, "no take-over", RestoreRows::restore, RUN, RUN));
+
+  private RestoreRows() {}
+
+  private static void restore(FindingBed bed) throws IOException {
+    bed.protect("repo::store", "web");
+    bed.ok("vm protect web --off");
+    bed.ok("vm delete web --undefine --grace none --yes");
+    bed.ok("vm restore repo::store --all --pool p --before 0s --yes --libvirt " + bed.daemon.uri());
+  }
+}
