@@ -2,6 +2,7 @@
 package io.varve.ops.health;
 
 import io.varve.api.copy.CopyOperations;
+import io.varve.api.disk.DiskOperations;
 import io.varve.api.protection.ProtectionOperations;
 import io.varve.api.recovery.RestoreHost;
 import io.varve.api.recovery.RestoreOperations;
@@ -9,6 +10,7 @@ import io.varve.api.system.FindingCode;
 import io.varve.api.system.Fix;
 import io.varve.api.system.SubjectKind;
 import io.varve.api.vm.VmOperations;
+import io.varve.engine.DiskAddress;
 import io.varve.engine.model.ScheduleSubject;
 import io.varve.ops.OperationContext;
 import io.varve.ops.goal.Difference;
@@ -24,6 +26,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.stream.Collectors;
@@ -141,7 +144,8 @@ record RestoreChecks(OperationContext context, Inventory inventory, Findings fou
             fixes.add(protect(each).to("If it runs on no other host, resume its protection"));
           }
         }
-        case NEEDS_POLICY -> fixes.add(protect(each).to("Protect it"));
+        case NEEDS_POLICY ->
+            fixes.add(renameMirror(each).orElseGet(() -> protect(each).to("Protect it")));
         case WITHHELD ->
             fixes.add(
                 repeat(
@@ -164,6 +168,23 @@ record RestoreChecks(OperationContext context, Inventory inventory, Findings fou
             .word("--accept")
             .to("Accept these differences");
     return Stream.concat(fixes.stream().distinct().limit(SHOWN), Stream.of(accept)).toList();
+  }
+
+  /// A replica needs the name that the VM's old mirror still has in the source.
+  private Optional<Fix> renameMirror(Difference difference) {
+    return difference.to().stream()
+        .flatMap(pool ->
+            inventory.disksOf(Objects.requireNonNull(difference.vm())).stream()
+                .map(disk -> pool + disk.substring(disk.indexOf('/'))))
+        .filter(inventory.disks()::containsKey)
+        .findFirst()
+        .map(mirror ->
+            FixCommand.of(DiskOperations.RENAME, "disk rename")
+                .address(mirror)
+                .operand("name", DiskAddress.parse(mirror).disk() + "-mirror")
+                .to(
+                    "Give it any destination. To replicate it to that pool, first rename its old"
+                        + " mirror, and check the status again"));
   }
 
   /// @param withVms false to leave the disks and the power states of all VMs alone

@@ -124,7 +124,8 @@ final class Host implements AutoCloseable {
   private <Q extends Record> void apply(Operation<Q, ?> operation, Map<String, Object> arguments) {
     for (RecordComponent field : operation.requestType().getRecordComponents()) {
       if (field.getType() == List.class) {
-        arguments.computeIfPresent(field.getName(), (_, text) -> List.of(text.toString().split(",")));
+        arguments.computeIfPresent(
+            field.getName(), (_, text) -> List.of(text.toString().split(",")));
       }
     }
     call(operation, ApiJson.mapper().convertValue(arguments, operation.requestType()));

@@ -52,7 +52,9 @@ final class RestoreDifferencesTest {
     site = new Site(root, 1);
     host = site.kvm2;
     Guest.create(site.kvm1, "main", "web", "web", List.of("web"));
-    site.kvm1.call(ProtectionOperations.PROTECT, ProtectVm.of("web").keep("3d").to(List.of(Site.VAULT)).build());
+    site.kvm1.call(
+        ProtectionOperations.PROTECT,
+        ProtectVm.of("web").keep("3d").to(List.of(Site.VAULT)).build());
   }
 
   @AfterEach
@@ -73,7 +75,9 @@ final class RestoreDifferencesTest {
   }
 
   private List<AttentionItem> findings() {
-    return status().attention().stream().filter(item -> item.code() == FindingCode.RESTORE_INCOMPLETE).toList();
+    return status().attention().stream()
+        .filter(item -> item.code() == FindingCode.RESTORE_INCOMPLETE)
+        .toList();
   }
 
   private AttentionItem finding() {
@@ -86,8 +90,14 @@ final class RestoreDifferencesTest {
   }
 
   private void assertStopped(String... vms) {
-    assertThat(status().vms()).filteredOn(vm -> vm.protection().stopped()).extracting(OverviewRow::name).containsExactly(vms);
-    assertThat(DriveBed.call(host, VmOperations.LIST, Map.of()).vms()).filteredOn(vm -> vm.protection().stopped()).extracting(Vm::name).containsExactly(vms);
+    assertThat(status().vms())
+        .filteredOn(vm -> vm.protection().stopped())
+        .extracting(OverviewRow::name)
+        .containsExactly(vms);
+    assertThat(DriveBed.call(host, VmOperations.LIST, Map.of()).vms())
+        .filteredOn(vm -> vm.protection().stopped())
+        .extracting(Vm::name)
+        .containsExactly(vms);
     assertThat(DriveBed.call(host, MetricsOperations.READ, Map.of()))
         .filteredOn(each -> each.name().equals("varve_protection_lapsed"))
         .flatExtracting(each -> each.samples())
@@ -133,8 +143,12 @@ final class RestoreDifferencesTest {
   @Test
   void acceptingRestoresNothing() {
     restore(all());
-    assertThatThrownBy(() -> host.call(RestoreOperations.ACCEPT, new AcceptRestore("nas:other", false))).isInstanceOf(ApiException.class);
-    assertThat(host.call(RestoreOperations.ACCEPT, new AcceptRestore(Site.VAULT, true)).differences()).hasSize(1);
+    assertThatThrownBy(
+            () -> host.call(RestoreOperations.ACCEPT, new AcceptRestore("nas:other", false)))
+        .isInstanceOf(ApiException.class);
+    assertThat(
+            host.call(RestoreOperations.ACCEPT, new AcceptRestore(Site.VAULT, true)).differences())
+        .hasSize(1);
 
     follow(finding().alternatives().getLast());
 
@@ -145,7 +159,8 @@ final class RestoreDifferencesTest {
   @Test
   void aMissingDestinationRemainsAfterATakeOver() {
     site.kvm1.varve.pools().create(PoolSpec.virtual("usb", root.resolve("old")));
-    site.kvm1.call(ProtectionOperations.PROTECT, ProtectVm.of("web").to(List.of(Site.VAULT, "usb")).build());
+    site.kvm1.call(
+        ProtectionOperations.PROTECT, ProtectVm.of("web").to(List.of(Site.VAULT, "usb")).build());
     site.upkeep(site.kvm1);
     restore(all().takeOver(true));
     site.upkeep(host);
@@ -159,7 +174,18 @@ final class RestoreDifferencesTest {
 
   @Test
   void theRuleIsADifferenceToo() {
-    DriveBed.call(site.kvm1, ProtectionOperations.PROTECT_HOST, Map.of("libvirt", site.kvm1.libvirt.uri(), "pool", "main", "keep", "7d", "to", List.of(Site.VAULT)));
+    DriveBed.call(
+        site.kvm1,
+        ProtectionOperations.PROTECT_HOST,
+        Map.of(
+            "libvirt",
+            site.kvm1.libvirt.uri(),
+            "pool",
+            "main",
+            "keep",
+            "7d",
+            "to",
+            List.of(Site.VAULT)));
     site.upkeep(site.kvm1);
     restore(all());
     host.call(ProtectionOperations.PROTECT, ProtectVm.of("web").to(List.of(Site.VAULT)).build());
@@ -188,7 +214,9 @@ final class RestoreDifferencesTest {
   @Test
   void aVmThatIsLeftOutAfterItsFailureIsNoDifference() throws IOException {
     Guest.create(site.kvm1, "main", "db", "db", List.of("db"));
-    site.kvm1.call(ProtectionOperations.PROTECT, ProtectVm.of("db").keep("3d").to(List.of(Site.VAULT)).build());
+    site.kvm1.call(
+        ProtectionOperations.PROTECT,
+        ProtectVm.of("db").keep("3d").to(List.of(Site.VAULT)).build());
     Guest.create(host, "fast", "web", "web", List.of("namesake"));
     restore(all().takeOver(true));
     finding();
@@ -209,11 +237,16 @@ final class RestoreDifferencesTest {
         (_, _) -> {
           host.steps = StepHook.NONE;
           during.addAll(
-              host.call(ProtectionOperations.STATUS, new SystemRequest(), Observer.NONE).attention());
+              host.call(ProtectionOperations.STATUS, new SystemRequest(), Observer.NONE)
+                  .attention());
           throw new Killed();
         };
-    assertThatThrownBy(() -> restore(all().takeOver(true))).isInstanceOfAny(Killed.class, ApiException.class);
-    assertThat(during).filteredOn(item -> item.code() == FindingCode.RESTORE_INCOMPLETE).singleElement().matches(item -> !item.urgent());
+    assertThatThrownBy(() -> restore(all().takeOver(true)))
+        .isInstanceOfAny(Killed.class, ApiException.class);
+    assertThat(during)
+        .filteredOn(item -> item.code() == FindingCode.RESTORE_INCOMPLETE)
+        .singleElement()
+        .matches(item -> !item.urgent());
 
     follow(finding().fix());
 
@@ -243,7 +276,8 @@ final class RestoreDifferencesTest {
   @Test
   void aRestoreThatAnEarlierReleaseBeganCanBeRepeated() throws IOException {
     site.kvm1.varve.pools().create(PoolSpec.virtual("usb", root.resolve("old")));
-    site.kvm1.call(ProtectionOperations.PROTECT, ProtectVm.of("web").to(List.of(Site.VAULT, "usb")).build());
+    site.kvm1.call(
+        ProtectionOperations.PROTECT, ProtectVm.of("web").to(List.of(Site.VAULT, "usb")).build());
     site.upkeep(site.kvm1);
     restore(all().takeOver(true));
     try (Stream<Path> files = Files.list(records())) {

@@ -8,7 +8,6 @@ import io.varve.api.pool.PoolList;
 import io.varve.api.protection.Status;
 import io.varve.api.system.AttentionItem;
 import io.varve.api.system.FindingCode;
-import io.varve.api.system.Fix;
 import io.varve.api.system.Redundancy;
 import io.varve.ops.json.ApiJson;
 import io.varve.testkit.LibvirtDaemon;
@@ -112,17 +111,17 @@ class SecondDriveIT {
         .results()
         .forEach(command -> ok(varve, command.group(1)));
     ok(varve, "upkeep");
-    Status status = ApiJson.read(varve.run("status", "--json").out(), Status.class);
-    assertThat(status.vms()).hasSize(2).allMatch(vm -> vm.protection().stopped());
-    AttentionItem finding = status.attention().getFirst();
-    assertThat(finding.code()).isEqualTo(FindingCode.RESTORE_INCOMPLETE);
-    for (Fix fix : List.of(finding.fix(), finding.alternatives().getFirst())) {
-      ok(varve, fix.command().substring("varve ".length()) + " --yes");
+    assertThat(status(varve).vms()).hasSize(2).allMatch(vm -> vm.protection().stopped());
+    // For each VM, one fix renames its old mirror and one adds the destination.
+    for (int step = 0; step < 4; step++) {
+      AttentionItem finding = status(varve).attention().getFirst();
+      assertThat(finding.code()).isEqualTo(FindingCode.RESTORE_INCOMPLETE);
+      ok(varve, finding.fix().command().substring("varve ".length()));
     }
     ok(varve, "upkeep");
     ok(varve, "status");
     assertThat(redundancy(varve, "db").otherStorage()).isTrue();
-    assertThat(ok(varve, "snapshot list second/db")).contains("auto-");
+    assertThat(ok(varve, "snapshot list second/db-mirror")).contains("auto-");
     libvirt.virsh("destroy", "shop").ok();
   }
 
@@ -146,6 +145,10 @@ class SecondDriveIT {
     assertThat(redundancy(varve, "shop").otherStorage()).isTrue();
     assertThat(ok(varve, "vm protect shop --show -H")).contains("keep\t7d\trule");
     libvirt.virsh("destroy", "shop").ok();
+  }
+
+  private static Status status(Cli varve) {
+    return ApiJson.read(varve.run("status", "--json").out(), Status.class);
   }
 
   private static Redundancy redundancy(Cli varve, String vm) {

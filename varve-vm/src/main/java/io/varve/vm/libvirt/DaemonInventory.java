@@ -47,7 +47,7 @@ record DaemonInventory(String uri, LibvirtConnection connection) {
                         name.domain(),
                         Path.of(path.getTextContent()),
                         name.virsh("pool-destroy") + "; " + name.virsh("pool-undefine"),
- StoredPools.isRestored(pool))));
+                        StoredPools.isRestored(pool))));
       }
     }
     return pools;

@@ -202,7 +202,8 @@ record StoredPools(String uri, LibvirtConnection connection) {
 
   /// A pool has no metadata, so its UUID is the marker.
   private static String marker(String name) {
-    return UUID.nameUUIDFromBytes(("varve restore " + name).getBytes(StandardCharsets.UTF_8)).toString();
+    return UUID.nameUUIDFromBytes(("varve restore " + name).getBytes(StandardCharsets.UTF_8))
+        .toString();
   }
 
   /// Without permissions, libvirt leaves those of a directory alone, and creates one with its

@@ -10,6 +10,7 @@ import io.varve.testkit.LibvirtDaemon;
 import io.varve.testkit.Tools;
 import java.io.IOException;
 import java.nio.file.Files;
+import java.nio.file.attribute.PosixFilePermissions;
 import java.util.List;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
@@ -31,8 +32,11 @@ class ExistingNetworkIT {
   @BeforeAll
   static void start() throws IOException {
     daemon = LibvirtDaemon.startAsRoot();
-    Files.createSymbolicLink(daemon.images().resolveSibling("bin/dnsmasq"), Tools.require("dnsmasq"));
-    Files.setPosixFilePermissions(daemon.images().getParent(), java.nio.file.attribute.PosixFilePermissions.fromString("rwxr-xr-x"));
+    Files.createSymbolicLink(
+        daemon.images().resolveSibling("bin/dnsmasq"), Tools.require("dnsmasq"));
+    // libvirt runs it without capabilities.
+    Files.setPosixFilePermissions(
+        daemon.images().getParent(), PosixFilePermissions.fromString("rwxr-xr-x"));
   }
 
   @AfterAll
@@ -49,13 +53,14 @@ class ExistingNetworkIT {
 
   private static String network(String leases, String more) {
     return """
-        <network xmlns:d='http://libvirt.org/schemas/network/dnsmasq/1.0'>
-          <name>lan</name><forward mode='open'/>
-          <ip address='192.0.2.1' netmask='255.255.255.0'>
-            <dhcp><range start='192.0.2.2' end='192.0.2.254'/>%s</dhcp>
-          </ip>%s
-        </network>
-        """.formatted(leases, more);
+    <network xmlns:d='http://libvirt.org/schemas/network/dnsmasq/1.0'>
+      <name>lan</name><forward mode='open'/>
+      <ip address='192.0.2.1' netmask='255.255.255.0'>
+        <dhcp><range start='192.0.2.2' end='192.0.2.254'/>%s</dhcp>
+      </ip>%s
+    </network>
+    """
+        .formatted(leases, more);
   }
 
   private static String dns(String address, String name) {
@@ -63,7 +68,9 @@ class ExistingNetworkIT {
   }
 
   private static void define(String xml) throws IOException {
-    daemon.virsh("net-define", Files.writeString(daemon.images().resolve("lan.xml"), xml).toString()).ok();
+    daemon
+        .virsh("net-define", Files.writeString(daemon.images().resolve("lan.xml"), xml).toString())
+        .ok();
   }
 
   private static String stored() throws IOException {
@@ -71,7 +78,8 @@ class ExistingNetworkIT {
   }
 
   private Comparison restore(String xml, boolean trusted, boolean dryRun) throws IOException {
-    return link.restoreNetwork(daemon.uri() + "#*", new VmLink.Network("lan", xml, false, false), trusted, dryRun);
+    return link.restoreNetwork(
+        daemon.uri() + "#*", new VmLink.Network("lan", xml, false, false), trusted, dryRun);
   }
 
   private List<Difference> left(String xml) throws IOException {
@@ -80,8 +88,13 @@ class ExistingNetworkIT {
 
   @Test
   void leasesAndNamesReachTheRunningAndTheStoredNetwork() throws IOException {
-    String six = "<ip family='ipv6' address='2001:db8::1' prefix='64'><dhcp><range start='2001:db8::10' end='2001:db8::ff'/>%s</dhcp></ip>";
-    String wanted = network(WEB, dns("192.0.2.10", "shop.lan") + six.formatted("<host name='web' ip='2001:db8::5'/>"));
+    String six =
+        "<ip family='ipv6' address='2001:db8::1' prefix='64'><dhcp><range start='2001:db8::10'"
+            + " end='2001:db8::ff'/>%s</dhcp></ip>";
+    String wanted =
+        network(
+            WEB,
+            dns("192.0.2.10", "shop.lan") + six.formatted("<host name='web' ip='2001:db8::5'/>"));
     define(network(OWN, six.formatted("")));
     assertThat(left(wanted)).hasSize(3).allMatch(each -> each.step() != null);
     assertThat(stored()).doesNotContain("web", "shop.lan");
@@ -123,7 +136,9 @@ class ExistingNetworkIT {
     restore(wanted, true, false);
 
     assertThat(stored()).contains(OWN, WEB).doesNotContain("other", "192.0.2.20");
-    assertThat(left(wanted)).singleElement().matches(each -> each.step() == null && !each.withheld());
+    assertThat(left(wanted))
+        .singleElement()
+        .matches(each -> each.step() == null && !each.withheld());
   }
 
   @Test
@@ -141,8 +156,8 @@ class ExistingNetworkIT {
     String wanted =
         network(
             WEB,
-            "<route address='198.51.100.0' prefix='24' gateway='192.0.2.10'/><bridge name='lan0' zone='home'/>"
-                + "<d:options><d:option value='cache-size=7'/></d:options>"
+            "<route address='198.51.100.0' prefix='24' gateway='192.0.2.10'/><bridge name='lan0'"
+                + " zone='home'/><d:options><d:option value='cache-size=7'/></d:options>"
                 + (exists ? dns("203.0.113.9", "deb.example.org") : ""));
     if (exists) {
       define(network("", ""));

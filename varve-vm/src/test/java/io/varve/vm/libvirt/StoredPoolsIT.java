@@ -47,7 +47,8 @@ class StoredPoolsIT {
   }
 
   private List<Difference> restore(UsedPool pool, boolean dryRun) throws IOException {
-    return link.restoreStoragePool(daemon.uri() + "#*", pool, List.of(path("varve")), dryRun).differences();
+    return link.restoreStoragePool(daemon.uri() + "#*", pool, List.of(path("varve")), dryRun)
+        .differences();
   }
 
   private static List<String> pools(String which) throws IOException {
@@ -64,7 +65,11 @@ class StoredPoolsIT {
   @Test
   void thePoolsOfADomainComeBack() throws IOException {
     for (String name : List.of("volumes", "files", "unused")) {
-      daemon.virsh("pool-define-as %s dir --target %s; pool-start %1$s --build".formatted(name, path(name))).ok();
+      daemon
+          .virsh(
+              "pool-define-as %s dir --target %s; pool-start %1$s --build"
+                  .formatted(name, path(name)))
+          .ok();
     }
     daemon.virsh("pool-autostart volumes").ok();
     String domain =
@@ -73,12 +78,18 @@ class StoredPoolsIT {
           <disk type='volume'><source pool='volumes' volume='a.img'/><target dev='vda'/></disk>
           <disk type='file'><source file='%s/b.img'/><target dev='vdb'/></disk>
         </devices></domain>
-        """.formatted(path("files"));
+        """
+            .formatted(path("files"));
     daemon.virsh("define", Files.writeString(path("web.xml"), domain).toString()).ok();
     List<UsedPool> used = link.storagePoolsOf(daemon.uri() + "#web");
-    assertThat(used).extracting(UsedPool::name, UsedPool::autostart).containsExactly(tuple("files", false), tuple("volumes", true));
+    assertThat(used)
+        .extracting(UsedPool::name, UsedPool::autostart)
+        .containsExactly(tuple("files", false), tuple("volumes", true));
 
-    daemon.virsh("pool-destroy files; pool-undefine files; pool-destroy volumes; pool-undefine volumes").ok();
+    daemon
+        .virsh(
+            "pool-destroy files; pool-undefine files; pool-destroy volumes; pool-undefine volumes")
+        .ok();
     Files.delete(path("volumes"));
     Files.setPosixFilePermissions(path("files"), PosixFilePermissions.fromString("rwxrwx-w-"));
     Map<String, Object> attributes = Files.readAttributes(path("files"), "unix:mode,uid,gid");
@@ -90,7 +101,9 @@ class StoredPoolsIT {
     }
 
     assertThat(link.storagePoolsOf(daemon.uri() + "#web")).isEqualTo(used);
-    assertThat(link.storagePools(daemon.uri() + "#*")).extracting(StoragePool::name, StoragePool::restored).contains(tuple("files", true), tuple("unused", false));
+    assertThat(link.storagePools(daemon.uri() + "#*"))
+        .extracting(StoragePool::name, StoragePool::restored)
+        .contains(tuple("files", true), tuple("unused", false));
     assertThat(path("volumes")).isDirectory();
     assertThat(Files.readAttributes(path("files"), "unix:mode,uid,gid")).isEqualTo(attributes);
   }
@@ -98,7 +111,14 @@ class StoredPoolsIT {
   @Test
   void aMissingDriveGetsNoDirectoryUntilTheUserCreatesIt() throws IOException {
     Path directory = path("drive/vms");
-    UsedPool pool = new UsedPool("data", "dir", directory.toString(), Files.createDirectory(path("drive")).toString(), true, false);
+    UsedPool pool =
+        new UsedPool(
+            "data",
+            "dir",
+            directory.toString(),
+            Files.createDirectory(path("drive")).toString(),
+            true,
+            false);
     String cure = assertLeftOut(pool).cure();
     assertThat(directory).doesNotExist();
 
@@ -128,7 +148,9 @@ class StoredPoolsIT {
   @Test
   void aPoolOfThisHostStaysAsItIs() throws IOException {
     restore(pool("mine", path("mine")), false);
-    assertThat(restore(pool("mine", path("theirs")), false)).singleElement().matches(each -> each.step() == null);
+    assertThat(restore(pool("mine", path("theirs")), false))
+        .singleElement()
+        .matches(each -> each.step() == null);
     assertLeftOut(pool("theirs", path("mine")));
     assertThat(path("theirs")).doesNotExist();
   }
