@@ -119,7 +119,9 @@ class RestoreHostCheckIT {
             "would change loader");
     for (String arguments : List.of("trusted --trust-definition", "plain")) {
       assertThat(ok(restore("web --as " + arguments)).out()).contains("UEFI variables");
-      bed.start(arguments.split(" ", 2)[0]);
+      String name = arguments.split(" ", 2)[0];
+      assertThat(ok("vm define " + name + " --list").out()).contains("absent-qemu");
+      bed.start(name);
     }
   }
 
