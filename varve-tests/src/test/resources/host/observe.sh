@@ -24,11 +24,13 @@ digest() {
 fact() { sed "s/^ */$1\t$2\t/; /\t\$/d"; }
 
 # The names of the files in a pool of Varve change with each snapshot. libvirt's default path of
-# the UEFI variables is the same, whether the definition states it or not.
+# the UEFI variables is the same, whether the definition states it or not. The record of
+# withheld items has no effect on the VM.
 definition() {
   virsh dumpxml --inactive --security-info "$1" |
     sed -E '/^      <backingStore /,/^      <\/backingStore>/d; /<backingStore\/>/d
       \#<nvram>/var/lib/libvirt/qemu/nvram/'"$1"'_VARS.fd</nvram>#d
+      /<withheld:items/,/<\/withheld:items>/d
       s#/layers/[^ ]*\.qcow2#/layers/LAYER#'
 }
 
