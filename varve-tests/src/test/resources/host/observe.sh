@@ -60,7 +60,7 @@ observe() {
 # says VM: prints what the guest writes to its serial port.
 says() { timeout 100 grep -aom1 'I am [a-z0-9]*\s*$' "$(virsh ttyconsole "$1")"; }
 
-# backups: prints restic's list of the connected drive.
-backups() {
-  restic --no-cache --no-lock --repo /srv/backup/vms --password-file "$DRIVES/password" snapshots --json
+# restic_json COMMAND...: asks restic about the connected drive.
+restic_json() {
+  restic --no-cache --no-lock --repo /srv/backup/vms --password-file "$DRIVES/password" --json "$@"
 }

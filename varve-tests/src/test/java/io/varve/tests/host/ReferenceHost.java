@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.tests.host;
 
+import static java.util.stream.Collectors.toMap;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import io.varve.testkit.Await;
@@ -16,6 +17,9 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
+import java.util.stream.Stream;
+import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
 
 /// A host with a system daemon, Varve's hook and the packaged program. `host.sh` has its VMs.
@@ -94,17 +98,27 @@ final class ReferenceHost implements Closeable {
     return Observation.parse(sh("observe"));
   }
 
-  /// A backup as restic lists it. Its ID changes with the settings that it stores.
-  record Backup(String vm, String time) {}
+  /// A backup's ID and time in restic change with the settings that it stores.
+  ///
+  /// @param taken the time of its snapshot, which its files have
+  record Backup(String vm, String taken) {}
 
   /// The backups on the connected drive.
   List<Backup> backups() throws IOException {
-    return JsonMapper.shared()
-        .readTree(sh("backups"))
-        .valueStream()
+    Map<String, String> vms =
+        restic("snapshots")
+            .collect(
+                toMap(each -> each.get("id").asString(), each -> each.at("/paths/0").asString()));
+    return restic("find definition")
         .map(each ->
-            new Backup(each.at("/paths/0").asString().substring(1), each.get("time").asString()))
+            new Backup(
+                vms.get(each.get("snapshot").asString()).substring(1),
+                each.at("/matches/0/mtime").asString()))
         .toList();
+  }
+
+  private Stream<JsonNode> restic(String command) throws IOException {
+    return JsonMapper.shared().readTree(sh("restic_json " + command)).valueStream();
   }
 
   @Override
