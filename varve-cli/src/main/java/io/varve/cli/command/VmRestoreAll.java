@@ -92,12 +92,12 @@ final class VmRestoreAll {
       throws IOException {
     List<String> confirmed = new ArrayList<>(request.attach());
     for (HostRestoreVm vm : plan.vms()) {
-      if (!vm.unconfirmed().isEmpty()
-          && session.mayAsk()
-          && session.agrees(
-              "The source says that these files are the disks of VM %s. Its guest could read and write them:%n  %s"
-                  .formatted(vm.name(), String.join("\n  ", vm.unconfirmed())),
-              "Attach them as they are?")) {
+      if (vm.unconfirmed().isEmpty() || !session.mayAsk()) {
+        continue;
+      }
+      session.note("The source says that these files are the disks of VM %s:".formatted(vm.name()));
+      vm.unconfirmed().forEach(file -> session.note("  " + file));
+      if (session.agrees("Its guest could read and write them.", "Attach them as they are?")) {
         confirmed.addAll(vm.unconfirmed());
       }
     }
