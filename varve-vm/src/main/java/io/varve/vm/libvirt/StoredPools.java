@@ -202,7 +202,8 @@ record StoredPools(String uri, LibvirtConnection connection) {
 
   /// A pool has no metadata, so its UUID is the marker.
   private static String marker(String name) {
-    return UUID.nameUUIDFromBytes(("varve restore " + name).getBytes(StandardCharsets.UTF_8))
+    return UUID.nameUUIDFromBytes(
+            ("urn:varve:restored-pool:" + name).getBytes(StandardCharsets.UTF_8))
         .toString();
   }
 
