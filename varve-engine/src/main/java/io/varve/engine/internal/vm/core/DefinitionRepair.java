@@ -45,11 +45,16 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Instant;
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.Set;
+import java.util.UUID;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
@@ -373,7 +378,8 @@ record DefinitionRepair(
     return byDevice(state, own).size() == own.size();
   }
 
-  /// The intact states that have any of these disks, newest first.
+  /// The intact states that have any of these disks, newest first. Those that a revert has
+  /// discarded come last: their definition and firmware state belong to other data.
   private List<SavedVmState> intactStates(List<ResolvedDisk> own) throws IOException {
     List<Damage> damage = new ArrayList<>();
     for (PoolDirectory poolDir : own.stream().map(ResolvedDisk::poolDir).distinct().toList()) {
@@ -386,7 +392,30 @@ record DefinitionRepair(
             .filter(
                 state -> damage.stream().noneMatch(each -> each.file().startsWith(state.folder())))
             .toList();
-    return new VmStates(context).oldestFirst(intact).reversed();
+    Set<UUID> current = currentSnapshots(own);
+    return new VmStates(context)
+        .oldestFirst(intact).reversed().stream()
+            .sorted(
+                Comparator.comparing(state ->
+                    state.record().disks().stream()
+                        .noneMatch(member -> current.contains(member.snapshot()))))
+            .toList();
+  }
+
+  /// The ids of the snapshots that are in the active chains of these disks.
+  private Set<UUID> currentSnapshots(List<ResolvedDisk> own) {
+    Set<UUID> current = new HashSet<>();
+    for (ResolvedDisk disk : own) {
+      LayerRow active = Layers.active(context, disk.disk());
+      Set<UUID> chain =
+          context.read(tx -> Layers.chain(tx, active)).stream()
+              .map(LayerRow::id)
+              .collect(Collectors.toSet());
+      context.read(tx -> tx.snapshots(disk.disk().id())).stream()
+          .filter(row -> chain.contains(row.layer()))
+          .forEach(row -> current.add(row.id()));
+    }
+    return current;
   }
 
   private static Map<String, ResolvedDisk> byDevice(SavedVmState state, List<ResolvedDisk> own) {
