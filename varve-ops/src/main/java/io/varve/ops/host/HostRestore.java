@@ -112,6 +112,9 @@ public final class HostRestore {
             .toList();
     HostSurroundings around =
         new HostSurroundings(request, context, plan.source().name(), newestFirst);
+    if (!request.dryRun()) {
+      new RestoreProgress(context.home()).forgetLapsed(plan.entries());
+    }
     pending.begin(around, plan.entries(), settings);
     for (VmPlan entry : plan.entries()) {
       HostSettings old = entry.vm().settings();

@@ -164,12 +164,17 @@ final class PendingSettings {
     }
   }
 
+  /// True if a restore from the source was interrupted, or has left a difference.
+  boolean isIncomplete() throws IOException {
+    return goals.all().values().stream()
+        .anyMatch(goal -> goal.source().equals(source) && !goal.met());
+  }
+
   /// Ends the goals that are met, and warns of the others. Call it after [#running] has ended.
   void finish(OperationContext context) throws IOException {
     context.internals().renewHostView();
     GoalEnd.settle(context);
-    if (goals.all().values().stream()
-        .anyMatch(goal -> goal.source().equals(source) && !goal.met())) {
+    if (isIncomplete()) {
       context.warn(
           "this host still differs from the one in %s, so 'varve status' fails and shows how to fix that. To keep it as it is: varve vm restore %s --all --accept"
               .formatted(source, ShellWord.of(source)));

@@ -9,6 +9,7 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
+import java.util.List;
 import java.util.UUID;
 import java.util.function.UnaryOperator;
 import org.jspecify.annotations.Nullable;
@@ -49,6 +50,15 @@ final class RestoreProgress {
     } catch (JacksonException e) {
       throw new DamagedException(
           ProblemCode.CATALOG, file + " is damaged", "Delete it, and repeat the command.", e);
+    }
+  }
+
+  /// Keeps the repetition of this run from taking an earlier run's result for its own.
+  void forgetLapsed(List<VmPlan> plans) throws IOException {
+    for (VmPlan plan : plans) {
+      if (plan.data() == VmComparison.Data.DIFFERENT) {
+        update(plan.vm(), it -> new Note(it.autostart(), it.start(), null));
+      }
     }
   }
 

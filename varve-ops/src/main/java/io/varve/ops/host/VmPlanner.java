@@ -9,6 +9,7 @@ import io.varve.engine.recovery.LocalVms;
 import io.varve.engine.recovery.LocalVms.Observation;
 import io.varve.engine.recovery.Restores;
 import io.varve.engine.recovery.Restores.Target;
+import io.varve.image.words.ShellWord;
 import io.varve.ops.OperationContext;
 import io.varve.ops.Problems;
 import io.varve.ops.host.VmComparison.Data;
@@ -95,6 +96,8 @@ final class VmPlanner {
       refusal = Problems.of(unreadable);
     } else if (refusal == null && ambiguous && local == null) {
       refusal = ambiguous(vm, single);
+    } else if (refusal == null && data != Data.ANY && resumed != null && isPartial(resumed, vm)) {
+      refusal = partial(subject);
     }
     VmPlan plan =
         new VmPlan(
@@ -130,12 +133,20 @@ final class VmPlanner {
     if (reached != null
         && disks(vm).stream().anyMatch(disk -> disk.snapshot().equals(reached.snapshot()))
         && (reached.overwriting() || !VmComparison.mayOverwrite(request))
+        && mayBeRepetition(seen)
         && local.continues(subject, reached.layer())) {
       return Data.CONTINUED;
     }
     return VmComparison.unconfirmed(request, seen).isEmpty() && local.hasState(subject)
         ? Data.EQUAL
         : Data.DIFFERENT;
+  }
+
+  /// Once a restore is complete, the same command for a VM that is off is a new request: its guest
+  /// may have been damaged again.
+  private boolean mayBeRepetition(Observation seen) throws IOException {
+    return seen.domain() == LocalVms.Domain.RUNNING
+        || new PendingSettings(context.home(), source.name()).isIncomplete();
   }
 
   /// Only the home that has begun a restore records its request.
@@ -223,6 +234,24 @@ final class VmPlanner {
         && HostRestorePlan.isOfThisHost(vm, context)
         && context.internals().vmDirectory().destinations(subject.name()).contains(source.name())
         && new PendingSettings(context.home(), source.name()).read(vm).isEmpty();
+  }
+
+  /// True if a restore leaves out a disk that the source has.
+  private static boolean isPartial(Restores.Spec spec, HostSource.Vm vm) {
+    return !spec.keep().isEmpty()
+        || disks(vm).stream()
+            .anyMatch(disk ->
+                spec.exclude().contains(disk.device()) || spec.exclude().contains(disk.name()));
+  }
+
+  private static Problem partial(LocalVms.Subject vm) {
+    return Problem.of(
+        409,
+        "conflict",
+        "its unfinished restore leaves out some disks, which would not return to the selected"
+            + " state",
+        "Finish that restore, and repeat this command: varve vm restore --resume "
+            + ShellWord.of(vm.name()));
   }
 
   private static Problem ambiguous(HostSource.Vm vm, RestoreVm single) {

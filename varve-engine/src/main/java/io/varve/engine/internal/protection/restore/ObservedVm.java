@@ -19,6 +19,7 @@ import io.varve.engine.internal.store.lifecycle.StoredValues;
 import io.varve.engine.internal.store.metadata.ClusterRow;
 import io.varve.engine.internal.store.pool.Context;
 import io.varve.engine.internal.store.pool.PoolDirectory;
+import io.varve.engine.internal.store.pool.PoolFile;
 import io.varve.engine.internal.store.state.SavedVmState;
 import io.varve.engine.internal.store.state.VmStates;
 import io.varve.engine.internal.store.tree.DiskChanges;
@@ -39,6 +40,7 @@ import io.varve.engine.vm.VmIdentity;
 import io.varve.engine.vm.VmImages;
 import io.varve.engine.vm.VmState;
 import io.varve.image.storage.ImageUse;
+import io.varve.image.words.ShellWord;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
@@ -47,6 +49,8 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.Set;
+import java.util.TreeSet;
 import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 
@@ -241,6 +245,7 @@ final class ObservedVm {
   private List<LocalVms.Disk> poolDisks() throws IOException {
     List<LocalVms.Disk> disks = new ArrayList<>();
     if (!subject.listed() && state == null) {
+      warnOfUnknownPools();
       return disks;
     }
     boolean relocated = !subject.listed() || !lostPools.isEmpty();
@@ -263,6 +268,29 @@ final class ObservedVm {
               List.of()));
     }
     return disks;
+  }
+
+  /// Only the source names these directories, so they are no reason to refuse.
+  private void warnOfUnknownPools() throws IOException {
+    Set<Path> roots = new TreeSet<>();
+    for (VmImages.Image image : isDomain() ? drives() : List.<VmImages.Image>of()) {
+      Path file = image.file();
+      if (image.writable() && file != null && file.isAbsolute() && file.getNameCount() > 2) {
+        roots.add(file.resolveSibling("").resolveSibling(""));
+      }
+    }
+    context.read(tx -> tx.pools()).forEach(pool -> roots.remove(new PoolDirectory(pool).root()));
+    for (Path root : roots) {
+      if (Files.isRegularFile(root.resolve(PoolFile.FILE_NAME))) {
+        String path = ShellWord.of(StoredValues.printable(root.toString()));
+        context
+            .config()
+            .progress()
+            .warning(
+                "VM '%s' had its disks in the pool at %s, which this host has not added. They may be newer than the source. To use them, first run: varve pool rescan %s"
+                    .formatted(subject.name(), path, path));
+      }
+    }
   }
 
   /// A pool that this home does not know may well be intact.
