@@ -55,6 +55,7 @@ class QuorumTest {
           "previewApply",
           "previewRevert",
           // They change only this home.
+          "acceptRestore",
           "detachWord",
           "forgetPool",
           "removeHook",
