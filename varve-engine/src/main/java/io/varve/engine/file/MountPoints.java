@@ -110,6 +110,18 @@ public final class MountPoints {
     }
   }
 
+  /// Refuses to replace a missing directory whose nearest existing ancestor is empty. That may be
+  /// the mount point of a drive that `/etc/fstab` does not list.
+  public static void requireNoEmptyAncestor(Path folder) throws IOException {
+    Path ancestor = folder;
+    while (!Files.exists(ancestor) && ancestor.getParent() != null) {
+      ancestor = ancestor.getParent();
+    }
+    if (!ancestor.equals(folder) && isEmpty(ancestor)) {
+      requireMountedAsBefore(resolved(folder), ancestor);
+    }
+  }
+
   /// libvirt may have created the directories of its storage pools under an empty mount point.
   private static boolean hasNoFiles(Path folder) throws IOException {
     try (Stream<Path> files = Files.find(folder, MAX_DEPTH, (_, it) -> !it.isDirectory())) {

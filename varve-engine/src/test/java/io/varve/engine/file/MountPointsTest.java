@@ -45,4 +45,13 @@ class MountPointsTest {
     }
     assertThat(Presence.vacant(vms).state()).isEqualTo(Presence.State.ABSENT);
   }
+
+  @Test
+  void aLostDirectoryIsNotCreatedUnderWhatMayBeAMountPoint(@TempDir Path point) throws IOException {
+    Path pool = point.resolve("vms/pool");
+    assertThatThrownBy(() -> MountPoints.requireNoEmptyAncestor(pool))
+        .isInstanceOf(RefusedException.class);
+    Files.createFile(point.resolve(".keep"));
+    MountPoints.requireNoEmptyAncestor(pool);
+  }
 }

@@ -104,6 +104,7 @@ final class LocalVmsImpl implements LocalVms {
         return false;
       }
       MountPoints.requireMounted(poolDir.root());
+      MountPoints.requireNoEmptyAncestor(poolDir.root());
       return true;
     });
   }
