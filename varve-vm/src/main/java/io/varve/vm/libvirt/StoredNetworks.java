@@ -12,9 +12,7 @@ import io.varve.ffi.libvirt.LibvirtException;
 import io.varve.ffi.libvirt.LibvirtNetworks;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Map;
 import java.util.Optional;
-import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
@@ -149,40 +147,39 @@ record StoredNetworks(String uri, LibvirtConnection connection) {
       boolean trusted,
       boolean dryRun)
       throws LibvirtException {
-    Map<Boolean, Element> byLiveness = new TreeMap<>();
+    record Copy(Element network, boolean live) {}
+    List<Copy> copies = new ArrayList<>();
     if (present.persistent()) {
-      byLiveness.put(false, own);
+      copies.add(new Copy(own, false));
     }
     LibvirtNetworks.Network running =
         present.active() ? connection.networks().find(name).orElse(null) : null;
     if (running != null) {
-      byLiveness.put(true, Xml.parse(running.xml()).getDocumentElement());
+      copies.add(new Copy(Xml.parse(running.xml()).getDocumentElement(), true));
     }
     String cure = "Correct the network, and repeat the restore: " + edit(name);
     List<Difference> differences = new ArrayList<>();
     for (FixedHost host : FixedHost.in(former)) {
-      List<Boolean> lacking =
-          byLiveness.keySet().stream().filter(live -> !host.isIn(byLiveness.get(live))).toList();
+      List<Copy> lacking = copies.stream().filter(copy -> !host.isIn(copy.network)).toList();
       String problem = "it lacks the " + host;
       Optional<String> conflict =
           lacking.stream()
-              .flatMap(live -> host.conflict(byLiveness.get(live), former).stream())
+              .flatMap(copy -> host.conflict(copy.network, former).stream())
               .findFirst();
       if (conflict.isPresent()) {
         differences.add(Difference.left(problem + ", " + conflict.get(), cure));
-      } else if (!trusted
-          && lacking.stream().anyMatch(live -> host.subnet(byLiveness.get(live)) < 0)) {
+      } else if (!trusted && lacking.stream().anyMatch(copy -> host.subnet(copy.network) < 0)) {
         // It could redirect a public name for this host's other guests.
         differences.add(Difference.untrusted(problem + ", which is outside its subnet"));
       } else if (!lacking.isEmpty()) {
         try {
-          for (boolean live : lacking) {
-            Element network = byLiveness.get(live);
+          for (Copy copy : lacking) {
+            Element network = copy.network;
             int parent =
                 host.section() == LibvirtNetworks.Section.DHCP_HOST ? host.subnet(network) : -1;
             String xml = Xml.text(host.addTo(network));
             if (!dryRun) {
-              connection.networks().add(name, host.section(), parent, xml, live);
+              connection.networks().add(name, host.section(), parent, xml, copy.live);
             }
           }
           differences.add(Difference.closedBy("add the " + host, problem));
