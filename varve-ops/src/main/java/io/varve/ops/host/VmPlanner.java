@@ -67,7 +67,8 @@ final class VmPlanner {
     Data data = VmComparison.wantsEarlierState(request) ? Data.DIFFERENT : Data.ANY;
     Problem refusal = null;
     try {
-      if (observes) {
+      // An unfinished restore may have defined the domain on disks that it has not registered yet.
+      if (observes && (begun == null || subject.listed())) {
         seen = context.internals().localVms().observe(subject);
       }
       if (data != Data.ANY && local != null && begun == null) {

@@ -87,6 +87,18 @@ final class InterruptedHostRestoreTest {
   }
 
   @Test
+  void onANewHost() throws IOException {
+    Map<String, GuestState> expected = bed.states();
+    LossBed.delete(bed.pool);
+    LossBed.delete(bed.images);
+    bed.reinstall();
+
+    restoreDespiteKills(bed.request(REPLICAS).takeOver(true), "register");
+
+    assertThat(bed.states()).isEqualTo(expected);
+  }
+
+  @Test
   void afterALostSystemDrive() throws IOException {
     bed.write(2);
     Map<String, GuestState> newest = bed.states();
