@@ -28,7 +28,7 @@ import tools.jackson.databind.node.ObjectNode;
 /// The home's [Goal]s, one in each file. That of a VM also has the old host's settings, which the
 /// VM's first transfer from this host replaces in the source. 0.3.0 stored only those.
 ///
-/// Restores write under a shared lock. Whoever ends goals takes it exclusively, and briefly.
+/// Restores write under a shared lock. Deleting goals takes it exclusively, and briefly.
 public final class Goals {
   private static final String GOAL = "goal";
   private static final Duration PATIENCE = Duration.ofSeconds(30);

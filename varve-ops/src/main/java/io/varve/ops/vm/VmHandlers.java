@@ -68,7 +68,7 @@ public final class VmHandlers {
 
   private VmHandlers() {}
 
-  /// Is told of each libvirt VM whose own disks were deleted.
+  /// Called for each libvirt VM whose own disks were deleted.
   public interface DeleteListener {
     /// @param domain its UUID
     void deleted(OperationContext context, String domain) throws IOException;
