@@ -28,6 +28,9 @@ public final class MountPoints {
   private static final Pattern ESCAPE = Pattern.compile("\\\\([0-7]{3})");
   private static final int MAX_DEPTH = 8;
 
+  /// A file by which the user shows that a directory is no mount point.
+  public static final String KEEP = ".keep";
+
   private MountPoints() {}
 
   /// True if a file does not exist, or its automount has no device. Any other error is a failure of
@@ -106,19 +109,25 @@ public final class MountPoints {
           configured
               ? "Connect the drive, and run: mount " + ShellWord.of(former)
               : "Mount a drive there. To use the file system that has that directory instead: mkdir -p %s && touch %s"
-                  .formatted(ShellWord.of(former), ShellWord.of(former.resolve(".keep"))));
+                  .formatted(ShellWord.of(former), ShellWord.of(former.resolve(KEEP))));
     }
   }
 
-  /// Refuses to replace a missing directory whose nearest existing ancestor is empty. That may be
-  /// the mount point of a drive that `/etc/fstab` does not list.
-  public static void requireNoEmptyAncestor(Path folder) throws IOException {
-    Path ancestor = folder;
-    while (!Files.exists(ancestor) && ancestor.getParent() != null) {
-      ancestor = ancestor.getParent();
+  /// Refuses to replace a directory if it, or else its nearest existing ancestor, is empty and has
+  /// nothing mounted on it. That may be the mount point of a drive that `/etc/fstab` does not list.
+  public static void requireNoEmptyMountPoint(Path folder) throws IOException {
+    Path existing = folder;
+    while (!Files.exists(existing) && existing.getParent() != null) {
+      existing = existing.getParent();
     }
-    if (!ancestor.equals(folder) && isEmpty(ancestor)) {
-      requireMountedAsBefore(resolved(folder), ancestor);
+    if (isEmpty(existing) && !read(MOUNTED).contains(resolved(existing))) {
+      throw new RefusedException(
+          ProblemCode.NOT_ALLOWED_HERE,
+          "%s is empty, and may be the mount point of a drive that is not mounted"
+              .formatted(existing),
+          "Mount the drive there. If the data is lost, and that directory is to be used as it is:"
+              + " touch "
+              + ShellWord.of(existing.resolve(KEEP)));
     }
   }
 

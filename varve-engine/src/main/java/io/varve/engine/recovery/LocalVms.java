@@ -53,6 +53,8 @@ public interface LocalVms {
 
   /// @param inPlace its disks are images outside the pools
   /// @param lostPools the names of its pools that are unknown, or whose directory is gone or empty
+  /// @param unknownPools the pools that had its disks and are on this host, but were not added.
+  ///   Only the source may name them
   /// @param lacksMirrors it is in place, and one of its mirrors does not exist
   record Observation(
       Registration registration,
@@ -60,11 +62,12 @@ public interface LocalVms {
       boolean inPlace,
       List<Disk> disks,
       List<String> lostPools,
+      List<Path> unknownPools,
       boolean lacksMirrors) {
     /// A host that has nothing of the VM.
     public static Observation nothing(boolean inPlace) {
       return new Observation(
-          Registration.NONE, Domain.MISSING, inPlace, List.of(), List.of(), false);
+          Registration.NONE, Domain.MISSING, inPlace, List.of(), List.of(), List.of(), false);
     }
   }
 
@@ -92,6 +95,10 @@ public interface LocalVms {
   /// True if the VM is off, and its disks and firmware state equal a local copy of the selected
   /// state. It reads images that are left in place completely.
   boolean hasState(Subject vm);
+
+  /// True if another copy of the VM has written the selected state, later than the one that this
+  /// copy started from.
+  boolean isBehind(Subject vm);
 
   /// The active layer of the VM's first disk or mirror; empty if it has none.
   Optional<UUID> activeLayer(Subject vm);
@@ -128,6 +135,9 @@ public interface LocalVms {
 
   /// True if the directory of a pool is gone or empty, so that a new pool can take its place.
   ///
-  /// @throws io.varve.engine.RefusedException if its drive is known not to be mounted
+  /// @throws io.varve.engine.RefusedException if its drive may only be unmounted
   boolean isLost(String pool);
+
+  /// Makes the check of [#isLost] for each of these pools that this host knows.
+  void requireMounted(List<String> pools);
 }

@@ -349,6 +349,7 @@ public interface Restores {
   /// The snapshot that a restore would select.
   ///
   /// @param origins the [io.varve.engine.replica.ReplicaSnapshot#origin] of each disk's snapshot
+  /// @param writer the [io.varve.engine.replica.ReplicaDisk#source] of the first disk
   /// @param definition untrusted; null unless it is that of a libvirt domain
   /// @param missingDisks the devices of that domain's other writable disks
   record Point(
@@ -356,6 +357,7 @@ public interface Restores {
       Instant taken,
       List<Disk> disks,
       List<UUID> origins,
+      @Nullable UUID writer,
       @Nullable String definition,
       List<String> missingDisks) {
     public boolean domain() {

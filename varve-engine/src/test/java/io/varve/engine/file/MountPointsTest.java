@@ -47,11 +47,18 @@ class MountPointsTest {
   }
 
   @Test
-  void aLostDirectoryIsNotCreatedUnderWhatMayBeAMountPoint(@TempDir Path point) throws IOException {
-    Path pool = point.resolve("vms/pool");
-    assertThatThrownBy(() -> MountPoints.requireNoEmptyAncestor(pool))
-        .isInstanceOf(RefusedException.class);
+  void aLostDirectoryIsNotCreatedAtWhatMayBeAMountPoint(@TempDir Path point) throws IOException {
+    List<Path> pools = List.of(point, point.resolve("vms/pool"));
+    for (Path pool : pools) {
+      assertThatThrownBy(() -> MountPoints.requireNoEmptyMountPoint(pool))
+          .isInstanceOf(RefusedException.class);
+    }
     Files.createFile(point.resolve(".keep"));
-    MountPoints.requireNoEmptyAncestor(pool);
+    for (Path pool : pools) {
+      MountPoints.requireNoEmptyMountPoint(pool);
+    }
+    try (ScratchFileSystem drive = ScratchFileSystem.tmpfs(folder, 1 << 20)) {
+      MountPoints.requireNoEmptyMountPoint(drive.root());
+    }
   }
 }

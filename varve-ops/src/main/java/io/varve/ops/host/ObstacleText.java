@@ -38,6 +38,13 @@ final class ObstacleText {
               "these of its pools are not available: " + String.join(", ", seen.lostPools()),
               "Mount the drive, and if the pool is unknown, run: varve pool rescan DIR. If it is lost, repeat the command with --replace, which restores its disks into pool %s."
                   .formatted(request.pool()));
+      case POOL_UNKNOWN -> unknownPools(plan);
+      case BEHIND ->
+          refusal(
+              ProblemCode.VM_EXISTS,
+              "it exists here, but another host has continued it up to " + state(plan),
+              "%s. To give it that state, shut it down, run this, and repeat the command: %s"
+                  .formatted(except, plan.overwriteCommand()));
       case RUNNING ->
           lost.isEmpty()
               ? refusal(
@@ -83,6 +90,21 @@ final class ObstacleText {
     };
   }
 
+  private static Problem unknownPools(VmPlan plan) {
+    List<String> pools =
+        plan.seen().unknownPools().stream().map(root -> printable(root.toString())).toList();
+    return refusal(
+        ProblemCode.FILE_EXISTS,
+        "it had disks in a pool that this host has not added, and they may be newer than the"
+            + " source: "
+            + String.join(", ", pools),
+        "To restore it from the source instead, rename that directory. To use those disks, run this"
+            + " and repeat the command: "
+            + pools.stream()
+                .map(root -> "varve pool rescan " + ShellWord.of(root))
+                .collect(Collectors.joining(" && ")));
+  }
+
   private static String withReplace(RestoreHost request) {
     return VmComparison.mayOverwrite(request) ? "" : " with --replace";
   }
@@ -117,8 +139,12 @@ final class ObstacleText {
     return plan.comparison().obstacle() != VmComparison.Obstacle.UNCONFIRMED
         ? List.of()
         : VmComparison.unconfirmed(request, plan.seen()).stream()
-            .map(file -> file.replaceAll("[\\p{Cc}\\p{Cf}]", "?"))
+            .map(ObstacleText::printable)
             .toList();
+  }
+
+  private static String printable(String path) {
+    return path.replaceAll("[\\p{Cc}\\p{Cf}]", "?");
   }
 
   /// Names the selected state.

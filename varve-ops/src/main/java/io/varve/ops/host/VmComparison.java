@@ -25,6 +25,8 @@ record VmComparison(List<Step> steps, @Nullable Obstacle obstacle) {
   enum Data {
     /// No earlier state was asked for, so any intact data is right.
     ANY,
+    /// No earlier state was asked for, but see [LocalVms#isBehind].
+    BEHIND,
     EQUAL,
     /// An earlier run of the request has produced that state, and the VM has been used since.
     CONTINUED,
@@ -62,6 +64,10 @@ record VmComparison(List<Step> steps, @Nullable Obstacle obstacle) {
     SHARED_POOL,
     /// One of its pools may only be unmounted, or not rescanned yet.
     POOL_UNAVAILABLE,
+    /// A pool that was not rescanned may have newer data of it.
+    POOL_UNKNOWN,
+    /// Another host has continued it.
+    BEHIND,
     /// Its disks would have to be written.
     RUNNING,
     /// It has other data, and the request does not allow overwriting that.
@@ -94,6 +100,12 @@ record VmComparison(List<Step> steps, @Nullable Obstacle obstacle) {
     }
     if (wanted.existingDisks) {
       return wanted.data == Data.DIFFERENT ? refuse(Obstacle.DIFFERENT) : run();
+    }
+    if (wanted.data == Data.BEHIND) {
+      return refuse(Obstacle.BEHIND);
+    }
+    if (wanted.data == Data.ANY && !seen.unknownPools().isEmpty()) {
+      return refuse(Obstacle.POOL_UNKNOWN);
     }
     RestoreHost request = wanted.request;
     if (isNew(seen) && (wanted.data != Data.ANY || disks(seen, Condition.INTACT).isEmpty())) {

@@ -71,8 +71,11 @@ final class VmPlanner {
       if (observes && (begun == null || subject.listed())) {
         seen = context.internals().localVms().observe(subject);
       }
-      if (data != Data.ANY && local != null && begun == null) {
-        data = compareData(vm, subject, seen);
+      if (request.replace()) {
+        context.internals().localVms().requireMounted(seen.lostPools());
+      }
+      if (local != null && begun == null) {
+        data = data == Data.ANY ? compareAge(subject, seen) : compareData(vm, subject, seen);
       }
     } catch (IOException | RuntimeException e) {
       refusal = Attempts.problemOf(e);
@@ -123,6 +126,14 @@ final class VmPlanner {
     return point == null ? List.of() : point.disks();
   }
 
+  private Data compareAge(LocalVms.Subject subject, Observation seen) {
+    return subject.listed()
+            && VmComparison.lost(seen).isEmpty()
+            && context.internals().localVms().isBehind(subject)
+        ? Data.BEHIND
+        : Data.ANY;
+  }
+
   private Data compareData(HostSource.Vm vm, LocalVms.Subject subject, Observation seen)
       throws IOException {
     if (subject.point() == null || !VmComparison.lost(seen).isEmpty()) {
@@ -130,24 +141,18 @@ final class VmPlanner {
     }
     LocalVms local = context.internals().localVms();
     RestoreProgress.Reached reached = new RestoreProgress(context.home()).read(vm).reached();
-    // A request that may overwrite disks is no repetition of one that could not.
+    // A request that may overwrite disks is no repetition of one that could not. After a complete
+    // restore, the same command is a new request: the guest may have been damaged again.
     if (reached != null
         && disks(vm).stream().anyMatch(disk -> disk.snapshot().equals(reached.snapshot()))
         && (reached.overwriting() || !VmComparison.mayOverwrite(request))
-        && mayBeRepetition(seen)
+        && new PendingSettings(context.home(), source.name()).isIncomplete()
         && local.continues(subject, reached.layer())) {
       return Data.CONTINUED;
     }
     return VmComparison.unconfirmed(request, seen).isEmpty() && local.hasState(subject)
         ? Data.EQUAL
         : Data.DIFFERENT;
-  }
-
-  /// Once a restore is complete, the same command for a VM that is off is a new request: its guest
-  /// may have been damaged again.
-  private boolean mayBeRepetition(Observation seen) throws IOException {
-    return seen.domain() == LocalVms.Domain.RUNNING
-        || new PendingSettings(context.home(), source.name()).isIncomplete();
   }
 
   /// Only the home that has begun a restore records its request.

@@ -37,6 +37,8 @@ final class VmComparisonTest {
           NONE            | NONE             |     | ANY       | existing              |
           NONE            | NONE             |     | DIFFERENT | existing replace      | DIFFERENT
           # A lost system drive
+          NONE            | MISSING          |     | ANY       | unknown replace       | POOL_UNKNOWN
+          NONE            | MISSING          |     | DIFFERENT | unknown               | NEW_DISKS
           IN_POOLS        | MISSING          | ii  | ANY       |                       | Connect Define
           IN_POOLS        | MISSING          | ii  | ANY       | in-place to-original  | Connect Define
           IN_POOLS        | OFF              | ii  | ANY       |                       | Connect
@@ -77,6 +79,7 @@ final class VmComparisonTest {
           CONNECTED       | OFF              | ii  | EQUAL     | replace               |
           CONNECTED       | RUNNING          | ii  | CONTINUED | replace               |
           # A host that has most of it
+          CONNECTED       | OFF              | ii  | BEHIND    | replace               | BEHIND
           CONNECTED       | OFF              | ii  | ANY       | replace to-original   |
           CONNECTED       | MISSING          | ii  | ANY       |                       | Define
           CONNECTED       | MISSING          | mm  | ANY       |                       | EXISTING_DISKS
@@ -117,6 +120,7 @@ final class VmComparisonTest {
                 inPlace,
                 disks(disks == null ? "" : disks),
                 lostPools,
+                given.contains("unknown") ? List.of(Path.of("/pool")) : List.of(),
                 inPlace && (registration == Registration.NONE || !lostPools.isEmpty())));
 
     assertThat(describe(result)).isEqualTo(expected == null ? "" : expected);

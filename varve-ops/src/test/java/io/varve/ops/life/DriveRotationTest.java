@@ -229,18 +229,19 @@ class DriveRotationTest {
           AddRepository.of(name, location.toString()).password(Restic.PASSWORD).build());
     }
     RestoredHost host =
-        DriveBed.call(
-            spare,
-            RestoreOperations.RESTORE_HOST,
-            Map.of(
-                "source",
-                kind + name,
-                "pool",
-                "main",
-                "libvirt",
-                spare.libvirt.uri(),
-                "takeOver",
-                true));
+        bed.host.withHiddenPool(() ->
+            DriveBed.call(
+                spare,
+                RestoreOperations.RESTORE_HOST,
+                Map.of(
+                    "source",
+                    kind + name,
+                    "pool",
+                    "main",
+                    "libvirt",
+                    spare.libvirt.uri(),
+                    "takeOver",
+                    true)));
     RestoredVm vm = host.vms().getFirst().restored();
     assertThat(vm).as("%s", host).isNotNull();
     assertThat(spare.call(ProtectionOperations.SHOW_POLICY, new ShowPolicy("shop")).settings())

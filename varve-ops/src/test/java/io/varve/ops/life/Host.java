@@ -19,6 +19,7 @@ import io.varve.ops.cluster.Membership;
 import io.varve.ops.dispatch.Dispatcher;
 import io.varve.ops.json.ApiJson;
 import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.lang.reflect.RecordComponent;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -129,6 +130,26 @@ final class Host implements AutoCloseable {
       }
     }
     call(operation, ApiJson.mapper().convertValue(arguments, operation.requestType()));
+  }
+
+  /// Runs an action of another host, which would otherwise find this one's pool `main`.
+  <T> T withHiddenPool(Supplier<T> action) {
+    Path root = varve.pools().show("main").path();
+    Path hidden = root.resolveSibling("hidden");
+    rename(root, hidden);
+    try {
+      return action.get();
+    } finally {
+      rename(hidden, root);
+    }
+  }
+
+  private static void rename(Path from, Path to) {
+    try {
+      Files.move(from, to);
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
+    }
   }
 
   @Override

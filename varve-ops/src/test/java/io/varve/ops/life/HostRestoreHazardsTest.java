@@ -7,9 +7,12 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.varve.api.ApiException;
+import io.varve.api.recovery.HostRestoreStep;
 import io.varve.api.recovery.RestoreHost;
 import io.varve.api.recovery.RestoreOperations;
 import io.varve.api.recovery.RestoreRequest;
+import io.varve.api.recovery.RestoreVm;
+import io.varve.api.recovery.RestoredHost;
 import io.varve.engine.StepHook;
 import io.varve.engine.model.PoolSpec;
 import io.varve.testkit.MemoryFolder;
@@ -124,7 +127,7 @@ final class HostRestoreHazardsTest {
   }
 
   @Test
-  void thePlanNamesAPoolThatWasNotRescanned() throws IOException {
+  void aVmInAPoolThatWasNotRescannedIsNotTakenFromTheSource() throws IOException {
     bed.write(2);
     GuestState newest = bed.domain("app").read();
     Path aside = Files.move(bed.pool, root.resolve("aside"));
@@ -138,11 +141,96 @@ final class HostRestoreHazardsTest {
             .libvirt(bed.host.libvirt.uri())
             .except(List.of("files"));
 
-    bed.attempt(request.build().toBuilder().dryRun(true));
-    assertThat(bed.host.warnings).anyMatch(each -> each.endsWith("pool rescan " + bed.pool));
+    for (boolean replace : List.of(true, false)) {
+      RestoredHost refused = bed.attempt(request.replace(replace));
+      assertThat(LossBed.names(refused, FAILED)).containsExactly("app", "template");
+      assertThat(fixes(refused)).allMatch(each -> each.endsWith("pool rescan " + bed.pool));
+    }
+    assertThat(bed.domain("app")).isNull();
 
     bed.host.varve.pools().rescan(bed.pool);
     bed.restore(request);
     assertThat(bed.domain("app").read()).isEqualTo(newest);
+  }
+
+  private static List<String> fixes(RestoredHost result) {
+    return result.vms().stream()
+        .flatMap(vm -> vm.steps().stream())
+        .filter(step -> step.problem() != null)
+        .map(HostRestoreStep::cure)
+        .toList();
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"main", "other"})
+  void aPoolWhoseDirectoryMayBeAMountPointIsNotLost(String pool) throws IOException {
+    Map<String, GuestState> saved = bed.states();
+    bed.host.varve.pools().create(PoolSpec.virtual("other", root.resolve("other")));
+    LossBed.delete(bed.pool);
+    Files.createDirectory(bed.pool);
+    RestoreHost.Builder request =
+        RestoreHost.of(REPOSITORY, pool).libvirt(bed.host.libvirt.uri()).replace(true);
+    String fix = "touch " + bed.pool.resolve(".keep");
+
+    if (pool.equals("main")) {
+      assertThatThrownBy(() -> bed.attempt(request))
+          .isInstanceOfSatisfying(
+              ApiException.class, e -> assertThat(e.problem().cure()).endsWith(fix));
+    } else {
+      assertThat(fixes(bed.attempt(request))).hasSize(3).allMatch(each -> each.endsWith(fix));
+    }
+    assertThat(bed.pool).isEmptyDirectory();
+
+    Files.createFile(bed.pool.resolve(".keep"));
+    assertThat(bed.restore(request)).isEqualTo(LossBed.VMS);
+    assertThat(bed.states()).isEqualTo(saved);
+    assertThat(bed.restore(request)).isEmpty();
+  }
+
+  @Test
+  void aStandbyHostThatIsBehindTheSourceFails() throws IOException {
+    try (Host standby = bed.standby()) {
+      RestoreHost request =
+          RestoreHost.of(REPOSITORY, "main")
+              .libvirt(standby.libvirt.uri())
+              .except(List.of("files"))
+              .build();
+      assertThat(bed.elsewhere(standby, request).ok()).isTrue();
+      assertThat(bed.elsewhere(standby, request).ok()).isTrue();
+      GuestState old = standby.libvirt.find("app").read();
+      bed.write(2);
+      bed.night();
+
+      RestoredHost refused = bed.elsewhere(standby, request);
+
+      assertThat(LossBed.names(refused, FAILED)).contains("app");
+      assertThat(standby.libvirt.find("app").read()).isEqualTo(old);
+      for (String vm : LossBed.names(refused, FAILED)) {
+        standby.call(
+            RestoreOperations.RESTORE, RestoreVm.of(REPOSITORY + "/" + vm).replace(true).build());
+      }
+      assertThat(bed.elsewhere(standby, request).ok()).isTrue();
+      assertThat(standby.libvirt.find("app").read().disks())
+          .isEqualTo(bed.domain("app").read().disks());
+    }
+  }
+
+  @Test
+  void aHostWithNewerDataThanAnOldDriveIsNotBehindIt() throws IOException {
+    Path old = root.resolve("old");
+    LossBed.copy(root.resolve("safe"), old);
+    bed.write(2);
+    bed.night();
+    Map<String, GuestState> newest = bed.states();
+    LossBed.delete(bed.pool);
+    LossBed.delete(bed.images);
+    bed.reinstall();
+    bed.restore(bed.request(REPOSITORY));
+    LossBed.delete(root.resolve("safe"));
+    Files.move(old, root.resolve("safe"));
+
+    assertThat(bed.restore(bed.request(REPOSITORY))).isEmpty();
+
+    assertThat(bed.domain("app").read()).isEqualTo(newest.get("app"));
   }
 }

@@ -82,7 +82,8 @@ final class HostRestoreTest {
   }
 
   private RestoredHost restore(RestoreHost.Builder request) {
-    return site.kvm2.call(RestoreOperations.RESTORE_HOST, request.build());
+    return site.kvm1.withHiddenPool(
+        () -> site.kvm2.call(RestoreOperations.RESTORE_HOST, request.build()));
   }
 
   private List<String> setting(String vm, ProtectionSetting name) {

@@ -106,16 +106,32 @@ final class LossBed implements AutoCloseable {
   }
 
   private void install() throws IOException {
-    host =
+    host = installed("kvm1");
+  }
+
+  private Host installed(String name) throws IOException {
+    Host fresh =
         new Host(
-            folder.resolve("system" + ++installations).resolve("kvm1"),
+            folder.resolve("system" + ++installations).resolve(name),
             () -> Instant.ofEpochMilli(millis.incrementAndGet()),
             UUID::randomUUID,
             ssh);
     DriveBed.call(
-        host,
+        fresh,
         BackupOperations.ADD_REPOSITORY,
         Map.of("repository", "safe", "location", folder + "/safe", "password", "secret"));
+    return fresh;
+  }
+
+  /// A second host with the repository, and a pool `main` of its own.
+  Host standby() throws IOException {
+    Host standby = installed("kvm2");
+    standby.varve.pools().create(PoolSpec.virtual("main", folder.resolve("standby")));
+    return standby;
+  }
+
+  RestoredHost elsewhere(Host other, RestoreHost request) {
+    return host.withHiddenPool(() -> other.call(RestoreOperations.RESTORE_HOST, request));
   }
 
   /// Loses the home and the domains, and adds the pools again. A `main` that is gone is created.
@@ -135,6 +151,14 @@ final class LossBed implements AutoCloseable {
     try (Stream<Path> files = Files.walk(tree)) {
       for (Path file : files.sorted(Comparator.reverseOrder()).toList()) {
         Files.delete(file);
+      }
+    }
+  }
+
+  static void copy(Path tree, Path target) throws IOException {
+    try (Stream<Path> files = Files.walk(tree)) {
+      for (Path file : files.toList()) {
+        Files.copy(file, target.resolve(tree.relativize(file)));
       }
     }
   }

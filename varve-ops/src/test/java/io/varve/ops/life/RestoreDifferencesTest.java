@@ -67,7 +67,8 @@ final class RestoreDifferencesTest {
   }
 
   private RestoredHost restore(RestoreHost.Builder request) {
-    return host.call(RestoreOperations.RESTORE_HOST, request.build());
+    return site.kvm1.withHiddenPool(
+        () -> host.call(RestoreOperations.RESTORE_HOST, request.build()));
   }
 
   private Status status() {
@@ -86,7 +87,10 @@ final class RestoreDifferencesTest {
   }
 
   private void follow(Fix fix) {
-    host.apply(fix);
+    site.kvm1.withHiddenPool(() -> {
+      host.apply(fix);
+      return fix;
+    });
   }
 
   private void assertStopped(String... vms) {

@@ -157,6 +157,7 @@ final class RetentionSite implements AutoCloseable {
   /// Replaces the host with an empty one that has the connected drives and the pool.
   void loseHost() throws IOException {
     host.close();
+    LossBed.delete(host.folder.resolve("main"));
     host = newHost();
     added.clear();
     call(PoolOperations.RESCAN_FOLDER, Map.of("folder", folder.resolve(POOL).toString()));

@@ -85,7 +85,9 @@ final class SettingsBed implements AutoCloseable {
     for (Vm vm : host.call(VmOperations.LIST, Map.of()).vms()) {
       deleteImages(host.libvirt.find(vm.name()));
     }
+    Path pool = host.ops.varve().pools().show("main").path();
     host.close();
+    LossBed.delete(pool);
     host = newHost();
     addRepository("safe");
   }

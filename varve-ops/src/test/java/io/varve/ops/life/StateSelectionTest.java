@@ -93,7 +93,12 @@ final class StateSelectionTest {
   }
 
   private RestoredHost plan(@Nullable Instant before) {
-    return next.call(RestoreOperations.RESTORE_HOST, request(before).dryRun(true).build());
+    return restore(request(before).dryRun(true));
+  }
+
+  private RestoredHost restore(RestoreHost.Builder request) {
+    return bed.host.withHiddenPool(
+        () -> next.call(RestoreOperations.RESTORE_HOST, request.build()));
   }
 
   private static HostRestoreVm vm(RestoredHost host, String name) {
@@ -201,7 +206,7 @@ final class StateSelectionTest {
 
     assertThat(snapshot(plan(beforeRevert), "web")).isEqualTo(bad);
     assertThat(snapshot(plan(pause()), "web")).isEqualTo(newest("web"));
-    RestoredHost result = next.call(RestoreOperations.RESTORE_HOST, request(afterRevert).build());
+    RestoredHost result = restore(request(afterRevert));
     assertThat(next.libvirt.find("web").read()).isEqualTo(expected);
     assertThat(notes(result, "web")).anyMatch(each -> each.contains("discarded @" + bad));
   }
@@ -255,10 +260,7 @@ final class StateSelectionTest {
     RestoredHost plan = plan(null);
     assertThat(List.of(snapshot(plan, "db"), snapshot(plan, "web"))).containsOnly(common);
     assertThat(notes(plan, "db")).anyMatch(each -> each.contains("@alone"));
-    RestoredHost alone =
-        next.call(
-            RestoreOperations.RESTORE_HOST,
-            request(null).except(List.of("web")).dryRun(true).build());
+    RestoredHost alone = restore(request(null).except(List.of("web")).dryRun(true));
     assertThat(snapshot(alone, "db")).isEqualTo("alone");
 
     DriveBed.call(bed.host, ProtectionOperations.UNPROTECT, Map.of("vm", "web"));

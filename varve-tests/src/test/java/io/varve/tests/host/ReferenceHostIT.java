@@ -164,6 +164,13 @@ class ReferenceHostIT {
 
   /// Whatever remains different must fail the status, which names it.
   private Report restore(Recovery recovery, String options) throws IOException {
+    // After a complete return to an earlier time, the command would be a new request.
+    if (recovery.options().contains("--before")
+        && differences(host.observe(), recovery).isEmpty()
+        && problems(host.run("varve status --json")).stream()
+            .noneMatch(each -> each.get("code").asString().equals("restore-incomplete"))) {
+      return new Report(List.of(), "");
+    }
     ToolRun restore = host.run(recovery.command() + " " + options);
     List<Difference> differences = differences(host.observe(), recovery);
     ToolRun status = host.run("varve status --json");

@@ -6,6 +6,7 @@ import io.varve.engine.ProblemCode;
 import io.varve.engine.VarveException;
 import io.varve.engine.catalog.IntentRow;
 import io.varve.engine.catalog.LayerRow;
+import io.varve.engine.file.MountPoints;
 import io.varve.engine.integrity.Damage;
 import io.varve.engine.integrity.ScrubSpec;
 import io.varve.engine.internal.access.machine.VmConnector;
@@ -303,7 +304,9 @@ public final class Doctor {
             "it is incomplete",
             "move it to " + SetAside.FOLDER,
             () -> aside.take(file));
-      } else if (!OWN.contains(name) && !name.equals("lost+found")) {
+      } else if (!OWN.contains(name)
+          && !name.equals("lost+found")
+          && !name.equals(MountPoints.KEEP)) {
         found.report(Kind.STRAY_FILE, file, "Varve did not create it", "Move it out of the pool.");
       }
     }

@@ -50,6 +50,11 @@ final class LocalVmsImpl implements LocalVms {
   }
 
   @Override
+  public boolean isBehind(Subject vm) {
+    return Problems.guard(() -> read(vm).isBehind());
+  }
+
+  @Override
   public Optional<UUID> activeLayer(Subject vm) {
     return firstDisk(vm).map(DiskRow::activeLayer);
   }
@@ -104,9 +109,16 @@ final class LocalVmsImpl implements LocalVms {
         return false;
       }
       MountPoints.requireMounted(poolDir.root());
-      MountPoints.requireNoEmptyAncestor(poolDir.root());
+      MountPoints.requireNoEmptyMountPoint(poolDir.root());
       return true;
     });
+  }
+
+  @Override
+  public void requireMounted(List<String> pools) {
+    pools.stream()
+        .filter(pool -> context.read(tx -> tx.pool(pool)).isPresent())
+        .forEach(this::isLost);
   }
 
   @Override

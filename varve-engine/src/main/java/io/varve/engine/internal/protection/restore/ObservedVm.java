@@ -40,7 +40,6 @@ import io.varve.engine.vm.VmIdentity;
 import io.varve.engine.vm.VmImages;
 import io.varve.engine.vm.VmState;
 import io.varve.image.storage.ImageUse;
-import io.varve.image.words.ShellWord;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
@@ -162,6 +161,9 @@ final class ObservedVm {
         entry.isMirrored(),
         disks,
         lostPools,
+        entry.isMirrored() || (subject.listed() && lostPools.isEmpty())
+            ? List.of()
+            : unknownPools(),
         entry.isMirrored()
             && (!subject.listed()
                 || !lostPools.isEmpty()
@@ -245,7 +247,6 @@ final class ObservedVm {
   private List<LocalVms.Disk> poolDisks() throws IOException {
     List<LocalVms.Disk> disks = new ArrayList<>();
     if (!subject.listed() && state == null) {
-      warnOfUnknownPools();
       return disks;
     }
     boolean relocated = !subject.listed() || !lostPools.isEmpty();
@@ -270,8 +271,7 @@ final class ObservedVm {
     return disks;
   }
 
-  /// Only the source names these directories, so they are no reason to refuse.
-  private void warnOfUnknownPools() throws IOException {
+  private List<Path> unknownPools() throws IOException {
     Set<Path> roots = new TreeSet<>();
     for (VmImages.Image image : isDomain() ? drives() : List.<VmImages.Image>of()) {
       Path file = image.file();
@@ -280,17 +280,9 @@ final class ObservedVm {
       }
     }
     context.read(tx -> tx.pools()).forEach(pool -> roots.remove(new PoolDirectory(pool).root()));
-    for (Path root : roots) {
-      if (Files.isRegularFile(root.resolve(PoolFile.FILE_NAME))) {
-        String path = ShellWord.of(StoredValues.printable(root.toString()));
-        context
-            .config()
-            .progress()
-            .warning(
-                "VM '%s' had its disks in the pool at %s, which this host has not added. They may be newer than the source. To use them, first run: varve pool rescan %s"
-                    .formatted(subject.name(), path, path));
-      }
-    }
+    return roots.stream()
+        .filter(root -> Files.isRegularFile(root.resolve(PoolFile.FILE_NAME)))
+        .toList();
   }
 
   /// A pool that this home does not know may well be intact.
@@ -424,6 +416,28 @@ final class ObservedVm {
       }
     }
     return true;
+  }
+
+  /// See [LocalVms#isBehind]. The times only separate a refusal from leaving the VM as it is.
+  boolean isBehind() throws IOException {
+    Restores.Point point = subject.point();
+    List<ResolvedDisk> disks = disks();
+    if (point == null
+        || point.writer() == null
+        || disks.isEmpty()
+        || disks.stream().anyMatch(each -> each.disk().id().equals(point.writer()))
+        || copyOf(selected.getFirst().snapshot(), point.origins().getFirst()) != null) {
+      return false;
+    }
+    ResolvedDisk first = disks.getFirst();
+    List<SnapshotRow> snapshots = context.read(tx -> tx.snapshots(first.disk().id()));
+    // Retention may have deleted the snapshot that it was restored from.
+    long start =
+        CopyOfSnapshot.origins(context, first.poolDir(), snapshots).keySet().stream()
+            .mapToLong(SnapshotRow::createdMillis)
+            .max()
+            .orElse(first.disk().createdMillis());
+    return point.taken().toEpochMilli() > start;
   }
 
   private record Copy(ResolvedDisk disk, SnapshotRow snapshot) {}

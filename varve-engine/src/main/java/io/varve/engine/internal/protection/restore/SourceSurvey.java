@@ -210,9 +210,11 @@ record SourceSurvey(
             .map(disk -> inventory.disk(disk.replica()).flatMap(it -> it.snapshot(disk.snapshot())))
             .map(snapshot -> snapshot.orElseThrow().origin())
             .toList();
+    UUID writer =
+        inventory.disk(point.disks().getFirst().replica()).map(ReplicaDisk::source).orElse(null);
     return Optional.of(
         new Restores.Point(
-            point.name(), point.taken(), point.disks(), origins, definition, missing));
+            point.name(), point.taken(), point.disks(), origins, writer, definition, missing));
   }
 
   /// The first disk's snapshot, on whichever branch the VM was at that time.
