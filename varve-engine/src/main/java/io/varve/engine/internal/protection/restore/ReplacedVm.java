@@ -267,12 +267,22 @@ final class ReplacedVm implements DiskOwner {
         return each.device();
       }
       vacant |=
-          each.device().equals(disk.device()) && layer == null && Files.notExists(each.file());
+          each.device().equals(disk.device())
+              && (layer == null || isInAbsentPool(layer))
+              && Files.notExists(each.file());
     }
     if (!vacant) {
       throw unmatched(disk);
     }
     return disk.device();
+  }
+
+  private boolean isInAbsentPool(LayerRow layer) {
+    return context
+        .read(tx -> tx.pool(layer.pool()))
+        .map(PoolDirectory::new)
+        .filter(PoolDirectory::isAbsent)
+        .isPresent();
   }
 
   private RefusedException unmatched(Restores.Disk disk) {
