@@ -1,8 +1,14 @@
 # SPDX-License-Identifier: Apache-2.0
 # Sourced by the tests of the packaged units, in a container with systemd (see "machine"). Installs the .deb.
 set -eEuo pipefail
-trap 'printf "%s: line %s failed: %s\n" "$BASH_SOURCE" $LINENO "$BASH_COMMAND" >&2
-  journalctl -o cat -n 60 -u "varve-*" >&2' ERR
+# The cause comes last, because the summary of a test run has only the end of the log.
+failed() {
+  local output
+  output=$(tail -n 3 /given/log)
+  journalctl -o cat -n 60 -u 'varve-*'
+  printf '%s\n%s: line %s failed: %s\n' "$output" "$@"
+} >&2
+trap 'failed "$BASH_SOURCE" $LINENO "$BASH_COMMAND"' ERR
 cd
 
 await() {
