@@ -48,6 +48,24 @@ public record ScratchFileSystem(Path root) implements Closeable {
     return new ScratchFileSystem(root);
   }
 
+  /// A mount of `rclone` with its default options, which shows the folder `remote`. It can write a
+  /// file only when it creates it.
+  public static ScratchFileSystem rclone(Path folder) throws IOException {
+    Path remote = Files.createDirectories(folder.resolve("remote"));
+    Path root = Files.createDirectories(folder.resolve("rclone"));
+    Path config = Files.createFile(folder.resolve("rclone.conf"));
+    run(
+        List.of(
+            "rclone",
+            "mount",
+            "--daemon",
+            "--config=" + config,
+            "--cache-dir=" + folder.resolve("cache"),
+            remote.toString(),
+            root.toString()));
+    return new ScratchFileSystem(root);
+  }
+
   private static ScratchFileSystem mount(Path root, String... arguments) throws IOException {
     List<String> command = new ArrayList<>(List.of("mount"));
     command.addAll(Arrays.asList(arguments));

@@ -2,7 +2,6 @@
 package io.varve.engine.file;
 
 import io.varve.image.storage.Directories;
-import io.varve.image.storage.FileAccess;
 import io.varve.image.storage.FileStorage;
 import io.varve.image.storage.LockMode;
 import java.io.IOException;
@@ -13,6 +12,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.util.Objects;
+import java.util.concurrent.ThreadLocalRandom;
 
 /// A small file that is replaced as a whole: write a temporary file, flush it, rename it, flush the
 /// directory.
@@ -113,19 +113,22 @@ public final class AtomicFile {
   }
 
   private void store(ByteBuffer content, boolean replace) throws IOException {
-    Path temporary =
+    String name =
         singleWriter
-            ? file.resolveSibling(file.getFileName() + TEMPORARY)
-            : Files.createTempFile(folder(), ".", TEMPORARY);
+            ? String.valueOf(file.getFileName())
+            : "." + Long.toUnsignedString(ThreadLocalRandom.current().nextLong());
+    Path temporary = folder().resolve(name + TEMPORARY);
     if (singleWriter) {
       // A leftover may belong to another user, or be a symbolic link.
       Files.deleteIfExists(temporary);
     }
+    // Some file systems, such as a mount of rclone, can write a file only when they create it.
+    FileStorage storage =
+        singleWriter
+            ? FileStorage.create(temporary, LockMode.NONE)
+            : FileStorage.createPrivate(temporary, LockMode.NONE);
     try {
-      try (FileStorage storage =
-          singleWriter
-              ? FileStorage.create(temporary, LockMode.NONE)
-              : FileStorage.open(temporary, FileAccess.READ_WRITE, LockMode.NONE)) {
+      try (storage) {
         preparation.prepare(temporary);
         storage.write(0, content);
         if (durable) {
