@@ -24,6 +24,7 @@ import io.varve.engine.replica.SnapshotChanges;
 import io.varve.ffi.FileStat;
 import io.varve.image.ImageException;
 import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -63,7 +64,7 @@ final class SpaceCheck {
   /// @param images the space for original images, which may share a file system with a pool
   void require(List<Restores.Disk> disks, Map<Long, OriginalSpace> images) throws IOException {
     PlannedRestores planned = Objects.requireNonNullElseGet(spec.planned(), PlannedRestores::new);
-    long poolDevice = FileStat.of(new Resolver(context).pool(spec.pool()).folder()).device();
+    long poolDevice = deviceOf(new Resolver(context).pool(spec.pool()));
     for (Map.Entry<Long, OriginalSpace> each : images.entrySet()) {
       long others =
           planned.imageBytes(each.getKey()) + (each.getKey() == poolDevice ? planned.bytes() : 0);
@@ -79,7 +80,7 @@ final class SpaceCheck {
     for (Map.Entry<String, List<Restores.Disk>> each : byPool.entrySet()) {
       PoolDirectory poolDir = new Resolver(context).pool(each.getKey());
       FreeSpaceGuard space = FreeSpaceGuard.in(context, poolDir.folder());
-      long device = images.isEmpty() ? poolDevice : FileStat.of(poolDir.folder()).device();
+      long device = images.isEmpty() ? poolDevice : deviceOf(poolDir);
       OriginalSpace beside = images.get(device);
       long imageBytes = planned.imageBytes(device) + (beside == null ? 0 : beside.bytes());
       // The virtual sizes cost no request to the source, and bound the data.
@@ -97,6 +98,11 @@ final class SpaceCheck {
       }
     }
     images.forEach((device, each) -> planned.addImages(device, each.bytes()));
+  }
+
+  /// The pool may have lost its folder of layers, which the restore creates again.
+  private static long deviceOf(PoolDirectory pool) throws IOException {
+    return FileStat.of(Files.exists(pool.folder()) ? pool.folder() : pool.root()).device();
   }
 
   private void require(
