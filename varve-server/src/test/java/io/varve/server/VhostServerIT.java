@@ -15,6 +15,7 @@ import io.varve.engine.serve.DiskHost;
 import io.varve.engine.serve.ExportControl;
 import io.varve.engine.serve.VhostSockets;
 import io.varve.engine.view.Internals;
+import io.varve.testkit.Await;
 import io.varve.testkit.vhost.BlockDriver;
 import io.varve.testkit.vhost.VhostFrontEnd;
 import java.io.IOException;
@@ -22,6 +23,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.FutureTask;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -66,6 +68,21 @@ class VhostServerIT {
       bed.server.exports().detach("a", false);
       assertThat(socket).doesNotExist();
       assertThat(bed.read("p/a", 4096)).isEqualTo(6);
+    }
+  }
+
+  @Test
+  void aDetachWaitsForAClientThatIsLeaving() throws Exception {
+    try (ServerBed bed = new ServerBed(folder).withDisk("a", 1 << 20)) {
+      FutureTask<List<String>> detach =
+          new FutureTask<>(() -> bed.server.exports().detach("a", false));
+      try (VhostFrontEnd _ = VhostFrontEnd.start(bed.server.exports().attach("a").vhostSocket())) {
+        Thread thread = Thread.ofPlatform().start(detach);
+        Await.until(
+            "the detach waits",
+            () -> detach.isDone() || thread.getState() == Thread.State.TIMED_WAITING);
+      }
+      assertThat(detach.get()).isEmpty();
     }
   }
 

@@ -22,6 +22,7 @@ import io.varve.image.words.ShellWord;
 import io.varve.nbd.Export;
 import java.io.IOException;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
@@ -30,6 +31,9 @@ import java.util.stream.Collectors;
 
 /// Attaches and detaches exports. Thread-safe.
 public final class ExportManager implements ExportControl {
+  /// How long a detach waits for the connection of a VM that has just stopped.
+  private static final Duration LEAVING = Duration.ofSeconds(3);
+
   private final Varve varve;
   private final DiskHost host;
   private final Attachments attachments;
@@ -183,10 +187,11 @@ public final class ExportManager implements ExportControl {
     if (force && !others.isEmpty()) {
       requireNoClient(entry, others);
     }
+    long deadline = System.nanoTime() + (force ? 0 : LEAVING.toNanos());
     List<OpenDisk> open =
         table.all().stream()
             .filter(disk -> config.wordsFor(disk.known().address()).equals(List.of(entry)))
-            .filter(OpenDisk::staysOpen)
+            .filter(disk -> disk.staysOpen(deadline))
             .toList();
     if (!open.isEmpty() && !force) {
       throw new BusyException(

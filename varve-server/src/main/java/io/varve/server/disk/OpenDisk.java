@@ -19,6 +19,7 @@ import java.util.List;
 import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.TimeUnit;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
@@ -140,7 +141,16 @@ final class OpenDisk {
   }
 
   /// Waits for a client that is just leaving, and returns false if the disk has closed.
-  synchronized boolean staysOpen() {
+  ///
+  /// @param deadline a value of [System#nanoTime]
+  synchronized boolean staysOpen(long deadline) {
+    try {
+      while (!closed && deadline - System.nanoTime() > 0) {
+        TimeUnit.NANOSECONDS.timedWait(this, deadline - System.nanoTime());
+      }
+    } catch (InterruptedException _) {
+      Thread.currentThread().interrupt();
+    }
     return !closed;
   }
 
