@@ -78,6 +78,7 @@ public interface LocalVms {
   /// @param id its permanent id at the source, or null
   /// @param point the selected state; null if there is none
   /// @param inPlace the source records that its disks were left in place
+  /// @param formerPools the directories of its pools, as far as the source records them
   /// @param pool for the disks that have none here
   /// @param libvirt the daemon's URI, unless the VM is connected; null for the system's
   record Subject(
@@ -86,6 +87,7 @@ public interface LocalVms {
       @Nullable UUID id,
       Restores.@Nullable Point point,
       boolean inPlace,
+      List<String> formerPools,
       String pool,
       @Nullable String libvirt) {}
 
@@ -96,8 +98,8 @@ public interface LocalVms {
   /// state. It reads images that are left in place completely.
   boolean hasState(Subject vm);
 
-  /// True if another copy of the VM has written the selected state, later than the one that this
-  /// copy started from.
+  /// True if another copy of the VM has written the selected state after this copy was made. It
+  /// warns if this copy may have been made from an earlier state.
   boolean isBehind(Subject vm);
 
   /// The active layer of the VM's first disk or mirror; empty if it has none.
@@ -138,6 +140,6 @@ public interface LocalVms {
   /// @throws io.varve.engine.RefusedException if its drive may only be unmounted
   boolean isLost(String pool);
 
-  /// Makes the check of [#isLost] for each of these pools that this host knows.
-  void requireMounted(List<String> pools);
+  /// Refuses if this host knows one of these absent pools, and it is not [lost][#isLost].
+  void requireLost(List<String> pools);
 }

@@ -56,6 +56,7 @@ final class VmPlanner {
             vm.stored().id(),
             vm.stored().point(),
             settings != null && settings.isInPlace(),
+            settings == null ? List.of() : settings.poolPaths(),
             request.pool(),
             request.libvirt());
     Restores.Pending begun =
@@ -72,7 +73,7 @@ final class VmPlanner {
         seen = context.internals().localVms().observe(subject);
       }
       if (request.replace()) {
-        context.internals().localVms().requireMounted(seen.lostPools());
+        context.internals().localVms().requireLost(seen.lostPools());
       }
       if (local != null && begun == null) {
         data = data == Data.ANY ? compareAge(subject, seen) : compareData(vm, subject, seen);

@@ -15,6 +15,7 @@ import io.varve.api.recovery.HostRestoreVm;
 import io.varve.api.recovery.RestoreHost;
 import io.varve.api.recovery.RestoreVm;
 import io.varve.api.recovery.RestoredVm;
+import io.varve.engine.model.PoolView;
 import io.varve.engine.model.VmCloneChange;
 import io.varve.engine.recovery.LocalVms;
 import io.varve.engine.recovery.PlannedRestores;
@@ -186,6 +187,14 @@ final class VmSteps {
                   DISKS,
                   "create its lost %s in pool %s"
                       .formatted(plan.seen().inPlace() ? "mirrors" : "disks", request.pool())));
+          context.internals().poolsWithoutSpace().stream()
+              .map(PoolView::name)
+              .filter(
+                  pool -> !pool.equals(request.pool()) && plan.seen().lostPools().contains(pool))
+              .map(pool ->
+                  "once no VM needs the lost pool: varve pool forget %s --with-disks"
+                      .formatted(pool))
+              .forEach(text -> steps.add(done(DISKS, text)));
         }
         case VmComparison.Define _ -> withheld.addAll(define(plan, local, steps));
         case VmComparison.Restore _ -> {
@@ -271,6 +280,7 @@ final class VmSteps {
             before.id(),
             point,
             before.inPlace(),
+            before.formerPools(),
             before.pool(),
             before.libvirt());
     RestoreProgress.Reached reached =

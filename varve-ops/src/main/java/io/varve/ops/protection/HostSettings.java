@@ -37,6 +37,7 @@ import tools.jackson.databind.node.ObjectNode;
 /// @param pool the id of its first disk's pool; null up to 0.3.0
 /// @param events null if there are none
 /// @param storagePools libvirt's, as far as the VM uses them; empty up to 0.3.0
+/// @param poolPaths the directories of the pools of its disks; empty up to 0.3.0
 public record HostSettings(
     int format,
     String host,
@@ -53,7 +54,8 @@ public record HostSettings(
     List<StoredSchedule> schedules,
     @Nullable UUID pool,
     @Nullable VmEvents events,
-    List<StoredPool> storagePools) {
+    List<StoredPool> storagePools,
+    List<String> poolPaths) {
   static final int FORMAT = 1;
 
   /// Reads an untrusted text, and replaces its control characters.
@@ -196,7 +198,8 @@ public record HostSettings(
         schedules,
         pool,
         events,
-        storagePools);
+        storagePools,
+        poolPaths);
   }
 
   /// These settings without `running` and `autostart`.

@@ -35,7 +35,6 @@ import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
-import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
 /// Collects the [HostSettings] of a VM for a transfer.
@@ -90,7 +89,7 @@ public record SettingsCapture(OperationContext context) {
         schedules.add(StoredSchedule.of(other, disk.device()));
       }
     }
-    Optional<String> pool = now.records().disks().stream().findFirst().map(Addresses::pool);
+    List<String> pools = now.records().disks().stream().map(Addresses::pool).toList();
     SentDomains sent = new SentDomains(context);
     sent.add(domain.uuid(), address, to);
     return new HostSettings(
@@ -107,9 +106,13 @@ public record SettingsCapture(OperationContext context) {
         HookOutline.all(context),
         schedule == null ? null : schedule.group(),
         schedules,
-        pool.map(context.internals().poolIds()::get).orElse(null),
+        pools.stream().findFirst().map(context.internals().poolIds()::get).orElse(null),
         events(vm, schedule, sent.deleted(to)),
-        domain.storagePools().stream().map(StoredPool::of).toList());
+        domain.storagePools().stream().map(StoredPool::of).toList(),
+        context.internals().poolsWithoutSpace().stream()
+            .filter(each -> pools.contains(each.name()))
+            .map(each -> each.path().toString())
+            .toList());
   }
 
   private @Nullable VmEvents events(

@@ -307,7 +307,8 @@ public final class VmHandlers {
 
   /// After the loss of the home, `vm add` cannot know that a VM without a domain has mirrors.
   private static List<VmCloneChange> defineOnImages(DefineVm request, LocalVms local) {
-    LocalVms.Subject vm = new LocalVms.Subject(request.vm(), true, null, null, true, "", null);
+    LocalVms.Subject vm =
+        new LocalVms.Subject(request.vm(), true, null, null, true, List.of(), "", null);
     local.define(vm, request.trustDefinition(), List.of(), Map.of(), true);
     local.connect(vm, List.of());
     return local.define(vm, request.trustDefinition(), List.of(), Map.of(), false);

@@ -216,6 +216,48 @@ final class HostRestoreHazardsTest {
   }
 
   @Test
+  void aNewHostThatChoseAnEarlierStateKeepsItWithAWarning() throws IOException {
+    GuestState good = bed.domain("app").read();
+    Instant before = bed.night();
+    bed.write(66);
+    bed.night();
+    LossBed.delete(bed.pool);
+    LossBed.delete(bed.images);
+    bed.reinstall();
+    bed.restore(bed.request(REPOSITORY).before(before));
+
+    assertThat(bed.restore(bed.request(REPOSITORY))).isEmpty();
+
+    assertThat(bed.host.warnings).anyMatch(each -> each.startsWith("VM 'app' keeps its data"));
+    assertThat(bed.domain("app").read()).isEqualTo(good);
+  }
+
+  @Test
+  void aLinkToTheNewPoolIsNoUnknownPool() throws IOException {
+    LossBed.delete(bed.pool);
+    LossBed.delete(bed.images);
+    bed.reinstall();
+    bed.host.varve.pools().rescan(Files.move(bed.pool, root.resolve("moved")));
+    Files.createSymbolicLink(bed.pool, root.resolve("moved"));
+
+    assertThat(bed.restore(bed.request(REPOSITORY))).isEqualTo(LossBed.VMS);
+  }
+
+  @Test
+  void aPoolWhosePlaceHasAnotherDriveIsNotLost() throws IOException {
+    bed.host.varve.pools().create(PoolSpec.virtual("other", root.resolve("other")));
+    Files.move(bed.pool, root.resolve("unplugged"));
+    LossBed.copy(root.resolve(LossBed.REPLICAS), bed.pool);
+
+    RestoredHost refused =
+        bed.attempt(
+            RestoreHost.of(REPOSITORY, "other").libvirt(bed.host.libvirt.uri()).replace(true));
+
+    assertThat(LossBed.names(refused, FAILED)).isEqualTo(LossBed.VMS);
+    assertThat(bed.host.varve.disks().list("other")).isEmpty();
+  }
+
+  @Test
   void aHostWithNewerDataThanAnOldDriveIsNotBehindIt() throws IOException {
     Path old = root.resolve("old");
     LossBed.copy(root.resolve("safe"), old);

@@ -181,6 +181,7 @@ class WithheldDefinitionIT {
     web("", USB);
     ok("vm protect web --keep 7d --to vault");
     bed.virsh("undefine", "web");
+    Files.move(bed.folder.resolve("pool"), bed.folder.resolve("lost"));
     Cli next = new Cli(bed.folder.resolve("next"));
     next.ok("pool", "rescan", bed.folder.resolve("vault").toString());
     next.ok("pool", "rescan", bed.folder.resolve("new").toString());

@@ -115,10 +115,15 @@ final class LocalVmsImpl implements LocalVms {
   }
 
   @Override
-  public void requireMounted(List<String> pools) {
-    pools.stream()
-        .filter(pool -> context.read(tx -> tx.pool(pool)).isPresent())
-        .forEach(this::isLost);
+  public void requireLost(List<String> pools) {
+    Problems.guard(() -> {
+      for (String pool : pools) {
+        if (context.read(tx -> tx.pool(pool)).isPresent() && !isLost(pool)) {
+          new Resolver(context).pool(pool).requirePresent();
+        }
+      }
+      return true;
+    });
   }
 
   @Override

@@ -273,16 +273,23 @@ final class ObservedVm {
 
   private List<Path> unknownPools() throws IOException {
     Set<Path> roots = new TreeSet<>();
+    subject.formerPools().stream().map(Path::of).filter(Path::isAbsolute).forEach(roots::add);
     for (VmImages.Image image : isDomain() ? drives() : List.<VmImages.Image>of()) {
       Path file = image.file();
       if (image.writable() && file != null && file.isAbsolute() && file.getNameCount() > 2) {
         roots.add(file.resolveSibling("").resolveSibling(""));
       }
     }
-    context.read(tx -> tx.pools()).forEach(pool -> roots.remove(new PoolDirectory(pool).root()));
-    return roots.stream()
-        .filter(root -> Files.isRegularFile(root.resolve(PoolFile.FILE_NAME)))
-        .toList();
+    List<Path> unknown = new ArrayList<>();
+    for (Path root : roots) {
+      if (Files.isRegularFile(root.resolve(PoolFile.FILE_NAME))) {
+        UUID id = PoolFile.read(root).id();
+        if (context.read(tx -> tx.pool(id)).isEmpty()) {
+          unknown.add(root);
+        }
+      }
+    }
+    return unknown;
   }
 
   /// A pool that this home does not know may well be intact.
@@ -431,13 +438,24 @@ final class ObservedVm {
     }
     ResolvedDisk first = disks.getFirst();
     List<SnapshotRow> snapshots = context.read(tx -> tx.snapshots(first.disk().id()));
-    // Retention may have deleted the snapshot that it was restored from.
-    long start =
-        CopyOfSnapshot.origins(context, first.poolDir(), snapshots).keySet().stream()
-            .mapToLong(SnapshotRow::createdMillis)
-            .max()
-            .orElse(first.disk().createdMillis());
-    return point.taken().toEpochMilli() > start;
+    long taken = point.taken().toEpochMilli();
+    Set<SnapshotRow> copies = CopyOfSnapshot.origins(context, first.poolDir(), snapshots).keySet();
+    if (copies.stream().anyMatch(copy -> copy.createdMillis() >= taken)) {
+      return false;
+    }
+    if (taken > first.disk().createdMillis()) {
+      return true;
+    }
+    // The user may have chosen an earlier state, or deleted the copy of this one.
+    if (!copies.isEmpty()) {
+      context
+          .config()
+          .progress()
+          .warning(
+              "VM '%s' keeps its data, but may have been restored from an earlier state than @%s of the source"
+                  .formatted(subject.name(), StoredValues.printable(point.snapshot())));
+    }
+    return false;
   }
 
   private record Copy(ResolvedDisk disk, SnapshotRow snapshot) {}
