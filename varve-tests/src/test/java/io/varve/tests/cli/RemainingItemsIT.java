@@ -103,6 +103,7 @@ class RemainingItemsIT {
             + "<graphics type='vnc' listen='192.0.2.1' passwd='example'/>");
     ok(bed.cli, "vm protect web --keep 7d --to vault");
     bed.virsh("undefine", "web");
+    Files.move(bed.folder.resolve("pool"), bed.folder.resolve("lost"));
     Cli next = new Cli(bed.folder.resolve("next"));
     ok(next, "pool rescan " + bed.folder.resolve("vault"));
     ok(next, "pool rescan " + bed.folder.resolve("new"));
