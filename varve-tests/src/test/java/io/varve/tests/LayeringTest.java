@@ -317,6 +317,9 @@ class LayeringTest {
     check(
         noClasses()
             .that(are(module))
+            .and()
+            // The names of its temporary files must differ between hosts, and affect no result.
+            .doNotHaveSimpleName("AtomicFile")
             .should()
             .callMethodWhere(
                 isCallTo(Thread.class, "sleep")
