@@ -5,7 +5,7 @@ set -eEuo pipefail
 failed() {
   local output
   output=$(tail -n 3 /given/log)
-  journalctl -o cat -n 60 -u 'varve-*'
+  journalctl -o cat -n 60 -u 'varve-*' || true
   printf '%s\n%s: line %s failed: %s\n' "$output" "$@"
 } >&2
 trap 'failed "$BASH_SOURCE" $LINENO "$BASH_COMMAND"' ERR
