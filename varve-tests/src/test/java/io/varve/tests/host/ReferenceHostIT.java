@@ -12,6 +12,8 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Set;
+import java.util.regex.MatchResult;
+import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.assertj.core.api.AutoCloseableSoftAssertions;
 import org.junit.jupiter.api.Tag;
@@ -219,6 +221,15 @@ class ReferenceHostIT {
     if (recovery.options().contains("--take-over")) {
       // The new system has never seen the other drive.
       host.sh("varve vm restore repo::%s --all --accept".formatted(recovery.drive()));
+      // Pools that have survived still record it as a destination.
+      List<String> fixes =
+          Pattern.compile("varve replica forget vm:\\w+ repo::\\w+")
+              .matcher(host.run("varve status --json").out())
+              .results()
+              .map(MatchResult::group)
+              .distinct()
+              .toList();
+      host.sh(String.join("\n", fixes));
     }
     host.sh("work 4; on_day +1 varve upkeep; on_day +1 varve status");
     softly
