@@ -207,8 +207,22 @@ class ReferenceHostIT {
 
   private static List<Difference> differences(Observation seen, Recovery recovery) {
     return seen.differencesFrom(recovery.expected()).stream()
-        .filter(each -> !each.key().subject().equals(DELETED))
+        .filter(each -> !each.key().subject().equals(DELETED) && !statesADefault(each))
         .toList();
+  }
+
+  /// An untrusted definition states two things that libvirt had chosen for the lost VM: the
+  /// firmware that fits its UEFI variables, and the loopback address of its display.
+  private static boolean statesADefault(Difference difference) {
+    if (difference.missing().equals(List.of("<os firmware='efi'>"))) {
+      return difference.added().stream().anyMatch(line -> line.contains("OVMF_CODE"))
+          && difference.added().stream()
+              .allMatch(line -> line.matches("<(os|loader|nvram|smm)\\b.*"));
+    }
+    return difference.added().stream()
+        .map(line -> line.replaceAll(" (listen|address)='127\\.0\\.0\\.1'", ""))
+        .toList()
+        .equals(difference.missing());
   }
 
   private void backUpToANewDrive(Recovery recovery) throws IOException {
