@@ -447,14 +447,12 @@ final class ObservedVm {
       return true;
     }
     // The user may have chosen an earlier state, or deleted the copy of this one.
-    if (!copies.isEmpty()) {
-      context
-          .config()
-          .progress()
-          .warning(
-              "VM '%s' keeps its data, but may have been restored from an earlier state than @%s of the source"
-                  .formatted(subject.name(), StoredValues.printable(point.snapshot())));
-    }
+    context
+        .config()
+        .progress()
+        .warning(
+            "VM '%s' keeps its data, but may have been restored from an earlier state than @%s of the source"
+                .formatted(subject.name(), StoredValues.printable(point.snapshot())));
     return false;
   }
 
