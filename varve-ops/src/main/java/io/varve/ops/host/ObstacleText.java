@@ -42,7 +42,7 @@ final class ObstacleText {
       case BEHIND ->
           refusal(
               ProblemCode.VM_EXISTS,
-              "it exists here, but another host has continued it up to " + state(plan),
+              "it exists here, but another host has stored a newer state: " + state(plan),
               "%s. To give it that state, shut it down, run this, and repeat the command: %s"
                   .formatted(except, plan.overwriteCommand()));
       case RUNNING ->

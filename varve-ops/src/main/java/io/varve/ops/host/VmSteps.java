@@ -309,8 +309,8 @@ final class VmSteps {
                   String.join(", ", kept),
                   VmComparison.lost(plan.seen()).isEmpty()
                       ? ""
-                      : ", which may be newer than the restored disks; --before returns all disks"
-                          + " to one instant"));
+                      : ", which may be newer or older than the restored disks; --before returns"
+                            + " all disks to one instant"));
     }
     if (plan.data() == VmComparison.Data.DIFFERENT
         && plan.needsRestore()
