@@ -310,7 +310,7 @@ final class VmSteps {
                   VmComparison.lost(plan.seen()).isEmpty()
                       ? ""
                       : ", which may be newer or older than the restored disks; --before returns"
-                            + " all disks to one instant"));
+                          + " all disks to one instant"));
     }
     if (plan.data() == VmComparison.Data.DIFFERENT
         && plan.needsRestore()
