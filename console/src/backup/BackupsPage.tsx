@@ -34,7 +34,7 @@ async function extendLocks(repository: string) {
 }
 
 function RepositoryRow({ repository }: { repository: Repository }) {
-  const { name, location, lock, lockedUntil, rate, asOf, problem } = repository;
+  const { name, location, lock, lockedUntil, rate, asOf, problem, verification } = repository;
   const readOnly = asOf && "It shows an earlier state, and is read-only.";
   return (
     <li>
@@ -50,9 +50,14 @@ function RepositoryRow({ repository }: { repository: Repository }) {
           {repository.freeBytes != null && ` · ${size(repository.freeBytes)} free`}
           {repository.fullAt && ` · full by ${timestamp(repository.fullAt)}`}
           {repository.autoPrune && " · pruned automatically"}
+          {verification.last && ` · data last verified ${timestamp(verification.last)}`}
+          {verification.allSince && `, all of it since ${timestamp(verification.allSince)}`}
           {rate > 0 && ` · at most ${size(rate)}/s`}
         </div>
         {problem && <Note tone="bad">{message(problem)}</Note>}
+        {verification.damaged.length > 0 && (
+          <Note tone="bad">Damaged backups: {verification.damaged.join(", ")}</Note>
+        )}
       </div>
       <ActionButton needs="admin" blocked={readOnly} dialog={<BackUpDialog repository={name} />}>
         Back up

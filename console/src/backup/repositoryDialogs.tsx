@@ -34,6 +34,7 @@ export function RepositoryDialog({ known, mustExist }: RepositoryProps) {
   const [lock, lockInput] = useText();
   const [asOf, asOfInput] = useText();
   const [rate, rateInput] = useText();
+  const [verify, verifyInput] = useText();
   const [accepted, acceptedInput] = useFlag();
   const [addressing, setAddressing] = useState("");
   const [recreate, recreateInput] = useFlag();
@@ -62,6 +63,7 @@ export function RepositoryDialog({ known, mustExist }: RepositoryProps) {
           recreate,
           autoPrune,
           rate: rate || undefined,
+          verify: verify || undefined,
           ...bucket,
         },
       }),
@@ -101,6 +103,7 @@ export function RepositoryDialog({ known, mustExist }: RepositoryProps) {
         option("--lock", bucket.lock),
         option("--as-of", bucket.asOf),
         option("--rate", rate),
+        option("--verify", verify),
       )}
       ready={(!needsPassword || confirmed) && (accepted || !locks)}
       run={run}
@@ -184,6 +187,13 @@ export function RepositoryDialog({ known, mustExist }: RepositoryProps) {
         name="rate"
         placeholder={hint("none")}
         {...rateInput}
+      />
+      <TextInput
+        label="Verification"
+        description={`Upkeep reads all data back within this time, such as 30d; or none.${isBucket ? " The provider may bill that download." : ""}`}
+        name="verify"
+        placeholder={known ? (known.verification.period ?? "none") : isBucket ? "none" : "30d"}
+        {...verifyInput}
       />
     </ActionDialog>
   );

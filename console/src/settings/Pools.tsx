@@ -30,6 +30,7 @@ function PoolRow({ pool }: { pool: Schemas["Pool"] }) {
     size(pool.allocatedBytes),
     details?.heldOpen && heldText(details.heldOpen),
     details?.autoRefresh === false && "auto-refresh is off",
+    details && details.readRate > 0 && `backups read at most ${size(details.readRate)}/s`,
     pool.undeleteSeconds > 0 && `deletes can be undone for ${span(pool.undeleteSeconds * 1000)}`,
     pool.hosts.length > 0 && `hosts: ${pool.hosts.join(", ")}`,
     pool.witnesses.length > 0 && `witnesses: ${pool.witnesses.join(", ")}`,

@@ -81,7 +81,8 @@ export function PoolSettingsDialog({ pool }: { pool: Schemas["Pool"] }) {
   const [reserve, reserveInput] = useText();
   const [ioMode, ioModeField] = useIoModeChoice("Default: direct if the pool is shared");
   const [autoRefresh, autoRefreshInput] = useText();
-  const settings = { undeleteFor, compactDepth, compactDead, reserve, ioMode, autoRefresh };
+  const [readRate, readRateInput] = useText();
+  const settings = { undeleteFor, compactDepth, compactDead, reserve, readRate, ioMode, autoRefresh };
   const given = Object.entries(settings).filter(([, value]) => value);
   const { softDepth, deadPercent } = pool.compaction;
   async function run() {
@@ -132,6 +133,13 @@ export function PoolSettingsDialog({ pool }: { pool: Schemas["Pool"] }) {
         description="Free space that imports and merges leave untouched: 20G, 3% or usual."
         name="reserve"
         {...reserveInput}
+      />
+      <TextInput
+        label="Read limit"
+        placeholder="Unchanged"
+        description="Bytes per second that mirrors, backups and replicas read, such as 50M; 0 for no limit."
+        name="readRate"
+        {...readRateInput}
       />
       {ioModeField}
       <NativeSelect

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.backup;
 
-import io.varve.backup.restic.Id;
 import io.varve.backup.restic.ResticRepository;
 import io.varve.backup.restic.SharedLock;
 import io.varve.backup.store.DirectoryStore;
@@ -152,14 +151,6 @@ public record AutoPrune(
           "it is under Object Lock, and this host would not lock what restic writes",
           "Repeat 'varve repo add' with --lock, or with --no-auto-prune.");
     }
-    for (Id pack : home.damagedPacks(entry)) {
-      String key = ResticRepository.packKey(pack);
-      if (files.store().get(key, 0, 1) != null) {
-        return new UnusedSpace.Obstacle(
-            "restic might keep the damaged %s in place of its intact copy".formatted(key),
-            "Delete that file, and run: restic rebuild-index");
-      }
-    }
     // A writer takes its lock first, so these files are abandoned if no lock exists afterwards.
     List<String> temporary =
         files.store() instanceof DirectoryStore directory ? directory.temporaryFiles() : List.of();
@@ -171,7 +162,13 @@ public record AutoPrune(
       }
     }
     temporary.forEach(files.store()::delete);
-    return null;
+    // restic may keep any copy of a blob.
+    try (Repository repository = new ReadBack(home, entry, environment).openForRepair()) {
+      return repository.repairPacks(true) == null ? LOCKED : null;
+    } catch (DamagedException e) {
+      home.recordProblem(entry, e.reason());
+      throw e;
+    }
   }
 
   /// Returns restic's error, or null.
@@ -221,7 +218,8 @@ public record AutoPrune(
     files.list("keys");
     ResticProcess restic = new ResticProcess(home, entry, environment);
     try {
-      return restic.run(program, Stream.concat(Stream.of("prune"), Stream.of(options)).toList());
+      return restic.run(
+          program, files, Stream.concat(Stream.of("prune"), Stream.of(options)).toList());
     } finally {
       // A cancelled thread could make no request.
       boolean interrupted = Thread.interrupted();

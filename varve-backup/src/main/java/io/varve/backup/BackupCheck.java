@@ -2,164 +2,230 @@
 package io.varve.backup;
 
 import io.varve.backup.restic.Blob;
-import io.varve.backup.restic.BlobIndex;
 import io.varve.backup.restic.BlobReader;
 import io.varve.backup.restic.Id;
+import io.varve.backup.restic.IdSet;
+import io.varve.backup.restic.PackVerifier;
 import io.varve.backup.restic.ResticRepository;
-import io.varve.backup.restic.Tasks;
 import io.varve.backup.restic.Tree;
 import io.varve.engine.DamagedException;
 import io.varve.engine.model.Count;
 import java.util.ArrayList;
+import java.util.BitSet;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
+import java.util.function.Predicate;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
-/// Checks that backups can be restored. Each blob is read at most once. For one thread.
-
+/// Checks that backups can be restored. It keeps only the ids of their chunks, and reads each copy
+/// of a chunk at most once. For one thread and one run.
 public final class BackupCheck {
-  private static final int BATCH_BYTES = 8 << 20;
-  private static final int PARALLEL_BATCHES = 4;
-
   /// The most that a blob adds to the header of its pack.
   private static final int HEADER_BYTES = 77;
 
   /// @param backups the number that was checked
   /// @param readBytes of chunks, as they are stored
   /// @param problems one sentence each; empty if all is well
-  /// @param damagedPacks those in which a blob was found damaged, and damaged index and snapshot
-  ///   files
+  /// @param damagedPacks those that were found damaged, and damaged index and snapshot files
   /// @param incomplete the backups that cannot be restored
+  /// @param lost those of them whose data is missing, rather than damaged
+  /// @param isOnlyData nothing is wrong except with the data of the incomplete backups
   public record Result(
       int backups,
       long readBytes,
       List<String> problems,
       Set<Id> damagedPacks,
-      List<Backup> incomplete) {
+      List<Backup> incomplete,
+      Set<Backup> lost,
+      boolean isOnlyData) {
     Result withEarlierProblems(List<String> earlier) {
       return withProblems(Stream.concat(earlier.stream(), problems.stream()).toList());
     }
 
     Result withProblems(List<String> changed) {
-      return new Result(backups, readBytes, changed, damagedPacks, incomplete);
+      return new Result(
+          backups,
+          readBytes,
+          changed,
+          damagedPacks,
+          incomplete,
+          lost,
+          isOnlyData && changed.equals(problems));
     }
   }
 
   private final ResticRepository repository;
   private final Repository.Environment environment;
-  private final boolean readData;
+  private final ResticRepository.Listing listing;
+  private final BlobReader trees;
   private final List<String> problems = new ArrayList<>();
   private final Set<Id> lostPacks = new LinkedHashSet<>();
   private final Set<Id> damagedPacks = new LinkedHashSet<>();
-  private final BlobIndex index;
-  private final BlobReader blobs;
-  private final long storedBytes;
+  private final Set<Backup> lost = new HashSet<>();
+  private final Set<Id> damagedTrees = new HashSet<>();
+  private final IdSet chunks = new IdSet();
 
-  /// Why a blob that was read is unusable.
-  private final Map<Id, String> damaged = new HashMap<>();
+  /// By their numbers in [#chunks]: those with a copy, and with one that is not found damaged.
+  private final BitSet stored = new BitSet();
+
+  private final BitSet usable = new BitSet();
+
+  /// The pack of a damaged copy, by the number of its chunk.
+  private final Map<Integer, Id> damaged = new HashMap<>();
 
   private long readBytes;
   private long usedBytes;
 
   /// List the backups first: a backup's index is written before its snapshot.
+  ///
+  /// @param cached the same repository with the home's cache, which only locates the trees
   BackupCheck(
-      ResticRepository repository,
-      Repository.Environment environment,
-      boolean readData,
-      Set<Id> overwritten) {
+      ResticRepository repository, ResticRepository cached, Repository.Environment environment) {
     this.repository = repository;
     this.environment = environment;
-    this.readData = readData;
-    ResticRepository.Listing listing = repository.listObjects();
-    this.storedBytes = listing.packBytes();
-    this.index =
-        repository.readIndexOfExistingPacks(listing, overwritten, lostPacks, problems::add);
-    this.blobs = new BlobReader(repository, index, _ -> {});
+    this.listing = repository.listObjects();
+    // The scan of the repository's own index reports its damage.
+    this.trees = new BlobReader(cached, _ -> {}, (_, packs) -> damagedTrees.addAll(packs));
   }
 
-  Result run(List<Backup> backups) {
+  /// @param read selects the packs whose chunks are read
+  /// @param overwritten packs that count as missing
+  Result run(List<Backup> backups, Predicate<Id> read, Set<Id> overwritten) {
+    Map<Backup, String> unreadable = new HashMap<>();
+    Set<Id> unindexed = new HashSet<>();
+    for (Backup backup : backups) {
+      unindexed.add(Id.parse(backup.tree()));
+      try {
+        readTree(backup).files().values().forEach(file -> file.forEachDistinct(chunks::add));
+      } catch (DamagedException e) {
+        unreadable.put(backup, e.reason());
+        if (damagedTrees.isEmpty()) {
+          lost.add(backup);
+        }
+      }
+      damagedPacks.addAll(damagedTrees);
+      damagedTrees.clear();
+      environment.progress().progress("check", 0, 0);
+    }
+    scan(unindexed, read, overwritten);
+    boolean isOnlyData = problems.isEmpty();
     List<Backup> incomplete = new ArrayList<>();
     for (Backup backup : backups) {
       int before = problems.size();
-      try {
-        check(backup);
-      } catch (DamagedException e) {
-        problems.add("%s (%s): %s".formatted(backup.label(), backup.shortId(), e.reason()));
+      if (unreadable.containsKey(backup)) {
+        report(backup, unreadable.get(backup));
+      } else if (unindexed.contains(Id.parse(backup.tree()))) {
+        lost.add(backup);
+        report(backup, "its tree is lost: " + missing());
+      } else if (usable.cardinality() < chunks.size()) {
+        findLostChunks(backup);
       }
       if (problems.size() > before) {
         incomplete.add(backup);
       }
     }
-    damaged
-        .keySet()
-        .forEach(id -> index.find(id, false).forEach(blob -> damagedPacks.add(blob.pack())));
     damagedPacks.addAll(repository.damagedFiles());
-    return new Result(backups.size(), readBytes, problems, damagedPacks, incomplete);
-  }
-
-  /// @param intact the backups that were checked have no problem
-  /// @param shared other snapshots may refer to blobs
-  UnusedSpace.Usage usage(boolean intact, boolean shared) {
-    return new UnusedSpace.Usage(
-        storedBytes,
-        intact && !shared ? Math.max(0, storedBytes - usedBytes) : 0,
-        shared,
-        environment.clock().instant());
-  }
-
-  /// Counts a blob as used. Null if it is missing, or was counted before.
-  private @Nullable Blob visit(Id id, boolean tree) {
-    if (!index.mark(id, tree)) {
-      return null;
-    }
-    Blob blob = index.find(id, tree).getFirst();
-    usedBytes += (long) blob.length() + HEADER_BYTES;
-    return blob;
-  }
-
-  private void check(Backup backup) {
-    visit(Id.parse(backup.tree()), true);
-    Tree tree = readTree(backup);
-    for (Manifest.Disk disk : backup.manifest().disks()) {
-      repository.parse(disk.file(), () -> ChunkList.of(disk, tree));
-    }
-    new TreeMap<>(tree.files())
-        .forEach((name, file) -> {
-          if (readData) {
-            read(file);
-          }
-          int lost = 0;
-          String cause = null;
-          for (int i = 0; i < file.blobs(); i++) {
-            Id id = file.blob(i);
-            visit(id, false);
-            String problem = index.contains(id, false) ? damaged.get(id) : missing();
-            lost += problem == null ? 0 : 1;
-            cause = cause == null ? problem : cause;
-          }
-          if (cause != null) {
-            problems.add(
-                "%s (%s): %s has lost %s: %s"
-                    .formatted(
-                        backup.label(), backup.shortId(), name, Count.of(lost, "chunk"), cause));
-          }
-        });
-    environment.progress().progress("check", readBytes, 0);
+    return new Result(
+        backups.size(), readBytes, problems, damagedPacks, incomplete, lost, isOnlyData);
   }
 
   private Tree readTree(Backup backup) {
-    Id id = Id.parse(backup.tree());
-    try {
-      return blobs.readTree(id, backup.manifest().files());
-    } catch (DamagedException e) {
-      index.find(id, true).forEach(blob -> damagedPacks.add(blob.pack()));
-      throw e;
+    Tree tree = trees.readTree(Id.parse(backup.tree()), backup.manifest().files());
+    for (Manifest.Disk disk : backup.manifest().disks()) {
+      repository.parse(disk.file(), () -> ChunkList.of(disk, tree));
     }
+    return tree;
+  }
+
+  /// @param unindexed loses the trees that the index has
+  private void scan(Set<Id> unindexed, Predicate<Id> read, Set<Id> overwritten) {
+    try (PackVerifier verifier =
+        new PackVerifier(
+            repository,
+            listing.packs(),
+            this::verified,
+            bytes -> environment.progress().progress("check", bytes, 0))) {
+      repository.scanIndex(
+          listing.index(),
+          blob -> {
+            if (!listing.has(blob) || (!blob.tree() && overwritten.contains(blob.pack()))) {
+              lostPacks.add(blob.pack());
+            } else if (blob.tree()) {
+              usedBytes += unindexed.remove(blob.id()) ? (long) blob.length() + HEADER_BYTES : 0;
+            } else {
+              visit(blob, read, verifier);
+            }
+          },
+          problems::add);
+      damagedPacks.addAll(verifier.finish());
+      readBytes = verifier.readBytes();
+    }
+    repository.requireLost(lostPacks, listing);
+  }
+
+  private void visit(Blob blob, Predicate<Id> read, PackVerifier verifier) {
+    int number = chunks.numberOf(blob.id());
+    if (number < 0) {
+      return;
+    }
+    usedBytes += stored.get(number) ? 0 : (long) blob.length() + HEADER_BYTES;
+    stored.set(number);
+    if (read.test(blob.pack())) {
+      verifier.add(blob);
+    } else {
+      usable.set(number);
+    }
+  }
+
+  private void verified(Blob blob, boolean intact) {
+    int number = chunks.numberOf(blob.id());
+    if (intact) {
+      usable.set(number);
+    } else {
+      damaged.put(number, blob.pack());
+    }
+  }
+
+  private void findLostChunks(Backup backup) {
+    try {
+      new TreeMap<>(readTree(backup).files()).forEach((name, file) -> inspect(backup, name, file));
+    } catch (DamagedException e) {
+      report(backup, e.reason());
+    }
+    environment.progress().progress("check", readBytes, 0);
+  }
+
+  private void inspect(Backup backup, String name, Tree.File file) {
+    int count = 0;
+    String cause = null;
+    for (int i = 0; i < file.blobs(); i++) {
+      int number = chunks.numberOf(file.blob(i));
+      if (!usable.get(number)) {
+        Id pack = damaged.get(number);
+        if (pack == null) {
+          lost.add(backup);
+        }
+        if (count++ == 0) {
+          cause =
+              pack == null
+                  ? missing()
+                  : repository.damaged("pack " + pack + " is damaged").reason();
+        }
+      }
+    }
+    if (cause != null) {
+      report(backup, "%s has lost %s: %s".formatted(name, Count.of(count, "chunk"), cause));
+    }
+  }
+
+  private void report(Backup backup, @Nullable String problem) {
+    problems.add("%s (%s): %s".formatted(backup.label(), backup.shortId(), problem));
   }
 
   private String missing() {
@@ -171,43 +237,19 @@ public final class BackupCheck {
             + (lostPacks.size() == 1 ? "" : ", and " + (lostPacks.size() - 1) + " more");
   }
 
-  private void read(Tree.File file) {
-    Runnable progress = () -> environment.progress().progress("check", readBytes, 0);
-    try (Tasks<Map<Id, String>> tasks =
-        new Tasks<>("check", PARALLEL_BATCHES, PARALLEL_BATCHES, damaged::putAll, progress)) {
-      List<Id> batch = new ArrayList<>();
-      long size = 0;
-      for (int i = 0; i < file.blobs(); i++) {
-        Blob blob = visit(file.blob(i), false);
-        if (blob != null) {
-          batch.add(blob.id());
-          size += blob.size();
-          readBytes += blob.length();
-        }
-        if (size >= BATCH_BYTES || i == file.blobs() - 1) {
-          List<Id> ids = List.copyOf(batch);
-          tasks.submit(() -> damageIn(ids));
-          batch.clear();
-          size = 0;
-          progress.run();
-        }
-      }
-      tasks.finish();
-    }
+  /// True if a repair or a prune has replaced index files since the listing.
+  boolean isOutdated() {
+    return !repository.list(ResticRepository.INDEX).keySet().containsAll(listing.index().keySet());
   }
 
-  private Map<Id, String> damageIn(List<Id> ids) {
-    Map<Id, String> found = new HashMap<>();
-    Set<Id> intact = blobs.readAvailable(ids).keySet();
-    for (Id id : ids) {
-      try {
-        if (!intact.contains(id)) {
-          blobs.read(id);
-        }
-      } catch (DamagedException e) {
-        found.put(id, e.reason());
-      }
-    }
-    return found;
+  /// @param intact the backups that were checked have no problem
+  /// @param shared other snapshots may refer to blobs
+  UnusedSpace.Usage usage(boolean intact, boolean shared) {
+    long storedBytes = listing.packBytes();
+    return new UnusedSpace.Usage(
+        storedBytes,
+        intact && !shared ? Math.max(0, storedBytes - usedBytes) : 0,
+        shared,
+        environment.clock().instant());
   }
 }

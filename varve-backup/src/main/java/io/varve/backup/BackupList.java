@@ -17,6 +17,7 @@ import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.UUID;
 import java.util.function.Consumer;
@@ -43,6 +44,7 @@ public record BackupList(List<Backup> backups, List<String> damage, int others) 
     List<Backup> backups = new ArrayList<>(known);
     backups.removeIf(each -> !files.containsKey(Id.parse(each.id())));
     List<String> damage = new ArrayList<>();
+    List<Copied> copied = new ArrayList<>();
     repository.readAll(
         ResticRepository.SNAPSHOTS,
         files,
@@ -50,31 +52,51 @@ public record BackupList(List<Backup> backups, List<String> damage, int others) 
         (id, file) -> {
           JsonNode json = Json.MAPPER.readTree(file);
           if (json.path("tags").valueStream().anyMatch(tag -> TAG.equals(tag.stringValue(null)))) {
-            Id tree = Id.parse(Json.text(json, "tree"));
-            JsonNode manifest = json.has(TAG) ? json.path(TAG) : manifestIn(tree, blobs);
-            if (manifest != null) {
-              backups.add(
-                  new Backup(
-                      id.toString(),
-                      Json.time(json, "time"),
-                      tree.toString(),
-                      Manifest.decode(manifest)));
+            if (json.has(TAG)) {
+              backups.add(decode(id, json, json.path(TAG)));
+            } else {
+              manifestIn(Id.parse(Json.text(json, "tree")), blobs)
+                  .ifPresent(manifest -> copied.add(new Copied(id, json, manifest)));
             }
           }
         },
         damage::add);
+    BlobReader manifests = blobs.forFiles(copied.stream().map(Copied::manifest).toList());
+    for (Copied each : copied) {
+      try {
+        backups.add(
+            repository.parse(
+                ResticRepository.SNAPSHOTS + "/" + each.id.abbreviated(),
+                () ->
+                    decode(
+                        each.id,
+                        each.json,
+                        Json.MAPPER.readTree(manifests.read(each.manifest.blob(0))))));
+      } catch (DamagedException e) {
+        damage.add(e.reason());
+      }
+    }
     backups.sort(
         Comparator.comparing((Backup each) -> each.manifest().name()).thenComparing(Backup.ORDER));
     return new BackupList(backups, damage, files.size() - backups.size());
   }
 
-  /// `restic tag` and `restic copy` drop the manifest from a snapshot file. Null if the snapshot
-  /// only has Varve's tag.
-  private static @Nullable JsonNode manifestIn(Id tree, BlobReader blobs) {
-    Tree.File file = blobs.readTree(tree, Set.of(Manifest.FILE)).files().get(Manifest.FILE);
-    return file == null || file.blobs() != 1
-        ? null
-        : Json.MAPPER.readTree(blobs.read(file.blob(0)));
+  private static Backup decode(Id id, JsonNode file, JsonNode manifest) {
+    return new Backup(
+        id.toString(),
+        Json.time(file, "time"),
+        Id.parse(Json.text(file, "tree")).toString(),
+        Manifest.decode(manifest));
+  }
+
+  /// `restic tag` and `restic copy` drop the manifest from a snapshot file.
+  private record Copied(Id id, JsonNode json, Tree.File manifest) {}
+
+  /// Empty if the snapshot only has Varve's tag.
+  private static Optional<Tree.File> manifestIn(Id tree, BlobReader blobs) {
+    return Optional.ofNullable(
+            blobs.readTree(tree, Set.of(Manifest.FILE)).files().get(Manifest.FILE))
+        .filter(file -> file.blobs() == 1);
   }
 
   /// The ids of the snapshot files that record this host name.

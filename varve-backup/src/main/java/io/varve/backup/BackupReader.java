@@ -39,6 +39,9 @@ final class BackupReader implements ReplicaReader {
   /// The last tree that was read, and its id.
   private Map<String, Tree> tree = Map.of();
 
+  /// A reader for the data of the last tree whose data was read, and its id.
+  private Map<String, BlobReader> data = Map.of();
+
   private record Relative(Backup backup, Manifest.Disk disk) {}
 
   /// By the ids of their snapshots.
@@ -144,6 +147,16 @@ final class BackupReader implements ReplicaReader {
     return found;
   }
 
+  private synchronized BlobReader data(Backup backup) {
+    BlobReader found = data.get(backup.tree());
+    if (found == null) {
+      data = Map.of();
+      found = blobs.forFiles(tree(backup).files().values());
+      data = Map.of(backup.tree(), found);
+    }
+    return found;
+  }
+
   @Override
   public void copyFile(UUID state, String file, OutputStream out) {
     for (Backup backup : newestFirst) {
@@ -162,7 +175,7 @@ final class BackupReader implements ReplicaReader {
     Tree.File file = tree(backup).files().get(name);
     long copied = 0;
     for (int i = 0; file != null && i < file.blobs() && copied <= size; i++) {
-      byte[] content = blobs.read(file.blob(i));
+      byte[] content = data(backup).read(file.blob(i));
       copied += content.length;
       try {
         out.write(content);
@@ -190,7 +203,7 @@ final class BackupReader implements ReplicaReader {
           Tree files = tree(backup);
           return new BackupContent(
               repository,
-              blobs,
+              data(backup),
               repository.parse(backup.label(), () -> ChunkList.of(stored, files)),
               stored.name() + "@" + stored.snapshot().name());
         }

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.backup;
 
-import io.varve.backup.restic.BlobIndex;
 import io.varve.backup.restic.BlobReader;
 import io.varve.backup.restic.BlobWriter;
 import io.varve.backup.restic.Id;
@@ -9,6 +8,7 @@ import io.varve.backup.restic.Json;
 import io.varve.backup.restic.ResticRepository;
 import io.varve.backup.restic.SharedLock;
 import io.varve.backup.restic.Tree;
+import io.varve.backup.restic.WriterIndex;
 import io.varve.engine.DamagedException;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
@@ -178,7 +178,7 @@ final class BackupWriter {
   /// Stores and indexes everything that the backup's tree refers to, and returns the tree's id.
   ///
   /// @param index receives the new blobs
-  Id upload(Manifest manifest, SharedLock lock, BlobIndex index) throws IOException {
+  Id upload(Manifest manifest, SharedLock lock, WriterIndex index) throws IOException {
     try (BlobWriter writer = new BlobWriter(repository, index, lock, () -> report(done, total))) {
       try {
         return writer.finish(tree(manifest, index, writer), manifest.taken());
@@ -200,9 +200,9 @@ final class BackupWriter {
     environment.progress().progress("backup", done, total);
   }
 
-  private Tree tree(Manifest manifest, BlobIndex index, BlobWriter writer) throws IOException {
+  private Tree tree(Manifest manifest, WriterIndex index, BlobWriter writer) throws IOException {
     Map<String, Tree.File> files = new HashMap<>();
-    BlobReader blobs = new BlobReader(repository, index, environment.warnings());
+    BlobReader blobs = index.treeReader(environment.warnings());
     Map<String, Tree> trees = new HashMap<>();
     Map<Integer, Id> zeros = new HashMap<>();
     for (int i = 0; i < source.disks().size(); i++) {

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.backup;
 
-import io.varve.backup.restic.BlobIndex;
 import io.varve.backup.restic.BlobWriter;
 import io.varve.backup.restic.Id;
+import io.varve.backup.restic.KnownBlobs;
 import io.varve.engine.replica.BackupTarget;
 import io.varve.engine.replica.ReplicaReader;
 import io.varve.engine.replica.SnapshotChanges;
@@ -57,7 +57,7 @@ final class DiskUpload implements DiffReader.Receiver {
       BackupTarget.Disk disk,
       int chunkSize,
       @Nullable Base base,
-      BlobIndex index,
+      KnownBlobs index,
       BlobWriter writer,
       BiConsumer<Long, Long> progress)
       throws IOException {
@@ -83,7 +83,7 @@ final class DiskUpload implements DiffReader.Receiver {
     return chunks;
   }
 
-  private void inherit(ChunkList earlier, BlobIndex index) {
+  private void inherit(ChunkList earlier, KnownBlobs index) {
     for (int chunk = 0; chunk < Math.min(chunks.count(), earlier.count()); chunk++) {
       Id id = earlier.get(chunk);
       chunks.set(chunk, id);

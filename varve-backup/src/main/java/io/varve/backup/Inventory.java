@@ -16,13 +16,16 @@ import java.nio.file.Path;
 import java.time.Instant;
 import java.util.Base64;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Set;
 import java.util.TreeMap;
 import java.util.UUID;
 import java.util.function.Consumer;
 import java.util.function.Function;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import tools.jackson.core.JacksonException;
 import tools.jackson.databind.JsonNode;
@@ -33,10 +36,12 @@ import tools.jackson.databind.node.ObjectNode;
 /// `restic tag` changes the id of its snapshot file.
 public final class Inventory {
   private static final String KEY = "key-";
+  private static final String ABSENT = "absent";
   private static final int OBJECT_BYTES = Id.LENGTH + Long.BYTES;
 
   private final RecordFolder written;
   private final RecordFolder incomplete;
+  private final RecordFolder damaged;
   private final RecordFolder objects;
   private final RecordFolder keys;
   private final RecordFolder losses;
@@ -72,6 +77,7 @@ public final class Inventory {
     this.rules = new RecordFolder(root.resolve("rules"), "");
     this.written = new RecordFolder(root.resolve("written"), "");
     this.incomplete = new RecordFolder(root.resolve("incomplete"), "");
+    this.damaged = new RecordFolder(root.resolve("damaged"), "");
     this.objects = new RecordFolder(root.resolve("objects"), "");
     this.keys = new RecordFolder(root.resolve("keys"), "");
     this.losses = new RecordFolder(root.resolve("losses"), "");
@@ -93,6 +99,10 @@ public final class Inventory {
       losses.delete(name);
     }
     return List.copyOf(all.values());
+  }
+
+  public boolean hasBackups() throws IOException {
+    return !backups().isEmpty();
   }
 
   /// The trees of the backups that this home has written.
@@ -168,6 +178,7 @@ public final class Inventory {
 
   void forget(String tree) throws IOException {
     incomplete.delete(tree);
+    damaged.delete(tree);
     written.delete(tree);
   }
 
@@ -186,7 +197,7 @@ public final class Inventory {
 
   /// Records a loss only once, until the backup is [#repaired].
   void recordIncomplete(Backup backup, Consumer<String> warnings) throws IOException {
-    if (!isIncomplete(backup)) {
+    if (!incomplete.has(backup.tree())) {
       WrittenBackup own = read(written, backup.tree(), Inventory::decodeBackup);
       record(
           backup.tree(),
@@ -199,12 +210,54 @@ public final class Inventory {
     }
   }
 
+  /// Records the result of a check. Unlike a loss, damage needs no acceptance.
+  ///
+  /// @param all no other backups exist
+  void recordDamaged(List<Backup> checked, List<Backup> found, boolean all) throws IOException {
+    Set<String> obsolete = new HashSet<>(damaged.names());
+    if (!all) {
+      obsolete.retainAll(checked.stream().map(Backup::tree).collect(Collectors.toSet()));
+    }
+    for (Backup backup : found) {
+      if (!obsolete.remove(backup.tree())) {
+        damaged.write(backup.tree(), Json.object().put("label", backup.label()).toString());
+      }
+    }
+    for (String tree : obsolete) {
+      damaged.delete(tree);
+    }
+  }
+
+  /// The backups that the last check could not restore, such as `shop@monday`.
+  public List<String> damagedBackups() throws IOException {
+    return readAll(damaged, "", json -> Json.text(json, "label")).values().stream()
+        .sorted()
+        .toList();
+  }
+
   boolean isIncomplete(Backup backup) {
-    return incomplete.has(backup.tree());
+    return incomplete.has(backup.tree()) || damaged.has(backup.tree());
   }
 
   void repaired(Backup backup) throws IOException {
     incomplete.delete(backup.tree());
+    damaged.delete(backup.tree());
+  }
+
+  /// Anything may have happened to a drive that was away, so its packs are listed when it returns.
+  void recordAbsence() throws IOException {
+    if (!copies.has(ABSENT)) {
+      copies.write(ABSENT, "");
+    }
+  }
+
+  void recordListing() throws IOException {
+    copies.delete(ABSENT);
+  }
+
+  /// True if the packs should be compared although there is nothing to upload.
+  boolean isListingDue(Instant now) throws IOException {
+    return copies.has(ABSENT) || LossDetector.isOutdated(objects().listed(), now);
   }
 
   /// Copies of the repository's key files, by their names.

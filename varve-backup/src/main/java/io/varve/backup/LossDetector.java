@@ -52,6 +52,9 @@ record LossDetector(
   void delete(Backup backup) throws IOException {
     home.unusedSpace(entry).invalidate(false);
     boolean own = inventory().isOwn(backup.tree());
+    if (inventory().isIncomplete(backup)) {
+      home.damage(entry).makeRepairDue();
+    }
     inventory().forget(backup.tree());
     Id file = Id.parse(backup.id());
     if (!own) {
@@ -196,11 +199,6 @@ record LossDetector(
     return problems;
   }
 
-  /// True if the packs should be compared although there is nothing to upload.
-  boolean isListingDue() throws IOException {
-    return isOutdated(inventory().objects().listed(), environment.clock().instant());
-  }
-
   static boolean isOutdated(@Nullable Instant listed, Instant now) {
     return listed == null || listed.isAfter(now) || !listed.plus(LISTING_INTERVAL).isAfter(now);
   }
@@ -231,13 +229,12 @@ record LossDetector(
       }
       if (changed && !(backups.isEmpty() && known.sizes().isEmpty())) {
         BackupCheck.Result result = check.get();
-        home.recordDamagedFiles(entry, result.damagedPacks());
         for (Backup backup : backups) {
           if (!result.incomplete().contains(backup)) {
             inventory().repaired(backup);
           }
         }
-        for (Backup backup : result.incomplete()) {
+        for (Backup backup : result.lost()) {
           inventory().recordIncomplete(backup, this::warn);
         }
       }
@@ -248,6 +245,7 @@ record LossDetector(
           || isOutdated(known.listed(), now)) {
         inventory().replaceObjects(known, present, now);
       }
+      inventory().recordListing();
       return listing.packBytes();
     }
   }

@@ -3,7 +3,6 @@ package io.varve.backup;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import io.varve.backup.restic.Id;
 import io.varve.backup.restic.Json;
 import io.varve.backup.restic.Key;
 import io.varve.backup.restic.ResticRepository;
@@ -11,7 +10,6 @@ import io.varve.backup.store.DirectoryStore;
 import io.varve.backup.store.S3Credentials;
 import io.varve.backup.store.S3Location;
 import io.varve.backup.store.S3Settings;
-import io.varve.backup.store.Throttle;
 import io.varve.engine.Names;
 import io.varve.engine.NotFoundException;
 import io.varve.engine.ProblemCode;
@@ -30,11 +28,10 @@ import java.time.Duration;
 import java.time.Instant;
 import java.util.Arrays;
 import java.util.Comparator;
-import java.util.HashSet;
 import java.util.List;
 import java.util.Objects;
+import java.util.Optional;
 import java.util.Set;
-import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import tools.jackson.core.JacksonException;
@@ -45,10 +42,6 @@ import tools.jackson.databind.node.ObjectNode;
 /// the master key and the credentials. Reading them loads neither the AWS SDK nor a cipher.
 /// Thread-safe.
 public final class Repositories {
-  private static final String CHECK = "check";
-  private static final String DATA_CHECK = "data-check";
-  private static final String DAMAGED_PACKS = "damaged-packs";
-
   private final RecordFolder folder;
   private final Path caches;
   private final Path inventories;
@@ -104,12 +97,12 @@ public final class Repositories {
     if (entry.settings.s3() != null) {
       return Presence.of(path, Presence.State.PRESENT);
     }
-    if (MountPoints.isMissing(path.resolve("keys"))
-        && MountPoints.isMissing(path.resolve(ResticRepository.CONFIG))) {
-      return Presence.vacant(path);
-    }
-    DirectoryStore store = new DirectoryStore(path, Throttle.NONE);
+    DirectoryStore store = DirectoryStore.forProbe(path);
     try {
+      Optional<Presence> vacant = store.call(() -> vacancy(path));
+      if (vacant.isPresent()) {
+        return vacant.get();
+      }
       byte[] config = store.get(ResticRepository.CONFIG);
       if (config == null || owns(entry, config) || !hasOnlyOtherKeys(entry, store)) {
         return Presence.of(path, Presence.State.PRESENT);
@@ -121,10 +114,19 @@ public final class Repositories {
         }
       }
       return Presence.of(path, Presence.State.UNKNOWN);
-    } catch (StoreException _) {
-      // It cannot be read, which the next use reports as a failure.
-      return Presence.of(path, Presence.State.PRESENT);
+    } catch (StoreException e) {
+      // If it cannot be read, the next use reports that as a failure.
+      return Presence.of(
+          path,
+          e.code() == ProblemCode.NOT_RESPONDING ? Presence.State.HUNG : Presence.State.PRESENT);
     }
+  }
+
+  private static Optional<Presence> vacancy(Path path) {
+    return MountPoints.isMissing(path.resolve("keys"))
+            && MountPoints.isMissing(path.resolve(ResticRepository.CONFIG))
+        ? Optional.of(Presence.vacant(path))
+        : Optional.empty();
   }
 
   private boolean owns(Entry entry, byte[] config) throws IOException {
@@ -144,9 +146,7 @@ public final class Repositories {
   /// True if a backup, a check or a prune has locked a repository in a directory.
   public boolean isInUse(Entry entry) {
     return entry.settings.s3() == null
-        && !new DirectoryStore(Path.of(entry.settings.location()), Throttle.NONE)
-            .list("locks")
-            .isEmpty();
+        && !DirectoryStore.forProbe(Path.of(entry.settings.location())).list("locks").isEmpty();
   }
 
   /// Explains a failure by a drive that is absent, or by another one in its place.
@@ -216,6 +216,14 @@ public final class Repositories {
     return new UnusedSpace(cache(entry));
   }
 
+  /// True if upkeep has work left on a drive: listing its packs, a repair, or the verification that
+  /// it has missed.
+  public boolean hasPendingChecks(Entry entry, Instant now) throws IOException {
+    return inventory(entry).isListingDue(now)
+        || damage(entry).isRepairDue()
+        || verification(entry).isBehind(now, ReadBackSchedule.CATCH_UP);
+  }
+
   /// The size of the packs and index files that this home has seen or written.
   public long storedBytes(Entry entry) throws IOException {
     return inventory(entry).objects().sizes().values().stream().mapToLong(Long::longValue).sum();
@@ -263,52 +271,23 @@ public final class Repositories {
     }
   }
 
-  /// The first problem of a check, until an equally thorough one has passed; null if there is none.
+  public DamageRecord damage(Entry entry) {
+    return new DamageRecord(new RecordFolder(cache(entry), ""));
+  }
+
+  public ReadBackSchedule verification(Entry entry) {
+    return new ReadBackSchedule(new RecordFolder(cache(entry), ""), entry.settings.verify());
+  }
+
+  /// See [DamageRecord#problem].
   public @Nullable String checkProblem(Entry entry) throws IOException {
-    String data = read(entry, DATA_CHECK);
-    return data != null ? data : read(entry, CHECK);
-  }
-
-  /// The packs, index and snapshot files that were found damaged. The caller may change the set.
-  Set<Id> damagedPacks(Entry entry) throws IOException {
-    return Objects.requireNonNullElse(read(entry, DAMAGED_PACKS), "")
-        .lines()
-        .map(Id::ofKey)
-        .filter(Objects::nonNull)
-        .collect(Collectors.toCollection(HashSet::new));
-  }
-
-  void recordDamagedFiles(Entry entry, Set<Id> found) throws IOException {
-    RecordFolder cache = new RecordFolder(cache(entry), "");
-    Set<Id> packs = damagedPacks(entry);
-    if (packs.addAll(found)) {
-      cache.write(DAMAGED_PACKS, packs.stream().map(id -> id + "\n").collect(Collectors.joining()));
-    }
+    return damage(entry).problem();
   }
 
   /// Records a problem for the status, until a check passes.
   public void recordProblem(Entry entry, String problem) throws IOException {
     if (entry.settings.asOf() == null) {
-      recordDamage(entry, false, problem, Set.of());
-    }
-  }
-
-  /// @param readData only a check that reads the data would find it
-  void recordDamage(Entry entry, boolean readData, String problem, Set<Id> files)
-      throws IOException {
-    recordDamagedFiles(entry, files);
-    new RecordFolder(cache(entry), "").write(readData ? DATA_CHECK : CHECK, problem);
-  }
-
-  void recordCheck(Entry entry, boolean readData, BackupCheck.Result result) throws IOException {
-    RecordFolder cache = new RecordFolder(cache(entry), "");
-    if (!result.problems().isEmpty()) {
-      recordDamage(entry, readData, result.problems().getFirst(), result.damagedPacks());
-      return;
-    }
-    cache.delete(CHECK);
-    if (readData) {
-      cache.delete(DATA_CHECK);
+      damage(entry).record(problem, Set.of());
     }
   }
 
@@ -331,6 +310,7 @@ public final class Repositories {
             .put("id", entry.id)
             .put("masterKey", entry.masterKey)
             .put("lockSeconds", lock == null ? 0 : lock.toSeconds())
+            .put("verifySeconds", settings.verify().toSeconds())
             .put("rate", settings.rate())
             .put("asOf", Objects.toString(settings.asOf(), null));
     if (settings.prunePassword() != null) {
@@ -353,26 +333,31 @@ public final class Repositories {
     String location = Json.text(json, "location");
     JsonNode s3 = json.path("s3");
     long lock = Json.number(json, "lockSeconds", Long.MAX_VALUE);
+    S3Settings bucket =
+        s3.isMissingNode()
+            ? null
+            : new S3Settings(
+                S3Location.parse(location),
+                Json.text(s3, "region"),
+                new S3Credentials(
+                    Json.text(s3, "keyId"),
+                    Json.text(s3, "secret"),
+                    Json.optionalText(s3, "token")),
+                Json.optionalText(s3, "certificates"),
+                s3.path("virtualHosted").booleanValue(false));
     return new Entry(
         name,
         Json.text(json, "id"),
         Json.text(json, "masterKey"),
         new RepositorySettings(
             location,
-            s3.isMissingNode()
-                ? null
-                : new S3Settings(
-                    S3Location.parse(location),
-                    Json.text(s3, "region"),
-                    new S3Credentials(
-                        Json.text(s3, "keyId"),
-                        Json.text(s3, "secret"),
-                        Json.optionalText(s3, "token")),
-                    Json.optionalText(s3, "certificates"),
-                    s3.path("virtualHosted").booleanValue(false)),
+            bucket,
             lock == 0 ? null : Duration.ofSeconds(lock),
             Json.number(json, "rate", Long.MAX_VALUE),
             json.hasNonNull("asOf") ? Json.time(json, "asOf") : null,
-            Json.optionalText(json, "prunePassword")));
+            Json.optionalText(json, "prunePassword"),
+            json.has("verifySeconds")
+                ? Duration.ofSeconds(Json.number(json, "verifySeconds", Integer.MAX_VALUE))
+                : RepositorySettings.defaultVerify(bucket)));
   }
 }

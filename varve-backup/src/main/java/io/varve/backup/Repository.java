@@ -3,12 +3,11 @@ package io.varve.backup;
 
 import io.varve.backup.restic.BlobReader;
 import io.varve.backup.restic.Id;
+import io.varve.backup.restic.PackRepair;
 import io.varve.backup.restic.ResticRepository;
 import io.varve.backup.restic.SharedLock;
 import io.varve.backup.store.ObjectStore;
 import io.varve.backup.store.S3Store;
-import io.varve.engine.BusyException;
-import io.varve.engine.DamagedException;
 import io.varve.engine.NotFoundException;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.ProgressListener;
@@ -25,7 +24,6 @@ import java.time.InstantSource;
 import java.time.ZoneId;
 import java.util.ArrayList;
 import java.util.Collection;
-import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
@@ -34,7 +32,6 @@ import java.util.Set;
 import java.util.UUID;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
-import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /// An open repository. For one thread, except for its [#reader]. Methods throw a
@@ -83,22 +80,8 @@ public final class Repository implements AutoCloseable {
   private final ExpiryRunner expiry;
   private final BackupHolds holds;
   private final ReadHolds readHolds;
+  private final BackupRun run;
   private final Set<Set<Id>> recordedDamage = new HashSet<>();
-  private @Nullable WriteSession session;
-
-  /// Consecutive backups compare the repository with the inventory only once.
-  private boolean backupsCompared;
-
-  private boolean objectsCompared;
-  private boolean listingConsidered;
-
-  /// The size of all packs; 0 until they are listed.
-  private long storedBytes;
-
-  /// The last listing for [#write]. It is current until a backup is written.
-  private BackupList listing = new BackupList(List.of(), List.of(), 0);
-
-  private boolean listingCurrent;
 
   private Repository(Repositories home, Repositories.Entry entry, Connection connection) {
     this.home = home;
@@ -108,12 +91,7 @@ public final class Repository implements AutoCloseable {
     RepositorySettings settings = entry.settings();
     boolean present = settings.asOf() == null;
     this.files = connection.files(entry, present ? home.cache(entry) : null);
-    this.blobs =
-        new BlobReader(
-            files,
-            null,
-            environment.warnings,
-            (problem, packs) -> recordDamage(!packs.isEmpty(), problem, packs));
+    this.blobs = new BlobReader(files, environment.warnings, this::recordDamage);
     this.inventory = home.inventory(entry);
     this.losses = new LossDetector(home, entry, files, environment);
     S3Store bucket = connection.bucket();
@@ -135,6 +113,7 @@ public final class Repository implements AutoCloseable {
               }
             });
     this.expiry = new ExpiryRunner(inventory, losses, checks, holds, environment);
+    this.run = new BackupRun(this, expiry);
   }
 
   /// @param repair replace a damaged `config` by the home's copy
@@ -168,18 +147,18 @@ public final class Repository implements AutoCloseable {
   }
 
   public BackupList list() {
-    BackupList list = BackupList.read(files, blobs, listing.backups());
+    BackupList list = BackupList.read(files, blobs, run.known());
     if (!list.damage().isEmpty()) {
-      recordDamage(false, list.damage().getFirst(), files.damagedFiles());
+      recordDamage(list.damage().getFirst(), files.damagedFiles());
     }
     return list;
   }
 
   /// Records damage for the status and for the next backup. A restore continues if that fails.
-  private synchronized void recordDamage(boolean inData, String problem, Set<Id> damaged) {
+  private synchronized void recordDamage(String problem, Set<Id> damaged) {
     try {
       if (entry.settings().asOf() == null && recordedDamage.add(Set.copyOf(damaged))) {
-        home.recordDamage(entry, inData, problem, damaged);
+        home.damage(entry).record(problem, damaged);
       }
     } catch (IOException e) {
       environment.warnings.accept("the damage of the repository was not recorded: " + e);
@@ -207,66 +186,8 @@ public final class Repository implements AutoCloseable {
         : List.of();
   }
 
-  /// Lists the backups, records what is lost, and repairs the files that the home has copies of.
-  private void compareAndRepair() throws IOException {
-    if (!losses.areKeysListed()) {
-      repairKeys();
-    }
-    if (home.checkProblem(entry) != null) {
-      files.repairFromCache(home.damagedPacks(entry));
-    }
-    listing =
-        losses.compareBackups(() -> {
-          BackupList list = list();
-          return files.repairFromCache(files.damagedFiles()) ? list() : list;
-        });
-
-    backupsCompared = true;
-  }
-
-  private void repairKeys() throws IOException {
-    losses.adoptEarlier(this::list);
-    List<String> keys = losses.compareKeys(true);
-    if (!keys.isEmpty()) {
-      throw new DamagedException(
-          ProblemCode.CORRUPT_IMAGE,
-          files.location() + ": " + keys.getFirst(),
-          "Restore its directory 'keys', or back up to a new repository.");
-    }
-  }
-
-  private void compareObjects(Supplier<ResticRepository.Listing> lister) throws IOException {
-    if (!objectsCompared) {
-      repairKeys();
-      storedBytes =
-          losses.compareObjects(
-              listing.backups(),
-              lister,
-              () -> {
-                BackupCheck.Result result = checks.check(null, false);
-                files.repairFromCache(result.damagedPacks());
-                return result;
-              });
-      objectsCompared = true;
-    }
-  }
-
-  /// True if nothing suggests that a backup needs a repair.
-  private boolean isIntact(Backup backup) throws IOException {
-    if (home.checkProblem(entry) != null) {
-      return false;
-    }
-    if (!listingConsidered && losses.isListingDue()) {
-      compareObjects(files::listObjects);
-      requireNotArchived();
-      checks.measureIfDue(files, storedBytes);
-    }
-    listingConsidered = true;
-    return !inventory.isIncomplete(backup);
-  }
-
   /// Records the problem, because an idle upkeep would not find it again.
-  private void requireNotArchived() throws IOException {
+  void requireNotArchived() throws IOException {
     try {
       connection.requireNotArchived();
     } catch (StoreException e) {
@@ -277,7 +198,7 @@ public final class Repository implements AutoCloseable {
     }
   }
 
-  private void lockUploads() {
+  void lockUploads() {
     if (retention != null) {
       Objects.requireNonNull(connection.bucket()).retainUploadsUntil(retention.nextDate());
     }
@@ -340,136 +261,7 @@ public final class Repository implements AutoCloseable {
   /// @param repair also upload what that newest backup has lost, which costs reading the index
   public Written write(BackupTarget.Source source, Retention rule, boolean repair, ZoneId zone)
       throws IOException {
-    boolean fresh = !listingCurrent;
-    if (fresh) {
-      if (backupsCompared) {
-        listing = list();
-      } else {
-        compareAndRepair();
-      }
-      listing.damage().forEach(environment.warnings);
-      listingCurrent = true;
-    }
-    UUID id = Succession.identity(source, listing);
-    List<Backup> history = new ArrayList<>(listing.of(id));
-    Backup previous = history.isEmpty() ? null : history.getLast();
-    Succession succession = Succession.of(source, previous, entry.name());
-    long generation = succession.generation();
-    Inventory.Rule current = inventory.rule(id, previous);
-    Keep keep = rule.choose(current);
-    BackupWriter writer = new BackupWriter(files, environment, source, history);
-    long sequence = previous == null ? 0 : previous.manifest().sequence();
-    Manifest manifest = writer.manifest(id, previous, generation, keep);
-    boolean same =
-        previous != null
-            && previous.manifest().equals(manifest)
-            && current != null
-            && Objects.equals(keep, current.keep());
-    boolean isStored = previous != null && previous.manifest().content().equals(manifest.content());
-    Backup backup;
-    long uploaded;
-    List<Backup> expired = new ArrayList<>();
-    if (previous != null && same && !repair && isIntact(previous)) {
-      return new Written(
-          previous,
-          new BackupTarget.Stored(false, Map.of(), List.of(), generation, restorable(history)),
-          expired);
-    }
-    listingCurrent = false;
-    if (!fresh) {
-      // Only a new listing decides about succession and retention.
-      return write(source, rule, repair, zone);
-    }
-    if (session == null) {
-      session = new WriteSession(files, connection.lock(files), environment);
-    }
-    WriteSession open = session;
-    SharedLock lock = open.lock();
-    try {
-      compareObjects(open::listObjects);
-      if (listing.others() > 0) {
-        activeHolds();
-      }
-      lockUploads();
-      manifest =
-          manifest.withSequence(same ? sequence : current == null ? 1 : current.sequence() + 1);
-      Set<Id> damaged = home.damagedPacks(entry);
-      if (retention != null) {
-        damaged.addAll(open.overwrittenPacks(retention));
-      }
-      Id tree = writer.upload(manifest, lock, open.index(damaged, previous));
-      Map<Id, Long> uploads = files.drainUploads();
-      inventory.addObjects(uploads, null);
-      uploaded = uploads.values().stream().mapToLong(Long::longValue).sum();
-      lock.confirm();
-      if (previous != null && previous.tree().equals(tree.toString())) {
-        backup = previous;
-        inventory.repaired(backup);
-      } else {
-        requireNotOvertaken(manifest, history);
-        backup =
-            BackupList.publish(
-                files, manifest, tree, environment.clock.instant(), environment.host);
-        inventory.add(backup, source.disks().stream().map(BackupTarget.Disk::address).toList());
-        if (previous != null && snapshots(previous).equals(snapshots(backup))) {
-          // Only a name, the retention or the host's settings have changed.
-          losses.delete(history.removeLast());
-        }
-        history.add(backup);
-      }
-      if (!open.areLocksExtended()) {
-        extendLocks();
-        open.locksWereExtended();
-      }
-      requireNotArchived();
-      // The user may have changed the retention during the upload.
-      if (keep != null && keep.equals(rule.choose(current))) {
-        expired.addAll(expiry.afterBackup(history, keep, rule, zone));
-      }
-      // A measurement counts the packs of an unfinished first backup as unused.
-      UnusedSpace space = home.unusedSpace(entry);
-      if (expired.size() > 2 || (previous == null && space.worthPruning() != null)) {
-        space.invalidate(true);
-      }
-      storedBytes += uploaded;
-      checks.measureIfDue(files, storedBytes);
-    } catch (IOException | RuntimeException e) {
-      endSession();
-      throw e;
-    }
-    List<String> notes = new ArrayList<>(succession.notes());
-    if (previous == null
-        && listing.backups().stream()
-            .anyMatch(each -> each.manifest().name().equals(source.name()))) {
-      notes.add(
-          "the repository also has backups of another VM or disk named '%s'; restore by ID"
-              .formatted(source.name()));
-    }
-    history.removeAll(expired);
-    expired.forEach(each -> notes.add(ExpiryRunner.describe(each, history)));
-    return new Written(
-        backup,
-        new BackupTarget.Stored(
-            !backup.equals(previous) && (same || !isStored),
-            writer.bytes(uploaded),
-            notes,
-            generation,
-            restorable(history)),
-        expired);
-  }
-
-  private Map<UUID, Map<UUID, String>> restorable(List<Backup> history) {
-    Map<UUID, Map<UUID, String>> byDisk = new HashMap<>();
-    for (Backup each : history) {
-      if (!inventory.isIncomplete(each)) {
-        for (Manifest.Disk disk : each.manifest().disks()) {
-          byDisk
-              .computeIfAbsent(disk.id(), _ -> new HashMap<>())
-              .put(disk.snapshot().id(), disk.snapshot().name());
-        }
-      }
-    }
-    return byDisk;
+    return run.write(source, rule, repair, zone);
   }
 
   /// Applies the retention after a backup did not fit, and returns the backups that it has deleted.
@@ -493,23 +285,6 @@ public final class Repository implements AutoCloseable {
     return inventory.rule(source, history.isEmpty() ? null : history.getLast());
   }
 
-  /// A slow backup must not become the newest if one of a later snapshot has finished meanwhile.
-  private void requireNotOvertaken(Manifest manifest, List<Backup> history) {
-    for (Backup other : BackupList.read(files, blobs, listing.backups()).of(manifest.source())) {
-      if (!history.contains(other) && other.manifest().taken().isAfter(manifest.taken())) {
-        throw new BusyException(
-            ProblemCode.CONFLICT,
-            "@%s was not stored, because the newer backup %s finished first"
-                .formatted(manifest.snapshot(), other.label()),
-            "Check it: varve backup list " + entry.name());
-      }
-    }
-  }
-
-  private static List<UUID> snapshots(Backup backup) {
-    return backup.manifest().disks().stream().map(disk -> disk.snapshot().id()).toList();
-  }
-
   /// Deletes a backup's snapshot file. Its data stays until `restic prune`. The newest backup has
   /// the retention in force, and passes it on to its predecessor, or else to this home.
   public void delete(Backup backup) throws IOException {
@@ -527,7 +302,7 @@ public final class Repository implements AutoCloseable {
       home.unusedSpace(entry).invalidate(true);
       if (history.size() == 1) {
         // No later backup may follow.
-        checks.measureIfDue(files, files.listObjects().packBytes());
+        checks.measureIfDue(files.listObjects().packBytes(), () -> {});
       }
     }
   }
@@ -558,7 +333,7 @@ public final class Repository implements AutoCloseable {
       return null;
     }
     connection.requireClock();
-    if (!backupsCompared) {
+    if (!run.hasComparedBackups()) {
       recordKeys(false);
       losses.compareBackups(this::list);
     }
@@ -578,14 +353,7 @@ public final class Repository implements AutoCloseable {
   /// @param readData also download and verify every chunk
   public BackupCheck.Result check(@Nullable Predicate<Backup> selected, boolean readData)
       throws IOException {
-    if (entry.settings().asOf() == null) {
-      losses.compareBackups(this::list);
-    }
-    BackupCheck.Result result = checks.check(selected, readData).withEarlierProblems(keyProblems());
-    requireNotArchived();
-    if (entry.settings().asOf() == null && (selected == null || !result.problems().isEmpty())) {
-      home.recordCheck(entry, readData, result);
-    }
+    BackupCheck.Result result = checkBackups(selected, readData);
     List<String> problems = new ArrayList<>(result.problems());
     for (Inventory.Loss key :
         entry.settings().asOf() == null ? inventory.lostKeys() : List.<Inventory.Loss>of()) {
@@ -603,6 +371,55 @@ public final class Repository implements AutoCloseable {
     return result.withProblems(problems);
   }
 
+  /// The part of [#check] that concerns the backups.
+  BackupCheck.Result checkBackups(@Nullable Predicate<Backup> selected, boolean readData)
+      throws IOException {
+    boolean present = entry.settings().asOf() == null;
+    Instant began = environment.clock.instant();
+    if (present) {
+      losses.compareBackups(this::list);
+    }
+    BackupCheck.Result result = checks.check(selected, readData).withEarlierProblems(keyProblems());
+    requireNotArchived();
+    if (present && selected == null) {
+      home.damage(entry).recordCheck(result);
+      if (readData) {
+        home.verification(entry).recordComplete(began, environment.clock.instant());
+      }
+    } else if (present && !result.problems().isEmpty()) {
+      home.damage(entry).record(result.problems().getFirst(), result.damagedPacks());
+    }
+    return result;
+  }
+
+  /// Runs a [PackRepair], and returns the number of packs that it has retired; null if it has to
+  /// wait for another lock.
+  @Nullable Integer repairPacks(boolean missingToo) throws IOException {
+    Set<Id> damaged = home.damage(entry).files();
+    if (damaged.isEmpty() && !missingToo) {
+      return 0;
+    }
+    try (SharedLock lock = connection.lock(files)) {
+      lockUploads();
+      ObjectRetention.makeDue(home.ledger(entry));
+      PackRepair repair =
+          new PackRepair(files, lock, () -> environment.progress.progress("check", 0, 0));
+      try {
+        return repair.run(damaged, missingToo) ? repair.retired().size() : null;
+      } finally {
+        home.damage(entry).forgetFiles(repair.retired());
+      }
+    }
+  }
+
+  ResticRepository files() {
+    return files;
+  }
+
+  CheckRunner checks() {
+    return checks;
+  }
+
   /// Fails unless the keys, the index and a backup's metadata are intact in the repository itself.
   /// A restore on this host does not prove that, because it has the master key and the cache.
   public void requireReadableByNewHost(Backup backup) throws IOException {
@@ -610,14 +427,8 @@ public final class Repository implements AutoCloseable {
     BackupCheck.Result result =
         checks.checkWithoutLock(backup::equals, false).withEarlierProblems(keyProblems());
     if (!result.problems().isEmpty()) {
-      recordDamage(false, result.problems().getFirst(), result.damagedPacks());
+      recordDamage(result.problems().getFirst(), result.damagedPacks());
       throw files.damaged(result.problems().getFirst());
-    }
-  }
-
-  private void endSession() {
-    try (WriteSession _ = session) {
-      session = null;
     }
   }
 
@@ -625,7 +436,7 @@ public final class Repository implements AutoCloseable {
   public void close() {
     try (ObjectStore _ = connection.store();
         readHolds) {
-      endSession();
+      run.close();
     }
   }
 }

@@ -16,13 +16,15 @@ import org.jspecify.annotations.Nullable;
 /// @param rate the limit for uploads in bytes per second; 0 for none
 /// @param asOf read the bucket as it was then, and write nothing; null for the present
 /// @param prunePassword the password for the `restic prune` that upkeep runs; null if it runs none
+/// @param verify the period in which upkeep reads all data back; zero for never
 public record RepositorySettings(
     String location,
     @Nullable S3Settings s3,
     @Nullable Duration lock,
     long rate,
     @Nullable Instant asOf,
-    @Nullable String prunePassword) {
+    @Nullable String prunePassword,
+    Duration verify) {
   /// Below this rate, uploads would time out.
   public static final long LOWEST_RATE = 64 << 10;
 
@@ -35,14 +37,19 @@ public record RepositorySettings(
     }
   }
 
-  /// Without automatic pruning.
+  /// A provider may bill the traffic, so a bucket is not read back by default.
+  public static Duration defaultVerify(@Nullable S3Settings s3) {
+    return s3 == null ? Duration.ofDays(30) : Duration.ZERO;
+  }
+
+  /// Without automatic pruning, and with the default verification.
   public RepositorySettings(
       String location,
       @Nullable S3Settings s3,
       @Nullable Duration lock,
       long rate,
       @Nullable Instant asOf) {
-    this(location, s3, lock, rate, asOf, null);
+    this(location, s3, lock, rate, asOf, null, defaultVerify(s3));
   }
 
   public boolean autoPrune() {
@@ -50,7 +57,11 @@ public record RepositorySettings(
   }
 
   public RepositorySettings withPrunePassword(@Nullable String changed) {
-    return new RepositorySettings(location, s3, lock, rate, asOf, changed);
+    return new RepositorySettings(location, s3, lock, rate, asOf, changed, verify);
+  }
+
+  public RepositorySettings withVerify(Duration changed) {
+    return new RepositorySettings(location, s3, lock, rate, asOf, prunePassword, changed);
   }
 
   @Override
@@ -62,10 +73,10 @@ public record RepositorySettings(
   public RepositorySettings withAsOf(@Nullable Instant changed) {
     return changed == null
         ? this
-        : new RepositorySettings(location, s3, lock, rate, changed, prunePassword);
+        : new RepositorySettings(location, s3, lock, rate, changed, prunePassword, verify);
   }
 
   public RepositorySettings withRate(long changed) {
-    return new RepositorySettings(location, s3, lock, changed, asOf, prunePassword);
+    return new RepositorySettings(location, s3, lock, changed, asOf, prunePassword, verify);
   }
 }

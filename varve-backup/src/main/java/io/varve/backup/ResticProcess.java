@@ -7,9 +7,11 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import io.varve.backup.restic.Json;
 import io.varve.backup.restic.ResticRepository;
 import io.varve.backup.restic.SharedLock;
+import io.varve.backup.store.DirectoryStore;
 import io.varve.backup.store.S3Settings;
 import io.varve.engine.DamagedException;
 import io.varve.engine.StoreException;
+import io.varve.engine.file.HangGuard;
 import io.varve.engine.file.RecordFolder;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -27,6 +29,7 @@ import org.jspecify.annotations.Nullable;
 /// killed leaves an exclusive lock that would block every backup.
 record ResticProcess(
     Repositories home, Repositories.Entry entry, Repository.Environment environment) {
+  private static final int KILL_SECONDS = 30;
   private static final String RECORD = "restic-process";
   private static final String OUTPUT = "restic-output";
   private static final String CERTIFICATES = "restic-cacert";
@@ -87,8 +90,13 @@ record ResticProcess(
   /// Call [#recover] afterwards, whatever the result.
   ///
   /// @return restic's error; null if it succeeded
-  @Nullable String run(Path program, List<String> arguments) throws IOException {
-    Process process = command(program, arguments).start();
+  @Nullable String run(Path program, ResticRepository files, List<String> arguments)
+      throws IOException {
+    ProcessBuilder command = command(program, arguments);
+    Process process =
+        files.store() instanceof DirectoryStore directory
+            ? directory.call(() -> start(command))
+            : command.start();
     try {
       process.getOutputStream().close();
       Started started = Started.of(process.pid());
@@ -103,15 +111,34 @@ record ResticProcess(
                   .toString());
       while (!process.waitFor(1, TimeUnit.SECONDS)) {
         environment.progress().progress("prune", 0, 0);
+        if (files.store() instanceof DirectoryStore directory) {
+          directory.requireResponding();
+        }
       }
     } catch (InterruptedException _) {
       Thread.currentThread().interrupt();
       throw new CancellationException("the prune was interrupted");
     } finally {
-      // A prune may be interrupted at any time.
-      process.destroyForcibly().onExit().join();
+      // A prune may be interrupted at any time. One that is blocked ends when it wakes.
+      process
+          .destroyForcibly()
+          .onExit()
+          .completeOnTimeout(process, KILL_SECONDS, TimeUnit.SECONDS)
+          .join();
     }
     return process.exitValue() == 0 ? null : error(process.exitValue());
+  }
+
+  /// Entering the directory may block.
+  private static Process start(ProcessBuilder command) throws IOException {
+    Process process = command.start();
+    try {
+      HangGuard.requireAwaited();
+    } catch (StoreException e) {
+      process.destroyForcibly();
+      throw e;
+    }
+    return process;
   }
 
   private String error(int exitCode) throws IOException {

@@ -1,12 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.backup;
 
-import io.varve.backup.restic.BlobIndex;
 import io.varve.backup.restic.Id;
 import io.varve.backup.restic.ResticRepository;
 import io.varve.backup.restic.SharedLock;
+import io.varve.backup.restic.WriterIndex;
 import io.varve.engine.model.Count;
-import java.util.HashSet;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
@@ -20,7 +19,7 @@ final class WriteSession implements AutoCloseable {
   private ResticRepository.@Nullable Listing unread;
   private @Nullable Set<Id> overwritten;
   private boolean locksExtended;
-  private @Nullable BlobIndex index;
+  private @Nullable WriterIndex index;
   private Set<Id> excluded = Set.of();
 
   WriteSession(ResticRepository repository, SharedLock lock, Repository.Environment environment) {
@@ -59,38 +58,42 @@ final class WriteSession implements AutoCloseable {
 
   /// @param damaged the packs whose chunks are uploaded again
   /// @param previous the source's newest backup, which another writer may have added meanwhile
-  BlobIndex index(Set<Id> damaged, @Nullable Backup previous) {
-    if (index == null
+  WriterIndex index(Set<Id> damaged, @Nullable Backup previous) {
+    WriterIndex current = index;
+    if (current == null
         || !damaged.equals(excluded)
-        || (previous != null && !index.contains(Id.parse(previous.tree()), true))) {
-      index = read(damaged);
+        || (previous != null && !current.contains(Id.parse(previous.tree()), true))) {
+      ResticRepository.Listing listing = unread == null ? repository.listObjects() : unread;
+      // While the old one is open, only the new index files are read.
+      try (WriterIndex _ = current) {
+        index = null;
+        current = new WriterIndex(repository, listing, damaged, environment.warnings());
+      }
+      index = current;
       excluded = damaged;
       unread = null;
       locksExtended = false;
+      if (current.lostPacks() > 0) {
+        environment
+            .warnings()
+            .accept(
+                "%s has lost %s, so older backups may be incomplete; this one does not use them"
+                    .formatted(repository.location(), Count.of(current.lostPacks(), "pack")));
+      }
     }
-    return index;
+    return current;
   }
 
-  private BlobIndex read(Set<Id> damaged) {
-    Set<Id> lost = new HashSet<>();
-    BlobIndex read =
-        repository.readIndexOfExistingPacks(
-            unread == null ? repository.listObjects() : unread,
-            damaged,
-            lost,
-            environment.warnings());
-    if (!lost.isEmpty()) {
-      environment
-          .warnings()
-          .accept(
-              "%s has lost %s, so older backups may be incomplete; this one does not use them"
-                  .formatted(repository.location(), Count.of(lost.size(), "pack")));
+  /// Frees the memory of the index until the next backup.
+  void releaseIndex() {
+    try (WriterIndex _ = index) {
+      index = null;
     }
-    return read;
   }
 
   @Override
   public void close() {
+    releaseIndex();
     lock.close();
   }
 }

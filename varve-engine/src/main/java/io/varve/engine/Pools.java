@@ -67,6 +67,19 @@ public interface Pools {
     throw Unsupported.by(this, "read auto-refresh");
   }
 
+  /// Limits the rate at which mirrors, backups and replicas read the disks of a virtual pool. It
+  /// applies to the reads that begin afterwards.
+  ///
+  /// @param bytesPerSecond 0 for no limit
+  default PoolView setReadRate(String pool, long bytesPerSecond) {
+    throw Unsupported.by(this, "set a read rate");
+  }
+
+  /// See [#setReadRate]. 0 by default, and for external storage.
+  default long readRate(String pool) {
+    throw Unsupported.by(this, "read a read rate");
+  }
+
   /// Sets the free space that copies and merges leave for VMs in a virtual pool. Applies to every
   /// process that uses the pool.
   ///

@@ -105,5 +105,9 @@ public enum ProblemCode {
   /// An object of a repository is in an archive storage class.
   ARCHIVED,
   /// A destination that may be away is not connected, or cannot be reached.
-  DESTINATION_AWAY
+  DESTINATION_AWAY,
+  /// The file system of a pool or a repository hangs.
+  NOT_RESPONDING,
+  /// The heap limit or the host's available memory is too small.
+  OUT_OF_MEMORY
 }

@@ -4,7 +4,6 @@ package io.varve.engine;
 import static io.varve.engine.TestBed.MIB;
 import static io.varve.engine.TestBed.at;
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import io.varve.engine.model.DiskSpec;
 import io.varve.engine.model.DiskView;
@@ -12,7 +11,7 @@ import io.varve.engine.model.PoolSpec;
 import io.varve.engine.model.PoolView;
 import io.varve.engine.model.SnapshotKindChoice;
 import io.varve.testkit.ScratchFileSystem;
-import io.varve.testkit.ToolRun;
+import java.io.Closeable;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -27,25 +26,10 @@ import org.junit.jupiter.api.io.TempDir;
 class HungPoolIT {
   @TempDir Path root;
 
-  private static void signal(String name, ProcessHandle process) throws IOException {
-    ToolRun.of(List.of("sh", "-c", "kill -" + name + " " + process.pid())).ok();
-  }
-
   @Test
   void otherPoolsKeepWorkingAndListsNameIt() throws IOException {
     try (ScratchFileSystem fuse = ScratchFileSystem.fuse(root);
         TestBed bed = new TestBed(root).withPool().withDisk("d", MIB)) {
-      // The daemon for this test's own mount point.
-      List<ProcessHandle> daemons =
-          ProcessHandle.allProcesses()
-              .filter(process ->
-                  process
-                      .info()
-                      .commandLine()
-                      .orElse("")
-                      .endsWith("bindfs " + root.resolve("beneath") + " " + fuse.root()))
-              .toList();
-      assumeTrue(daemons.size() == 1, "the bindfs process cannot be found");
       bed.varve.pools().create(PoolSpec.external("x", Files.createDirectories(root.resolve("x"))));
       bed.varve.disks().create("x", "f", DiskSpec.of(MIB));
       bed.varve.pools().create(PoolSpec.virtual("hung", fuse.root().resolve("hung")));
@@ -54,14 +38,11 @@ class HungPoolIT {
       Varve varve = Varve.open(bed.config.withProgress(TestBed.collecting(warnings)));
       varve.disks().show(at("e"));
 
-      signal("STOP", daemons.getFirst());
-      try {
+      try (Closeable _ = fuse.hang()) {
         assertThat(
                 CompletableFuture.runAsync(
                     () -> workBeside(varve), task -> Thread.ofPlatform().start(task)))
             .succeedsWithin(Duration.ofMinutes(2));
-      } finally {
-        signal("CONT", daemons.getFirst());
       }
       assertThat(warnings)
           .isNotEmpty()

@@ -82,6 +82,20 @@ public record ScratchFileSystem(Path root) implements Closeable {
     }
   }
 
+  /// Stops the daemon of a [#fuse] file system, so that every access blocks until the result is
+  /// closed.
+  public Closeable hang() throws IOException {
+    String command = "bindfs " + root.resolveSibling("beneath") + " " + root;
+    List<String> daemons =
+        ProcessHandle.allProcesses()
+            .filter(process -> process.info().commandLine().orElse("").endsWith(command))
+            .map(process -> Long.toString(process.pid()))
+            .toList();
+    Assumptions.assumeTrue(daemons.size() == 1, "the bindfs process cannot be found");
+    ToolRun.of(List.of("sh", "-c", "kill -STOP " + daemons.getFirst())).ok();
+    return () -> ToolRun.of(List.of("sh", "-c", "kill -CONT " + daemons.getFirst())).ok();
+  }
+
   /// Uses up all space that is left, and returns the file that holds it.
   public Path fill() throws IOException {
     Path rest = root.resolve("rest");

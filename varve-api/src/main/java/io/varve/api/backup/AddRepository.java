@@ -35,7 +35,11 @@ public record AddRepository(
     @Doc(
             "Whether upkeep runs `restic prune`. Turning it on needs `password`, which is then"
                 + " stored.")
-        @Nullable Boolean autoPrune) {
+        @Nullable Boolean autoPrune,
+    @Doc(
+            "The period in which upkeep reads all data back, or `none`. By default `30d` for a"
+                + " directory, and `none` for a bucket.")
+        @Nullable String verify) {
   @Override
   public String toString() {
     return "AddRepository[" + repository + "]";
@@ -61,6 +65,7 @@ public record AddRepository(
     private boolean recreate;
     private @Nullable String addressing;
     private @Nullable Boolean autoPrune;
+    private @Nullable String verify;
 
     private Builder(String repository, String location) {
       this.repository = repository;
@@ -122,6 +127,11 @@ public record AddRepository(
       return this;
     }
 
+    public Builder verify(@Nullable String value) {
+      verify = value;
+      return this;
+    }
+
     public AddRepository build() {
       return new AddRepository(
           repository,
@@ -136,7 +146,8 @@ public record AddRepository(
           present,
           recreate,
           addressing,
-          autoPrune);
+          autoPrune,
+          verify);
     }
   }
 }

@@ -20,4 +20,5 @@ public record BackupRepository(
     @Doc("Free space of its file system; null for a bucket or an absent drive.")
         @Nullable Long freeBytes,
     @Doc("When that is full if the past week continues; null if it is not filling.")
-        @Nullable Instant fullAt) {}
+        @Nullable Instant fullAt,
+    @Doc("How far its data has been read back.") RepositoryVerification verification) {}

@@ -16,4 +16,8 @@ public record ConfiguredPool(
         @Nullable PoolTakeover takeover,
     @Doc("Its I/O mode.") IoModeSetting ioMode,
     @Doc("Upkeep makes running VMs release deleted layers; null if external or unusable.")
-        @Nullable Boolean autoRefresh) {}
+        @Nullable Boolean autoRefresh,
+    @Doc(
+            "The limit for the reads of mirrors, backups and replicas in bytes per second; 0 for"
+                + " none.")
+        long readRate) {}

@@ -15,4 +15,8 @@ public record PoolDetails(
     @Doc("Upkeep makes running VMs release deleted layers; null if external or unusable.")
         @Nullable Boolean autoRefresh,
     @Doc("Deleted layers that are still open; null if the pool cannot be used.")
-        @Nullable HeldFiles heldOpen) {}
+        @Nullable HeldFiles heldOpen,
+    @Doc(
+            "The limit for the reads of mirrors, backups and replicas in bytes per second; 0 for"
+                + " none.")
+        long readRate) {}

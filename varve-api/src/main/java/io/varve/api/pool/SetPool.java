@@ -24,7 +24,11 @@ public record SetPool(
     @Doc(
             "Whether upkeep makes running VMs release deleted layers, which pauses a libvirt"
                 + " guest briefly.")
-        @Nullable Switch autoRefresh) {
+        @Nullable Switch autoRefresh,
+    @Doc(
+            "The limit for the reads of mirrors, backups and replicas in bytes per second, such as"
+                + " `50M`; `0` for none.")
+        @Nullable String readRate) {
   /// Starts a request without options.
   public static Builder of(String pool) {
     return new Builder(pool);
@@ -42,6 +46,7 @@ public record SetPool(
     private @Nullable Integer takeoverDelay;
     private @Nullable IoMode ioMode;
     private @Nullable Switch autoRefresh;
+    private @Nullable String readRate;
 
     private Builder(String pool) {
       this.pool = pool;
@@ -92,6 +97,11 @@ public record SetPool(
       return this;
     }
 
+    public Builder readRate(@Nullable String value) {
+      readRate = value;
+      return this;
+    }
+
     public SetPool build() {
       return new SetPool(
           pool,
@@ -103,7 +113,8 @@ public record SetPool(
           takeover,
           takeoverDelay,
           ioMode,
-          autoRefresh);
+          autoRefresh,
+          readRate);
     }
   }
 }

@@ -3,6 +3,7 @@ package io.varve.api.protection;
 
 import io.varve.api.Doc;
 import io.varve.api.backup.RepositoryLock;
+import io.varve.api.backup.RepositoryVerification;
 import io.varve.api.recovery.DrillSummary;
 import io.varve.api.system.AttentionItem;
 import io.varve.api.system.Drive;
@@ -27,4 +28,8 @@ public record Status(
         List<RepositoryLock> repositories,
     @Doc("The destinations that may be away.") List<Drive> drives,
     @Doc("The last drill; null if there was none, and for a caller who is limited to pools.")
-        @Nullable DrillSummary drill) {}
+        @Nullable DrillSummary drill,
+    @Doc(
+            "The repositories that this host has written to; empty for a caller who is limited to"
+                + " pools.")
+        List<RepositoryVerification> verifications) {}

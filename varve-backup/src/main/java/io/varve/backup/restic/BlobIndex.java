@@ -1,22 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.backup.restic;
 
-import io.varve.backup.store.ObjectStore;
 import java.security.SecureRandom;
 import java.util.ArrayList;
 import java.util.Arrays;
-import java.util.BitSet;
 import java.util.List;
-import java.util.function.Consumer;
-import tools.jackson.core.JsonParser;
-import tools.jackson.core.JsonToken;
-import tools.jackson.databind.JsonNode;
-import tools.jackson.databind.node.ArrayNode;
-import tools.jackson.databind.node.ObjectNode;
 
-/// The merged index files of a repository, in about 60 bytes for each blob. A blob may be in
-/// several packs. Thread-safe.
-public final class BlobIndex {
+/// The places of selected blobs, in about 60 bytes for each. A blob may be in several packs.
+/// Thread-safe.
+public final class BlobIndex implements KnownBlobs {
+  /// The free memory is checked when it grows beyond this many entries.
+  private static final int CHECKED = 1 << 17;
+
   private static final int FIELDS = 5;
   private static final int NEXT = 4;
 
@@ -30,14 +25,20 @@ public final class BlobIndex {
   /// The newest entry of each hash chain. An entry is 1 plus the number of a blob, or 0 for none.
   private int[] slots = new int[4096];
 
-  /// The ids in an index file are not verified, so its author must not be able to predict slots.
   private final long seed = new SecureRandom().nextLong();
 
-  private final BitSet marked = new BitSet();
   private int count;
 
+  synchronized int size() {
+    return count;
+  }
+
+  @Override
   public synchronized void add(Blob blob) {
     if (FIELDS * count == fields.length) {
+      if (count >= CHECKED) {
+        FreeMemory.require(count, 90L * count);
+      }
       ids = Arrays.copyOf(ids, 4 * (count + count / 2));
       fields = Arrays.copyOf(fields, FIELDS * (count + count / 2));
     }
@@ -65,14 +66,7 @@ public final class BlobIndex {
   }
 
   private int slot(Id id) {
-    return (int) mix(mix(mix(mix(seed ^ id.a()) ^ id.b()) ^ id.c()) ^ id.d()) & (slots.length - 1);
-  }
-
-  /// The finalizer of SplitMix64.
-  private static long mix(long value) {
-    long bits = (value ^ (value >>> 30)) * 0xbf58476d1ce4e5b9L;
-    bits = (bits ^ (bits >>> 27)) * 0x94d049bb133111ebL;
-    return bits ^ (bits >>> 31);
+    return id.hash(seed) & (slots.length - 1);
   }
 
   /// All places of a blob, in the order in which they were added.
@@ -94,82 +88,12 @@ public final class BlobIndex {
     return found.reversed();
   }
 
-  /// Marks a blob. Returns false if it is missing, or was marked before.
-  public synchronized boolean mark(Id id, boolean tree) {
-    for (int entry = slots[slot(id)]; entry != 0; entry = fields[FIELDS * (entry - 1) + NEXT]) {
-      if (matches(entry, id, tree)) {
-        boolean first = !marked.get(entry);
-        marked.set(entry);
-        return first;
-      }
-    }
-    return false;
-  }
-
   private boolean matches(int entry, Id id, boolean tree) {
-    return id.equals(Id.at(ids, entry - 1)) && ((fields[FIELDS * (entry - 1)] & 1) == 1) == tree;
+    return id.isAt(ids, entry - 1) && ((fields[FIELDS * (entry - 1)] & 1) == 1) == tree;
   }
 
+  @Override
   public boolean contains(Id id, boolean tree) {
     return !find(id, tree).isEmpty();
-  }
-
-  /// Encodes an index file.
-  ///
-  /// @param packs the blobs of each pack
-  static byte[] encode(List<List<Blob>> packs) {
-    ObjectNode file = Json.object();
-    ArrayNode list = file.putArray("packs");
-    for (List<Blob> blobs : packs) {
-      ArrayNode entries =
-          list.addObject().put("id", blobs.getFirst().pack().toString()).putArray("blobs");
-      for (Blob blob : blobs) {
-        ObjectNode entry =
-            entries
-                .addObject()
-                .put("id", blob.id().toString())
-                .put("type", blob.tree() ? "tree" : "data")
-                .put("offset", blob.offset())
-                .put("length", blob.length());
-        if (blob.plainLength() != 0) {
-          entry.put("uncompressed_length", blob.plainLength());
-        }
-      }
-    }
-    return Json.bytes(file);
-  }
-
-  /// Decodes an index file, one pack at a time.
-  static void decode(byte[] file, Consumer<Blob> blobs) {
-    try (JsonParser parser = Json.MAPPER.createParser(file)) {
-      parser.nextToken();
-      for (String field = Json.nextField(parser); field != null; field = Json.nextField(parser)) {
-        if (field.equals("packs")) {
-          Json.forEach(
-              parser, JsonToken.START_OBJECT, () -> decodePack(parser.readValueAsTree(), blobs));
-        } else {
-          parser.skipChildren();
-        }
-      }
-    }
-  }
-
-  private static void decodePack(JsonNode pack, Consumer<Blob> blobs) {
-    Id id = Id.parse(Json.text(pack, "id"));
-    for (JsonNode blob : pack.path("blobs")) {
-      boolean tree = Json.text(blob, "type").equals("tree");
-      int maxStored = tree ? Tree.MAX_STORED_LENGTH : ObjectStore.LARGEST_OBJECT;
-      int maxPlain = tree ? Tree.MAX_LENGTH : ObjectStore.LARGEST_OBJECT;
-      blobs.accept(
-          new Blob(
-              Id.parse(Json.text(blob, "id")),
-              tree,
-              id,
-              Json.number(blob, "offset", 0xffff_ffffL),
-              (int) Json.number(blob, "length", maxStored),
-              blob.has("uncompressed_length")
-                  ? (int) Json.number(blob, "uncompressed_length", maxPlain)
-                  : 0));
-    }
   }
 }

@@ -15,37 +15,64 @@ import java.util.Set;
 import java.util.function.BiConsumer;
 import java.util.function.BiFunction;
 import java.util.function.Consumer;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
-/// Reads and verifies blobs. It needs no lock: if a prune has moved a blob, it reloads the index.
-/// Thread-safe.
-
+/// Reads and verifies blobs. It keeps only the index entries that it may need: a new reader those
+/// of the trees, and one from [#forFiles] those of some files.
+///
+/// It needs no lock: if a prune has moved a blob, it reloads the index. Thread-safe.
 public final class BlobReader {
   /// Blobs this close to each other are read with one request.
   private static final int LARGEST_GAP = 256 << 10;
 
+  /// An index up to this size is kept whole, so that [#forFiles] need not read it again.
+  private static final int SMALL_INDEX = 1 << 16;
+
   private final ResticRepository repository;
+  private final Predicate<Blob> wanted;
   private final Consumer<String> warnings;
   private final BiConsumer<String, Set<Id>> damage;
   private @Nullable BlobIndex index;
   private Map<Id, Long> indexFiles = Map.of();
+  private boolean complete;
 
-  /// @param index null to load it on first use
+  /// @param trees their entries; null to load them on first use
   public BlobReader(
-      ResticRepository repository, @Nullable BlobIndex index, Consumer<String> warnings) {
-    this(repository, index, warnings, (_, _) -> {});
+      ResticRepository repository, @Nullable BlobIndex trees, Consumer<String> warnings) {
+    this(repository, Blob::tree, warnings, (_, _) -> {});
+    this.index = trees;
   }
 
   /// @param damage receives the reason why a blob cannot be read, and the packs with damaged copies
   public BlobReader(
+      ResticRepository repository, Consumer<String> warnings, BiConsumer<String, Set<Id>> damage) {
+    this(repository, Blob::tree, warnings, damage);
+  }
+
+  private BlobReader(
       ResticRepository repository,
-      @Nullable BlobIndex index,
+      Predicate<Blob> wanted,
       Consumer<String> warnings,
       BiConsumer<String, Set<Id>> damage) {
-    this.damage = damage;
     this.repository = repository;
-    this.index = index;
+    this.wanted = wanted;
     this.warnings = warnings;
+    this.damage = damage;
+  }
+
+  /// A reader for the data of these files.
+  public synchronized BlobReader forFiles(Collection<Tree.File> files) {
+    IdSet ids = new IdSet();
+    files.forEach(file -> file.forEachDistinct(ids::add));
+    // This reader has reported the damaged index files.
+    Consumer<String> report = index == null ? warnings : _ -> {};
+    BlobReader reader = new BlobReader(repository, blob -> ids.contains(blob.id()), report, damage);
+    if (complete) {
+      reader.index = index;
+      reader.indexFiles = indexFiles;
+    }
+    return reader;
   }
 
   private synchronized BlobIndex index() {
@@ -57,26 +84,42 @@ public final class BlobReader {
   private synchronized BlobIndex reload() {
     Map<Id, Long> files = repository.list(ResticRepository.INDEX);
     BlobIndex loaded = index;
-    if (loaded == null || !files.equals(indexFiles)) {
-      loaded = repository.readIndex(files, _ -> true, warnings);
-      index = loaded;
-      indexFiles = files;
+    if (loaded != null && files.equals(indexFiles)) {
+      return loaded;
     }
-    return loaded;
+    BlobIndex selected = new BlobIndex();
+    repository.scanIndex(
+        files,
+        blob -> {
+          if (selected.size() < SMALL_INDEX || wanted.test(blob)) {
+            selected.add(blob);
+          }
+        },
+        warnings);
+    index = selected;
+    indexFiles = files;
+    complete = selected.size() < SMALL_INDEX;
+    return selected;
   }
 
   /// Reads a data blob.
   ///
   /// @throws DamagedException if no pack has an intact copy
   public byte[] read(Id id) {
-    return read(id, false, (blob, stored) -> repository.decode(blob, stored, 0));
+    try (BlobDecoder decoder = new BlobDecoder(repository.key())) {
+      return read(id, false, (blob, stored) -> decoder.decode(blob, stored, 0));
+    }
   }
 
   /// Reads those files of a tree that have one of these names.
   ///
   /// @throws DamagedException if no pack has an intact copy, or if it is not a tree
   public Tree readTree(Id id, Set<String> names) {
-    return read(id, true, (blob, stored) -> repository.decodeTree(blob, stored, names));
+    try (BlobDecoder decoder = new BlobDecoder(repository.key())) {
+      return repository.parse(
+          "tree " + id.abbreviated(),
+          () -> read(id, true, (blob, stored) -> decoder.decodeTree(blob, stored, names)));
+    }
   }
 
   /// @param decoder returns null for a damaged copy
@@ -123,22 +166,29 @@ public final class BlobReader {
           .ifPresent(blob -> byPack.computeIfAbsent(blob.pack(), _ -> new ArrayList<>()).add(blob));
     }
     Map<Id, byte[]> found = new HashMap<>();
-    for (List<Blob> blobs : byPack.values()) {
-      blobs.sort(Comparator.comparingLong(Blob::offset));
-      int start = 0;
-      for (int i = 1; i <= blobs.size(); i++) {
-        if (i == blobs.size()
-            || blobs.get(i).offset() > blobs.get(i - 1).end() + LARGEST_GAP
-            || blobs.get(i).end() - blobs.get(start).offset() > ObjectStore.LARGEST_OBJECT) {
-          readRun(blobs.subList(start, i), found);
-          start = i;
-        }
-      }
+    try (BlobDecoder decoder = new BlobDecoder(repository.key())) {
+      byPack.values().forEach(blobs -> runs(blobs).forEach(run -> readRun(run, decoder, found)));
     }
     return found;
   }
 
-  private void readRun(List<Blob> run, Map<Id, byte[]> found) {
+  /// Divides blobs of one pack into those that one request reads.
+  static List<List<Blob>> runs(List<Blob> inPack) {
+    List<Blob> blobs = inPack.stream().sorted(Comparator.comparingLong(Blob::offset)).toList();
+    List<List<Blob>> runs = new ArrayList<>();
+    int start = 0;
+    for (int i = 1; i <= blobs.size(); i++) {
+      if (i == blobs.size()
+          || blobs.get(i).offset() > blobs.get(i - 1).end() + LARGEST_GAP
+          || blobs.get(i).end() - blobs.get(start).offset() > ObjectStore.LARGEST_OBJECT) {
+        runs.add(blobs.subList(start, i));
+        start = i;
+      }
+    }
+    return runs;
+  }
+
+  private void readRun(List<Blob> run, BlobDecoder decoder, Map<Id, byte[]> found) {
     Blob first = run.getFirst();
     byte[] stored =
         repository
@@ -151,7 +201,7 @@ public final class BlobReader {
       byte[] plain =
           stored == null
               ? null
-              : repository.decode(blob, stored, (int) (blob.offset() - first.offset()));
+              : decoder.decode(blob, stored, (int) (blob.offset() - first.offset()));
       if (plain != null) {
         found.put(blob.id(), plain);
       }

@@ -51,7 +51,7 @@ public final class BlobWriter implements AutoCloseable {
   private record Uploaded(List<Blob> blobs, ByteBuffer buffer) {}
 
   private final ResticRepository repository;
-  private final BlobIndex index;
+  private final KnownBlobs index;
   private final SharedLock lock;
   private final Tasks<Encoded> encoders;
   private final Tasks<Uploaded> uploads;
@@ -71,7 +71,7 @@ public final class BlobWriter implements AutoCloseable {
   /// @param index has the blobs that need no upload, and receives the new ones
   /// @param heartbeat see [Tasks]
   public BlobWriter(
-      ResticRepository repository, BlobIndex index, SharedLock lock, Runnable heartbeat) {
+      ResticRepository repository, KnownBlobs index, SharedLock lock, Runnable heartbeat) {
     this.lock = lock;
     this.repository = repository;
     this.index = index;
@@ -85,6 +85,21 @@ public final class BlobWriter implements AutoCloseable {
   /// @param receiver gets its id in this thread, in the order of the calls, by the end of [#drain]
   public void add(byte[] content, Consumer<Id> receiver) {
     encoders.submit(() -> encode(content, receiver));
+  }
+
+  /// Adds a verified blob of another pack, as it is stored there.
+  void copy(Blob blob, byte[] sealed) {
+    if (!pack.isEmpty() && pack.getLast().tree != blob.tree()) {
+      closePack();
+    }
+    append(new Encoded(blob.id(), blob.tree(), sealed, blob.plainLength(), _ -> {}));
+  }
+
+  /// Makes everything that is in a pack durable and indexed.
+  void flush() {
+    closePack();
+    uploads.finish();
+    writeIndex();
   }
 
   public void drain() {
@@ -103,9 +118,7 @@ public final class BlobWriter implements AutoCloseable {
     closePack();
     Encoded encoded = encode(tree, modified);
     append(encoded);
-    closePack();
-    uploads.finish();
-    writeIndex();
+    flush();
     return encoded.id;
   }
 
@@ -225,7 +238,7 @@ public final class BlobWriter implements AutoCloseable {
     if (!unindexed.isEmpty()) {
       // Without the lock, a prune may have deleted these packs.
       lock.confirm();
-      repository.write(ResticRepository.INDEX, BlobIndex.encode(unindexed));
+      repository.write(ResticRepository.INDEX, IndexFile.encode(unindexed));
       unindexed.clear();
     }
   }

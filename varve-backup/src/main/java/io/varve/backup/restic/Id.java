@@ -49,9 +49,14 @@ public record Id(long a, long b, long c, long d) implements Comparable<Id> {
     if (start < 0 || (start > 0 && key.charAt(start - 1) != '/')) {
       return null;
     }
+    return ofDigits(key.toCharArray(), start);
+  }
+
+  /// Null unless 64 lower-case hexadecimal digits begin at `start`.
+  static @Nullable Id ofDigits(char[] text, int start) {
     long[] words = new long[4];
     for (int i = 0; i < 2 * LENGTH; i++) {
-      char digit = key.charAt(start + i);
+      char digit = text[start + i];
       if (digit >= DIGITS.length || DIGITS[digit] < 0) {
         return null;
       }
@@ -70,6 +75,25 @@ public record Id(long a, long b, long c, long d) implements Comparable<Id> {
     ids[4 * index + 1] = b;
     ids[4 * index + 2] = c;
     ids[4 * index + 3] = d;
+  }
+
+  /// The ids in an index file are not verified, so its author must not be able to predict a hash.
+  int hash(long seed) {
+    return (int) mix(mix(mix(mix(seed ^ a) ^ b) ^ c) ^ d);
+  }
+
+  /// The finalizer of SplitMix64.
+  private static long mix(long value) {
+    long bits = (value ^ (value >>> 30)) * 0xbf58476d1ce4e5b9L;
+    bits = (bits ^ (bits >>> 27)) * 0x94d049bb133111ebL;
+    return bits ^ (bits >>> 31);
+  }
+
+  boolean isAt(long[] ids, int index) {
+    return a == ids[4 * index]
+        && b == ids[4 * index + 1]
+        && c == ids[4 * index + 2]
+        && d == ids[4 * index + 3];
   }
 
   public byte[] bytes() {

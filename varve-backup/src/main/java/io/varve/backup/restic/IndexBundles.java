@@ -79,7 +79,7 @@ final class IndexBundles {
   /// Decodes an index file that no bundle covers.
   void decode(Id file, byte[] json) {
     List<Blob> blobs = new ArrayList<>();
-    BlobIndex.decode(
+    IndexFile.decode(
         json,
         blob -> {
           sink.accept(blob);

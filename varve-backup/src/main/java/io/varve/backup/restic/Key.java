@@ -113,14 +113,19 @@ public final class Key {
     if (length < OVERHEAD || length > buffer.length - offset) {
       return null;
     }
+    byte[] plain = new byte[length - OVERHEAD];
+    return open(buffer, offset, length, plain) ? plain : null;
+  }
+
+  /// Decrypts a message that is inside the buffer to the start of `plain`; false if it is damaged.
+  boolean open(byte[] buffer, int offset, int length, byte[] plain) {
     try {
       byte[] stored = Arrays.copyOfRange(buffer, offset + length - BLOCK, offset + length);
       if (!MessageDigest.isEqual(stored, mac(buffer, offset, length - OVERHEAD))) {
-        return null;
+        return false;
       }
-      byte[] plain = new byte[length - OVERHEAD];
-      crypt(counterMode(buffer, offset), buffer, offset + BLOCK, plain.length, plain, 0);
-      return plain;
+      crypt(counterMode(buffer, offset), buffer, offset + BLOCK, length - OVERHEAD, plain, 0);
+      return true;
     } catch (GeneralSecurityException e) {
       throw new IllegalStateException("every Java has AES", e);
     }

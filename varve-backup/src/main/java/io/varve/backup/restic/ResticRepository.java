@@ -2,9 +2,7 @@
 package io.varve.backup.restic;
 
 import com.github.luben.zstd.Zstd;
-import com.github.luben.zstd.ZstdException;
 import com.github.luben.zstd.ZstdInputStreamNoFinalizer;
-import io.varve.backup.store.Digests;
 import io.varve.backup.store.ObjectStore;
 import io.varve.engine.DamagedException;
 import io.varve.engine.ProblemCode;
@@ -13,7 +11,6 @@ import java.io.ByteArrayInputStream;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.ByteBuffer;
-import java.security.MessageDigest;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.HexFormat;
@@ -21,11 +18,11 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.BiConsumer;
 import java.util.function.Consumer;
-import java.util.function.Predicate;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -46,7 +43,6 @@ public final class ResticRepository {
   private static final byte COMPRESSED = 2;
   private static final int PARALLEL_READS = 4;
   private static final int ABSENCE_PROBES = 16;
-  private static final int LARGEST_CHUNK = 16 << 20;
 
   private final ObjectStore store;
   private final Key key;
@@ -351,27 +347,21 @@ public final class ResticRepository {
     }
   }
 
-  /// Reads the index.
+  /// Passes on the entries of the index, and keeps none. Those of one pack are consecutive.
   ///
-  /// @param usable selects the entries
   /// @param damage receives the message for each index file that is left out
-  BlobIndex readIndex(Map<Id, Long> files, Predicate<Blob> usable, Consumer<String> damage) {
-    BlobIndex index = new BlobIndex();
-    IndexBundles bundles =
-        new IndexBundles(
-            cache,
-            files,
-            blob -> {
-              if (usable.test(blob)) {
-                index.add(blob);
-              }
-            });
+  public void scanIndex(Map<Id, Long> files, Consumer<Blob> sink, Consumer<String> damage) {
+    IndexBundles bundles = new IndexBundles(cache, files, sink);
     readAll(INDEX, files, bundles.read(), bundles::decode, damage);
-    return index;
   }
 
   /// The sizes of the index files and of the packs.
   public record Listing(Map<Id, Long> index, Map<Id, Long> packs) {
+    /// False if its pack is missing or truncated.
+    public boolean has(Blob blob) {
+      return packs.getOrDefault(blob.pack(), 0L) >= blob.end();
+    }
+
     public long packBytes() {
       return packs.values().stream().mapToLong(Long::longValue).sum();
     }
@@ -399,91 +389,16 @@ public final class ResticRepository {
     return Stream.of(packKey(object), INDEX + "/" + object);
   }
 
-  /// Reads the index without the blobs whose packs are missing or truncated.
-  ///
-  /// @param damaged packs that count as missing
-  /// @param lost receives the ids of those packs
-  public BlobIndex readIndexOfExistingPacks(
-      Listing listing, Set<Id> damaged, Set<Id> lost, Consumer<String> damage) {
-    BlobIndex index =
-        readIndex(
-            listing.index,
-            blob -> {
-              boolean present =
-                  listing.packs.getOrDefault(blob.pack(), 0L) >= blob.end()
-                      && !damaged.contains(blob.pack());
-              if (!present) {
-                lost.add(blob.pack());
-              }
-              return present;
-            },
-            damage);
+  /// Like [#requireAbsent], for those of these packs that are not listed.
+  public void requireLost(Set<Id> packs, Listing listing) {
     requireAbsent(
-        lost.stream()
+        packs.stream()
             .filter(pack -> !listing.packs.containsKey(pack))
             .map(ResticRepository::packKey));
-    return index;
   }
 
-  /// Like [#decode] for a tree, whose JSON may not fit into memory. It is decompressed twice, so
-  /// that only a verified blob is parsed.
-  @Nullable Tree decodeTree(Blob blob, byte[] stored, Set<String> names) {
-    byte[] payload = key.open(stored, 0, blob.length());
-    try {
-      if (payload == null || !hasItsHash(blob, payload)) {
-        return null;
-      }
-      try (InputStream in = content(blob, payload)) {
-        return parse("tree " + blob.id().abbreviated(), () -> Tree.decode(in, names));
-      }
-    } catch (IOException _) {
-      // The caller reports the blob as damaged.
-      return null;
-    }
-  }
-
-  private static boolean hasItsHash(Blob blob, byte[] payload) throws IOException {
-    MessageDigest digest = Digests.create("SHA-256");
-    byte[] buffer = new byte[Digests.SLICE];
-    long length = 0;
-    try (InputStream in = content(blob, payload)) {
-      for (int read = in.read(buffer); read >= 0; read = in.read(buffer)) {
-        length += read;
-        if (length > blob.size()) {
-          return false;
-        }
-        digest.update(buffer, 0, read);
-      }
-    }
-    return Id.read(ByteBuffer.wrap(digest.digest())).equals(blob.id());
-  }
-
-  private static InputStream content(Blob blob, byte[] payload) throws IOException {
-    InputStream in = new ByteArrayInputStream(payload);
-    return blob.plainLength() == 0 ? in : new ZstdInputStreamNoFinalizer(in);
-  }
-
-  /// Decrypts a blob and verifies its hash; null if it is damaged.
-  byte @Nullable [] decode(Blob blob, byte[] buffer, int offset) {
-    byte[] plain = key.open(buffer, offset, blob.length());
-    try {
-      if (plain != null && blob.plainLength() != 0) {
-        plain = decompress(plain, blob.plainLength());
-      }
-    } catch (ZstdException | IOException _) {
-      // The caller reports the blob as damaged.
-      return null;
-    }
-    return plain != null && Id.of(plain).equals(blob.id()) ? plain : null;
-  }
-
-  private static byte[] decompress(byte[] compressed, int length) throws IOException {
-    if (length <= LARGEST_CHUNK) {
-      return Zstd.decompress(compressed, length);
-    }
-    // The index may overstate the length, so allocate only as data arrives.
-    try (InputStream in = new ZstdInputStreamNoFinalizer(new ByteArrayInputStream(compressed))) {
-      return in.readNBytes(length);
-    }
+  /// Identifies the repository and the home that has opened it.
+  List<Object> identity() {
+    return List.of(location, key.encode(), Optional.ofNullable(cache.root()));
   }
 }

@@ -78,6 +78,12 @@ public final class SharedLock implements AutoCloseable {
     return repository.list(ResticRepository.LOCKS).values().stream().anyMatch(size -> size > 0);
   }
 
+  /// True if nobody else has a lock.
+  synchronized boolean isOnlyLock() {
+    return repository.list(ResticRepository.LOCKS).entrySet().stream()
+        .noneMatch(each -> each.getValue() > 0 && !each.getKey().equals(file));
+  }
+
   /// Removes the exclusive locks of a restic process that is known to have ended.
   public static void removeExclusive(ResticRepository repository, String host, long pid) {
     repository

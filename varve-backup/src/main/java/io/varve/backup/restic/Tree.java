@@ -11,6 +11,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
 import java.util.TreeMap;
+import java.util.function.Consumer;
 import tools.jackson.core.JsonGenerator;
 import tools.jackson.core.JsonParser;
 import tools.jackson.core.JsonToken;
@@ -77,6 +78,13 @@ public record Tree(Map<String, File> files) {
 
     int runs() {
       return ends.length;
+    }
+
+    /// Like a loop over [#blob], without consecutive repetitions.
+    public void forEachDistinct(Consumer<Id> action) {
+      for (int run = 0; run < runs(); run++) {
+        action.accept(Id.at(ids, run));
+      }
     }
 
     public Id blob(int index) {

@@ -5,8 +5,12 @@ import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
 import io.varve.engine.StoreException;
 import io.varve.engine.file.AtomicFile;
+import io.varve.engine.file.HangGuard;
 import io.varve.engine.file.MountPoints;
 import io.varve.image.storage.Directories;
+import io.varve.image.storage.FileAccess;
+import io.varve.image.storage.FileStorage;
+import io.varve.image.storage.LockMode;
 import io.varve.image.storage.NoSpaceException;
 import java.io.File;
 import java.io.IOException;
@@ -27,11 +31,13 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Optional;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
-/// A repository in a directory, with the layout of restic's `local` backend.
+/// A repository in a directory, with the layout of restic's `local` backend. All I/O has a
+/// deadline, because the file system may hang.
 public final class DirectoryStore implements ObjectStore {
   private static final List<String> DIRECTORIES =
       List.of("data", "index", "keys", "locks", "snapshots");
@@ -46,10 +52,13 @@ public final class DirectoryStore implements ObjectStore {
   private static final String TEMPORARY = "\\..*\\.new|\\p{XDigit}{64}-tmp-.*";
 
   private static final String CONFIG = "config";
+  private static final int READ_ATTEMPTS = 2;
+  private static final int READ_BYTES = 1 << 20;
 
   private final Path root;
   private final Throttle throttle;
   private final boolean reserve;
+  private final HangGuard.Deadline deadline;
 
   /// The file `config` as it was first read, or last written. It identifies the drive.
   private final AtomicReference<byte @Nullable []> identity = new AtomicReference<>();
@@ -60,18 +69,65 @@ public final class DirectoryStore implements ObjectStore {
 
   /// @param reserve packs leave free space for a prune, which writes before it deletes
   public DirectoryStore(Path root, Throttle throttle, boolean reserve) {
+    this(root, throttle, reserve, HangGuard.Deadline.TRANSFER);
+  }
+
+  private DirectoryStore(
+      Path root, Throttle throttle, boolean reserve, HangGuard.Deadline deadline) {
+    this.deadline = deadline;
     this.reserve = reserve;
     this.root = root;
     this.throttle = throttle;
   }
 
+  /// A store with the short deadline of a check.
+  public static DirectoryStore forProbe(Path root) {
+    return new DirectoryStore(root, Throttle.NONE, false, HangGuard.Deadline.PROBE);
+  }
+
+  private interface Action {
+    void run() throws IOException;
+  }
+
+  /// Runs I/O in the directory under its deadline.
+  public <T> T call(HangGuard.Body<T> io) {
+    try {
+      return HangGuard.of(root)
+          .call(
+              deadline,
+              () -> {
+                try {
+                  return io.run();
+                } catch (IOException e) {
+                  // It examines the file system.
+                  throw failure(e);
+                }
+              });
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
+    }
+  }
+
+  private void run(Action io) {
+    call(() -> {
+      io.run();
+      return true;
+    });
+  }
+
+  /// Fails if the file system hangs. No client of a network file system caches its free space.
+  public void requireResponding() {
+    call(() -> root.toFile().getUsableSpace());
+  }
+
   /// Creates the directories of a repository, unless `root` already has one.
   public void prepare() {
-    try {
+    run(() -> {
       if (Files.isDirectory(root.resolve("keys"))) {
         return;
       }
       MountPoints.requireMounted(root);
+      HangGuard.requireAwaited();
       AtomicFile.createFolder(root);
       try (Stream<Path> files = Files.list(root)) {
         if (files
@@ -86,9 +142,7 @@ public final class DirectoryStore implements ObjectStore {
       for (String directory : DIRECTORIES) {
         AtomicFile.createFolder(root.resolve(directory));
       }
-    } catch (IOException e) {
-      throw failure(e);
-    }
+    });
   }
 
   /// The mount point of an unmounted file system must not pass for a repository that lost its
@@ -125,16 +179,16 @@ public final class DirectoryStore implements ObjectStore {
   @Override
   public Map<String, Long> list(String directory) {
     Map<String, Long> sizes = new HashMap<>();
-    try {
+    run(() -> {
       collect(root.resolve(directory), directory, sizes);
-    } catch (IOException e) {
-      throw failure(e);
-    }
-    requireSameDrive();
+      requireSameDrive();
+    });
     return sizes;
   }
 
   private void collect(Path path, String key, Map<String, Long> sizes) throws IOException {
+    HangGuard.requireAwaited();
+    HangGuard.progress();
     try {
       BasicFileAttributes attributes = Files.readAttributes(path, BasicFileAttributes.class);
       if (!attributes.isDirectory()) {
@@ -157,6 +211,10 @@ public final class DirectoryStore implements ObjectStore {
 
   @Override
   public byte @Nullable [] get(String key, long offset, int length) {
+    return call(() -> Optional.ofNullable(read(key, offset, length))).orElse(null);
+  }
+
+  private byte @Nullable [] read(String key, long offset, int length) throws IOException {
     try (InputStream in = Files.newInputStream(root.resolve(key))) {
       long size = Files.size(root.resolve(key));
       byte[] content = new byte[Math.clamp(size - offset, 0, length)];
@@ -170,28 +228,65 @@ public final class DirectoryStore implements ObjectStore {
     } catch (NoSuchFileException _) {
       requirePresent();
       return null;
-    } catch (IOException e) {
-      throw failure(e);
+    }
+  }
+
+  @Override
+  public byte @Nullable [] readBack(String key, long offset, int length) {
+    return call(() -> Optional.ofNullable(readOrSkip(key, offset, length))).orElse(null);
+  }
+
+  private byte @Nullable [] readOrSkip(String key, long offset, int length) throws IOException {
+    for (int attempt = 0; attempt < READ_ATTEMPTS; attempt++) {
+      try {
+        return readUncached(key, offset, length);
+      } catch (IOException e) {
+        if (Files.notExists(root.resolve(key))) {
+          requirePresent();
+          return null;
+        }
+        if (!Files.isReadable(root.resolve(key))) {
+          throw e;
+        }
+        // It is a bad sector only if the drive still reads another file.
+        readUncached(CONFIG, 0, 1);
+      }
+    }
+    return new byte[0];
+  }
+
+  private byte[] readUncached(String key, long offset, int length) throws IOException {
+    try (FileStorage file =
+        FileStorage.open(root.resolve(key), FileAccess.READ_ONLY, LockMode.NONE)) {
+      byte[] content = new byte[Math.clamp(file.size() - offset, 0, length)];
+      file.dropCache();
+      for (int at = 0; at < content.length; at += READ_BYTES) {
+        HangGuard.progress();
+        int step = Math.min(READ_BYTES, content.length - at);
+        file.read(offset + at, ByteBuffer.wrap(content, at, step));
+      }
+      file.dropCache();
+      return content;
     }
   }
 
   @Override
   public void put(String key, ByteBuffer content) {
-    boolean pack = key.startsWith("data/");
-    if (pack) {
+    if (key.startsWith("data/")) {
       throttle.acquire(content.remaining());
     }
+    run(() -> write(key, content));
+  }
+
+  private void write(String key, ByteBuffer content) throws IOException {
+    boolean pack = key.startsWith("data/");
     requirePresent();
     if (pack && usesReserve(content.remaining())) {
       throw full(null);
     }
     Path file = root.resolve(key);
-    try {
-      createFolder(Objects.requireNonNull(file.getParent()));
-      AtomicFile.of(file).write(content);
-    } catch (IOException e) {
-      throw failure(e);
-    }
+    createFolder(Objects.requireNonNull(file.getParent()));
+    (pack ? AtomicFile.of(file).uncached() : AtomicFile.of(file)).write(content);
     if (key.equals(CONFIG)) {
       byte[] written = new byte[content.remaining()];
       content.duplicate().get(written);
@@ -199,7 +294,7 @@ public final class DirectoryStore implements ObjectStore {
     }
     if (pack && usesReserve(0)) {
       // Concurrent uploads have counted on the same free space. No index has this pack yet.
-      delete(key);
+      AtomicFile.of(file).delete();
       throw full(null);
     }
   }
@@ -215,15 +310,20 @@ public final class DirectoryStore implements ObjectStore {
 
   /// The keys of the packs and index files that are being written, or whose writer was interrupted.
   public List<String> temporaryFiles() {
+    return call(this::findTemporaryFiles);
+  }
+
+  private List<String> findTemporaryFiles() throws IOException {
     List<String> keys = new ArrayList<>();
     for (String directory : List.of("data", "index")) {
       if (Files.isDirectory(root.resolve(directory))) {
         try (Stream<Path> files = Files.walk(root.resolve(directory), 2)) {
-          files
-              .filter(file -> String.valueOf(file.getFileName()).matches(TEMPORARY))
-              .forEach(file -> keys.add(root.relativize(file).toString()));
-        } catch (IOException e) {
-          throw failure(e);
+          files.forEach(file -> {
+            HangGuard.progress();
+            if (String.valueOf(file.getFileName()).matches(TEMPORARY)) {
+              keys.add(root.relativize(file).toString());
+            }
+          });
         } catch (UncheckedIOException e) {
           // A running backup renames its temporary files.
           if (!(e.getCause() instanceof NoSuchFileException)) {
@@ -251,12 +351,10 @@ public final class DirectoryStore implements ObjectStore {
 
   @Override
   public void delete(String key) {
-    requirePresent();
-    try {
+    run(() -> {
+      requirePresent();
       AtomicFile.of(root.resolve(key)).delete();
-    } catch (IOException e) {
-      throw failure(e);
-    }
+    });
   }
 
   private StoreException failure(IOException e) {

@@ -35,6 +35,12 @@ public interface ObjectStore extends AutoCloseable {
   /// Returns fewer bytes if the object ends earlier, and null if it does not exist.
   byte @Nullable [] get(String key, long offset, int length);
 
+  /// Like [#get(String, long, int)], past this host's page cache. It returns no bytes if the
+  /// storage works but cannot read them.
+  default byte @Nullable [] readBack(String key, long offset, int length) {
+    return get(key, offset, length);
+  }
+
   default void put(String key, byte[] content) {
     put(key, ByteBuffer.wrap(content));
   }

@@ -108,6 +108,6 @@ class HostileDocumentsTest {
     byte[] sealed = repository.key().seal(Zstd.compress(new byte[1]));
     Blob blob = new Blob(ID, false, ID, 0, sealed.length, Integer.MAX_VALUE);
 
-    assertThat(repository.decode(blob, sealed, 0)).isNull();
+    assertThat(new BlobDecoder(repository.key()).decode(blob, sealed, 0)).isNull();
   }
 }

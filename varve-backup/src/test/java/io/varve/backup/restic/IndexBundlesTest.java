@@ -33,12 +33,13 @@ class IndexBundlesTest {
       Blob blob =
           new Blob(new Id(i, 1, 2, 3), i % 2 == 0, new Id(4, 5, 6, i), (3L << 30) + i, 99, i);
       blobs.put(
-          repository.write(ResticRepository.INDEX, BlobIndex.encode(List.of(List.of(blob)))), blob);
+          repository.write(ResticRepository.INDEX, IndexFile.encode(List.of(List.of(blob)))), blob);
     }
     Map<Id, Long> listing = repository.list(ResticRepository.INDEX);
     Supplier<List<Blob>> indexed =
         () -> {
-          BlobIndex index = repository.readIndex(listing, _ -> true, Assertions::fail);
+          BlobIndex index = new BlobIndex();
+          repository.scanIndex(listing, index::add, Assertions::fail);
           return blobs.values().stream()
               .flatMap(blob -> index.find(blob.id(), blob.tree()).stream())
               .toList();

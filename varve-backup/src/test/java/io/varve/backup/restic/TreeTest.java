@@ -49,7 +49,7 @@ class TreeTest {
     List<Blob> written = List.of(new Blob(A, true, B, 0, Tree.MAX_STORED_LENGTH, Tree.MAX_LENGTH));
     List<Blob> read = new ArrayList<>();
 
-    BlobIndex.decode(BlobIndex.encode(List.of(written)), read::add);
+    IndexFile.decode(IndexFile.encode(List.of(written)), read::add);
 
     assertThat(read).isEqualTo(written);
   }
@@ -97,9 +97,9 @@ class TreeTest {
         List.of(
             new Blob(A, true, B, 0, sealed.length, json.length),
             new Blob(id, true, B, 0, sealed.length, json.length - 1))) {
-      assertThat(repository.decodeTree(blob, sealed, Set.of())).isNull();
+      assertThat(new BlobDecoder(repository.key()).decodeTree(blob, sealed, Set.of())).isNull();
     }
     Blob intact = new Blob(id, true, B, 0, sealed.length, json.length);
-    assertThat(repository.decodeTree(intact, sealed, Set.of())).isNotNull();
+    assertThat(new BlobDecoder(repository.key()).decodeTree(intact, sealed, Set.of())).isNotNull();
   }
 }

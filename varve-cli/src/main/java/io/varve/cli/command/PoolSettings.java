@@ -44,6 +44,7 @@ import picocli.CommandLine.Parameters;
       "  varve pool set main --reserve 20G",
       "  varve pool set main --io-mode direct",
       "  varve pool set main --auto-refresh off",
+      "  varve pool set main --read-rate 50M",
     })
 final class PoolSettings extends Action {
   @Parameters(index = "0", paramLabel = "POOL")
@@ -113,6 +114,14 @@ final class PoolSettings extends Action {
               + " briefly (default: on)")
   @Nullable Switch autoRefresh;
 
+  @Option(
+      names = "--read-rate",
+      paramLabel = "SIZE",
+      description =
+          "limit the reads of mirrors, backups and replicas to this many bytes per second; 0 for"
+              + " no limit")
+  @Nullable String readRate;
+
   @Override
   void run(Session session) {
     ConfiguredPool result =
@@ -128,6 +137,7 @@ final class PoolSettings extends Action {
                 .takeoverDelay(takeoverDelay)
                 .ioMode(ioMode)
                 .autoRefresh(autoRefresh)
+                .readRate(readRate)
                 .build());
     if (result.takeover() != null) {
       session.answer(result, HostTakeover.describe(result.takeover()));
@@ -146,6 +156,9 @@ final class PoolSettings extends Action {
     }
     if (autoRefresh != null) {
       text += "; auto-refresh: " + (autoRefresh == Switch.ON ? "on" : "off");
+    }
+    if (readRate != null) {
+      text += "; read rate: " + PoolText.readRate(session, result.readRate());
     }
     session.answer(result, text);
   }

@@ -71,6 +71,9 @@ final class PoolText {
           "auto-refresh",
           details.autoRefresh() ? "on: upkeep makes running VMs release deleted layers" : "off");
     }
+    if (details.readRate() > 0) {
+      facts.row("read rate", readRate(session, details.readRate()));
+    }
     HeldFiles held = details.heldOpen();
     if (held != null && (held.bytes() > 0 || !held.complete())) {
       facts.row("held open", held(session, pool.name(), held));
@@ -198,6 +201,12 @@ final class PoolText {
   static String lowSpace(Session session, LowSpace low) {
     return "! %s is nearly full: %s free of %s"
         .formatted(low.path(), session.size(low.freeBytes()), session.size(low.totalBytes()));
+  }
+
+  static String readRate(Session session, long rate) {
+    return rate == 0
+        ? "no limit"
+        : "at most %s/s for mirrors, backups and replicas".formatted(session.size(rate));
   }
 
   static String ioMode(IoModeSetting mode) {

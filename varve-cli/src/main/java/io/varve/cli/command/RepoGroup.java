@@ -9,6 +9,7 @@ import io.varve.api.backup.BackupOperations;
 import io.varve.api.backup.BackupRepository;
 import io.varve.api.backup.ListRepositories;
 import io.varve.api.backup.NameRepository;
+import io.varve.api.backup.RepositoryVerification;
 import io.varve.cli.Terminal;
 import io.varve.cli.UsageException;
 import io.varve.cli.text.Table;
@@ -75,6 +76,9 @@ final class RepoGroup {
         "",
         "Deleted backups use space until restic prunes the repository. With --auto-prune, upkeep"
             + " does that when it is worthwhile, and checks the result.",
+        "",
+        "Upkeep reads a share of a directory's data back each night, and repairs what it can. A"
+            + " provider may bill that traffic, so a bucket needs --verify.",
         "",
         "Repeat the command to change a setting or the credentials. The value none removes"
             + " --lock, --region, --cacert or --as-of.",
@@ -143,6 +147,12 @@ final class RepoGroup {
         description = "let upkeep run restic prune; stores the password on this host")
     @Nullable Boolean autoPrune;
 
+    @Option(
+        names = "--verify",
+        paramLabel = "TIME",
+        description = "read all data back within this time, or none (default: 30d for a directory)")
+    @Nullable String verify;
+
     @Mixin AsOf asOf = new AsOf();
 
     @Override
@@ -162,6 +172,7 @@ final class RepoGroup {
               .recreate(recreate)
               .addressing(addressing)
               .autoPrune(autoPrune)
+              .verify(verify)
               .build();
       if (lock != null
           && remote
@@ -188,6 +199,12 @@ final class RepoGroup {
       if (asOf != null) {
         lines.add("  read-only, as of " + Times.precise(session, asOf));
         return lines;
+      }
+      RepositoryVerification verification = repository.verification();
+      if (verification.period() != null && !repository.location().startsWith("/")) {
+        lines.add(
+            "  upkeep downloads all of its data every %s to verify it, which is now %s"
+                .formatted(verification.period(), session.size(verification.storedBytes())));
       }
       if (repository.autoPrune()) {
         lines.add("  upkeep frees the space of deleted backups with restic prune");

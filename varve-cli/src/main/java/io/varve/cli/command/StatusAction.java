@@ -3,6 +3,7 @@ package io.varve.cli.command;
 
 import io.varve.api.ApiException;
 import io.varve.api.backup.RepositoryLock;
+import io.varve.api.backup.RepositoryVerification;
 import io.varve.api.protection.Domain;
 import io.varve.api.protection.HostRule;
 import io.varve.api.protection.ListHostRules;
@@ -115,7 +116,7 @@ final class StatusAction extends Action {
             .formatted(covered, Count.of(scheduled.size() + unprotected, "VM"));
   }
 
-  /// The locks of repositories, the drives and the last drill.
+  /// The locks and the verification of repositories, the drives and the last drill.
   private static List<String> destinations(Session session, Status status) {
     List<String> lines = new ArrayList<>();
     for (RepositoryLock lock : status.repositories()) {
@@ -124,6 +125,9 @@ final class StatusAction extends Action {
         lines.add(
             "repository %s: locked until %s".formatted(lock.repository(), session.time(until)));
       }
+    }
+    for (RepositoryVerification each : status.verifications()) {
+      lines.add("repository %s: %s".formatted(each.repository(), verified(each, status.time())));
     }
     for (Drive drive : status.drives()) {
       // One that is away has a finding instead.
@@ -151,6 +155,22 @@ final class StatusAction extends Action {
       }
     }
     return lines;
+  }
+
+  private static String verified(RepositoryVerification state, Instant now) {
+    Instant last = state.last();
+    Instant all = state.allSince();
+    String text =
+        last == null
+            ? "no data verified yet"
+            : "data last verified %s ago".formatted(age(Duration.between(last, now).toSeconds()));
+    if (all != null) {
+      text += ", all of it in the last " + age(Duration.between(all, now).toSeconds());
+    }
+    if (state.period() == null) {
+      return text + "; to schedule that, repeat 'varve repo add' with --verify 30d";
+    }
+    return all == null ? text + "; upkeep reads all of it every " + state.period() : text;
   }
 
   /// @param advised the unprotected VMs and domains that no rule excepts

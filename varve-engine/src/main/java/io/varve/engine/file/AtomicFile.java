@@ -18,7 +18,8 @@ import java.util.concurrent.ThreadLocalRandom;
 /// directory.
 ///
 /// Readers see the old content or the new one, also after a crash or a power failure. A change is
-/// durable when its method returns. A failed write leaves the old content and no temporary file.
+/// durable when its method returns. A failed write leaves the old content and no temporary file. A
+/// worker that its [HangGuard] has abandoned changes nothing.
 ///
 /// Immutable and thread-safe.
 public final class AtomicFile {
@@ -33,35 +34,43 @@ public final class AtomicFile {
   private final Path file;
   private final boolean singleWriter;
   private final boolean durable;
+  private final boolean cached;
   private final Preparation preparation;
 
-  private AtomicFile(Path file, boolean singleWriter, boolean durable, Preparation preparation) {
+  private AtomicFile(
+      Path file, boolean singleWriter, boolean durable, boolean cached, Preparation preparation) {
     this.file = file;
     this.singleWriter = singleWriter;
     this.durable = durable;
+    this.cached = cached;
     this.preparation = preparation;
   }
 
   /// A file with mode 0600 that several processes may write at once; the last one wins. Temporary
   /// files are hidden and have unique names.
   public static AtomicFile of(Path file) {
-    return new AtomicFile(file, false, true, _ -> {});
+    return new AtomicFile(file, false, true, true, _ -> {});
   }
 
   /// A file with mode 0644 whose writers exclude each other by a lock. The temporary file is always
   /// `NAME.new`, so the next write removes the one that a killed process left.
   public static AtomicFile singleWriter(Path file) {
-    return new AtomicFile(file, true, true, _ -> {});
+    return new AtomicFile(file, true, true, true, _ -> {});
   }
 
   /// Skips both flushes. Only for checksummed caches, and for state that is void after a reboot: a
   /// power failure may leave the file empty.
   public AtomicFile withoutFlush() {
-    return new AtomicFile(file, singleWriter, false, preparation);
+    return new AtomicFile(file, singleWriter, false, cached, preparation);
+  }
+
+  /// The content leaves the page cache once it is flushed.
+  public AtomicFile uncached() {
+    return new AtomicFile(file, singleWriter, durable, false, preparation);
   }
 
   public AtomicFile preparedBy(Preparation step) {
-    return new AtomicFile(file, singleWriter, durable, step);
+    return new AtomicFile(file, singleWriter, durable, cached, step);
   }
 
   /// Creates or replaces the file, in UTF-8.
@@ -88,9 +97,9 @@ public final class AtomicFile {
 
   /// Deletes the file. Returns false if it did not exist.
   public boolean delete() throws IOException {
-    return durable && Files.isDirectory(folder())
-        ? Directories.delete(file)
-        : Files.deleteIfExists(file);
+    boolean flush = durable && Files.isDirectory(folder());
+    HangGuard.requireAwaited();
+    return flush ? Directories.delete(file) : Files.deleteIfExists(file);
   }
 
   /// Gives the file another name in its directory, durably.
@@ -130,11 +139,15 @@ public final class AtomicFile {
     try {
       try (storage) {
         preparation.prepare(temporary);
+        if (!cached) {
+          storage.passCache();
+        }
         storage.write(0, content);
         if (durable) {
           storage.flush();
         }
       }
+      HangGuard.requireAwaited();
       if (replace) {
         Files.move(temporary, file, StandardCopyOption.ATOMIC_MOVE);
       } else {

@@ -14,6 +14,8 @@ public record Presence(Path path, Presence.State state, @Nullable String other) 
   public enum State {
     /// It is the expected one. That includes one that is damaged or unreadable.
     PRESENT,
+    /// Its file system hangs. It counts as present, so that no absence excuses it.
+    HUNG,
     /// Nothing is there.
     ABSENT,
     /// Another one of this home is there.
@@ -34,7 +36,7 @@ public record Presence(Path path, Presence.State state, @Nullable String other) 
   }
 
   public boolean isPresent() {
-    return state == State.PRESENT;
+    return state == State.PRESENT || state == State.HUNG;
   }
 
   /// True if a drive is connected that could be added.
@@ -46,6 +48,7 @@ public record Presence(Path path, Presence.State state, @Nullable String other) 
   public String describe(String noun) {
     return switch (state) {
       case PRESENT -> "its drive is connected";
+      case HUNG -> "%s does not respond: its file system hangs".formatted(path);
       case ABSENT -> "%s has no %s, so its drive is not mounted".formatted(path, noun);
       case OTHER -> "another drive is at %s, with %s '%s'".formatted(path, noun, other);
       case UNKNOWN -> "an unknown drive is at %s, with another %s".formatted(path, noun);

@@ -17,6 +17,7 @@ import io.varve.engine.Space;
 import io.varve.engine.Upkeep;
 import io.varve.engine.Varve;
 import io.varve.engine.Vms;
+import io.varve.engine.file.HangGuard;
 import io.varve.engine.integrity.Integrity;
 import io.varve.engine.internal.access.AccessComponents;
 import io.varve.engine.internal.access.guard.DomainLayers;
@@ -36,6 +37,7 @@ import io.varve.engine.internal.store.journal.Journal;
 import io.varve.engine.internal.store.metadata.MetadataLogs;
 import io.varve.engine.internal.store.pool.Context;
 import io.varve.engine.internal.store.pool.FreeSpaceGuard;
+import io.varve.engine.internal.store.pool.PoolSupervisor;
 import io.varve.engine.internal.store.pool.Problems;
 import io.varve.engine.internal.vm.VmComponents;
 import io.varve.engine.internal.vm.refresh.ChainRefresh;
@@ -64,11 +66,13 @@ import io.varve.engine.view.VmIntakes;
 import io.varve.engine.view.VmSchedules;
 import io.varve.engine.view.VmTemplates;
 import io.varve.engine.vm.VmRollbacks;
+import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.UUID;
+import java.util.function.Predicate;
 
 /// The engine behind the facade. Each of its six parts wires itself; this class connects them, and
 /// gives the lower parts the few services that the higher ones implement for them.
@@ -262,6 +266,16 @@ public final class Engine implements Varve, Internals {
   @Override
   public Hypervisors hypervisors() {
     return vm.hypervisors();
+  }
+
+  @Override
+  public <T> T supervised(Predicate<String> pools, HangGuard.Body<T> work) throws IOException {
+    return new PoolSupervisor(store.context).runCalls(pools, work);
+  }
+
+  @Override
+  public long usableSpace(Path folder) {
+    return FreeSpaceGuard.in(store.context, folder).usable();
   }
 
   @Override

@@ -28,6 +28,7 @@ public record FailureCause(FailureCause.Step step, String problem, String target
     UNCOVERED_DISK,
     /// A file does not match its checksums. The target is the file.
     DAMAGE,
+    /// For a repository, that is the target, as a destination.
     SCRUB,
     /// The target is the VM.
     BOOT_TEST,

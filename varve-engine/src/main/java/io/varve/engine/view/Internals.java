@@ -3,6 +3,7 @@ package io.varve.engine.view;
 
 import io.varve.engine.ProgressListener;
 import io.varve.engine.Varve;
+import io.varve.engine.file.HangGuard;
 import io.varve.engine.integrity.Integrity;
 import io.varve.engine.model.PoolView;
 import io.varve.engine.model.Relocation;
@@ -19,11 +20,13 @@ import io.varve.engine.shared.Owners;
 import io.varve.engine.shared.SharedPools;
 import io.varve.engine.shared.Takeovers;
 import io.varve.engine.vm.VmRollbacks;
+import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.UUID;
+import java.util.function.Predicate;
 
 /// The one entry to the services that only Varve's own modules may use. The services of a view have
 /// that view's listener and pools.
@@ -63,6 +66,13 @@ public interface Internals {
   /// Here the allocated bytes are 0.
   List<PoolView> poolsWithoutSpace();
 
+  /// Runs work in another thread, and abandons it if the file system of one of these pools begins
+  /// to hang. The caller must hold no lock.
+  ///
+  /// @param pools selects them by name
+  /// @throws io.varve.engine.StoreException if it was abandoned
+  <T> T supervised(Predicate<String> pools, HangGuard.Body<T> work) throws IOException;
+
   // Disks and jobs
 
   Integrity integrity();
@@ -79,6 +89,9 @@ public interface Internals {
 
   /// The dry run of an adoption into a pool that would be created in the directory `parent`.
   Relocation previewAdoption(VmAdoptSpec spec, Path parent);
+
+  /// The free bytes on the file system of a directory, without the reserve.
+  long usableSpace(Path folder);
 
   /// Refuses to write that much to the file system of a directory, unless it leaves the reserve.
   ///

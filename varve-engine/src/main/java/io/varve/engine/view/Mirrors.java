@@ -97,7 +97,13 @@ public interface Mirrors {
   /// @param unknown the devices that it does not include
   /// @param available the bytes that are free below the pool's limit
   /// @param usable the bytes that are free if that limit is lifted
-  record Space(long bytes, List<String> unknown, long available, long usable) {}
+  record Space(
+      long bytes, List<String> unknown, long available, long usable, VmBackup.Scratch scratch) {
+    /// With the scratch files, which exist only during the read.
+    public long peak() {
+      return bytes + scratch.poolBytes();
+    }
+  }
 
   /// @param space null if all mirrors have a snapshot, and after the settings were stored
   /// @param unsaved what the VM uses and its snapshots lack, apart from the excluded disks
@@ -136,6 +142,9 @@ public interface Mirrors {
 
   /// The disks and media of a domain; empty if there is no such domain.
   List<Source> sources(String address);
+
+  /// An estimate of the data on these disks of a domain, without those that only QEMU can open.
+  long estimateData(String address, List<String> devices);
 
   /// The addresses of all domains of a hypervisor, by UUID.
   ///

@@ -2,6 +2,7 @@
 package io.varve.engine.vm;
 
 import io.varve.engine.model.Consistency;
+import io.varve.engine.model.StoreReserve;
 import java.io.Closeable;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -50,11 +51,26 @@ public interface VmBackup {
 
   /// The caller's part in opening a [Reading].
   interface Workspace {
-    /// Creates an empty qcow2 image, for the data that the guest overwrites during the reading.
+    /// Creates an empty qcow2 image in the [Pool], for the data that the guest overwrites during
+    /// the reading. The caller deletes it.
     Path scratch(String device, long size) throws IOException;
 
     /// Called once the instant is fixed, before a frozen guest is thawed.
     void atInstant() throws IOException;
+  }
+
+  /// The pool that a reading goes to.
+  ///
+  /// @param keepFree the bytes that must stay free there beside scratch files
+  /// @param elsewhere the same for any other file system
+  record Pool(Path folder, long keepFree, StoreReserve elsewhere) {}
+
+  /// What the scratch files of a reading would need now.
+  ///
+  /// @param poolBytes what they reserve on the pool's file system; 0 if they are elsewhere
+  /// @param hazard why a failure of the pool's drive would fail the guest's writes; null if not
+  record Scratch(long poolBytes, @Nullable String hazard) {
+    public static final Scratch NONE = new Scratch(0, null);
   }
 
   /// @param owner identifies the caller's jobs and bitmaps. It has at most one reading at a time
@@ -62,7 +78,6 @@ public interface VmBackup {
   /// @param bitmaps track the changes from now on
   /// @param since the [Reading#token] of the contents that the caller has, or null. It must be
   ///   discarded as soon as a later reading is open
-  /// @param keepFree the bytes that must stay free beside the scratch files
   /// @param yields a start of a VM that is off ends the reading, if [#yieldsToStart]
   record Request(
       UUID owner,
@@ -70,7 +85,7 @@ public interface VmBackup {
       @Nullable Duration freeze,
       boolean bitmaps,
       @Nullable String since,
-      long keepFree,
+      Pool pool,
       boolean yields) {}
 
   /// One disk of a [Reading]. The maps have one bit for each [#BLOCK] from an aligned `offset`.
@@ -134,7 +149,7 @@ public interface VmBackup {
     /// Identifies these contents to [Request#since] and [#isUnchanged]; null if nothing can.
     @Nullable String token();
 
-    /// Why a requested bitmap was not used, a sentence each.
+    /// What the user should know, such as why a bitmap was not used; a sentence each.
     List<String> notes();
   }
 
@@ -161,6 +176,11 @@ public interface VmBackup {
   ///
   /// @throws VmException if only a reading shows it
   long estimateData(String device) throws IOException;
+
+  /// A VM that is off needs none. It disturbs no VM.
+  default Scratch scratch(List<String> devices, Pool pool) throws IOException {
+    return Scratch.NONE;
+  }
 
   /// False if the VM cannot start while a reading has its local images open.
   boolean yieldsToStart() throws VmException;

@@ -82,7 +82,7 @@ public final class PlainRepository {
             snapshot,
             encoded.toString(UTF_8),
             manifest,
-            new String(BlobIndex.encode(List.of(blobs)), UTF_8),
+            new String(IndexFile.encode(List.of(blobs)), UTF_8),
             "{\"version\":2,\"id\":\"%s\"}".formatted(DATA_PACK),
             "{\"exclusive\":false,\"pid\":1,\"hostname\":\"host\",\"time\":\"2026\"}",
             "{\"kdf\":\"scrypt\",\"N\":2,\"r\":1,\"p\":1,\"salt\":\"%s\",\"data\":\"%s\"}"
@@ -113,7 +113,7 @@ public final class PlainRepository {
         List.of(
             new Blob(Id.of(tree), true, TREE_PACK, 0, treeLength, 0),
             new Blob(Id.of(manifest), false, TREE_PACK, treeLength, manifestLength, 0));
-    putNamed("index", KEY.seal(BlobIndex.encode(List.of(own))));
+    putNamed("index", KEY.seal(IndexFile.encode(List.of(own))));
     putNamed("index", KEY.seal(bytes(text.apply(Document.INDEX))));
     String snapshot = text.apply(Document.SNAPSHOT).replace("" + TREE_ID, "" + Id.of(tree));
     putNamed("snapshots", KEY.seal(bytes(snapshot)));

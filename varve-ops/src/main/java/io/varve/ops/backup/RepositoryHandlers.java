@@ -31,6 +31,7 @@ import io.varve.ops.peer.Destinations;
 import io.varve.ops.pool.SpaceHistory;
 import io.varve.ops.repository.RepositoryAccess;
 import io.varve.ops.repository.RepositoryLocks;
+import io.varve.ops.repository.RepositoryVerifications;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -74,7 +75,10 @@ final class RepositoryHandlers {
           "a repository needs a password that is not empty",
           "put it into a file for --password-file, or into RESTIC_PASSWORD");
     }
-    settings = settings.withPrunePassword(prunePassword(request, known));
+    settings =
+        settings
+            .withPrunePassword(prunePassword(request, known))
+            .withVerify(verify(request, known == null ? settings : known.settings()));
     RepositorySetup.Added added =
         RepositorySetup.add(
             name, settings, password, expected, RepositoryAccess.environment(context));
@@ -137,6 +141,16 @@ final class RepositoryHandlers {
                 .formatted(added.name(), name, added.name()));
       }
     }
+  }
+
+  private static Duration verify(AddRepository request, RepositorySettings current) {
+    Duration period =
+        Objects.requireNonNullElse(Fields.duration("verify", request.verify()), current.verify());
+    if (!period.isZero() && (period.toDays() < 1 || period.compareTo(LONGEST_LOCK) > 0)) {
+      throw ApiException.usage(
+          "`verify` must be between a day and ten years", "write: `verify` 30d, or `verify` none");
+    }
+    return period;
   }
 
   /// restic cannot use the master key that the home stores.
@@ -316,6 +330,7 @@ final class RepositoryHandlers {
         drive == null ? null : drive.freeBytes(),
         days == null || days > FORECAST_DAYS
             ? null
-            : context.clock().instant().plusSeconds(Math.round(days * 86_400)));
+            : context.clock().instant().plusSeconds(Math.round(days * 86_400)),
+        RepositoryVerifications.of(RepositoryAccess.of(context), entry));
   }
 }

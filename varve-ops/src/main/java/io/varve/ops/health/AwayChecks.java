@@ -9,6 +9,7 @@ import io.varve.api.system.SubjectKind;
 import io.varve.backup.Repositories;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.VarveException;
+import io.varve.engine.file.Presence;
 import io.varve.engine.model.CopyView;
 import io.varve.engine.model.Count;
 import io.varve.engine.model.JobState;
@@ -190,7 +191,9 @@ public record AwayChecks(Inventory inventory, Findings found) {
 
   private static boolean isReady(
       OperationContext context, Inventory inventory, Absences.Entry entry) {
-    if (entry.copies().stream().anyMatch(copy -> copy.behind() > 0 || copy.problem() != null)) {
+    LocalDrive drive = entry.drive();
+    if ((drive != null && drive.presence().state() == Presence.State.HUNG)
+        || entry.copies().stream().anyMatch(copy -> copy.behind() > 0 || copy.problem() != null)) {
       return false;
     }
     if (!entry.place().isRepository()) {
@@ -199,7 +202,8 @@ public record AwayChecks(Inventory inventory, Findings found) {
     }
     Repositories home = RepositoryAccess.of(context);
     try {
-      return !home.isInUse(home.get(entry.place().name()));
+      Repositories.Entry repository = home.get(entry.place().name());
+      return !home.isInUse(repository) && !home.hasPendingChecks(repository, inventory.time());
     } catch (IOException | VarveException e) {
       context.warn(
           "cannot tell whether %s is in use: %s".formatted(entry.place(), Problems.of(e).detail()));

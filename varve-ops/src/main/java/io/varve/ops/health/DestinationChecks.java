@@ -11,7 +11,10 @@ import io.varve.api.system.SubjectKind;
 import io.varve.backup.Repositories;
 import io.varve.engine.DiskAddress;
 import io.varve.engine.ProblemCode;
+import io.varve.engine.RefusedException;
 import io.varve.engine.VarveException;
+import io.varve.engine.file.HangGuard;
+import io.varve.engine.file.Presence;
 import io.varve.engine.model.CopyView;
 import io.varve.engine.model.Count;
 import io.varve.engine.model.DiskView;
@@ -67,6 +70,26 @@ record DestinationChecks(
             .covering((_, cause) -> cause.target().equals(Destination.repository(name).toString()))
             .covering((on, cause) -> on == null && cause.problem().equals(problem.code()));
       }
+    }
+  }
+
+  /// One finding stands for every failure of a repository whose file system hangs.
+  void hungRepositories() throws IOException {
+    Repositories home = RepositoryAccess.of(context);
+    for (String name : context.caller().isLimitedToPools() ? List.<String>of() : home.names()) {
+      Destination place = Destination.repository(name);
+      LocalDrive.of(context, place)
+          .filter(drive -> drive.presence().state() == Presence.State.HUNG)
+          .ifPresent(drive ->
+              found
+                  .add(
+                      FindingCode.DESTINATION_AWAY,
+                      SubjectKind.DESTINATION,
+                      place.toString(),
+                      drive.describe(),
+                      FixCommand.manual(HangGuard.CURE))
+                  .affecting(sourcesOf(name))
+                  .covering((_, cause) -> cause.target().equals(place.toString())));
     }
   }
 
@@ -327,25 +350,61 @@ record DestinationChecks(
         known.ifPresent(finding::foldInto);
       }
     }
-    RepositoryLocks.failedChecks(context)
-        .forEach((repository, problem) ->
-            found
-                .add(
-                    FindingCode.BACKUP_DAMAGED,
-                    SubjectKind.REPOSITORY,
-                    repository,
-                    "its check has failed: " + problem,
-                    FixCommand.of(BackupOperations.CHECK, "backup check")
-                        .operand("repository", repository)
-                        .flag("readData")
-                        .to(
-                            "Back up again, which uploads the lost chunks that the VM still has."
-                                + " Then list the backups that stay damaged"))
-                .affecting(sourcesOf(repository))
-                .covering((_, cause) ->
-                    cause.is(ProblemCode.CORRUPT_IMAGE)
-                        && cause.step() == Step.PRUNE
-                        && cause.target().equals(Destination.repository(repository).toString())));
+  }
+
+  /// The damage that the last check has found, and verifications that lag.
+  void verifications() throws IOException {
+    Repositories home = RepositoryAccess.of(context);
+    for (String name : context.caller().isLimitedToPools() ? List.<String>of() : home.names()) {
+      Repositories.Entry entry;
+      try {
+        entry = home.get(name);
+      } catch (RefusedException _) {
+        // An earlier check reports that record.
+        continue;
+      }
+      String problem = home.checkProblem(entry);
+      if (problem != null) {
+        damaged(name, problem, home.inventory(entry).damagedBackups());
+      }
+      if (home.inventory(entry).hasBackups()
+          && home.verification(entry).isOverdue(inventory.time())
+          && home.presence(entry).state() == Presence.State.PRESENT) {
+        found
+            .add(
+                FindingCode.SCRUB_OVERDUE,
+                SubjectKind.REPOSITORY,
+                name,
+                "the verification of its data is more than a week behind",
+                FixCommand.upkeep().to("Each upkeep reads for up to 10 minutes. To continue now"))
+            .advice();
+      }
+    }
+  }
+
+  /// @param backups those that are known to be damaged
+  private void damaged(String repository, String problem, List<String> backups) {
+    String to = Destination.repository(repository).toString();
+    found
+        .add(
+            FindingCode.BACKUP_DAMAGED,
+            SubjectKind.REPOSITORY,
+            repository,
+            backups.isEmpty()
+                ? "its check has failed: " + problem
+                : "%s cannot be restored: %s. The first problem: %s"
+                    .formatted(Count.of(backups.size(), "backup"), Findings.some(backups), problem),
+            FixCommand.of(BackupOperations.CHECK, "backup check")
+                .operand("repository", repository)
+                .flag("readData")
+                .to(
+                    "Back up again, which uploads the lost chunks that the VM still has. Delete"
+                        + " the backups that stay damaged with 'varve backup delete'. List them"))
+        .affecting(sourcesOf(repository))
+        .covering((_, cause) ->
+            cause.is(ProblemCode.CORRUPT_IMAGE)
+                && (cause.step() == Step.PRUNE || cause.step() == Step.SCRUB)
+                && cause.target().equals(to));
   }
 
   /// While a destination is failing, that finding comes first. The loss stays recorded.

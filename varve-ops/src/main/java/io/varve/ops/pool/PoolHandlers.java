@@ -153,7 +153,8 @@ public final class PoolHandlers {
         Reserves.result(reserve),
         pool.problem() == null ? IoModes.show(context, request.pool(), null) : null,
         PoolSettings.autoRefresh(varve.pools(), result),
-        held == null ? null : new HeldFiles(held.bytes(), held.complete(), held.processes()));
+        held == null ? null : new HeldFiles(held.bytes(), held.complete(), held.processes()),
+        PoolSettings.readRate(varve.pools(), result));
   }
 
   private static ForgottenPool forget(ForgetPool request, OperationContext context) {

@@ -24,6 +24,7 @@ import org.jspecify.annotations.Nullable;
 /// Changes the settings of a pool. Every value is parsed before the first one is stored.
 final class PoolSettings {
   private static final int MAX_DEPTH = 1 << 14;
+  private static final long LOWEST_RATE = 1 << 20;
 
   private PoolSettings() {}
 
@@ -35,6 +36,11 @@ final class PoolSettings {
     Pools pools = context.varve().pools();
     Duration undeleteFor = Fields.duration("undeleteFor", request.undeleteFor());
     StoreReserve reserve = request.reserve() == null ? null : reserve(request.reserve());
+    Long readRate = Fields.size("readRate", request.readRate());
+    if (readRate != null && readRate != 0 && (readRate < LOWEST_RATE || readRate > 1L << 50)) {
+      throw ApiException.usage(
+          "`readRate` must be at least 1M, or 0 for no limit", "write: `readRate` 50M");
+    }
     CompactionPolicy policy = policy(request, pools.compaction(pool));
     IoModes.requireSupported(context, pool, request.ioMode());
     PoolTakeover takeover = takeover(request, context.internals().takeovers());
@@ -43,6 +49,9 @@ final class PoolSettings {
     }
     if (request.autoRefresh() != null) {
       pools.setAutoRefresh(pool, request.autoRefresh() == Switch.ON);
+    }
+    if (readRate != null) {
+      pools.setReadRate(pool, readRate);
     }
     if (reserve != null) {
       pools.setReserve(pool, reserve);
@@ -58,7 +67,12 @@ final class PoolSettings {
         result.kind() == PoolKind.VIRTUAL ? Reserves.result(pools.reserve(pool)) : null,
         takeover,
         IoModes.show(context, pool, null),
-        autoRefresh(pools, result));
+        autoRefresh(pools, result),
+        readRate(pools, result));
+  }
+
+  static long readRate(Pools pools, Pool pool) {
+    return pool.problem() == null ? pools.readRate(pool.name()) : 0;
   }
 
   static @Nullable Boolean autoRefresh(Pools pools, Pool pool) {

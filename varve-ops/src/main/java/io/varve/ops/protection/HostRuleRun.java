@@ -61,6 +61,7 @@ public final class HostRuleRun {
   private final ProtectHost rule;
   private final boolean dryRun;
   private final boolean inUpkeep;
+  private final SpaceForecast forecast;
 
   /// The request edits a stored rule, and names its retention at the destinations.
   private boolean namesRetention;
@@ -78,6 +79,7 @@ public final class HostRuleRun {
     this.rule = rule;
     this.dryRun = dryRun;
     this.inUpkeep = inUpkeep;
+    this.forecast = new SpaceForecast(context, dryRun);
   }
 
   static HostProtection protect(ProtectHost request, OperationContext context) throws IOException {
@@ -378,6 +380,7 @@ public final class HostRuleRun {
 
     PolicyChange change =
         new PolicyChange(context, ProtectVm.of(name(domain)).dryRun(dryRun).build(), now);
+    change.forecast = forecast;
     change.namesRetention =
         namesRetention
             && !now.records().isUnprotected()

@@ -84,9 +84,9 @@ final class MirrorBudget {
     long admitted = 0;
     for (Estimate each : estimates) {
       Mirrors.Space space = each.space;
-      if (admitted + space.bytes() <= space.available()) {
+      if (admitted + space.peak() <= space.available()) {
         admitted += space.bytes();
-      } else if (space.bytes() <= space.available() || admitted + space.bytes() > space.usable()) {
+      } else if (space.peak() <= space.available() || admitted + space.peak() > space.usable()) {
         // Any other one exceeds the limit by itself; see MirrorSteps.
         refusals.put(
             each.uuid,
@@ -95,7 +95,7 @@ final class MirrorBudget {
                     .formatted(
                         pool,
                         each.vm,
-                        ByteSize.human(space.bytes()),
+                        ByteSize.human(space.peak()),
                         ByteSize.human(Math.max(0, space.available() - admitted))),
                 "Or free some space on its file system, or give the rule another --pool."));
       }

@@ -42,7 +42,9 @@ record MirrorSteps(
   private static final long LARGE = 100L << 30;
 
   /// Null unless the request asks for mirrors, or the VM has them.
-  static @Nullable MirrorSteps of(PolicyChange change, @Nullable VmView known) {
+  ///
+  /// @param inUpkeep the rule for all domains is a set-up that exists
+  static @Nullable MirrorSteps of(PolicyChange change, @Nullable VmView known, boolean inUpkeep) {
     OperationContext context = change.context;
     ProtectVm request = change.request;
     Mirrors mirrors = context.internals().mirrors();
@@ -99,6 +101,9 @@ record MirrorSteps(
     }
     if (before == null) {
       requireSpace(request, preview, pool);
+      if (!inUpkeep && !change.isRestore) {
+        requireScratch(preview);
+      }
     }
     List<String> excluded =
         sources.stream().filter(settings::excludes).map(VmBackup.Source::device).toList();
@@ -183,16 +188,26 @@ record MirrorSteps(
   /// are created, because raising it needs the schedule.
   private static void requireSpace(ProtectVm typed, Mirrors.Plan preview, String pool) {
     Mirrors.Space space = preview.space();
-    if (space != null && space.bytes() > space.usable()) {
+    if (space != null && space.peak() > space.usable()) {
       throw ProtectionPlan.failure(
           "pool '%s' has too little free space for VM '%s': its mirrors need about %s, and %s are available"
               .formatted(
                   pool,
                   preview.vm(),
-                  ByteSize.human(space.bytes()),
+                  ByteSize.human(space.peak()),
                   ByteSize.human(space.available())),
           "Free some space on its file system, or choose another pool: "
               + RequestSettings.command(typed.toBuilder().leaveDisks(true).pool("OTHER").build()));
+    }
+  }
+
+  private static void requireScratch(Mirrors.Plan preview) {
+    Mirrors.Space space = preview.space();
+    if (space != null && space.scratch().hazard() != null) {
+      throw ProtectionPlan.failure(
+          "a failure of the pool's drive would fail the writes of VM '%s': %s"
+              .formatted(preview.vm(), space.scratch().hazard()),
+          "Free twice that much on one of those file systems.");
     }
   }
 
@@ -245,7 +260,7 @@ record MirrorSteps(
               + " time");
     }
     Mirrors.Space space = preview.space();
-    if (space != null && space.bytes() > space.available()) {
+    if (space != null && space.peak() > space.available()) {
       plan.notes.add(
           "only %s are free below the pool's limit, so the snapshots will fail"
               .formatted(ByteSize.human(space.available())));
@@ -281,7 +296,8 @@ record MirrorSteps(
               + " off");
     }
     if (settings.plain()) {
-      plan.notes.add("the mirrors of encrypted disks are not encrypted");
+      plan.notes.add(
+          "the mirrors of encrypted disks are not encrypted, nor are the scratch files of a read");
     }
   }
 

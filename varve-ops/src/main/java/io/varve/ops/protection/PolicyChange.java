@@ -57,6 +57,9 @@ final class PolicyChange {
   /// that they record. Never true for a restore, or for a VM that is new to a rule.
   boolean namesRetention;
 
+  /// The VMs of one request share it.
+  SpaceForecast forecast;
+
   PolicyChange(OperationContext context, ProtectVm request, Resolved now) {
     this(context, request, now, RequestSettings.given(request, SettingOrigin.VM), false);
   }
@@ -68,6 +71,7 @@ final class PolicyChange {
     this.now = now;
     this.given = given;
     this.isRestore = isRestore;
+    this.forecast = new SpaceForecast(context, request.dryRun());
     this.unset = unset(request, given, now.membership() != null);
     Membership former = now.membership();
     Set<Setting<?>> own = new HashSet<>(Setting.INHERITABLE);
@@ -110,6 +114,7 @@ final class PolicyChange {
     Resolved known = new PolicyResolver(context).withVm(now, vm);
     PolicyChange change = new PolicyChange(context, request, known, given, isRestore);
     change.namesRetention = namesRetention;
+    change.forecast = forecast;
     return change;
   }
 
@@ -119,6 +124,7 @@ final class PolicyChange {
         new PolicyChange(
             context, request.toBuilder().leaveDisks(true).build(), now, given, isRestore);
     change.namesRetention = namesRetention;
+    change.forecast = forecast;
     return change;
   }
 

@@ -14,7 +14,9 @@ import io.varve.engine.VarveException;
 import io.varve.ops.Problems;
 import java.io.IOException;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /// The steps that change a VM's protection. Each is idempotent, so an interrupted request needs no
@@ -30,6 +32,10 @@ final class ProtectionPlan {
 
   private final String vm;
   private final List<Step> steps = new ArrayList<>();
+
+  /// By the position of the step.
+  private final Map<Integer, ProtectionStep> predicted = new HashMap<>();
+
   final List<String> notes = new ArrayList<>();
   final List<String> authorizedKeys = new ArrayList<>();
   final List<SettingChange> changes = new ArrayList<>();
@@ -71,13 +77,23 @@ final class ProtectionPlan {
     steps.add(new Step(part, text, false, action));
   }
 
+  /// Makes a dry run report that the step which was added last will fail.
+  void predictFailure(String reason, String cure) {
+    Step last = steps.getLast();
+    predicted.putIfAbsent(steps.size() - 1, new ProtectionStep(last.part, last.text, reason, cure));
+  }
+
   ProtectionReport run(boolean dryRun) throws IOException {
     List<ProtectionStep> results = new ArrayList<>();
     for (Step step : steps) {
       if (!dryRun && step.part == ProtectionPart.SNAPSHOT) {
         beforeSnapshot.run();
       }
-      results.add(dryRun ? new ProtectionStep(step.part, step.text, null, null) : run(step));
+      results.add(
+          dryRun
+              ? predicted.getOrDefault(
+                  results.size(), new ProtectionStep(step.part, step.text, null, null))
+              : run(step));
     }
     boolean ok = results.stream().allMatch(each -> each.problem() == null);
     return new ProtectionReport(

@@ -41,7 +41,16 @@ import java.util.Set;
 /// @param pools those of the VM's disks
 record ReplicaSteps(
     OperationContext context, ProtectionPlan plan, List<String> pools, int disks, AwayLimits away) {
+  /// Is called after the step of a first transfer was added.
+  interface Forecast {
+    void predict(Destination to) throws IOException;
+  }
+
   void add(List<String> wanted, List<String> current) throws IOException {
+    add(wanted, current, _ -> {});
+  }
+
+  void add(List<String> wanted, List<String> current, Forecast forecast) throws IOException {
     Set<String> sent = new HashSet<>();
     Set<String> absent = new HashSet<>();
     for (String to : wanted) {
@@ -75,6 +84,9 @@ record ReplicaSteps(
                   .formatted(to, entry.due().truncatedTo(ChronoUnit.SECONDS));
             }
           });
+      if (!current.contains(to)) {
+        forecast.predict(Destinations.parse(to));
+      }
     }
     for (String to : current) {
       if (!wanted.contains(to)) {

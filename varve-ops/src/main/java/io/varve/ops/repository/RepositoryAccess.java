@@ -5,6 +5,7 @@ import io.varve.api.Permission;
 import io.varve.backup.AutoPrune;
 import io.varve.backup.Backup;
 import io.varve.backup.BackupList;
+import io.varve.backup.ReadBack;
 import io.varve.backup.Repositories;
 import io.varve.backup.Repository;
 import io.varve.engine.ProblemCode;
@@ -62,6 +63,12 @@ public final class RepositoryAccess {
       throws IOException {
     Authorization.require(context.caller(), Permission.ADMINISTER, "a backup repository");
     return new AutoPrune(of(context), entry, environment(context));
+  }
+
+  public static ReadBack readBack(OperationContext context, Repositories.Entry entry)
+      throws IOException {
+    Authorization.require(context.caller(), Permission.ADMINISTER, "a backup repository");
+    return new ReadBack(of(context), entry, environment(context));
   }
 
   /// Fails unless backups can be written to the repository.

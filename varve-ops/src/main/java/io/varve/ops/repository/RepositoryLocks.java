@@ -13,8 +13,6 @@ import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Map;
-import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
 /// Extends the Object Lock of repositories, and reports its state without contacting them.
@@ -60,28 +58,6 @@ public final class RepositoryLocks {
       context.warn("cannot read the repositories: " + Problems.of(e).detail());
     }
     return states;
-  }
-
-  /// The first problem of each repository whose last check has failed. Empty for a caller who is
-  /// limited to pools.
-  public static Map<String, String> failedChecks(OperationContext context) {
-    Map<String, String> problems = new TreeMap<>();
-    Repositories home = RepositoryAccess.of(context);
-    try {
-      for (String name : context.caller().pools().isEmpty() ? home.names() : List.<String>of()) {
-        try {
-          String problem = home.checkProblem(home.get(name));
-          if (problem != null) {
-            problems.put(name, problem);
-          }
-        } catch (VarveException e) {
-          context.warn(e.reason());
-        }
-      }
-    } catch (IOException e) {
-      context.warn("cannot read the repositories: " + Problems.of(e).detail());
-    }
-    return problems;
   }
 
   public static @Nullable String problem(OperationContext context, Repositories.Entry entry)

@@ -8,7 +8,10 @@ import io.varve.api.schedule.RunUpkeep;
 import io.varve.api.schedule.UpkeepReport;
 import io.varve.api.system.AttentionItem;
 import io.varve.engine.CancelledException;
+import io.varve.engine.ProblemCode;
+import io.varve.engine.StoreException;
 import io.varve.engine.Varve;
+import io.varve.engine.file.HangGuard;
 import io.varve.engine.model.FailureCause;
 import io.varve.engine.model.JobState;
 import io.varve.engine.model.JobView;
@@ -59,7 +62,7 @@ final class UpkeepTask {
   private final UpkeepLog log;
 
   /// Those that were due at the last run of the schedules.
-  private List<VmSchedules.Pull> pulls = List.of();
+  private volatile List<VmSchedules.Pull> pulls = List.of();
 
   UpkeepTask(RunUpkeep request, OperationContext context) {
     this(request, context, TICK);
@@ -89,17 +92,17 @@ final class UpkeepTask {
     UpkeepWork work = new UpkeepWork(context, pool, log);
     try (work) {
       if (!dryRun) {
-        log.attempt("settings", this::refreshSettings);
+        attempt("settings", this::refreshSettings);
       }
       if (pool == null) {
-        log.attempt("domains", () -> preparation.run(context, dryRun, log::scheduled));
+        attempt("domains", () -> preparation.run(context, dryRun, log::scheduled));
       }
-      runSchedules();
-      log.attempt("VMs", this::reportSuspendedVms);
+      surviveHang(this::runSchedules);
+      attempt("VMs", this::reportSuspendedVms);
       log.attempt("hooks", this::reportUnmatchedHooks);
       if (!dryRun) {
         runLongWork(work);
-        log.attempt(
+        attempt(
             "settings",
             () ->
                 MirrorSettings.update(
@@ -111,10 +114,10 @@ final class UpkeepTask {
       if (work.hasChangedRetention()) {
         // The checks would report the new schedule as one that has never run.
         log.nextRound();
-        runSchedules();
+        surviveHang(this::runSchedules);
       }
       if (!dryRun && pool == null) {
-        log.attempt("space", () -> SpaceHistory.sample(context));
+        attempt("space", () -> SpaceHistory.sample(context));
         log.attempt("cluster", () -> TakeoverReadiness.refreshIfDue(context));
       }
       List<JobView> run =
@@ -123,7 +126,7 @@ final class UpkeepTask {
               .toList();
       warnings.addAll(StalledJobs.warnings(run, context.clock().instant()));
       jobs = JobResults.of(varve, run);
-      findings = log.check(pool, true);
+      findings = check(true);
     } catch (CancelledException | CancellationException e) {
       throw e;
     } catch (IOException | RuntimeException e) {
@@ -145,6 +148,36 @@ final class UpkeepTask {
         space.freed() + events.stream().mapToLong(UpkeepEvent::freedBytes).sum(),
         space.held(),
         findings);
+  }
+
+  private List<AttentionItem> check(boolean complete) throws IOException {
+    return surviveHang(() -> log.check(pool, complete));
+  }
+
+  /// If a pool begins to hang during a step, the step runs again without it.
+  private <T> T surviveHang(HangGuard.Body<T> step) throws IOException {
+    if (dryRun) {
+      return step.run();
+    }
+    try {
+      return Internals.of(varve).supervised(_ -> true, step);
+    } catch (StoreException e) {
+      if (e.code() != ProblemCode.NOT_RESPONDING) {
+        throw e;
+      }
+      context.warn(e.reason());
+      return Internals.of(varve).supervised(_ -> true, step);
+    }
+  }
+
+  private void attempt(String subject, WorkQueue.Step step) throws IOException {
+    log.attempt(
+        subject,
+        () ->
+            surviveHang(() -> {
+              step.run();
+              return true;
+            }));
   }
 
   private List<UpkeepEvent> runSchedules() throws IOException {
@@ -210,7 +243,7 @@ final class UpkeepTask {
 
   /// The timer starts no upkeep while this one runs, so this one starts what becomes due.
   private void runLongWork(UpkeepWork work) throws IOException {
-    work.submitAll(pulls);
+    attempt("upkeep", () -> work.submitAll(pulls));
     for (long ticks = 1; !work.await(tick); ticks++) {
       if (ticks % TICKS_PER_RECHECK == 0) {
         boolean all = ticks % TICKS_PER_ROUND == 0;
@@ -218,18 +251,18 @@ final class UpkeepTask {
       }
       if ((ticks % TICKS_PER_RECHECK == 1 && log.hasNewFailures())
           || ticks % TICKS_PER_ROUND == 0) {
-        work.guard(() -> log.check(pool, false));
+        work.guard(() -> check(false));
       }
     }
   }
 
   private void recheck(UpkeepWork work, boolean all) throws IOException {
     log.nextRound();
-    List<UpkeepEvent> events = runSchedules();
+    List<UpkeepEvent> events = surviveHang(this::runSchedules);
     if (all) {
-      work.submitAll(pulls);
+      attempt("upkeep", () -> work.submitAll(pulls));
     } else {
-      work.submitAfter(events, pulls);
+      attempt("upkeep", () -> work.submitAfter(events, pulls));
     }
   }
 }

@@ -16,7 +16,6 @@ import io.varve.engine.replica.Destination;
 import io.varve.engine.replica.Replicas;
 import io.varve.engine.view.Internals;
 import io.varve.engine.view.VmSchedules;
-import io.varve.ops.ByteSize;
 import io.varve.ops.OperationContext;
 import io.varve.ops.Problems;
 import io.varve.ops.copy.FollowedReplication;
@@ -50,8 +49,9 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
-/// The steps of upkeep that may take hours: pulls, transfers, Object Lock, prunes, jobs, checksums
-/// and boot tests. One thread submits them to a [WorkQueue], and waits for it.
+/// The steps of upkeep that may take hours: pulls, transfers, Object Lock, the verification of
+/// backups, prunes, jobs, checksums and boot tests. One thread submits them to a [WorkQueue], and
+/// waits for it.
 final class UpkeepWork implements AutoCloseable {
   /// Five minutes. Scrubs and boot tests compete with transfers and merges for I/O, and can wait.
   private static final int CHECK_PATIENCE = 60;
@@ -106,9 +106,7 @@ final class UpkeepWork implements AutoCloseable {
       tasks.add(
           maintenance(
               "lock", name, WorkQueue.SLOW, () -> exclusively(name, () -> extendLocks(name))));
-      if (isPruned(name)) {
-        tasks.add(pruning(name));
-      }
+      tasks.add(repositoryCare(name));
     }
     tasks.addAll(jobTasks());
     tasks.add(maintenance("scrub", "checksums", CHECK_PATIENCE, this::scrub));
@@ -305,53 +303,51 @@ final class UpkeepWork implements AutoCloseable {
         () -> log.attempt(subject, work));
   }
 
+  /// The step fails if one of these pools begins to hang.
+  private WorkQueue.Step supervised(Predicate<String> pools, WorkQueue.Step step) {
+    return () ->
+        Internals.of(varve)
+            .supervised(
+                pools,
+                () -> {
+                  step.run();
+                  return true;
+                });
+  }
+
   private void exclusively(String repository, WorkQueue.Step step) throws IOException {
     synchronized (repositories.computeIfAbsent(repository, _ -> new Object())) {
       step.run();
     }
   }
 
-  private boolean isPruned(String repository) {
-    try {
-      return RepositoryAccess.of(context).get(repository).settings().autoPrune();
-    } catch (VarveException | IOException _) {
-      // The step that extends its locks reports the unreadable record.
-      return false;
-    }
-  }
-
   /// It has the lane of the repository's backups, which therefore wait for it and it for them.
-  private Task pruning(String repository) {
-    String to = Destinations.ofRepository(repository).toString();
+  private Task repositoryCare(String repository) {
+    Destination to = Destinations.ofRepository(repository);
+    WorkQueue.Step care =
+        () -> {
+          // This worker may still have the lock of its last backup.
+          replication.disconnect();
+          RepositoryCare steps = new RepositoryCare(context, log, to);
+          exclusively(repository, () -> steps.run(() -> backUpAgain(to)));
+        };
     return new Task(
-        to,
+        to.toString(),
         Kind.MAINTENANCE,
-        List.of(to),
+        List.of(to.toString()),
         List.of(),
         WorkQueue.SLOW,
-        () -> log.attempt(to, () -> prune(repository, to)));
+        () -> log.attempt(to.toString(), care));
   }
 
-  private void prune(String repository, String to) throws IOException {
-    // This worker may still have the lock of its last backup.
-    replication.disconnect();
-    try {
-      Repositories.Entry entry = RepositoryAccess.of(context).get(repository);
-      exclusively(
-          repository,
-          () -> {
-            Long bytes = RepositoryAccess.autoPrune(context, entry).runIfDue();
-            if (bytes != null) {
-              String text = "pruned and checked; %s freed".formatted(ByteSize.human(bytes));
-              log.report(
-                  new UpkeepEvent(UpkeepEvent.Kind.NOTE, to, List.of(), text, "", 0, List.of()));
-            }
-          });
-    } catch (CancelledException e) {
-      throw e;
-    } catch (VarveException e) {
-      log.failed(to, FailureCause.of(FailureCause.Step.PRUNE, e.code()).at(to), "", e);
+  /// Runs in the caller's worker, which has the lane.
+  private void backUpAgain(Destination to) throws IOException {
+    for (Task task : transfers(_ -> true)) {
+      if (task.lane().equals(to.toString())) {
+        task.step().run();
+      }
     }
+    replication.disconnect();
   }
 
   /// It covers the objects that `restic prune` has written.
@@ -380,7 +376,9 @@ final class UpkeepWork implements AutoCloseable {
             ? Stream.of(pool)
             : Internals.of(varve).poolsWithoutSpace().stream().map(PoolView::name);
     return pools
-        .map(name -> maintenance("jobs", name, WorkQueue.SLOW, () -> runJobs(name)))
+        .map(name ->
+            maintenance(
+                "jobs", name, WorkQueue.SLOW, supervised(name::equals, () -> runJobs(name))))
         .toList();
   }
 
@@ -410,7 +408,10 @@ final class UpkeepWork implements AutoCloseable {
   private void scrub() throws IOException {
     for (String each : BackgroundChecksums.pools(varve)) {
       if (pool == null || pool.equals(each)) {
-        log.attempt(each, () -> BackgroundChecksums.upkeep(context, each, log::scheduled));
+        log.attempt(
+            each,
+            supervised(
+                each::equals, () -> BackgroundChecksums.upkeep(context, each, log::scheduled)));
       }
     }
   }
@@ -420,10 +421,12 @@ final class UpkeepWork implements AutoCloseable {
         "verify",
         "boot tests",
         CHECK_PATIENCE,
-        () ->
-            Internals.of(varve)
-                .verifications()
-                .runDue(pool, this::isReady, new BackupVerification(context), log::scheduled));
+        supervised(
+            _ -> true,
+            () ->
+                Internals.of(varve)
+                    .verifications()
+                    .runDue(pool, this::isReady, new BackupVerification(context), log::scheduled)));
   }
 
   /// The test of a VM waits for its first transfers, because it may need their result.

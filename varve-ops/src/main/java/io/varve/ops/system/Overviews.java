@@ -37,6 +37,7 @@ import io.varve.ops.machine.VmResults;
 import io.varve.ops.pool.CopyPlacement;
 import io.varve.ops.recovery.VerificationHandlers;
 import io.varve.ops.repository.RepositoryLocks;
+import io.varve.ops.repository.RepositoryVerifications;
 import java.io.File;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -134,7 +135,8 @@ public final class Overviews {
         unregistered,
         RepositoryLocks.states(context),
         AwayChecks.drives(context, inventory),
-        VerificationHandlers.lastDrill(context));
+        VerificationHandlers.lastDrill(context),
+        RepositoryVerifications.list(context));
   }
 
   private static @Nullable String hostName(OperationContext context) {

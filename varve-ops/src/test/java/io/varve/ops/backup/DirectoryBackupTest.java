@@ -195,7 +195,7 @@ class DirectoryBackupTest {
     bed.backUp("shop", null, null, true);
     flip(largestPack(), CHUNK + 1000);
     assertThat(bed.check(true).ok()).isFalse();
-    assertThat(bed.check(false).ok()).isTrue();
+    assertThat(bed.check(false).ok()).as("it reads the pack again").isFalse();
     assertThat(bed.status().attention())
         .anyMatch(item -> item.urgent() && item.message().contains("is damaged"));
 

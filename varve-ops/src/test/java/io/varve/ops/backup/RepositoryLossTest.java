@@ -10,10 +10,11 @@ import io.varve.api.backup.BackupOperations;
 import io.varve.api.backup.CreateBackups;
 import io.varve.api.backup.DeleteBackup;
 import io.varve.api.backup.StoredBackup;
+import io.varve.api.system.AttentionItem;
+import io.varve.api.system.FindingCode;
 import io.varve.ops.OpsBed;
 import io.varve.ops.copy.DestinationLosses;
 import io.varve.ops.io.Folders;
-import io.varve.ops.repository.RepositoryLocks;
 import io.varve.ops.repository.SelectedBackup;
 import io.varve.testkit.Restic;
 import java.io.IOException;
@@ -22,6 +23,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -73,7 +75,9 @@ class RepositoryLossTest {
   }
 
   private Map<String, String> failedChecks() {
-    return RepositoryLocks.failedChecks(bed.ops.contextOf(OpsBed.ADMIN));
+    return bed.status().attention().stream()
+        .filter(item -> item.code() == FindingCode.BACKUP_DAMAGED)
+        .collect(Collectors.toMap(AttentionItem::subject, AttentionItem::message));
   }
 
   private BackupBed newHost() throws IOException {

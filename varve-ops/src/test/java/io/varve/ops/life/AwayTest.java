@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.varve.api.backup.AddRepository;
 import io.varve.api.backup.BackupOperations;
+import io.varve.api.backup.CheckBackups;
 import io.varve.api.copy.CopyOperations;
 import io.varve.api.doctor.DoctorOperations;
 import io.varve.api.hook.HookEvent;
@@ -176,6 +177,28 @@ class AwayTest {
 
     assertThat(bed.findings()).isEmpty();
     assertThat(bed.drives()).containsEntry(to, DriveState.READY);
+  }
+
+  @Test
+  void aDriveIsReadyOnlyAfterItsPacksWereListed() throws IOException {
+    add("a", "repo::usb");
+    bed.protect(ProtectVm.of("shop").keep("2d").to(List.of("repo::usb")).away(List.of("14d")));
+    mount(null);
+    assertThat(bed.upkeep().ok()).isTrue();
+
+    mount("a");
+    try (Stream<Path> files = Files.walk(bed.mountPoint.toRealPath())) {
+      for (Path pack : files.filter(each -> each.toString().matches(".*/data/../.+")).toList()) {
+        Files.delete(pack);
+      }
+    }
+    assertThat(bed.drives()).containsEntry("repo::usb", DriveState.BEHIND);
+    bed.upkeep();
+
+    assertThat(bed.findings()).anyMatch(item -> item.code() == FindingCode.DESTINATION_LOSS);
+    assertThat(
+            bed.host.call(BackupOperations.CHECK, new CheckBackups("usb", null, true, null)).ok())
+        .isTrue();
   }
 
   @ParameterizedTest

@@ -221,51 +221,6 @@ class MirrorFaultsIT {
   }
 
   @Test
-  void aFullPoolEndsThePullAndNotTheGuestsWrites() throws IOException {
-    bed.define("web");
-    try (ScratchFileSystem small = ScratchFileSystem.tmpfs(bed.host.folder, 64 << 20)) {
-      bed.ok("pool create small " + small.root() + "/pool");
-      LibvirtDaemon.give(small.root().resolve("pool/layers"));
-      bed.virsh("start web --paused");
-      try (Closeable _ = () -> bed.virsh("destroy web")) {
-        bed.ok("vm protect %s --leave-disks --pool small --keep 7d".formatted(bed.address("web")));
-        assertThatThrownBy(() ->
-                bed.pull(
-                    "web",
-                    "full",
-                    "verify",
-                    () -> {
-                      // The watchdog is held up, so only the reservation helps these writes.
-                      String watchdog =
-                          String.valueOf(
-                              ProcessHandle.current()
-                                  .children()
-                                  .filter(each ->
-                                      each.info()
-                                          .commandLine()
-                                          .orElse("")
-                                          .contains("BackupWatchdog"))
-                                  .findFirst()
-                                  .orElseThrow()
-                                  .pid());
-                      ToolRun.of(List.of("kill", "-STOP", watchdog)).ok();
-                      try (Closeable _ =
-                          () -> ToolRun.of(List.of("kill", "-CONT", watchdog)).ok()) {
-                        small.fill();
-                        bed.write("web");
-                      }
-                      bed.awaitWatchdog("web");
-                    }))
-            .hasMessageContaining("too little free space");
-        bed.write("web");
-        bed.fails("vm snapshot web@full");
-        Files.delete(small.root().resolve("rest"));
-        bed.pull("web", "full");
-      }
-    }
-  }
-
-  @Test
   void readsABlockDevice() throws IOException {
     try (LoopDevice loop = LoopDevice.require(bed.host.folder.resolve("volume"), 8 << 20)) {
       UserPrincipal owner = Files.getOwner(loop.path());
@@ -444,13 +399,12 @@ class MirrorFaultsIT {
       assertThat(refusal).contains("need about 60", "available", "--pool OTHER");
       assertThat(bed.ok("disk list") + bed.ok("vm list -H")).doesNotContain("big");
 
-      // Its data fits, but the space for the guest's writes does not.
-      assertThat(bed.fails(protect.formatted(bed.address("thin"))))
-          .contains("overwrites", "varve vm move thin --pool OTHER");
+      // The guest's writes need no space in that pool.
+      bed.ok(protect.formatted(bed.address("thin")));
       bed.ok(protect.formatted(bed.address("big")).replace("small", "p"));
-      assertThat(bed.problems()).extracting(AttentionItem::subject).containsExactly("thin");
+      assertThat(bed.problems()).isEmpty();
       bed.io("thin", "write -P 7 0 60M");
-      assertThat(bed.fails("vm protect thin --keep 7d")).contains("its mirrors need about");
+      assertThat(bed.fails("vm snapshot thin@full")).contains("varve vm move thin --pool OTHER");
       bed.ok("vm move thin --pool p");
       bed.ok("vm protect thin --keep 7d");
       assertThat(bed.problems()).isEmpty();

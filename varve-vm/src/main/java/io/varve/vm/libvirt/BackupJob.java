@@ -3,6 +3,7 @@ package io.varve.vm.libvirt;
 
 import io.varve.engine.BusyException;
 import io.varve.engine.ProblemCode;
+import io.varve.engine.file.HangGuard;
 import io.varve.engine.model.Consistency;
 import io.varve.engine.vm.Freeze;
 import io.varve.engine.vm.VmBackup;
@@ -11,16 +12,23 @@ import io.varve.engine.vm.VmStorage;
 import io.varve.ffi.FileStat;
 import io.varve.ffi.libvirt.LibvirtBackup;
 import io.varve.ffi.libvirt.LibvirtException;
+import io.varve.image.qcow2.Qcow2Create;
+import io.varve.image.qcow2.Qcow2CreateOptions;
+import io.varve.image.storage.FileStorage;
+import io.varve.image.storage.LockMode;
 import io.varve.nbd.ClientOptions;
 import io.varve.nbd.NbdAddress;
 import io.varve.nbd.NbdClient;
+import java.io.Closeable;
 import java.io.IOException;
 import java.net.UnixDomainSocketAddress;
 import java.nio.file.Files;
 import java.nio.file.LinkOption;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFileAttributeView;
+import java.nio.file.attribute.UserPrincipal;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -45,6 +53,7 @@ final class BackupJob implements VmBackup.Reading {
   private final Definition live;
   private final Path runFolder;
   private final String name;
+  private final ScratchPlace place;
   private final BackupWatchdog watchdog;
   private final Map<String, Long> sizes = new LinkedHashMap<>();
   private final Map<String, Path> scratch = new HashMap<>();
@@ -58,8 +67,10 @@ final class BackupJob implements VmBackup.Reading {
       Domain domain,
       DomainStorage.Caller caller,
       VmBackup.Request request,
+      ScratchPlace place,
       VmBackup.Workspace workspace)
       throws IOException {
+    this.place = place;
     this.domain = domain;
     this.caller = caller;
     this.request = request;
@@ -67,28 +78,73 @@ final class BackupJob implements VmBackup.Reading {
     name = bitmaps.prefix() + Long.toHexString(System.nanoTime()) + "-";
     live = caller.answer(domain::now);
     runFolder = runFolder(domain, caller, live);
-    Map<Path, Long> files = new HashMap<>();
-    for (String device : request.devices()) {
-      long size = caller.answer(() -> domain.calls().backup().capacity(device));
-      Path file = workspace.scratch(device, size);
-      Files.getFileAttributeView(file, PosixFileAttributeView.class, LinkOption.NOFOLLOW_LINKS)
-          .setOwner(Files.getOwner(runFolder));
-      sizes.put(device, size);
-      scratch.put(device, file);
-      // Nothing is copied from a disk that the guest cannot overwrite.
-      files.put(file, live.disk(device).filter(DefinedDisk::writable).isPresent() ? size : 0);
+    try {
+      watchdog =
+          new BackupWatchdog(
+              new DomainAddress(domain.uri(), caller.answer(domain.calls()::uuid)),
+              runFolder,
+              name,
+              bitmaps.prefix(),
+              createScratchFiles(workspace),
+              place);
+    } catch (IOException | RuntimeException e) {
+      try (Closeable _ = this::deleteScratchFiles) {
+        throw e;
+      }
     }
-    watchdog =
-        new BackupWatchdog(
-            new DomainAddress(domain.uri(), caller.answer(domain.calls()::uuid)),
-            runFolder,
-            name,
-            bitmaps.prefix(),
-            files,
-            request.keepFree());
+    // The guest's job must not last for as long as the pool hangs.
+    HangGuard.closeIfAbandoned(watchdog);
   }
 
-  private static Path runFolder(Domain domain, DomainStorage.Caller caller, Definition live)
+  private List<BackupWatchdog.File> createScratchFiles(VmBackup.Workspace workspace)
+      throws IOException {
+    List<BackupWatchdog.File> files = new ArrayList<>();
+    Path folder = place.folder();
+    for (String device : request.devices()) {
+      long size = caller.answer(() -> domain.calls().backup().capacity(device));
+      Path file =
+          folder == null
+              ? workspace.scratch(device, size)
+              : folder.resolve(ScratchPlace.fileName(name, device));
+      sizes.put(device, size);
+      scratch.put(device, file);
+      if (folder == null) {
+        giveToQemu(file);
+      } else {
+        create(file, size);
+      }
+      // Nothing is copied from a disk that the guest cannot overwrite.
+      long window = place.windows().getOrDefault(device, 0L);
+      files.add(new BackupWatchdog.File(file, window == 0 ? 0 : size, window));
+    }
+    return files;
+  }
+
+  private void create(Path file, long size) throws ScratchPlace.UnusableException {
+    try (FileStorage created = FileStorage.createPrivate(file, LockMode.NONE)) {
+      Qcow2Create.create(created, Qcow2CreateOptions.ofSize(size));
+      giveToQemu(file);
+    } catch (IOException e) {
+      throw new ScratchPlace.UnusableException(e);
+    }
+  }
+
+  private void giveToQemu(Path file) throws IOException {
+    UserPrincipal qemu = Files.getOwner(runFolder);
+    if (!qemu.equals(Files.getOwner(file, LinkOption.NOFOLLOW_LINKS))) {
+      Files.getFileAttributeView(file, PosixFileAttributeView.class, LinkOption.NOFOLLOW_LINKS)
+          .setOwner(qemu);
+    }
+  }
+
+  /// Those in the pool go with its work folder.
+  private void deleteScratchFiles() throws IOException {
+    for (Path file : place.folder() == null ? List.<Path>of() : scratch.values()) {
+      Files.deleteIfExists(file);
+    }
+  }
+
+  static Path runFolder(Domain domain, DomainStorage.Caller caller, Definition live)
       throws IOException {
     return runFolder(
         caller.answer(() -> StateFolders.of(domain.uri(), domain.connection())).domains(),
@@ -116,6 +172,7 @@ final class BackupJob implements VmBackup.Reading {
       DomainStorage.Caller caller,
       @Nullable Freeze freeze,
       VmBackup.Request request,
+      ScratchPlace place,
       VmBackup.Workspace workspace)
       throws IOException {
     if (caller.answer(domain.calls()::hasJob)) {
@@ -126,7 +183,7 @@ final class BackupJob implements VmBackup.Reading {
               + new DomainAddress(domain.uri(), domain.name()).virsh("domjobinfo"));
     }
 
-    BackupJob job = new BackupJob(domain, caller, request, workspace);
+    BackupJob job = new BackupJob(domain, caller, request, place, workspace);
     try {
       job.prepareBitmaps();
       job.start(freeze, workspace);
@@ -331,10 +388,15 @@ final class BackupJob implements VmBackup.Reading {
 
   @Override
   public List<String> notes() {
-    return Stream.concat(
+    return Stream.of(
             Stream.ofNullable(plan.reason())
                 .map("The disks were read in full, because %s."::formatted),
-            lapsed ? Stream.of(Freeze.LAPSED) : Stream.empty())
+            Stream.ofNullable(place.hazard())
+                .map(
+                    ("The guest's writes depended on the pool's drive during the read, because %s.")
+                        ::formatted),
+            Stream.ofNullable(lapsed ? Freeze.LAPSED : null))
+        .flatMap(notes -> notes)
         .toList();
   }
 
@@ -393,6 +455,7 @@ final class BackupJob implements VmBackup.Reading {
       if (!frozen) {
         watchdog.report(BackupWatchdog.Event.DONE);
       }
+      deleteScratchFiles();
     }
   }
 }

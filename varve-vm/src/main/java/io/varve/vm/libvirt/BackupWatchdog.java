@@ -2,27 +2,33 @@
 package io.varve.vm.libvirt;
 
 import io.varve.engine.vm.VmException;
+import io.varve.ffi.FileStat;
+import io.varve.ffi.SystemCallException;
 import io.varve.image.storage.NoSpaceException;
 import java.io.BufferedReader;
 import java.io.Closeable;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.DirectoryStream;
+import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
-import java.util.Map;
 import java.util.Objects;
 
 /// A separate process that protects the guest from a backup job.
 ///
 /// libvirt's job outlives its client, and QEMU fails the guest's writes once a scratch file cannot
-/// grow. The watchdog keeps space allocated ahead of each scratch file. If it cannot, or if its
-/// standard input closes without [Event#DONE], it aborts the job and thaws the guest.
+/// grow. The watchdog keeps space allocated ahead of each scratch file, within the budget of its
+/// [ScratchPlace]. If it cannot, or if its standard input closes without [Event#DONE], it aborts
+/// the job and thaws the guest.
 final class BackupWatchdog implements Closeable {
-  /// What the guest can overwrite between a shortage and the end of the job.
-  private static final long WINDOW = 1L << 30;
+  /// The watchdog links to each scratch file from the domain's directory. The name continues with
+  /// the device number of the file system.
+  private static final String LINK = "varve-scratch-";
 
   private static final long METADATA = 2L << 20;
 
@@ -35,18 +41,22 @@ final class BackupWatchdog implements Closeable {
 
   private final Process process;
   private final BufferedReader reports;
+  private final ScratchPlace place;
   private final Path folder;
 
+  /// @param size the virtual size; 0 if nothing can be written to it
+  record File(Path path, long size, long window) {}
+
   /// @param job a text that only this job's XML contains
-  /// @param scratch the virtual size of each scratch file
   BackupWatchdog(
       DomainAddress domain,
       Path runFolder,
       String job,
       String checkpointPrefix,
-      Map<Path, Long> scratch,
-      long keepFree)
+      List<File> scratch,
+      ScratchPlace place)
       throws IOException {
+    this.place = place;
     List<String> command =
         new ArrayList<>(
             List.of(
@@ -60,10 +70,13 @@ final class BackupWatchdog implements Closeable {
                 runFolder.toString(),
                 job,
                 checkpointPrefix,
-                Long.toString(keepFree),
-                Long.toString(WINDOW)));
-    scratch.forEach((file, size) -> command.add((size + size / 1024 + METADATA) + ":" + file));
-    folder = scratch.keySet().iterator().next().resolveSibling("").resolveSibling("");
+                Long.toString(place.keepFree()),
+                place.hazard() == null ? "shared" : ""));
+    for (File file : scratch) {
+      long largest = file.size + file.size / 1024 + METADATA;
+      command.add(largest + ":" + (file.window + METADATA) + ":" + file.path);
+    }
+    folder = scratch.getFirst().path.resolveSibling("");
     process = new ProcessBuilder(command).redirectError(ProcessBuilder.Redirect.DISCARD).start();
     reports = process.inputReader(StandardCharsets.UTF_8);
     String first = reports.readLine();
@@ -84,11 +97,34 @@ final class BackupWatchdog implements Closeable {
     }
   }
 
-  private NoSpaceException full() {
-    return new NoSpaceException(
-        folder
-            + ": too little free space for the data that the guest overwrites while its disks are"
-            + " read");
+  /// The space that the scratch files of all jobs of a daemon take on a directory's file system.
+  static long allocatedBytes(Path runFolder, Path folder) throws IOException {
+    String links = LINK + Files.getAttribute(folder, "unix:dev") + "-*";
+    long bytes = 0;
+    try (DirectoryStream<Path> domains =
+        Files.newDirectoryStream(runFolder.resolveSibling(""), "domain-*")) {
+      for (Path domain : domains) {
+        try (DirectoryStream<Path> files = Files.newDirectoryStream(domain, links)) {
+          for (Path file : files) {
+            bytes += Files.exists(file) ? FileStat.of(file).blocks() * 512 : 0;
+          }
+        } catch (NoSuchFileException | SystemCallException _) {
+          // That domain or its job has just ended.
+        }
+      }
+    }
+    return bytes;
+  }
+
+  /// The caller explains a shortage in its pool.
+  private IOException full() {
+    String text =
+        "too little free space for the data that the guest overwrites while its disks are read";
+    return place.folder() == null
+        ? new NoSpaceException(folder.resolveSibling("") + ": " + text)
+        : new VmException(
+            "the file system of %s has %s".formatted(folder, text),
+            "Free some space there, or take the snapshot while the guest writes less.");
   }
 
   /// Fails once the watchdog has begun to abort the job, or has died.

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package io.varve.vm.libvirt;
 
+import io.varve.engine.file.HangGuard;
 import io.varve.engine.model.Consistency;
 import io.varve.engine.vm.GuestControl;
 import io.varve.engine.vm.NonFileDisk;
@@ -23,8 +24,13 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Comparator;
+import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
+import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
+import java.util.Set;
 import java.util.UUID;
 import java.util.concurrent.locks.LockSupport;
 import java.util.regex.Pattern;
@@ -42,6 +48,9 @@ record DomainBackup(Domain domain, DomainStorage.Caller caller, GuestControl gue
 
   /// A larger medium counts as an installation medium. Seeds and floppies are far smaller.
   private static final long LARGEST_MEDIUM = 64 << 20;
+
+  /// An allowance for data whose mapping QEMU has not written to the image yet.
+  private static final long UNFLUSHED = 16 << 20;
 
   private static final Duration START_POLL = Duration.ofMillis(100);
   private static final int POLLS_UNTIL_STARTED = 6000;
@@ -146,6 +155,43 @@ record DomainBackup(Domain domain, DomainStorage.Caller caller, GuestControl gue
   }
 
   @Override
+  public Scratch scratch(List<String> devices, Pool pool) throws IOException {
+    return guest.state() == VmState.OFF
+        ? Scratch.NONE
+        : scratchPlace(devices, pool, Set.of()).summary();
+  }
+
+  private ScratchPlace scratchPlace(List<String> devices, Pool pool, Set<Path> unusable)
+      throws IOException {
+    Definition live = caller.answer(domain::now);
+    Map<String, Long> needs = new HashMap<>();
+    for (String device : devices) {
+      if (live.disk(device).filter(DefinedDisk::writable).isPresent()) {
+        long size = caller.answer(() -> domain.calls().backup().capacity(device));
+        needs.put(device, overwritable(device, Math.min(size, ScratchPlace.WINDOW)));
+      }
+    }
+    return ScratchPlace.choose(
+        live, BackupJob.runFolder(domain, caller, live), needs, pool, unusable);
+  }
+
+  /// QEMU saves only the blocks that have data, so a thin disk needs little.
+  private long overwritable(String device, long limit) throws IOException {
+    long bytes = UNFLUSHED;
+    try (StoppedDisks disks = inspect(List.of(device))) {
+      Image image = disks.image(device);
+      for (long at = 0; at < image.size() && bytes < limit; at += ScratchPlace.WINDOW) {
+        long length = Math.min(ScratchPlace.WINDOW, image.size() - at);
+        bytes += (long) image.data(at, length).cardinality() * BLOCK;
+      }
+      return Math.min(bytes, limit);
+    } catch (VmException | ImageException _) {
+      // Only QEMU can open it, or its metadata is in the middle of a change.
+      return limit;
+    }
+  }
+
+  @Override
   public long size(String device) throws IOException {
     if (guest.state() != VmState.OFF) {
       return caller.answer(() -> domain.calls().backup().capacity(device));
@@ -187,8 +233,7 @@ record DomainBackup(Domain domain, DomainStorage.Caller caller, GuestControl gue
   public Reading open(Request request, Workspace workspace) throws IOException {
     cleanUp(request.owner(), false);
     if (guest.state() != VmState.OFF) {
-      return BackupJob.begin(
-          domain, caller, request.freeze() == null ? null : guest.freeze(), request, workspace);
+      return beginJob(request, workspace);
     }
     Stop stop = caller.answer(() -> LastStop.of(domain));
     if (stop == Stop.MIGRATED) {
@@ -205,6 +250,26 @@ record DomainBackup(Domain domain, DomainStorage.Caller caller, GuestControl gue
       try (signal) {
         signal.check();
         throw e;
+      }
+    }
+  }
+
+  private Reading beginJob(Request request, Workspace workspace) throws IOException {
+    Set<Path> unusable = new HashSet<>();
+    while (true) {
+      ScratchPlace place = scratchPlace(request.devices(), request.pool(), unusable);
+      try {
+        return BackupJob.begin(
+            domain,
+            caller,
+            request.freeze() == null ? null : guest.freeze(),
+            request,
+            place,
+            workspace);
+      } catch (ScratchPlace.UnusableException e) {
+        if (!unusable.add(Objects.requireNonNull(place.folder()))) {
+          throw e;
+        }
       }
     }
   }
@@ -252,6 +317,8 @@ record DomainBackup(Domain domain, DomainStorage.Caller caller, GuestControl gue
                 StoppedDisks.open(
                     definition, request.devices(), LockMode.SHARED_READER, consistency),
             opened -> opened);
+    // Their locks must not keep the VM from starting for as long as the pool hangs.
+    HangGuard.closeIfAbandoned(disks);
     try {
       requireOff();
       workspace.atInstant();
@@ -317,6 +384,7 @@ record DomainBackup(Domain domain, DomainStorage.Caller caller, GuestControl gue
       own.forget();
       return true;
     });
+    ScratchPlace.deleteLeftovers(caller.answer(domain::ofGuest), own.prefix());
     if (bitmaps && guest.state() == VmState.OFF) {
       return removeBitmapsWhileOff(own);
     } else if (bitmaps) {

@@ -69,8 +69,9 @@ final class ReaderDomain implements VmBackup.Reading {
                   null,
                   false,
                   null,
-                  request.keepFree(),
+                  request.pool(),
                   false),
+              ScratchPlace.unused(request.pool()),
               workspace);
     } catch (IOException | RuntimeException e) {
       try (LibvirtDomain _ = reader.calls();

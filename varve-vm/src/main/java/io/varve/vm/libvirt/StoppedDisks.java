@@ -127,9 +127,12 @@ final class StoppedDisks implements VmBackup.Reading {
             return file;
           }
         };
-    // The page cache would hide the writes of another host.
+    // The page cache belongs to the guests, and would hide the writes of another host. A direct
+    // read would flush the dirty pages of a running VM, which is inspected without a lock.
     ChainOptions options =
-        ChainOptions.readOnly(gate).withBaseLock(lock).withDirectIo(!isLockable(disk));
+        ChainOptions.readOnly(gate)
+            .withBaseLock(lock)
+            .withDirectIo(lock != LockMode.FORCE_SHARE || !isLockable(disk));
     try {
       Chain chain = Chain.open(top, LayerFormat.of(drive.format()), options);
       chains.put(device, chain);

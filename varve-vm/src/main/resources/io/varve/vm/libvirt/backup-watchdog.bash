@@ -3,23 +3,34 @@
 # systemd signals the whole unit when its main process has died.
 trap '' HUP INT TERM PIPE
 export LC_ALL=C
-uri=$1 domain=$2 run_folder=$3 job=$4 checkpoint=$5 floor=$6 window=$7
+uri=$1 domain=$2 run_folder=$3 job=$4 checkpoint=$5 floor=$6 shared=$7
 shift 7
-# Each is LARGEST-SIZE:PATH.
+# Each is LARGEST-SIZE:WINDOW:PATH.
 scratch=("$@")
+files=("${scratch[@]#*:*:}")
 
 call() { timeout -s KILL 60 virsh -q -c "$uri" "$1" "$domain" "${@:2}" </dev/null 2>&1; }
 
+# The bytes that the scratch files of all jobs take on this file system.
+allocated() {
+  local blocks sum=0
+  for blocks in $(stat -L -c %b "$run_folder"/../domain-*/"$link"*); do ((sum += blocks * 512)); done
+  echo $sum
+}
+
 # Allocates a window beyond the end of each file. Without fallocate, that much must stay free.
 reserve() {
-  local each file size blocks wanted missing free error
+  local each largest window file size blocks wanted missing free error
   for each in "${scratch[@]}"; do
-    file=${each#*:}
+    largest=${each%%:*} each=${each#*:}
+    window=${each%%:*} file=${each#*:}
     read -r size blocks < <(stat -c '%s %b' "$file") || return
     free=$(stat -f -c '%a * %S' "$file") || return
-    wanted=$((size + window < ${each%%:*} ? size + window : ${each%%:*}))
+    wanted=$((size + window < largest ? size + window : largest))
     missing=$((wanted > blocks * 512 ? wanted - blocks * 512 : 0))
     ((free - missing >= floor)) || return
+    # Half of the space stays free for thin images. Only a job that grows has to end.
+    [ -z "$shared" ] || ((missing == 0 || free - missing >= $(allocated) + missing)) || return
     # A quota can refuse what the file system has free.
     ((missing == 0)) || error=$(fallocate --keep-size --length "$wanted" "$file" 2>&1) ||
       [[ $error == *supported* ]] || return
@@ -28,6 +39,9 @@ reserve() {
 }
 
 command -v virsh >/dev/null || exit
+link=varve-scratch-$(stat -c %d "${files[0]}")-
+trap 'rm -f "$run_folder/$link$job"*' EXIT
+for n in "${!files[@]}"; do ln -sT "${files[n]}" "$run_folder/$link$job$n"; done
 reserve || { echo full; exit; }
 echo ready
 
@@ -53,7 +67,7 @@ while :; do
 done
 
 # A request that libvirt has not started yet fails without its files.
-[ "$begun" ] || rm -f "${scratch[@]#*:}"
+[ "$begun" ] || rm -f "${files[@]}"
 [ -z "$frozen" ] || { call domfsthaw >/dev/null && frozen=; }
 
 # libvirt deletes this folder when QEMU exits. Its daemon may be down until then.
@@ -77,4 +91,4 @@ if [ -z "$begun" ]; then
   call checkpoint-delete "${checkpoint}0" --metadata >/dev/null
   call checkpoint-delete "${checkpoint}1" --metadata >/dev/null
 fi
-rm -f "${scratch[@]#*:}"
+rm -f "${files[@]}"

@@ -146,6 +146,9 @@ public final class JobsImpl implements Jobs, OwnJobs {
       @Nullable String pool, BiConsumer<String, VarveException> notFreed, boolean unattended) {
     return Problems.guard(() -> {
       UUID only = pool == null ? null : resolver.pool(pool).row().id();
+      if (pool != null) {
+        context.rows().requireResponding(resolver.pool(pool));
+      }
       trash.collectDue(only, notFreed);
       staying.queue(layer -> (only == null || layer.pool().equals(only)) && isUnwritten(layer));
       compaction.byPolicy(only);

@@ -35,6 +35,7 @@ import io.varve.engine.internal.store.pool.PoolDirectory;
 import io.varve.engine.internal.store.pool.PoolFile;
 import io.varve.engine.internal.store.pool.PoolLocks;
 import io.varve.engine.internal.store.pool.Problems;
+import io.varve.engine.internal.store.pool.ReadRate;
 import io.varve.engine.internal.store.tree.DevicePools;
 import io.varve.engine.internal.store.tree.PoolViews;
 import io.varve.engine.internal.store.tree.Resolver;
@@ -376,6 +377,30 @@ public final class PoolsImpl implements Pools {
   @Override
   public boolean autoRefresh(String pool) {
     return Problems.guard(() -> resolver.pool(pool).autoRefresh());
+  }
+
+  @Override
+  public PoolView setReadRate(String pool, long bytesPerSecond) {
+    return Problems.guard(() -> {
+      PoolDirectory poolDir = resolver.pool(pool);
+      if (bytesPerSecond < 0 || bytesPerSecond > 1L << 50) {
+        throw new IllegalArgumentException("a read rate of " + bytesPerSecond + " is out of range");
+      }
+      if (!poolDir.virtual()) {
+        throw new RefusedException(
+            ProblemCode.NOT_ALLOWED_HERE,
+            "pool '" + pool + "' is external storage, which has no read rate",
+            "Omit --read-rate.");
+      }
+      poolDir.requirePresent();
+      changePoolFile(poolDir, file -> file.withReadRate(bytesPerSecond));
+      return views.view(poolDir.row(), false);
+    });
+  }
+
+  @Override
+  public long readRate(String pool) {
+    return Problems.guard(() -> ReadRate.of(context, resolver.pool(pool)).bytesPerSecond());
   }
 
   private void changePoolFile(PoolDirectory poolDir, UnaryOperator<PoolFile> change)

@@ -189,6 +189,7 @@ public record DisksImpl(
       List<ResolvedDisk> found = new ArrayList<>();
       if (pool != null) {
         PoolDirectory poolDir = resolver.pool(pool);
+        context.rows().requireResponding(poolDir);
         journal.mark(poolDir);
         rows(poolDir.row()).forEach(disk -> found.add(new ResolvedDisk(poolDir, disk)));
       } else {

@@ -92,7 +92,7 @@ record ChecksumBuilder(Context context, PoolDirectory poolDir) {
     List<JobRow> before = context.read(tx -> otherJobs(tx, layer, job));
     FileStamps.Stamp stamp = new FileStamps(context, poolDir).actual(id);
     Computed computed;
-    try (LayerReader reader = new LayerReader(poolDir, family, LockMode.NONE)) {
+    try (LayerReader reader = new LayerReader(poolDir, family, LockMode.NONE).uncached()) {
       LayerFiles.requireLayer(reader.layer(layer), id);
       computed = compute(reader, files, family, layer, RangeSet.NONE, true, known, pace);
     } catch (NoSuchFileException | ChecksumFiles.Invalid e) {

@@ -43,6 +43,7 @@ final class LayerReader implements Closeable {
   private final PoolDirectory poolDir;
   private final Family family;
   private final LockMode lock;
+  private boolean direct;
   private final HoleMap holes = HoleMap.forReading();
   private final SequencedMap<UUID, Qcow2Layer> open = new LinkedHashMap<>(16, 0.75f, true);
 
@@ -50,6 +51,12 @@ final class LayerReader implements Closeable {
     this.poolDir = poolDir;
     this.family = family;
     this.lock = lock;
+  }
+
+  /// Bypasses the page cache, which the guests need. Call it before the first read.
+  LayerReader uncached() {
+    direct = true;
+    return this;
   }
 
   /// False if the failure is no evidence about the file's content.
@@ -75,13 +82,27 @@ final class LayerReader implements Closeable {
       }
       layer =
           Qcow2Layer.open(
-              FileStorage.open(poolDir.file(row), FileAccess.READ_ONLY, lock),
+              openFile(row),
               Qcow2Options.readOnly()
                   .withRequireWhole(row.role() != NodeRole.ACTIVE)
                   .withCacheBytes(CACHE_BYTES));
       open.put(row.id(), layer);
     }
     return layer;
+  }
+
+  private FileStorage openFile(LayerRow row) throws IOException {
+    FileStorage file = FileStorage.open(poolDir.file(row), FileAccess.READ_ONLY, lock);
+    try {
+      if (direct) {
+        file.enableDirectIo();
+      }
+      return file;
+    } catch (IOException e) {
+      try (file) {
+        throw e;
+      }
+    }
   }
 
   /// The parts of `within` that a layer holds.

@@ -107,7 +107,7 @@ public final class CopiesImpl implements Replicas {
       ReplicaPool target =
           new ReplicaPool(
               dependencies, services, dependencies.resolver().pool(pool), disk, checked(sender));
-      new Receiver(target, new WireProtocol(in, out, "the sender"), null).run();
+      Receiver.serve(target, in, out, null);
       return true;
     });
   }

@@ -97,7 +97,7 @@ record GroupBackup(
             : stateIndex.of(selection.snapshots().values().stream().map(SnapshotView::id).toList());
     try (ReplicaReader reader =
         LocalReader.ofBackup(
-            dependencies, group.disks(), states.values().stream().distinct().toList())) {
+            dependencies.uncached(), group.disks(), states.values().stream().distinct().toList())) {
       source = EngineCall.withCachedRows(() -> source(reader, selection, last));
       stored = target.store(source);
     }

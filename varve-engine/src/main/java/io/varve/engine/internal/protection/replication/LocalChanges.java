@@ -7,6 +7,7 @@ import io.varve.engine.internal.disk.integrity.OutgoingChecksums;
 import io.varve.engine.internal.disk.space.RangeSet;
 import io.varve.engine.internal.store.pool.Context;
 import io.varve.engine.internal.store.pool.Problems;
+import io.varve.engine.internal.store.pool.ReadRate;
 import io.varve.engine.replica.SnapshotChanges;
 import io.varve.image.GuestOffset;
 import io.varve.image.chain.Chain;
@@ -27,6 +28,7 @@ final class LocalChanges implements SnapshotChanges {
   private final Summary summary;
   private final Progress progress;
   private final Context context;
+  private final ReadRate rate;
   private final OutgoingChecksums.Source snapshot;
 
   private byte @Nullable [] checksums;
@@ -49,6 +51,8 @@ final class LocalChanges implements SnapshotChanges {
     snapshot.prepare(context);
     source.requireUndamaged(context);
     this.source = source;
+    // A restore is not limited.
+    this.rate = writable ? ReadRate.of(context, to.found().poolDir()) : ReadRate.none(context);
     this.progress = progress;
     this.ranges = RecordedRanges.of(source.sides());
     MessageDigest digest = PartialStreams.sha256();
@@ -119,6 +123,7 @@ final class LocalChanges implements SnapshotChanges {
       while (at < end) {
         // Aligned chunks fill whole clusters on the receiver.
         int step = (int) Math.min(RangeFrames.CHUNK - at % RangeFrames.CHUNK, end - at);
+        rate.acquire(step);
         chain.read(GuestOffset.of(at), buffer.clear().limit(step));
         outgoing.data(at, buffer.flip());
         sink.data(at, buffer);

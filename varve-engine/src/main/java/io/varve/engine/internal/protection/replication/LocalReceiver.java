@@ -52,7 +52,7 @@ final class LocalReceiver implements Closeable {
       Problems.guard(() -> {
         try (InputStream in = Channels.newInputStream(requests.source());
             OutputStream out = Channels.newOutputStream(answers.sink())) {
-          new Receiver(pool, new WireProtocol(in, out, "the sender"), handoff).run();
+          Receiver.serve(pool, in, out, handoff);
         }
         return true;
       });

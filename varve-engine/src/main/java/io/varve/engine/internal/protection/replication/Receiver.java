@@ -18,6 +18,7 @@ import io.varve.engine.internal.store.lifecycle.SourceId;
 import io.varve.engine.internal.store.metadata.ClusterRow;
 import io.varve.engine.internal.store.pool.Context;
 import io.varve.engine.internal.store.pool.PoolDirectory;
+import io.varve.engine.internal.store.pool.PoolSupervisor;
 import io.varve.engine.internal.store.pool.Problems;
 import io.varve.engine.internal.store.state.SavedVmState;
 import io.varve.engine.internal.store.state.StateFolder;
@@ -25,8 +26,11 @@ import io.varve.engine.internal.store.tree.Layers;
 import io.varve.engine.replica.ReplicaState;
 import io.varve.engine.replica.Replicas;
 import io.varve.engine.replica.SnapshotChanges;
+import java.io.Closeable;
 import java.io.EOFException;
 import java.io.IOException;
+import java.io.InputStream;
+import java.io.OutputStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Instant;
@@ -52,8 +56,7 @@ final class Receiver {
   private final Succession succession;
   private final @Nullable Handoff handoff;
 
-  /// @param handoff null unless the sender runs in this process
-  Receiver(ReplicaPool pool, WireProtocol wire, @Nullable Handoff handoff) {
+  private Receiver(ReplicaPool pool, WireProtocol wire, @Nullable Handoff handoff) {
     this.handoff = handoff;
     this.pool = pool;
     this.dependencies = pool.parts();
@@ -66,8 +69,33 @@ final class Receiver {
     this.succession = new Succession(pool, wire);
   }
 
-  /// Serves requests until the sender closes the connection.
-  void run() throws IOException {
+  /// Serves requests until the sender closes the connection, or the pool's file system hangs.
+  ///
+  /// @param handoff null unless the sender runs in this process
+  static void serve(ReplicaPool pool, InputStream in, OutputStream out, @Nullable Handoff handoff)
+      throws IOException {
+    try {
+      new PoolSupervisor(pool.parts().context())
+          .run(
+              List.of(pool.poolDir()),
+              () -> {
+                new Receiver(pool, new WireProtocol(in, out, "the sender"), handoff).run();
+                return true;
+              });
+    } catch (StoreException e) {
+      if (e.code() == ProblemCode.NOT_RESPONDING) {
+        // The abandoned worker owns the first protocol object.
+        WireProtocol last = new WireProtocol(in, out, "the sender");
+        try (Closeable _ = last::flush) {
+          last.refuse(e);
+          throw e;
+        }
+      }
+      throw e;
+    }
+  }
+
+  private void run() throws IOException {
     ClusterRow.requireQuorum(context, poolDir);
     intake.prepare();
     wire.request(

@@ -26,6 +26,22 @@ public record ReplicationDependencies(
     ReceiveSnapshot receive,
     ReplicaHolds replicaHolds,
     StreamDependencies streams) {
+  /// Its reads bypass the page cache, which the guests need.
+  ReplicationDependencies uncached() {
+    return new ReplicationDependencies(
+        context,
+        journal,
+        resolver,
+        operations,
+        sources.withDirectIo(true),
+        snapshotViews,
+        revert,
+        reaper,
+        receive,
+        replicaHolds,
+        streams);
+  }
+
   /// See [OperationRunner#includingMirrors].
   public ReplicationDependencies includingMirrors() {
     return new ReplicationDependencies(

@@ -9,6 +9,7 @@ import io.varve.engine.StoreException;
 import io.varve.engine.VarveException;
 import io.varve.engine.internal.protection.replication.source.SourceHistory;
 import io.varve.engine.internal.protection.schedule.EngineServices;
+import io.varve.engine.internal.store.lifecycle.MirrorRow;
 import io.varve.engine.internal.store.lifecycle.SourceId;
 import io.varve.engine.internal.store.pool.Problems;
 import io.varve.engine.model.CopyOutcome;
@@ -329,11 +330,16 @@ final class Sender implements Copies.Connection {
   Sent put(Step step) throws IOException {
 
     Base base = step.base;
+    DiskAddress snapshot = SourceHistory.address(step.next);
+    // No guest has a mirror's data in the page cache, or will need it there.
+    boolean mirror =
+        MirrorRow.of(dependencies.context(), dependencies.resolver().disk(snapshot).disk())
+            .isPresent();
     try (LocalChanges changes =
         LocalChanges.open(
-            dependencies,
+            mirror ? dependencies.uncached() : dependencies,
             base == null ? null : base.address,
-            SourceHistory.address(step.next),
+            snapshot,
             true,
             dependencies.context().progress("send"))) {
       if (!supports(WireProtocol.TREES)) {

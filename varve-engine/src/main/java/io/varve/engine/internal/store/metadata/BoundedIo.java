@@ -3,6 +3,7 @@ package io.varve.engine.internal.store.metadata;
 
 import io.varve.engine.BusyException;
 import io.varve.engine.ProblemCode;
+import io.varve.engine.file.HangGuard;
 import io.varve.engine.internal.store.host.CephMount;
 import io.varve.engine.internal.store.pool.PoolDirectory;
 import io.varve.engine.internal.store.pool.Problems;
@@ -39,7 +40,7 @@ final class BoundedIo {
 
   /// @throws BusyException if the pool does not respond
   <T> T call(Problems.Body<T> action) throws IOException {
-    if (overdue.get() > 0) {
+    if (overdue.get() > 0 || HangGuard.of(poolDir.root()).isHung()) {
       throw unresponsive();
     }
     CompletableFuture<T> result = new CompletableFuture<>();

@@ -3,6 +3,7 @@ package io.varve.engine.internal.store.pool;
 
 import io.varve.engine.StoreException;
 import io.varve.engine.VarveException;
+import io.varve.engine.file.HangGuard;
 import io.varve.engine.vm.VmException;
 import java.io.IOException;
 import java.time.Duration;
@@ -88,6 +89,12 @@ public final class EngineCall {
     }
   }
 
+  /// Makes a body join this call in whichever thread runs it.
+  static <T> Problems.Body<T> inheriting(Problems.Body<T> body) {
+    EngineCall call = now();
+    return () -> ScopedValue.where(NOW, call).call(body::run);
+  }
+
   /// Runs part of a call that may encounter other interrupted operations.
   ///
   /// @param subjects the disk IDs and VM names that the caller named
@@ -144,6 +151,7 @@ public final class EngineCall {
   }
 
   static void requireNoLostLock() {
+    HangGuard.requireAwaited();
     VarveException lost = NOW.isBound() ? NOW.get().lostLock.get() : null;
     if (lost != null) {
       throw new StoreException(lost.code(), lost.reason(), lost.cure(), lost.getCause());

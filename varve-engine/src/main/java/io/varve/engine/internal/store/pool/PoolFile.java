@@ -48,6 +48,8 @@ import org.jspecify.annotations.Nullable;
 ///   4, so that programs which know no clusters refuse it
 /// @param autoRefresh upkeep makes running VMs release deleted layers. Stored only as
 ///   `"auto-refresh": "off"`, which earlier releases ignore
+/// @param readRate see [ReadRate]; 0 for no limit, which is not stored. Earlier releases ignore
+///   `"read-rate"`
 public record PoolFile(
     UUID id,
     String name,
@@ -55,7 +57,8 @@ public record PoolFile(
     int version,
     @Nullable StoreReserve reserve,
     @Nullable UUID cluster,
-    boolean autoRefresh) {
+    boolean autoRefresh,
+    long readRate) {
   public static final String FILE_NAME = "varve-pool.json";
   private static final String VERSION_KEY = "varve-pool";
   private static final int WITHOUT_LOG = 1;
@@ -65,6 +68,7 @@ public record PoolFile(
   private static final String KIND = "virtual";
   private static final String SUBCLUSTERS_KEY = "subclusters";
   private static final String AUTO_REFRESH_KEY = "auto-refresh";
+  private static final String READ_RATE_KEY = "read-rate";
   private static final String OFF = "off";
   private static final String PERCENT_KEY = "reserve-percent";
   private static final String BYTES_KEY = "reserve-bytes";
@@ -83,29 +87,40 @@ public record PoolFile(
 
   /// A pool file in the current format.
   public PoolFile(UUID id, String name, boolean extendedL2) {
-    this(id, name, extendedL2, VERSION, null, null, true);
+    this(id, name, extendedL2, VERSION, null, null, true, 0);
   }
 
   /// The same pool in the current format, or in format 1.
   public PoolFile withBooks(boolean some) {
     return new PoolFile(
-        id, name, extendedL2, some ? VERSION : WITHOUT_LOG, reserve, cluster, autoRefresh);
+        id,
+        name,
+        extendedL2,
+        some ? VERSION : WITHOUT_LOG,
+        reserve,
+        cluster,
+        autoRefresh,
+        readRate);
   }
 
   public PoolFile withExtendedL2(boolean on) {
-    return new PoolFile(id, name, on, version, reserve, cluster, autoRefresh);
+    return new PoolFile(id, name, on, version, reserve, cluster, autoRefresh, readRate);
   }
 
   public PoolFile withReserve(@Nullable StoreReserve other) {
-    return new PoolFile(id, name, extendedL2, version, other, cluster, autoRefresh);
+    return new PoolFile(id, name, extendedL2, version, other, cluster, autoRefresh, readRate);
   }
 
   public PoolFile withCluster(@Nullable UUID other) {
-    return new PoolFile(id, name, extendedL2, version, reserve, other, autoRefresh);
+    return new PoolFile(id, name, extendedL2, version, reserve, other, autoRefresh, readRate);
   }
 
   public PoolFile withAutoRefresh(boolean on) {
-    return new PoolFile(id, name, extendedL2, version, reserve, cluster, on);
+    return new PoolFile(id, name, extendedL2, version, reserve, cluster, on, readRate);
+  }
+
+  public PoolFile withReadRate(long other) {
+    return new PoolFile(id, name, extendedL2, version, reserve, cluster, autoRefresh, other);
   }
 
   public boolean hasBooks() {
@@ -129,6 +144,9 @@ public record PoolFile(
     }
     if (!autoRefresh) {
       more += more(AUTO_REFRESH_KEY, OFF);
+    }
+    if (readRate != 0) {
+      more += more(READ_RATE_KEY, String.valueOf(readRate));
     }
     if (cluster != null) {
       more += more(CLUSTER_KEY, cluster.toString());
@@ -214,10 +232,19 @@ public record PoolFile(
           Math.min(version, VERSION),
           reserve(file, fields),
           cluster,
-          !OFF.equals(fields.get(AUTO_REFRESH_KEY)));
+          !OFF.equals(fields.get(AUTO_REFRESH_KEY)),
+          readRate(file, fields));
     } catch (IllegalArgumentException _) {
       throw damaged(file, "its id or cluster is not a UUID");
     }
+  }
+
+  private static long readRate(Path file, Map<String, String> fields) {
+    String rate = fields.getOrDefault(READ_RATE_KEY, "0");
+    if (!rate.matches("[0-9]{1,18}")) {
+      throw damaged(file, "its read rate is " + rate);
+    }
+    return Long.parseLong(rate);
   }
 
   private static @Nullable StoreReserve reserve(Path file, Map<String, String> fields) {

@@ -12,13 +12,16 @@ import io.varve.image.op.Progress;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.ArrayDeque;
+import java.util.ArrayList;
 import java.util.BitSet;
 import java.util.Deque;
+import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.Executor;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
+import java.util.function.LongConsumer;
 import org.jspecify.annotations.Nullable;
 
 /// Makes a mirror equal to its source, or an original image to a snapshot, and writes only the
@@ -31,7 +34,25 @@ final class MirrorCopy {
   /// The range that one query of the source's maps covers.
   private static final long WINDOW = 1L << 30;
 
+  /// The most that a kill makes the next copy write again.
+  private static final long FLUSH_BYTES = 256L << 20;
+
   private record Piece(long offset, CompletableFuture<ByteBuffer> data) {}
+
+  /// The source's maps of one window; see [VmBackup.Image].
+  private record Window(long offset, long length, BitSet data, @Nullable BitSet changed) {
+    BitSet wanted() {
+      return blocksToCompare(data, changed, (int) Math.ceilDiv(length, BLOCK));
+    }
+
+    long bytesToRead() {
+      BitSet read = wanted();
+      read.and(data);
+      long padding =
+          read.length() == Math.ceilDiv(length, BLOCK) ? Math.floorMod(-length, BLOCK) : 0;
+      return (long) read.cardinality() * BLOCK - padding;
+    }
+  }
 
   private final VmBackup.Image source;
   private final Chain mirror;
@@ -40,11 +61,17 @@ final class MirrorCopy {
   private final ByteBuffer present = IoMemory.allocate(BLOCKS_PER_READ * BLOCK);
   private final Deque<ByteBuffer> free = new ArrayDeque<>();
   private final Deque<Piece> pending = new ArrayDeque<>();
-  private long size;
+  private final LongConsumer pace;
+  private long done;
+  private long total;
+  private long unflushed;
   private boolean written;
 
   /// @param mirror has at least the size of the source
-  MirrorCopy(VmBackup.Image source, Chain mirror, Progress progress) {
+  /// @param progress counts the data that is read
+  /// @param pace is called with the length of each read before it, and may wait
+  MirrorCopy(VmBackup.Image source, Chain mirror, Progress progress, LongConsumer pace) {
+    this.pace = pace;
     this.source = source;
     this.mirror = mirror;
     this.progress = progress;
@@ -55,22 +82,30 @@ final class MirrorCopy {
 
   /// Returns true if a block differed.
   boolean run() throws IOException {
-    size = source.size();
+    long size = source.size();
+    List<Window> windows = new ArrayList<>();
+    for (long offset = 0; offset < size; offset += WINDOW) {
+      Waits.requireWanted();
+      long length = Math.min(WINDOW, size - offset);
+      windows.add(
+          new Window(offset, length, source.data(offset, length), source.changed(offset, length)));
+      total += windows.getLast().bytesToRead();
+    }
+    progress.advance(0, total);
     try (ExecutorService reader =
         Executors.newSingleThreadExecutor(Thread.ofPlatform().daemon().name("pull").factory())) {
-      for (long offset = 0; offset < size; offset += WINDOW) {
-        long length = Math.min(WINDOW, size - offset);
-        copyWindow(offset, length, reader);
-        progress.advance(offset + length, size);
+      for (Window window : windows) {
+        copy(window, reader);
       }
     }
     return written;
   }
 
-  private void copyWindow(long offset, long length, Executor reader) throws IOException {
-    BitSet data = source.data(offset, length);
-    BitSet wanted =
-        blocksToCompare(data, source.changed(offset, length), (int) Math.ceilDiv(length, BLOCK));
+  private void copy(Window window, Executor reader) throws IOException {
+    long offset = window.offset;
+    long length = window.length;
+    BitSet data = window.data;
+    BitSet wanted = window.wanted();
     for (int first = wanted.nextSetBit(0); first >= 0; ) {
       boolean hole = !data.get(first);
       int end = first + 1;
@@ -123,6 +158,7 @@ final class MirrorCopy {
     if (free.isEmpty()) {
       storeNext();
     }
+    pace.accept(length);
     ByteBuffer buffer = free.remove().clear().limit(length);
     pending.add(
         new Piece(offset, CompletableFuture.supplyAsync(() -> read(offset, buffer), reader)));
@@ -140,11 +176,12 @@ final class MirrorCopy {
   private void storeNext() throws IOException {
     Piece piece = pending.remove();
     Waits.requireWanted();
-    progress.advance(piece.offset, size);
     try {
       ByteBuffer data = piece.data.join();
       store(piece.offset, data);
+      done += data.limit();
       free.add(data);
+      progress.advance(done, total);
     } catch (CompletionException e) {
       if (e.getCause() instanceof IOException cause) {
         throw cause;
@@ -179,6 +216,11 @@ final class MirrorCopy {
   private void write(long offset, ByteBuffer data, int from, int to) throws IOException {
     if (from < to) {
       mirror.write(GuestOffset.of(offset + from), data.slice(from, to - from));
+      unflushed += to - from;
+      if (unflushed >= FLUSH_BYTES) {
+        mirror.flush();
+        unflushed = 0;
+      }
     }
   }
 }

@@ -21,6 +21,7 @@ import io.varve.engine.internal.store.metadata.ClusterRow;
 import io.varve.engine.internal.store.pool.Context;
 import io.varve.engine.internal.store.pool.Ownership;
 import io.varve.engine.internal.store.pool.PoolDirectory;
+import io.varve.engine.internal.store.pool.ReadRate;
 import io.varve.engine.internal.store.row.RowTable;
 import io.varve.engine.internal.store.tree.DiskChanges;
 import io.varve.engine.internal.store.tree.FreeNames;
@@ -55,6 +56,8 @@ public record MirrorDisks(
     RevertDisk revert) {
   public MirrorDisks {
     operations = operations.includingMirrors();
+    // The page cache belongs to the guests.
+    sources = sources.withDirectIo(true);
   }
 
   MirrorSources selection() {
@@ -265,7 +268,8 @@ public record MirrorDisks(
           });
     }
     try (Sources.Opened opened = open(mirror)) {
-      boolean written = new MirrorCopy(image, opened.chain(), progress).run();
+      ReadRate rate = ReadRate.of(context, mirror.poolDir());
+      boolean written = new MirrorCopy(image, opened.chain(), progress, rate::acquire).run();
       opened.chain().flush();
       return written || resized;
     }

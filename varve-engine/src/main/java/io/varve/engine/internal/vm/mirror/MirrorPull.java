@@ -3,6 +3,7 @@ package io.varve.engine.internal.vm.mirror;
 
 import io.varve.engine.ProblemCode;
 import io.varve.engine.VarveException;
+import io.varve.engine.internal.access.job.JobCollector;
 import io.varve.engine.internal.access.machine.RegisteredVm;
 import io.varve.engine.internal.access.machine.VmSession;
 import io.varve.engine.internal.store.lifecycle.PendingRemark;
@@ -12,6 +13,7 @@ import io.varve.engine.internal.store.pool.Fence;
 import io.varve.engine.internal.store.pool.FreeSpaceGuard;
 import io.varve.engine.internal.store.pool.PoolDirectory;
 import io.varve.engine.internal.store.pool.PoolLocks;
+import io.varve.engine.internal.store.pool.PoolSupervisor;
 import io.varve.engine.internal.store.pool.Problems;
 import io.varve.engine.internal.store.tree.FreeNames;
 import io.varve.engine.internal.store.tree.Layers;
@@ -80,10 +82,22 @@ public final class MirrorPull {
       VmSnapshotSpec spec,
       PendingRemark remark)
       throws IOException {
-    try (PoolLocks.Held lock = mirrors.release().lock(vm);
-        VmSession session = mirrors.connector().hypervisor(vm.name())) {
-      return new MirrorPull(mirrors, session, lock.fence()).run(snapshot, spec, remark, null);
+    Context context = mirrors.context();
+    List<PoolDirectory> poolDirs =
+        mirrors.of(vm.name()).values().stream().map(ResolvedDisk::poolDir).toList();
+    for (PoolDirectory poolDir : poolDirs) {
+      context.rows().requireResponding(poolDir);
     }
+    return new PoolSupervisor(context)
+        .run(
+            poolDirs,
+            JobCollector.inheriting(() -> {
+              try (PoolLocks.Held lock = mirrors.release().lock(vm);
+                  VmSession session = mirrors.connector().hypervisor(vm.name())) {
+                return new MirrorPull(mirrors, session, lock.fence())
+                    .run(snapshot, spec, remark, null);
+              }
+            }));
   }
 
   private RegisteredVm vm() throws IOException {
@@ -203,7 +217,7 @@ public final class MirrorPull {
         repeated = false;
         session.vm().backup().awaitStart();
       } catch (NoSpaceException e) {
-        // A running VM's read reserves its scratch space before the mirrors are checked.
+        // A running VM's read may reserve scratch space in the pool before the mirrors are checked.
         try {
           long needed = newBytes(session.vm().backup()::estimateData, disks);
           if (needed > 0) {
@@ -245,7 +259,7 @@ public final class MirrorPull {
                 : null,
             settings.bitmaps(),
             since,
-            space.keepFree(),
+            space.forScratch(),
             yields);
     return session.vm().backup().open(request, new Workspace());
   }

@@ -12,6 +12,7 @@ import io.varve.engine.internal.store.pool.PoolDirectory;
 import io.varve.engine.internal.store.pool.Problems;
 import io.varve.engine.model.Schedule;
 import io.varve.engine.model.ScheduleSubject;
+import io.varve.engine.vm.VmBackup;
 import io.varve.image.op.Progress;
 import java.io.File;
 import java.io.IOException;
@@ -61,6 +62,10 @@ record MirrorSpace(Context context, String vm, PoolDirectory poolDir, int stopAt
     File folder = poolDir.folder().toFile();
     long capacity = folder.getTotalSpace() - folder.getFreeSpace() + folder.getUsableSpace();
     return Math.max(reserve().kept(), stopAt < 100 ? capacity / 100 * (101 - stopAt) : 0);
+  }
+
+  VmBackup.Pool forScratch() {
+    return new VmBackup.Pool(poolDir.folder(), keepFree(), context.config().reserve());
   }
 
   /// Negative above the limit.

@@ -277,19 +277,41 @@ public record MirrorsImpl(MirrorDisks mirrors, VmProtection protection) implemen
     if (added.isEmpty()) {
       return null;
     }
-    long bytes = 0;
     List<String> unknown = new ArrayList<>();
-    for (Mirrors.Disk disk : added) {
-      try {
-        bytes += session.vm().backup().estimateData(disk.device());
-      } catch (VmException _) {
-        // The plan says so, and the pull estimates it through QEMU.
-        unknown.add(disk.device());
-      }
-    }
+    long bytes = estimateData(session, added.stream().map(Mirrors.Disk::device).toList(), unknown);
     String pool = Objects.requireNonNull(DiskAddress.parseDisk(added.getFirst().mirror()).pool());
     MirrorSpace space = mirrors.space(session.name(), resolver.pool(pool));
-    return new Mirrors.Space(bytes, unknown, Math.max(0, space.available()), space.usable());
+    List<String> devices = Placeholder.others(planned.stream().map(Mirrors.Disk::device).toList());
+    return new Mirrors.Space(
+        bytes,
+        unknown,
+        Math.max(0, space.available()),
+        space.usable(),
+        session.vm().backup().scratch(devices, space.forScratch()));
+  }
+
+  @Override
+  public long estimateData(String address, List<String> devices) {
+    return Problems.guard(() -> {
+      try (VmSession session = VmConnector.hypervisor(address, address)) {
+        return estimateData(session, devices, new ArrayList<>());
+      }
+    });
+  }
+
+  /// @param unknown receives the devices that the result does not include
+  private static long estimateData(VmSession session, List<String> devices, List<String> unknown)
+      throws IOException {
+    long bytes = 0;
+    for (String device : devices) {
+      try {
+        bytes += session.vm().backup().estimateData(device);
+      } catch (VmException _) {
+        // The plan says so, and the pull estimates it through QEMU.
+        unknown.add(device);
+      }
+    }
+    return bytes;
   }
 
   /// An outdated definition may name other images than the VM's disks.

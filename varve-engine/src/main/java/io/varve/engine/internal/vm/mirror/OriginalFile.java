@@ -210,7 +210,7 @@ record OriginalFile(VmImages.Image image, Path file) {
             content.read(offset, buffer);
           }
         };
-    new MirrorCopy(source, target, progress).run();
+    new MirrorCopy(source, target, progress, _ -> {}).run();
     target.flush();
   }
 

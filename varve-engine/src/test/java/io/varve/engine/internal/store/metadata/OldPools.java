@@ -21,7 +21,7 @@ public final class OldPools {
     Files.write(
         log, format.whole(state.tables(), LogFormat.LEGACY, state.last().number() + 1).bytes());
     TestPools.write(
-        new PoolFile(file.id(), file.name(), file.extendedL2(), 2, file.reserve(), null, true),
+        new PoolFile(file.id(), file.name(), file.extendedL2(), 2, file.reserve(), null, true, 0),
         folder);
     for (Path home : homes) {
       Files.deleteIfExists(home.resolve("migrated").resolve(file.id().toString()));

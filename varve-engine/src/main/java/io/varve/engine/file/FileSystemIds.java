@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-package io.varve.engine.view;
+package io.varve.engine.file;
 
 import java.io.IOException;
 import java.nio.file.FileStore;

@@ -1,0 +1,98 @@
+// SPDX-License-Identifier: Apache-2.0
+package io.varve.ops.schedule;
+
+import io.varve.api.Permission;
+import io.varve.backup.ReadBack;
+import io.varve.backup.Repositories;
+import io.varve.engine.CancelledException;
+import io.varve.engine.DamagedException;
+import io.varve.engine.ProblemCode;
+import io.varve.engine.VarveException;
+import io.varve.engine.model.Count;
+import io.varve.engine.model.FailureCause;
+import io.varve.engine.model.UpkeepEvent;
+import io.varve.engine.replica.Destination;
+import io.varve.ops.ByteSize;
+import io.varve.ops.OperationContext;
+import io.varve.ops.repository.RepositoryAccess;
+import java.io.IOException;
+import java.time.ZoneId;
+import java.util.List;
+
+/// What upkeep does in a repository after its backups: it verifies, repairs and prunes it. The
+/// calling thread must hold no lock there.
+record RepositoryCare(OperationContext context, UpkeepLog log, Destination to) {
+  /// @param backUp stores the chunks again that the VMs still have
+  void run(WorkQueue.Step backUp) throws IOException {
+    Repositories home = RepositoryAccess.of(context);
+    Repositories.Entry entry;
+    try {
+      entry = home.get(to.name());
+    } catch (VarveException | IOException _) {
+      // The step that extends its locks reports the unreadable record.
+      return;
+    }
+    if (context.caller().has(Permission.ADMINISTER)) {
+      attempt(FailureCause.Step.SCRUB, () -> verify(home, entry, backUp));
+    }
+    if (entry.settings().autoPrune()) {
+      attempt(FailureCause.Step.PRUNE, () -> prune(entry));
+    }
+  }
+
+  private void attempt(FailureCause.Step step, WorkQueue.Step work) throws IOException {
+    try {
+      work.run();
+    } catch (CancelledException e) {
+      throw e;
+    } catch (VarveException e) {
+      log.failed(to.toString(), FailureCause.of(step, e.code()).at(to.toString()), "", e);
+    }
+  }
+
+  private void verify(Repositories home, Repositories.Entry entry, WorkQueue.Step backUp)
+      throws IOException {
+    List<String> known = home.inventory(entry).damagedBackups();
+    ReadBack.Result result =
+        RepositoryAccess.readBack(context, entry).runIfDue(ZoneId.systemDefault());
+    if (result == null) {
+      return;
+    }
+    if (result.readBytes() > 0) {
+      note("verified %s of its data".formatted(ByteSize.human(result.readBytes())));
+    }
+    if (result.repairedPacks() > 0) {
+      note(
+          "replaced %s; check its drive"
+              .formatted(Count.of(result.repairedPacks(), "damaged pack")));
+    }
+    if (result.problems().isEmpty()) {
+      return;
+    }
+    if (!known.containsAll(home.inventory(entry).damagedBackups())) {
+      backUp.run();
+    }
+    String problem = home.checkProblem(entry);
+    throw new DamagedException(
+        ProblemCode.CORRUPT_IMAGE,
+        problem == null
+            ? "damaged data was found, and was stored again: " + result.problems().getFirst()
+            : "its backups are damaged: " + problem,
+        problem == null
+            ? "Check its storage. Verify the rest now: varve backup check %s --read-data"
+                .formatted(to.name())
+            : "List them: varve backup check " + to.name());
+  }
+
+  private void prune(Repositories.Entry entry) throws IOException {
+    Long bytes = RepositoryAccess.autoPrune(context, entry).runIfDue();
+    if (bytes != null) {
+      note("pruned and checked; %s freed".formatted(ByteSize.human(bytes)));
+    }
+  }
+
+  private void note(String text) {
+    log.report(
+        new UpkeepEvent(UpkeepEvent.Kind.NOTE, to.toString(), List.of(), text, "", 0, List.of()));
+  }
+}
