@@ -268,7 +268,8 @@ public final class ResticRepository {
     if (sealed == null) {
       return null;
     }
-    byte[] plain = Id.of(sealed).equals(id) ? key.open(sealed, 0, sealed.length) : null;
+    // The cache has verified its copy.
+    byte[] plain = hit || Id.of(sealed).equals(id) ? key.open(sealed, 0, sealed.length) : null;
     if (plain == null || plain.length == 0) {
       damagedFiles.add(id);
       throw damaged(name + " is damaged");

@@ -99,9 +99,16 @@ public interface Mirrors {
   /// @param usable the bytes that are free if that limit is lifted
   record Space(
       long bytes, List<String> unknown, long available, long usable, VmBackup.Scratch scratch) {
-    /// With the scratch files, which exist only during the read.
+    private static final long MIB = 1 << 20;
+
+    /// With the metadata and the checksums of the mirrors.
+    public long stored() {
+      return bytes + bytes / 1024 + MIB;
+    }
+
+    /// With the scratch files, and the margin at which a read stops.
     public long peak() {
-      return bytes + scratch.poolBytes();
+      return stored() + scratch.poolBytes() + MIB;
     }
   }
 

@@ -85,7 +85,7 @@ final class MirrorBudget {
     for (Estimate each : estimates) {
       Mirrors.Space space = each.space;
       if (admitted + space.peak() <= space.available()) {
-        admitted += space.bytes();
+        admitted += space.stored();
       } else if (space.peak() <= space.available() || admitted + space.peak() > space.usable()) {
         // Any other one exceeds the limit by itself; see MirrorSteps.
         refusals.put(

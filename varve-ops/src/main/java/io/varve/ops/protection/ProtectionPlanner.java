@@ -414,7 +414,7 @@ final class ProtectionPlanner {
     for (RelocatedDisk disk : preview.disks()) {
       disks.add(disk.to());
       devices.add(disk.device());
-      change.forecast.adoption(Addresses.pool(disk.to()), disk.copyBytes());
+      change.forecast.store(Addresses.pool(disk.to()), disk.copyBytes());
     }
     leftOut(plan, preview.excluded());
     plan.notes.addAll(preview.notes());

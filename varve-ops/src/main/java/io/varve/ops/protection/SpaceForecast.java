@@ -58,8 +58,8 @@ final class SpaceForecast {
     }
   }
 
-  /// Counts the copies that an adoption makes.
-  void adoption(String pool, long bytes) {
+  /// Counts data that a plan stores in a pool.
+  void store(String pool, long bytes) {
     folder(pool).ifPresent(folder -> add(folder, bytes));
   }
 
@@ -76,7 +76,7 @@ final class SpaceForecast {
           "Free some space on its file system, or choose another --pool.");
       return false;
     }
-    adoption(pool, space.bytes());
+    store(pool, space.stored());
     return true;
   }
 

@@ -396,7 +396,7 @@ class MirrorFaultsIT {
       bed.virsh("start big --paused; start thin --paused");
       String protect = "vm protect %s --leave-disks --pool small --keep 7d";
       String refusal = bed.fails(protect.formatted(bed.address("big")));
-      assertThat(refusal).contains("need about 60", "available", "--pool OTHER");
+      assertThat(refusal).contains("need about 62", "available", "--pool OTHER");
       assertThat(bed.ok("disk list") + bed.ok("vm list -H")).doesNotContain("big");
 
       // The guest's writes need no space in that pool.

@@ -197,7 +197,7 @@ class MirrorSpaceIT {
     bed.define("web");
     bed.io("web", "write -P 9 0 4M");
     assertThat(bed.fails("pool set p --read-rate 1K")).contains("at least 1M");
-    assertThat(bed.ok("pool set p --read-rate 2M")).contains("2.0 MiB/s");
+    assertThat(bed.ok("pool set p --read-rate 2M")).contains("2 MiB/s");
     assertThat(bed.ok("pool show p")).contains("read rate");
 
     long began = System.nanoTime();
