@@ -50,8 +50,8 @@ function RepositoryRow({ repository }: { repository: Repository }) {
           {repository.freeBytes != null && ` · ${size(repository.freeBytes)} free`}
           {repository.fullAt && ` · full by ${timestamp(repository.fullAt)}`}
           {repository.autoPrune && " · pruned automatically"}
-          {verification.last && ` · data last verified ${timestamp(verification.last)}`}
-          {verification.allSince && `, all of it since ${timestamp(verification.allSince)}`}
+          {verification.last && ` · last verification ${timestamp(verification.last)}`}
+          {verification.allSince && `; all data was read since ${timestamp(verification.allSince)}`}
           {rate > 0 && ` · at most ${size(rate)}/s`}
         </div>
         {problem && <Note tone="bad">{message(problem)}</Note>}

@@ -82,7 +82,15 @@ export function PoolSettingsDialog({ pool }: { pool: Schemas["Pool"] }) {
   const [ioMode, ioModeField] = useIoModeChoice("Default: direct if the pool is shared");
   const [autoRefresh, autoRefreshInput] = useText();
   const [readRate, readRateInput] = useText();
-  const settings = { undeleteFor, compactDepth, compactDead, reserve, readRate, ioMode, autoRefresh };
+  const settings = {
+    undeleteFor,
+    compactDepth,
+    compactDead,
+    reserve,
+    readRate,
+    ioMode,
+    autoRefresh,
+  };
   const given = Object.entries(settings).filter(([, value]) => value);
   const { softDepth, deadPercent } = pool.compaction;
   async function run() {

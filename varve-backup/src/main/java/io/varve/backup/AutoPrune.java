@@ -164,7 +164,7 @@ public record AutoPrune(
     temporary.forEach(files.store()::delete);
     // restic may keep any copy of a blob.
     try (Repository repository = new ReadBack(home, entry, environment).openForRepair()) {
-      return repository.repairPacks(true) == null ? LOCKED : null;
+      return repository.repairPacks() == null ? LOCKED : null;
     } catch (DamagedException e) {
       home.recordProblem(entry, e.reason());
       throw e;

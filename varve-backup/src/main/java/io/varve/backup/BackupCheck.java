@@ -30,11 +30,12 @@ public final class BackupCheck {
   private static final int HEADER_BYTES = 77;
 
   /// @param backups the number that was checked
-  /// @param readBytes of chunks, as they are stored
+  /// @param readBytes of blobs, as they are stored
   /// @param problems one sentence each; empty if all is well
   /// @param damagedPacks those that were found damaged, and damaged index and snapshot files
   /// @param incomplete the backups that cannot be restored
   /// @param lost those of them whose data is missing, rather than damaged
+  /// @param duplicated a blob that a backup needs has a damaged copy beside an intact one
   /// @param isOnlyData nothing is wrong except with the data of the incomplete backups
   public record Result(
       int backups,
@@ -43,9 +44,20 @@ public final class BackupCheck {
       Set<Id> damagedPacks,
       List<Backup> incomplete,
       Set<Backup> lost,
+      boolean duplicated,
       boolean isOnlyData) {
     Result withEarlierProblems(List<String> earlier) {
       return withProblems(Stream.concat(earlier.stream(), problems.stream()).toList());
+    }
+
+    /// Without the problems of these backups.
+    Result without(Predicate<Backup> omitted) {
+      List<String> rest = new ArrayList<>(problems);
+      incomplete.stream()
+          .filter(omitted)
+          .forEach(backup -> rest.removeIf(problem -> problem.startsWith(prefix(backup))));
+      return new Result(
+          backups, readBytes, rest, damagedPacks, incomplete, lost, duplicated, isOnlyData);
     }
 
     Result withProblems(List<String> changed) {
@@ -56,6 +68,7 @@ public final class BackupCheck {
           damagedPacks,
           incomplete,
           lost,
+          duplicated,
           isOnlyData && changed.equals(problems));
     }
   }
@@ -69,6 +82,10 @@ public final class BackupCheck {
   private final Set<Id> damagedPacks = new LinkedHashSet<>();
   private final Set<Backup> lost = new HashSet<>();
   private final Set<Id> damagedTrees = new HashSet<>();
+
+  /// The trees that have a damaged copy.
+  private final Set<Id> damagedCopies = new HashSet<>();
+
   private final IdSet chunks = new IdSet();
 
   /// By their numbers in [#chunks]: those with a copy, and with one that is not found damaged.
@@ -94,9 +111,11 @@ public final class BackupCheck {
     this.trees = new BlobReader(cached, _ -> {}, (_, packs) -> damagedTrees.addAll(packs));
   }
 
-  /// @param read selects the packs whose chunks are read
+  /// @param read selects the packs whose blobs are read
+  /// @param unneededToo also read the chunks that these backups do not need. A later one may use
+  ///   them
   /// @param overwritten packs that count as missing
-  Result run(List<Backup> backups, Predicate<Id> read, Set<Id> overwritten) {
+  Result run(List<Backup> backups, Predicate<Id> read, boolean unneededToo, Set<Id> overwritten) {
     Map<Backup, String> unreadable = new HashMap<>();
     Set<Id> unindexed = new HashSet<>();
     for (Backup backup : backups) {
@@ -113,7 +132,7 @@ public final class BackupCheck {
       damagedTrees.clear();
       environment.progress().progress("check", 0, 0);
     }
-    scan(unindexed, read, overwritten);
+    scan(unindexed, read, unneededToo, overwritten);
     boolean isOnlyData = problems.isEmpty();
     List<Backup> incomplete = new ArrayList<>();
     for (Backup backup : backups) {
@@ -131,8 +150,20 @@ public final class BackupCheck {
       }
     }
     damagedPacks.addAll(repository.damagedFiles());
+    boolean duplicated =
+        damaged.keySet().stream().anyMatch(usable::get)
+            || backups.stream()
+                .anyMatch(each ->
+                    !unreadable.containsKey(each) && damagedCopies.contains(Id.parse(each.tree())));
     return new Result(
-        backups.size(), readBytes, problems, damagedPacks, incomplete, lost, isOnlyData);
+        backups.size(),
+        readBytes,
+        problems,
+        damagedPacks,
+        incomplete,
+        lost,
+        duplicated,
+        isOnlyData);
   }
 
   private Tree readTree(Backup backup) {
@@ -144,7 +175,8 @@ public final class BackupCheck {
   }
 
   /// @param unindexed loses the trees that the index has
-  private void scan(Set<Id> unindexed, Predicate<Id> read, Set<Id> overwritten) {
+  private void scan(
+      Set<Id> unindexed, Predicate<Id> read, boolean unneededToo, Set<Id> overwritten) {
     try (PackVerifier verifier =
         new PackVerifier(
             repository,
@@ -156,10 +188,11 @@ public final class BackupCheck {
           blob -> {
             if (!listing.has(blob) || (!blob.tree() && overwritten.contains(blob.pack()))) {
               lostPacks.add(blob.pack());
-            } else if (blob.tree()) {
-              usedBytes += unindexed.remove(blob.id()) ? (long) blob.length() + HEADER_BYTES : 0;
-            } else {
-              visit(blob, read, verifier);
+              return;
+            }
+            boolean reads = read.test(blob.pack());
+            if ((visit(blob, unindexed, reads) || unneededToo) && reads) {
+              verifier.add(blob);
             }
           },
           problems::add);
@@ -169,26 +202,30 @@ public final class BackupCheck {
     repository.requireLost(lostPacks, listing);
   }
 
-  private void visit(Blob blob, Predicate<Id> read, PackVerifier verifier) {
+  /// Returns true if the backups need it.
+  private boolean visit(Blob blob, Set<Id> unindexed, boolean isRead) {
+    if (blob.tree()) {
+      boolean needed = unindexed.remove(blob.id());
+      usedBytes += needed ? (long) blob.length() + HEADER_BYTES : 0;
+      return needed;
+    }
     int number = chunks.numberOf(blob.id());
-    if (number < 0) {
-      return;
+    if (number >= 0) {
+      usedBytes += stored.get(number) ? 0 : (long) blob.length() + HEADER_BYTES;
+      stored.set(number);
+      usable.set(number, usable.get(number) || !isRead);
     }
-    usedBytes += stored.get(number) ? 0 : (long) blob.length() + HEADER_BYTES;
-    stored.set(number);
-    if (read.test(blob.pack())) {
-      verifier.add(blob);
-    } else {
-      usable.set(number);
-    }
+    return number >= 0;
   }
 
   private void verified(Blob blob, boolean intact) {
-    int number = chunks.numberOf(blob.id());
-    if (intact) {
+    int number = blob.tree() ? -1 : chunks.numberOf(blob.id());
+    if (number >= 0 && intact) {
       usable.set(number);
-    } else {
+    } else if (number >= 0) {
       damaged.put(number, blob.pack());
+    } else if (blob.tree() && !intact) {
+      damagedCopies.add(blob.id());
     }
   }
 
@@ -225,7 +262,11 @@ public final class BackupCheck {
   }
 
   private void report(Backup backup, @Nullable String problem) {
-    problems.add("%s (%s): %s".formatted(backup.label(), backup.shortId(), problem));
+    problems.add(prefix(backup) + problem);
+  }
+
+  private static String prefix(Backup backup) {
+    return "%s (%s): ".formatted(backup.label(), backup.shortId());
   }
 
   private String missing() {

@@ -110,7 +110,7 @@ final class BackupRun implements AutoCloseable {
     Backup backup;
     long uploaded;
     List<Backup> expired = new ArrayList<>();
-    if (previous != null && same && !repair && isIntact(previous)) {
+    if (previous != null && same && !repair && isIntact(previous) && !canRepair(source, history)) {
       return new Repository.Written(
           previous,
           new BackupTarget.Stored(false, Map.of(), List.of(), generation, restorable(history)),
@@ -139,7 +139,14 @@ final class BackupRun implements AutoCloseable {
       if (retention != null) {
         damaged.addAll(open.overwrittenPacks(retention));
       }
-      Id tree = upload(writer, manifest, open, open.index(damaged, previous));
+      WriterIndex index = open.index(damaged, previous);
+      Id tree;
+      try {
+        tree = writer.upload(manifest, lock, index);
+        repairEarlier(source, history, lock, index);
+      } finally {
+        recordReplacements(index);
+      }
       Map<Id, Long> uploads = files.drainUploads();
       inventory.addObjects(uploads, null);
       uploaded = uploads.values().stream().mapToLong(Long::longValue).sum();
@@ -203,22 +210,40 @@ final class BackupRun implements AutoCloseable {
         expired);
   }
 
-  private Id upload(BackupWriter writer, Manifest manifest, WriteSession open, WriterIndex index)
-      throws IOException {
-    try {
-      return writer.upload(manifest, open.lock(), index);
-    } finally {
-      if (index.hasReplacedBlobs() && home.checkProblem(entry) != null) {
-        home.damage(entry).makeRepairDue();
+  private boolean canRepair(BackupTarget.Source source, List<Backup> history) throws IOException {
+    for (Backup each : history) {
+      if (inventory.awaitsRepair(each)
+          && new EarlierBackupRepair(files, source, environment).isPossible(each)) {
+        return true;
       }
-      duplicated = index.hasReplacedBlobs() && !home.damage(entry).files().isEmpty();
+    }
+    return false;
+  }
+
+  private void repairEarlier(
+      BackupTarget.Source source, List<Backup> history, SharedLock lock, WriterIndex index)
+      throws IOException {
+    List<Backup> damaged = history.stream().filter(inventory::isIncomplete).toList();
+    new EarlierBackupRepair(files, source, environment).run(damaged, lock, index);
+    for (Backup each : damaged) {
+      if (inventory.awaitsRepair(each)) {
+        // Only a check shows what the attempt has achieved.
+        home.damage(entry).makeRepairDue();
+        inventory.recordRepairAttempt(each);
+      }
+    }
+  }
+
+  private void recordReplacements(WriterIndex index) throws IOException {
+    duplicated = index.hasReplacedBlobs() && !home.damage(entry).files().isEmpty();
+    if (index.hasReplacedBlobs()) {
+      home.damage(entry).makeRepairDue();
     }
   }
 
   /// A prune may follow at once, and must not find damaged copies beside the new ones.
   private void repairPacks(List<String> notes) throws IOException {
     close();
-    home.damage(entry).makeRepairDue();
     try {
       int packs = new ReadBack(home, entry, environment).repair().repairedPacks();
       if (packs > 0) {

@@ -94,7 +94,11 @@ record CheckRunner(
       BackupCheck check = new BackupCheck(files, cached(), connection.environment());
       BackupCheck.Result result =
           check
-              .run(backups, pack -> readData || suspects.contains(pack), overwritten)
+              .run(
+                  backups,
+                  pack -> readData || suspects.contains(pack),
+                  selected == null,
+                  overwritten)
               .withEarlierProblems(list.damage());
       if (result.problems().isEmpty() || attempt == ATTEMPTS || !check.isOutdated()) {
         if (entry.settings().asOf() == null) {

@@ -197,7 +197,7 @@ public final class Inventory {
 
   /// Records a loss only once, until the backup is [#repaired].
   void recordIncomplete(Backup backup, Consumer<String> warnings) throws IOException {
-    if (!incomplete.has(backup.tree())) {
+    if (!isLost(backup)) {
       WrittenBackup own = read(written, backup.tree(), Inventory::decodeBackup);
       record(
           backup.tree(),
@@ -233,6 +233,22 @@ public final class Inventory {
     return readAll(damaged, "", json -> Json.text(json, "label")).values().stream()
         .sorted()
         .toList();
+  }
+
+  /// True if it is damaged, and no backup has tried to repair it since.
+  boolean awaitsRepair(Backup backup) throws IOException {
+    return Boolean.FALSE.equals(
+        read(damaged, backup.tree(), json -> json.path("tried").asBoolean(false)));
+  }
+
+  void recordRepairAttempt(Backup backup) throws IOException {
+    damaged.write(
+        backup.tree(), Json.object().put("label", backup.label()).put("tried", true).toString());
+  }
+
+  /// True if its missing data was recorded as a loss.
+  boolean isLost(Backup backup) {
+    return incomplete.has(backup.tree());
   }
 
   boolean isIncomplete(Backup backup) {

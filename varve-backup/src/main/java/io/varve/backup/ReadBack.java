@@ -14,6 +14,7 @@ import java.time.Duration;
 import java.time.Instant;
 import java.time.ZoneId;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
@@ -34,8 +35,9 @@ public record ReadBack(
 
   /// @param readBytes as they are stored
   /// @param repairedPacks the damaged packs that it has replaced
+  /// @param foundFiles the damaged files that its reading has found
   /// @param problems that remain, as a check reports them
-  public record Result(long readBytes, int repairedPacks, List<String> problems) {}
+  public record Result(long readBytes, int repairedPacks, int foundFiles, List<String> problems) {}
 
   /// Contacts a bucket only if something is due.
   ///
@@ -56,12 +58,14 @@ public record ReadBack(
       return null;
     }
     try {
+      int known = damage.files().size();
       long read = due == null ? 0 : read(due);
+      int found = Math.max(0, damage.files().size() - known);
       if (!damage.isRepairDue()) {
-        return new Result(read, 0, List.of());
+        return new Result(read, 0, found, List.of());
       }
       Result repair = repair();
-      return new Result(read, repair.repairedPacks, repair.problems);
+      return new Result(read, repair.repairedPacks, found, repair.problems);
     } catch (BusyException e) {
       environment.warnings().accept("the next upkeep verifies the backups: " + e.reason());
       return null;
@@ -83,14 +87,18 @@ public record ReadBack(
         SharedLock _ = repository.checks().lockIfWritable()) {
       ResticRepository uncached = repository.checks().uncached();
       ResticRepository.Listing listing = uncached.listObjects();
-      // The first slice also verifies the index files.
-      ResticRepository files = uncached;
-      for (ReadBackSchedule.State state = due;
-          state.until().isBefore(began.minusSeconds(1)) && System.nanoTime() - deadline < 0;
-          files = repository.files()) {
+      // The slices take their entries from the cache, which may have a file that is damaged there.
+      List<String> problems = new ArrayList<>();
+      uncached.readAll(ResticRepository.INDEX, listing.index(), (_, _) -> {}, problems::add);
+      home.damage(entry).addFiles(uncached.damagedFiles());
+      ResticRepository files = repository.files();
+      ReadBackSchedule.State state = due;
+      while (state.until().isBefore(began.minusSeconds(1)) && System.nanoTime() - deadline < 0) {
         long end = sliceEnd(listing, state.position(), schedule.target(state, began));
         bytes += verify(files, listing, state.position(), end, bytes);
-        if (end == ReadBackSchedule.END || home.checkProblem(entry) != null) {
+        if (end == ReadBackSchedule.END
+            || !problems.isEmpty()
+            || home.checkProblem(entry) != null) {
           // Only a check reads the keys and the snapshot files, and notices that a problem is gone.
           home.damage(entry).makeRepairDue();
         }
@@ -146,6 +154,13 @@ public record ReadBack(
     }
   }
 
+  /// Updates the record of damage after a backup was deleted.
+  public void repairIfDue() throws IOException {
+    if (home.damage(entry).isRepairDue()) {
+      repair();
+    }
+  }
+
   /// Repairs the damaged files and packs as far as possible, and checks all backups.
   Result repair() throws IOException {
     try (Repository repository = openForRepair()) {
@@ -153,7 +168,7 @@ public record ReadBack(
       int repaired = 0;
       boolean finished = true;
       try {
-        Integer packs = repository.repairPacks(false);
+        Integer packs = repository.repairPacks();
         finished = packs != null;
         repaired = packs == null ? 0 : packs;
       } catch (DamagedException e) {
@@ -169,12 +184,35 @@ public record ReadBack(
         repository.extendLocks();
       }
       Set<Id> known = home.damage(entry).files();
-      BackupCheck.Result result = repository.checkBackups(null, false);
+      BackupCheck.Result result = repository.checkBackups(null, false, false);
+      if (deleteUselessIndexFiles(repository, result)) {
+        return repair();
+      }
       if (finished && known.containsAll(result.damagedPacks())) {
+        known.removeAll(result.damagedPacks());
+        known.removeAll(repository.files().list("data").keySet());
+        home.damage(entry).forgetFiles(known);
         home.damage(entry).recordRepair();
       }
-      return new Result(0, repaired, result.problems());
+      return new Result(0, repaired, 0, result.problems());
     }
+  }
+
+  /// restic cannot open a repository with a damaged index file. If all backups are complete without
+  /// it, and nothing else is stored there, it has only entries that nobody needs.
+  private boolean deleteUselessIndexFiles(Repository repository, BackupCheck.Result check) {
+    if (check.damagedPacks().isEmpty()
+        || !check.incomplete().isEmpty()
+        || repository.list().others() > 0) {
+      return false;
+    }
+    ResticRepository files = repository.files();
+    Set<Id> useless = new HashSet<>(check.damagedPacks());
+    useless.retainAll(files.list(ResticRepository.INDEX).keySet());
+    useless.forEach(file -> files.delete(ResticRepository.INDEX, file));
+    // A key that cannot delete must not cause a loop.
+    return !useless.isEmpty()
+        && Collections.disjoint(useless, files.list(ResticRepository.INDEX).keySet());
   }
 
   /// A repair may use the space that is reserved for a prune, which waits for it.

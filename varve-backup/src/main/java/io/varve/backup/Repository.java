@@ -32,6 +32,7 @@ import java.util.Set;
 import java.util.UUID;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /// An open repository. For one thread, except for its [#reader]. Methods throw a
@@ -66,6 +67,10 @@ public final class Repository implements AutoCloseable {
       return BackupExpiry.Safeguards.NONE;
     }
   }
+
+  private static final String DUPLICATES =
+      "damaged copies of repaired chunks remain, and a prune might keep those; upkeep removes them"
+          + " when it can write there and no other process has a lock";
 
   private final Repositories home;
   private final Repositories.Entry entry;
@@ -353,7 +358,7 @@ public final class Repository implements AutoCloseable {
   /// @param readData also download and verify every chunk
   public BackupCheck.Result check(@Nullable Predicate<Backup> selected, boolean readData)
       throws IOException {
-    BackupCheck.Result result = checkBackups(selected, readData);
+    BackupCheck.Result result = checkBackups(selected, readData, true);
     List<String> problems = new ArrayList<>(result.problems());
     for (Inventory.Loss key :
         entry.settings().asOf() == null ? inventory.lostKeys() : List.<Inventory.Loss>of()) {
@@ -372,7 +377,11 @@ public final class Repository implements AutoCloseable {
   }
 
   /// The part of [#check] that concerns the backups.
-  BackupCheck.Result checkBackups(@Nullable Predicate<Backup> selected, boolean readData)
+  ///
+  /// @param withLosses false leaves out the problems that were recorded as losses, which the user
+  ///   may have accepted
+  BackupCheck.Result checkBackups(
+      @Nullable Predicate<Backup> selected, boolean readData, boolean withLosses)
       throws IOException {
     boolean present = entry.settings().asOf() == null;
     Instant began = environment.clock.instant();
@@ -380,6 +389,14 @@ public final class Repository implements AutoCloseable {
       losses.compareBackups(this::list);
     }
     BackupCheck.Result result = checks.check(selected, readData).withEarlierProblems(keyProblems());
+    if (!withLosses) {
+      result = result.without(inventory::isLost);
+    }
+    if (result.duplicated()) {
+      result =
+          result.withProblems(
+              Stream.concat(result.problems().stream(), Stream.of(DUPLICATES)).toList());
+    }
     requireNotArchived();
     if (present && selected == null) {
       home.damage(entry).recordCheck(result);
@@ -394,18 +411,14 @@ public final class Repository implements AutoCloseable {
 
   /// Runs a [PackRepair], and returns the number of packs that it has retired; null if it has to
   /// wait for another lock.
-  @Nullable Integer repairPacks(boolean missingToo) throws IOException {
+  @Nullable Integer repairPacks() throws IOException {
     Set<Id> damaged = home.damage(entry).files();
-    if (damaged.isEmpty() && !missingToo) {
-      return 0;
-    }
     try (SharedLock lock = connection.lock(files)) {
       lockUploads();
-      ObjectRetention.makeDue(home.ledger(entry));
       PackRepair repair =
           new PackRepair(files, lock, () -> environment.progress.progress("check", 0, 0));
       try {
-        return repair.run(damaged, missingToo) ? repair.retired().size() : null;
+        return repair.run(damaged) ? repair.retired().size() : null;
       } finally {
         home.damage(entry).forgetFiles(repair.retired());
       }

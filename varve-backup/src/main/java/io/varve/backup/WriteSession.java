@@ -77,8 +77,10 @@ final class WriteSession implements AutoCloseable {
         environment
             .warnings()
             .accept(
-                "%s has lost %s, so older backups may be incomplete; this one does not use them"
-                    .formatted(repository.location(), Count.of(current.lostPacks(), "pack")));
+                "%s has %s, so older backups may be incomplete; new ones avoid such packs"
+                    .formatted(
+                        repository.location(),
+                        Count.of(current.lostPacks(), "missing or damaged pack")));
       }
     }
     return current;

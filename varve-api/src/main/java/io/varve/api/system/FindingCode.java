@@ -51,7 +51,8 @@ public enum FindingCode {
   SNAPSHOT_OVERDUE(AttentionKind.SCHEDULE_FAILED),
   /// Advice: a snapshot is dated in the future.
   FUTURE_DATE(AttentionKind.SCHEDULE_FAILED),
-  /// A layer has not been read for two scrub intervals and a day.
+  /// A layer has not been read for two scrub intervals and a day. Advice if a repository's
+  /// verification is a week behind.
   SCRUB_OVERDUE(AttentionKind.SCHEDULE_FAILED),
   /// A boot test is more than a day overdue.
   BOOT_TEST_OVERDUE(AttentionKind.SCHEDULE_FAILED),
@@ -62,8 +63,8 @@ public enum FindingCode {
   /// A replica is incomplete, or has lacked changes for 26 hours. Advice if upkeep does not update
   /// it.
   REPLICA_BEHIND(AttentionKind.REPLICA_STALE),
-  /// A destination is not connected, or not updated since it returned. Advice while `--away`
-  /// permits that.
+  /// A destination is not connected, hangs, or was not updated since it returned. Advice while
+  /// `--away` permits that.
   DESTINATION_AWAY(AttentionKind.REPLICA_STALE),
   /// A destination has lost something that was sent there.
   DESTINATION_LOSS(AttentionKind.REPLICA_STALE),
@@ -72,7 +73,7 @@ public enum FindingCode {
   /// Advice: replicas without a retention are in a pool that is forecast to fill within 90 days. A
   /// failure if a replica on this host keeps less than its VM relies on.
   REPLICA_RETENTION(AttentionKind.REPLICA_STALE),
-  /// The last check of a repository failed.
+  /// The last check of a repository failed. It names the backups that cannot be restored.
   BACKUP_DAMAGED(AttentionKind.REPLICA_STALE),
   /// The Object Lock of a repository was not extended.
   LOCK_NOT_EXTENDED(AttentionKind.REPLICA_STALE),

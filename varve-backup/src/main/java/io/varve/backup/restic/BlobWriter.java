@@ -96,7 +96,7 @@ public final class BlobWriter implements AutoCloseable {
   }
 
   /// Makes everything that is in a pack durable and indexed.
-  void flush() {
+  public void flush() {
     closePack();
     uploads.finish();
     writeIndex();

@@ -43,13 +43,12 @@ public final class PackRepair {
 
   /// Returns false if it has to wait for another lock: restic fails if an index file disappears.
   ///
-  /// @param missingToo also repair the packs that are missing or truncated
+  /// @param damaged the packs to repair, beside those that are missing or truncated
   /// @throws io.varve.engine.DamagedException if an index file is damaged
-  public boolean run(Set<Id> damaged, boolean missingToo) {
-    while (lock.isOnlyLock()) {
+  public boolean run(Set<Id> damaged) {
+    while (true) {
       ResticRepository.Listing listing = repository.listObjects();
-      Predicate<Blob> suspect =
-          blob -> damaged.contains(blob.pack()) || (missingToo && !listing.has(blob));
+      Predicate<Blob> suspect = blob -> damaged.contains(blob.pack()) || !listing.has(blob);
       Set<Blob> entries = new LinkedHashSet<>();
       Set<Id> packs = new HashSet<>();
       Set<Id> files = new HashSet<>();
@@ -64,7 +63,13 @@ public final class PackRepair {
               files.add(file);
             }
           });
-      Set<Blob> replaced = entries.isEmpty() ? Set.of() : replace(entries, listing, suspect);
+      if (entries.isEmpty()) {
+        return true;
+      }
+      if (!lock.isOnlyLock()) {
+        return false;
+      }
+      Set<Blob> replaced = replace(entries, listing, suspect);
       if (!replaced.isEmpty()) {
         if (!lock.isOnlyLock()) {
           return false;
@@ -83,7 +88,6 @@ public final class PackRepair {
         return true;
       }
     }
-    return false;
   }
 
   private void scan(Map<Id, Long> files, BiConsumer<Id, Blob> sink) {

@@ -25,6 +25,8 @@ public final class SharedLock implements AutoCloseable {
   private static final Duration REFRESH = Duration.ofMinutes(5);
   private static final Duration TICK = Duration.ofSeconds(30);
 
+  private static final Duration STALE = Duration.ofMinutes(30);
+
   /// `restic unlock` removes a lock after 30 minutes; the rest allows for clock skew.
   private static final Duration VALID = Duration.ofMinutes(22);
 
@@ -78,10 +80,12 @@ public final class SharedLock implements AutoCloseable {
     return repository.list(ResticRepository.LOCKS).values().stream().anyMatch(size -> size > 0);
   }
 
-  /// True if nobody else has a lock.
+  /// True if no other lock is younger than the age at which `restic unlock` removes one.
   synchronized boolean isOnlyLock() {
-    return repository.list(ResticRepository.LOCKS).entrySet().stream()
-        .noneMatch(each -> each.getValue() > 0 && !each.getKey().equals(file));
+    Instant oldest = clock.instant().minus(STALE);
+    return requireNoExclusiveLock(repository, file).values().stream()
+        .allMatch(
+            lock -> repository.parse("a lock", () -> Json.time(lock, "time")).isBefore(oldest));
   }
 
   /// Removes the exclusive locks of a restic process that is known to have ended.

@@ -52,6 +52,10 @@ public final class DirectoryStore implements ObjectStore {
   private static final String TEMPORARY = "\\..*\\.new|\\p{XDigit}{64}-tmp-.*";
 
   private static final String CONFIG = "config";
+
+  /// Their readers report a bad sector as damage to that file.
+  private static final String VERIFIED_BY_NAME = "(data|index|snapshots)/.*";
+
   private static final int READ_ATTEMPTS = 2;
   private static final int READ_BYTES = 1 << 20;
 
@@ -228,6 +232,11 @@ public final class DirectoryStore implements ObjectStore {
     } catch (NoSuchFileException _) {
       requirePresent();
       return null;
+    } catch (IOException e) {
+      if (!key.matches(VERIFIED_BY_NAME)) {
+        throw e;
+      }
+      return readOrSkip(key, offset, length);
     }
   }
 

@@ -10,6 +10,7 @@ import io.varve.backup.store.Throttle;
 import io.varve.testkit.MemoryFolder;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.time.InstantSource;
 import java.util.ArrayList;
 import java.util.List;
@@ -69,7 +70,7 @@ class PackRepairTest {
 
   private boolean repair(ObjectStore through) {
     try (SharedLock lock = lock()) {
-      return new PackRepair(open(through), lock, () -> {}).run(Set.of(pack), true);
+      return new PackRepair(open(through), lock, () -> {}).run(Set.of(pack));
     }
   }
 
@@ -162,11 +163,16 @@ class PackRepairTest {
   }
 
   @Test
-  void itWaitsForAnotherLock() {
+  void itWaitsForAnotherLockUnlessThatIsStale() {
     create("r");
     try (SharedLock _ = lock()) {
       assertThat(repair(store)).isFalse();
     }
     assertThat(entriesOfThePack()).hasSize(3);
+
+    InstantSource earlier = InstantSource.offset(InstantSource.system(), Duration.ofHours(-1));
+    try (SharedLock _ = SharedLock.acquire(open(store), earlier, "other", Assertions::fail)) {
+      assertThat(repair(store)).isTrue();
+    }
   }
 }

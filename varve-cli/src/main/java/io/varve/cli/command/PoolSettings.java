@@ -118,8 +118,8 @@ final class PoolSettings extends Action {
       names = "--read-rate",
       paramLabel = "SIZE",
       description =
-          "limit the reads of mirrors, backups and replicas to this many bytes per second; 0 for"
-              + " no limit")
+          "limit the reads of mirrors, backups and replicas to this many bytes per second; at"
+              + " least 1M, or 0 for no limit")
   @Nullable String readRate;
 
   @Override

@@ -183,10 +183,10 @@ final class RepoGroup {
         return;
       }
       AddedRepository added = session.call(BackupOperations.ADD_REPOSITORY, request);
-      session.answer(added, report(session, added));
+      session.answer(added, report(session, added, verify != null));
     }
 
-    private static List<String> report(Session session, AddedRepository added) {
+    private static List<String> report(Session session, AddedRepository added, boolean verify) {
       BackupRepository repository = added.repository();
       Instant asOf = repository.asOf();
       List<String> lines = new ArrayList<>();
@@ -205,6 +205,11 @@ final class RepoGroup {
         lines.add(
             "  upkeep downloads all of its data every %s to verify it, which is now %s"
                 .formatted(verification.period(), session.size(verification.storedBytes())));
+      } else if (verify) {
+        lines.add(
+            verification.period() == null
+                ? "  upkeep does not verify its data"
+                : "  upkeep verifies all of its data every " + verification.period());
       }
       if (repository.autoPrune()) {
         lines.add("  upkeep frees the space of deleted backups with restic prune");

@@ -127,7 +127,8 @@ final class StatusAction extends Action {
       }
     }
     for (RepositoryVerification each : status.verifications()) {
-      lines.add("repository %s: %s".formatted(each.repository(), verified(each, status.time())));
+      lines.add(
+          "repository %s: %s".formatted(each.repository(), verified(session, each, status.time())));
     }
     for (Drive drive : status.drives()) {
       // One that is away has a finding instead.
@@ -157,15 +158,15 @@ final class StatusAction extends Action {
     return lines;
   }
 
-  private static String verified(RepositoryVerification state, Instant now) {
+  private static String verified(Session session, RepositoryVerification state, Instant now) {
     Instant last = state.last();
     Instant all = state.allSince();
     String text =
         last == null
             ? "no data verified yet"
-            : "data last verified %s ago".formatted(age(Duration.between(last, now).toSeconds()));
+            : "last verification %s ago".formatted(age(Duration.between(last, now).toSeconds()));
     if (all != null) {
-      text += ", all of it in the last " + age(Duration.between(all, now).toSeconds());
+      text += "; all data was read since " + session.time(all);
     }
     if (state.period() == null) {
       return text + "; to schedule that, repeat 'varve repo add' with --verify 30d";

@@ -21,7 +21,9 @@ import io.varve.backup.BackupList;
 import io.varve.backup.Manifest;
 import io.varve.backup.Repositories;
 import io.varve.backup.Repository;
+import io.varve.engine.BusyException;
 import io.varve.engine.Copies;
+import io.varve.engine.DamagedException;
 import io.varve.engine.DiskAddress;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
@@ -120,6 +122,11 @@ public final class BackupHandlers {
     try (Repository repository =
         RepositoryAccess.open(context, request.repository(), request.asOf())) {
       BackupList list = repository.list();
+      Repositories home = RepositoryAccess.of(context);
+      List<String> damaged = home.inventory(home.get(request.repository())).damagedBackups();
+      if (request.asOf() == null && !damaged.isEmpty()) {
+        context.warn("the last check found these damaged: " + String.join(", ", damaged));
+      }
       return new BackupListing(
           list.backups().stream()
               .filter(matching(request.match()))
@@ -163,13 +170,18 @@ public final class BackupHandlers {
   private static StoredBackup delete(DeleteBackup request, OperationContext context)
       throws IOException {
     Destination place = Destinations.ofRepository(request.repository());
-    try (Repository repository =
-        RepositoryAccess.open(context, RepositoryAccess.writable(context, place.name()))) {
+    Repositories.Entry entry = RepositoryAccess.writable(context, place.name());
+    try (Repository repository = RepositoryAccess.open(context, entry)) {
       BackupList list = repository.list();
       Backup backup = list.select(request.name(), request.snapshot());
       repository.delete(backup);
       if (list.of(backup.manifest().source()).getLast().equals(backup)) {
         recordLoss(backup, place.toString(), context);
+      }
+      try {
+        RepositoryAccess.readBack(context, entry).repairIfDue();
+      } catch (StoreException | BusyException | DamagedException | RefusedException e) {
+        context.warn("the status reports the damage until the next upkeep: " + e.reason());
       }
       return of(backup);
     }

@@ -22,6 +22,7 @@ import io.varve.engine.DiskAddress;
 import io.varve.engine.Names;
 import io.varve.engine.ProblemCode;
 import io.varve.engine.RefusedException;
+import io.varve.engine.file.Presence;
 import io.varve.engine.model.CopyView;
 import io.varve.engine.model.TimeSpan;
 import io.varve.image.words.ShellWord;
@@ -268,6 +269,10 @@ final class RepositoryHandlers {
     Repositories home = RepositoryAccess.of(context);
     List<BackupRepository> all = new ArrayList<>();
     for (String name : home.names()) {
+      Presence presence = home.presence(home.get(name));
+      if (presence.state() == Presence.State.HUNG) {
+        context.warn("repository %s: %s".formatted(name, presence.describe("repository")));
+      }
       all.add(describe(home.get(name), context));
     }
     return all;

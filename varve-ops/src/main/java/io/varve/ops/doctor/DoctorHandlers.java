@@ -87,7 +87,7 @@ public final class DoctorHandlers {
         LibvirtWarnings.nearLimit(varve, names::contains),
         LowSpaceCheck.of(
             Internals.of(varve).poolsWithoutSpace().stream()
-                .filter(pool -> names.contains(pool.name()))
+                .filter(pool -> names.contains(pool.name()) && pool.problem() == null)
                 .map(PoolView::path)),
         Checks.run(context).items(names));
   }

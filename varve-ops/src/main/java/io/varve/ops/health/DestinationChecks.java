@@ -24,6 +24,7 @@ import io.varve.engine.model.ScheduleSubject;
 import io.varve.engine.model.SnapshotView;
 import io.varve.engine.replica.Destination;
 import io.varve.engine.view.ReplicationLapse;
+import io.varve.image.words.ShellWord;
 import io.varve.ops.CopyKind;
 import io.varve.ops.OperationContext;
 import io.varve.ops.Problems;
@@ -42,6 +43,8 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.Set;
+import java.util.function.Predicate;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
@@ -385,26 +388,46 @@ record DestinationChecks(
   /// @param backups those that are known to be damaged
   private void damaged(String repository, String problem, List<String> backups) {
     String to = Destination.repository(repository).toString();
-    found
-        .add(
-            FindingCode.BACKUP_DAMAGED,
-            SubjectKind.REPOSITORY,
-            repository,
-            backups.isEmpty()
-                ? "its check has failed: " + problem
-                : "%s cannot be restored: %s. The first problem: %s"
-                    .formatted(Count.of(backups.size(), "backup"), Findings.some(backups), problem),
-            FixCommand.of(BackupOperations.CHECK, "backup check")
-                .operand("repository", repository)
-                .flag("readData")
-                .to(
-                    "Back up again, which uploads the lost chunks that the VM still has. Delete"
-                        + " the backups that stay damaged with 'varve backup delete'. List them"))
-        .affecting(sourcesOf(repository))
+    Finding finding;
+    if (backups.isEmpty()) {
+      finding =
+          found.add(
+              FindingCode.BACKUP_DAMAGED,
+              SubjectKind.REPOSITORY,
+              repository,
+              "its check has failed: " + problem,
+              check(repository)
+                  .flag("readData")
+                  .to("Run 'varve upkeep', which repairs what it can. Then check it"));
+    } else {
+      finding =
+          found
+              .add(
+                  FindingCode.BACKUP_DAMAGED,
+                  SubjectKind.REPOSITORY,
+                  repository,
+                  "%s cannot be restored: %s. The first problem: %s"
+                      .formatted(
+                          Count.of(backups.size(), "backup"), Findings.some(backups), problem),
+                  check(repository)
+                      .to(
+                          "The next backup repairs those whose data a snapshot still has. List the"
+                              + " rest"))
+              .or(
+                  FixCommand.manual(
+                      "Delete each that stays damaged: varve backup delete %s %s"
+                          .formatted(repository, ShellWord.of(backups.getFirst()))));
+    }
+    finding
+        .affecting(sourcesOf(repository, backups))
         .covering((_, cause) ->
             cause.is(ProblemCode.CORRUPT_IMAGE)
                 && (cause.step() == Step.PRUNE || cause.step() == Step.SCRUB)
                 && cause.target().equals(to));
+  }
+
+  private static FixCommand check(String repository) {
+    return FixCommand.of(BackupOperations.CHECK, "backup check").operand("repository", repository);
   }
 
   /// While a destination is failing, that finding comes first. The loss stays recorded.
@@ -437,8 +460,26 @@ record DestinationChecks(
   }
 
   private List<String> sourcesOf(String repository) {
+    return sourcesOf(repository, _ -> true);
+  }
+
+  /// The sources of these backups; all sources if their names have changed since.
+  private List<String> sourcesOf(String repository, List<String> backups) {
+    Set<String> names =
+        backups.stream().map(label -> label.replaceFirst("@.*", "")).collect(Collectors.toSet());
+    List<String> named =
+        sourcesOf(
+            repository,
+            disk ->
+                names.contains(
+                    inventory.vmsByDisk().getOrDefault(disk, disk.replaceFirst(".*/", ""))));
+    return named.isEmpty() ? sourcesOf(repository) : named;
+  }
+
+  private List<String> sourcesOf(String repository, Predicate<String> disks) {
     return inventory.promises().replicas().stream()
         .filter(copy -> copy.to().equals(Destination.repository(repository).toString()))
+        .filter(copy -> disks.test(copy.disk()))
         .flatMap(copy -> inventory.withDependents(ScheduleSubject.disk(copy.disk())).stream())
         .toList();
   }

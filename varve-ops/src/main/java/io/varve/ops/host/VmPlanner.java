@@ -127,9 +127,11 @@ final class VmPlanner {
     return point == null ? List.of() : point.disks();
   }
 
+  /// A VM that has lost all disks gets the selected state as a whole.
   private Data compareAge(LocalVms.Subject subject, Observation seen) {
     return subject.listed()
-            && VmComparison.lost(seen).isEmpty()
+            && (VmComparison.lost(seen).isEmpty()
+                || VmComparison.lost(seen).size() < seen.disks().size())
             && context.internals().localVms().isBehind(subject)
         ? Data.BEHIND
         : Data.ANY;

@@ -86,7 +86,8 @@ public final class PoolHandlers {
         pools.stream()
             .map(pool -> PoolResults.of(pool, placement.isBackupPool(pool.name())))
             .toList(),
-        LowSpaceCheck.of(pools.stream().map(PoolView::path)));
+        LowSpaceCheck.of(
+            pools.stream().filter(each -> each.problem() == null).map(PoolView::path)));
   }
 
   public static CreatedPool create(CreatePool request, OperationContext context)

@@ -190,7 +190,7 @@ record MirrorSteps(
     Mirrors.Space space = preview.space();
     if (space != null && space.peak() > space.usable()) {
       throw ProtectionPlan.failure(
-          "pool '%s' has too little free space for VM '%s': its mirrors need about %s, and %s are available"
+          "pool '%s' has too little free space for VM '%s': its mirrors need about %s, and %s are available below its limit and its reserve"
               .formatted(
                   pool,
                   preview.vm(),

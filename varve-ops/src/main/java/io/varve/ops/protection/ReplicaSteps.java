@@ -41,7 +41,7 @@ import java.util.Set;
 /// @param pools those of the VM's disks
 record ReplicaSteps(
     OperationContext context, ProtectionPlan plan, List<String> pools, int disks, AwayLimits away) {
-  /// Is called after the step of a first transfer was added.
+  /// Is called after the step of a transfer that may be the first was added.
   interface Forecast {
     void predict(Destination to) throws IOException;
   }
@@ -84,7 +84,8 @@ record ReplicaSteps(
                   .formatted(to, entry.due().truncatedTo(ChronoUnit.SECONDS));
             }
           });
-      if (!current.contains(to)) {
+      // The first transfer to a current pool may have failed.
+      if (!current.contains(to) || Destinations.parse(to).isLocalPool()) {
         forecast.predict(Destinations.parse(to));
       }
     }

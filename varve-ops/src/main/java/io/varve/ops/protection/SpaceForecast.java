@@ -71,7 +71,7 @@ final class SpaceForecast {
     long available = space.available() - (folder == null ? 0 : planned(folder));
     if (space.peak() > available) {
       plan.predictFailure(
-          "pool '%s' has too little free space: the mirrors need about %s, and %s are available below its limit"
+          "pool '%s' has too little free space: the mirrors need about %s, and %s are available below its limit and its reserve"
               .formatted(pool, ByteSize.human(space.peak()), human(available)),
           "Free some space on its file system, or choose another --pool.");
       return false;
@@ -115,7 +115,7 @@ final class SpaceForecast {
     long available = context.internals().usableSpace(folder) - planned(folder);
     if (needed > Math.max(0, available)) {
       plan.predictFailure(
-          "pool '%s' has too little free space: the replica needs about %s, and %s are available"
+          "pool '%s' has too little free space: the replica needs about %s, and %s are available beside its reserve"
               .formatted(to.name(), ByteSize.human(needed), human(available)),
           "Free some space on its file system, or choose another destination.");
     } else {

@@ -61,27 +61,25 @@ record RepositoryCare(OperationContext context, UpkeepLog log, Destination to) {
     if (result.readBytes() > 0) {
       note("verified %s of its data".formatted(ByteSize.human(result.readBytes())));
     }
-    if (result.repairedPacks() > 0) {
-      note(
-          "replaced %s; check its drive"
-              .formatted(Count.of(result.repairedPacks(), "damaged pack")));
-    }
-    if (result.problems().isEmpty()) {
+    if (result.problems().isEmpty() && result.foundFiles() == 0) {
+      if (result.repairedPacks() > 0) {
+        note("replaced " + Count.of(result.repairedPacks(), "damaged or missing pack"));
+      }
       return;
     }
-    if (!known.containsAll(home.inventory(entry).damagedBackups())) {
+    if (!known.containsAll(home.inventory(entry).damagedBackups()) || result.foundFiles() > 0) {
       backUp.run();
     }
     String problem = home.checkProblem(entry);
+    if (problem != null) {
+      throw new DamagedException(
+          ProblemCode.CORRUPT_IMAGE, "it is damaged: " + problem, "For the fix, run: varve status");
+    }
     throw new DamagedException(
         ProblemCode.CORRUPT_IMAGE,
-        problem == null
-            ? "damaged data was found, and was stored again: " + result.problems().getFirst()
-            : "its backups are damaged: " + problem,
-        problem == null
-            ? "Check its storage. Verify the rest now: varve backup check %s --read-data"
-                .formatted(to.name())
-            : "List them: varve backup check " + to.name());
+        "damage was found and repaired; all of its backups can be restored",
+        "Check its storage, which may have more damage: varve backup check %s --read-data"
+            .formatted(to.name()));
   }
 
   private void prune(Repositories.Entry entry) throws IOException {

@@ -9,9 +9,18 @@ import io.varve.api.backup.BackupOperations;
 import io.varve.api.backup.DeleteBackup;
 import io.varve.api.backup.RepositoryVerification;
 import io.varve.api.backup.StoredBackup;
+import io.varve.api.protection.Status;
 import io.varve.api.schedule.UpkeepReport;
 import io.varve.api.system.AttentionItem;
 import io.varve.api.system.FindingCode;
+import io.varve.backup.Repositories;
+import io.varve.backup.restic.FileCache;
+import io.varve.backup.restic.Key;
+import io.varve.backup.restic.ResticRepository;
+import io.varve.backup.restic.SharedLock;
+import io.varve.backup.store.DirectoryStore;
+import io.varve.backup.store.Throttle;
+import io.varve.engine.DiskAddress;
 import io.varve.testkit.Restic;
 import io.varve.testkit.ToolRun;
 import java.io.IOException;
@@ -19,6 +28,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
+import java.time.InstantSource;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
@@ -29,6 +39,8 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /// A drive rots under nightly backups, with restic as the referee.
 @Tag("slow")
@@ -108,7 +120,7 @@ class ReadBackTest {
       Stream.of(after(Duration.ofDays(1))).filter(each -> !each.ok()).forEach(failed::add);
     }
 
-    assertThat(failed).singleElement().asString().contains("was stored again");
+    assertThat(failed).singleElement().asString().contains("found and repaired");
     assertThat(pack).doesNotExist();
     assertThat(bed.status().ok()).isTrue();
     assertThat(bed.losses()).isEmpty();
@@ -122,6 +134,7 @@ class ReadBackTest {
     bed.write("shop", CHUNK, CHUNK);
     bed.snapshot("shop", "tuesday");
     assertThat(bed.upkeep().ok()).isTrue();
+    deleteMonday();
     damageChunk(1);
     damageChunk(2);
 
@@ -137,8 +150,90 @@ class ReadBackTest {
     assertThat(bed.content("healed")).isEqualTo(bed.content("shop@tuesday"));
 
     bed.ops.call(BackupOperations.DELETE, new DeleteBackup(BackupBed.REPO, "shop", "monday"));
+    assertThat(bed.status().attention()).noneMatch(it -> it.code() == FindingCode.BACKUP_DAMAGED);
     assertThat(bed.upkeep().ok()).isTrue();
     assertThat(bed.status().ok()).isTrue();
+    assertResticRestoresAllAfterAPrune();
+  }
+
+  private void deleteMonday() {
+    bed.ops.varve().snapshots().delete(DiskAddress.parse("main/shop@monday"));
+  }
+
+  @Test
+  void anEarlierBackupHealsFromItsOwnSnapshot() throws IOException {
+    bed.write("shop", 0, 2 * MIB);
+    bed.snapshot("shop", "tuesday");
+    assertThat(bed.upkeep().ok()).isTrue();
+    damageChunk(1);
+    assertThat(bed.check(true).ok()).isFalse();
+
+    assertThat(bed.upkeep().ok()).isTrue();
+
+    assertThat(bed.status().ok()).isTrue();
+    assertResticRestoresAllAfterAPrune();
+  }
+
+  @Test
+  void theStatusFailsWhileAPruneCouldKeepADamagedCopy() throws IOException {
+    damageChunk(1);
+    assertThat(bed.check(true).ok()).isFalse();
+    Repositories.Entry entry = new Repositories(folder.resolve("a/home")).get(BackupBed.REPO);
+    ResticRepository other =
+        new ResticRepository(
+            new DirectoryStore(directory, Throttle.NONE),
+            Key.decode(entry.masterKey()),
+            "other",
+            new FileCache(null, _ -> {}));
+    try (SharedLock _ = SharedLock.acquire(other, InstantSource.system(), "other", _ -> {})) {
+      assertThat(bed.upkeep().ok()).isFalse();
+      assertThat(bed.check(true).problems()).singleElement().asString().contains("a prune");
+      assertThat(bed.status().ok()).isFalse();
+    }
+
+    assertThat(bed.upkeep().ok()).isTrue();
+    assertThat(bed.status().ok()).isTrue();
+    assertResticRestoresAllAfterAPrune();
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {true, false})
+  void aDamagedIndexHidesNoDamagedPack(boolean cached) throws IOException {
+    damageChunk(1);
+    try (Stream<Path> files = Files.walk(cached ? directory : folder)) {
+      for (Path file : files.filter(each -> each.getParent().endsWith("index")).toList()) {
+        Files.write(file, new byte[(int) Files.size(file)]);
+      }
+    }
+
+    assertThat(after(Duration.ofDays(40)).ok()).isFalse();
+
+    assertThat(bed.upkeep()).matches(UpkeepReport::ok);
+    if (!cached) {
+      bed.acceptLoss();
+    }
+    assertThat(bed.status()).matches(Status::ok);
+    assertResticRestoresAllAfterAPrune();
+  }
+
+  @Test
+  void aFullCheckKeepsALaterBackupFromADamagedChunkThatNoneNeeded() throws IOException {
+    bed.write("shop", 0, 2 * MIB);
+    bed.snapshot("shop", "tuesday");
+    bed.backUp("shop", "1", null, true);
+    damageChunk(1);
+    assertThat(bed.check(true).ok()).isTrue();
+
+    bed.ops.varve().snapshots().revert(DiskAddress.parse("main/shop@monday"), null);
+    bed.backUp("shop", "all", null, true);
+
+    assertResticRestoresAllAfterAPrune();
+  }
+
+  @Test
+  void resticAcceptsTheRepositoryAfterAMissingPackWasStoredAgain() throws IOException {
+    Files.delete(pack);
+    after(Duration.ofDays(2));
     assertResticRestoresAllAfterAPrune();
   }
 
@@ -160,8 +255,8 @@ class ReadBackTest {
 
     UpkeepReport report = after(Duration.ofDays(40));
 
-    assertThat(report.ok()).isTrue();
-    assertThat(report.events()).anyMatch(each -> each.text().contains("replaced 1 damaged pack"));
+    assertThat(report.ok()).isFalse();
+    assertThat(report.events()).anyMatch(each -> each.text().contains("found and repaired"));
     assertResticRestoresAllAfterAPrune();
   }
 
@@ -169,6 +264,9 @@ class ReadBackTest {
   void aDriveThatReadsWrongForAWhileLosesNothing() throws IOException {
     bed.write("shop", 0, 2 * MIB);
     bed.snapshot("shop", "tuesday");
+    assertThat(bed.upkeep().ok()).isTrue();
+    String monday = bed.content("shop@monday");
+    deleteMonday();
     damageChunk(1);
     assertThat(after(Duration.ofDays(40)).ok()).isFalse();
     assertThat(verification().damaged()).containsExactly("shop@monday");
@@ -177,7 +275,8 @@ class ReadBackTest {
 
     assertThat(after(Duration.ofDays(1)).ok()).isTrue();
     assertThat(bed.status().ok()).isTrue();
-    assertResticRestoresAllAfterAPrune();
+    bed.restore("shop", "monday", "back", false, null);
+    assertThat(bed.content("back")).isEqualTo(monday);
   }
 
   @Test

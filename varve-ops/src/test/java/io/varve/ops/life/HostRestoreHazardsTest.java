@@ -205,6 +205,10 @@ final class HostRestoreHazardsTest {
 
       assertThat(LossBed.names(refused, FAILED)).contains("app");
       assertThat(standby.libvirt.find("app").read()).isEqualTo(old);
+      Files.delete(standby.libvirt.find("app").files.get("vda"));
+      assertThat(LossBed.names(bed.elsewhere(standby, request), FAILED))
+          .as("its other disk would stay old")
+          .contains("app");
       for (String vm : LossBed.names(refused, FAILED)) {
         standby.call(
             RestoreOperations.RESTORE, RestoreVm.of(REPOSITORY + "/" + vm).replace(true).build());

@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.varve.api.backup.BackupOperations;
 import io.varve.api.backup.ListBackups;
 import io.varve.api.hook.HookEvent;
+import io.varve.api.pool.PoolOperations;
 import io.varve.api.protection.ProtectVm;
 import io.varve.api.system.AttentionItem;
 import io.varve.engine.file.HangGuard;
@@ -17,6 +18,7 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -60,6 +62,7 @@ class HungDestinationTest {
             .filteredOn(AttentionItem::urgent)
             .singleElement()
             .matches(item -> item.subject().equals(to) && item.message().contains("not respond"));
+        assertThat(DriveBed.call(bed.host, PoolOperations.LIST, Map.of()).pools()).isNotEmpty();
         assertThat(bed.log(HookEvent.FAILURE)).content().contains("does not respond");
         assertThat(
                 bed.host.call(BackupOperations.LIST, new ListBackups("usb", null, null)).backups())

@@ -188,6 +188,7 @@ class MirrorSpaceIT {
       assertThat(bed.ok("disk list -H")).doesNotContain("usb/");
 
       bed.fails(all);
+      assertThat(bed.fails("vm protect c --to usb --dry-run")).contains("the replica needs about");
       assertThat(bed.ok("disk list usb -H")).contains("usb/a", "usb/b").doesNotContain("usb/c");
     }
   }

@@ -433,8 +433,14 @@ final class ObservedVm {
         || point.writer() == null
         || disks.isEmpty()
         || disks.stream().anyMatch(each -> each.disk().id().equals(point.writer()))
-        || copyOf(selected.getFirst().snapshot(), point.origins().getFirst()) != null) {
+        || entry.recordedDisks().stream().anyMatch(each -> point.writer().equals(each.id()))) {
       return false;
+    }
+    // The first disk may be lost.
+    for (int i = 0; i < selected.size(); i++) {
+      if (copyOf(selected.get(i).snapshot(), point.origins().get(i)) != null) {
+        return false;
+      }
     }
     ResolvedDisk first = disks.getFirst();
     List<SnapshotRow> snapshots = context.read(tx -> tx.snapshots(first.disk().id()));
