@@ -205,7 +205,7 @@ record MirrorSteps(
     Mirrors.Space space = preview.space();
     if (space != null && space.scratch().hazard() != null) {
       throw ProtectionPlan.failure(
-          "a failure of the pool's drive would fail the writes of VM '%s': %s"
+          "VM '%s' cannot be read safely while it runs: %s"
               .formatted(preview.vm(), space.scratch().hazard()),
           "Free twice that much on one of those file systems.");
     }

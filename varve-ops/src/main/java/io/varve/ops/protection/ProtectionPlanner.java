@@ -10,8 +10,6 @@ import io.varve.api.relocate.RelocationReport;
 import io.varve.api.schedule.SetSchedule;
 import io.varve.api.scrub.SetScrubSchedule;
 import io.varve.api.vm.ExcludedDisk;
-import io.varve.engine.RefusedException;
-import io.varve.engine.StoreException;
 import io.varve.engine.Varve;
 import io.varve.engine.VarveException;
 import io.varve.engine.model.AwayLimits;
@@ -27,10 +25,7 @@ import io.varve.engine.model.VmCloneChange;
 import io.varve.engine.model.VmCloneChange.Effect;
 import io.varve.engine.model.VmSnapshotView;
 import io.varve.engine.model.VmView;
-import io.varve.engine.replica.Destination;
 import io.varve.engine.view.Internals;
-import io.varve.engine.view.Mirrors;
-import io.varve.engine.vm.VmBackup;
 import io.varve.ops.Addresses;
 import io.varve.ops.ByteSize;
 import io.varve.ops.OperationContext;
@@ -83,13 +78,7 @@ final class ProtectionPlanner {
   /// See [MirrorSteps#sources]; empty unless its disks stay in place.
   private Map<String, String> sources = Map.of();
 
-  /// What its first mirrors need; null if it gets none.
-  private Mirrors.@Nullable Space firstMirrors;
-
-  /// The address of its domain, and the devices that its snapshots will have.
-  private @Nullable String address;
-
-  private final Set<String> devices = new LinkedHashSet<>();
+  private final VmForecast forecast;
   private final boolean inUpkeep;
 
   /// It is replaced once the VM of a domain is known.
@@ -103,6 +92,7 @@ final class ProtectionPlanner {
     this.request = change.request;
     this.context = change.context;
     this.varve = context.varve();
+    this.forecast = new VmForecast(context, change.forecast, disks);
   }
 
   ProtectionPlan plan() throws IOException {
@@ -161,11 +151,8 @@ final class ProtectionPlanner {
     if (known != null) {
       change = change.forVm(known.name());
       disks.addAll(VmResults.disksInPools(known));
-      known.disks().stream()
-          .filter(disk -> disk.disk() != null)
-          .forEach(disk -> devices.add(disk.device()));
     }
-    address = domain == null ? null : VmAddresses.LIBVIRT + domain;
+    forecast.inPools(known, domain);
     ProtectionRecords current = change.now.records();
     if (adopt != null && adoption != null) {
       adopt(plan, adopt, adoption, known == null);
@@ -203,12 +190,7 @@ final class ProtectionPlanner {
     ProtectionPlan plan = new ProtectionPlan(mirrors.preview().vm());
     disks.addAll(mirrors.disks());
     sources = mirrors.sources();
-    firstMirrors = mirrors.preview().space();
-    address = mirrors.address();
-    mirrors.preview().disks().stream()
-        .map(Mirrors.Disk::device)
-        .filter(device -> !device.equals(VmBackup.NO_DISK))
-        .forEach(devices::add);
+    forecast.mirrored(mirrors);
     pools().forEach(context::concerns);
     mirrors.add(plan);
     noteWithheld(plan, mirrors.address());
@@ -287,53 +269,13 @@ final class ProtectionPlanner {
     }
     timer(plan, context);
     plan.attempt(ProtectionPart.SNAPSHOT, "take a snapshot if one is due", () -> snapshot(plan));
-    boolean hasSnapshot = forecastSnapshot(plan);
-    replicas.add(
-        destinations,
-        change.now.records().to(),
-        to -> {
-          if (hasSnapshot && !hasReplica(to)) {
-            change.forecast.firstTransfer(plan, to, this::dataBytes);
-          }
-        });
+    ProtectionRecords current = change.now.records();
+    forecast.snapshot(plan, current.schedule() == null);
+    replicas.add(destinations, current.to(), to -> forecast.transfer(plan, to));
     StorageAdvice.noteRedundancy(
         plan,
         new CopyPlacement(context)
             .of(sources.isEmpty() ? disks : sources.keySet(), sources, _ -> destinations));
-  }
-
-  /// Returns false if there will be nothing to send.
-  private boolean forecastSnapshot(ProtectionPlan plan) {
-    if (firstMirrors != null) {
-      return change.forecast.firstMirrors(plan, pools().getFirst(), firstMirrors);
-    }
-    if (change.now.records().schedule() == null) {
-      pools().forEach(pool -> change.forecast.snapshot(plan, pool, Schedule.USUAL_STOP));
-    }
-    return true;
-  }
-
-  /// The transfer to a former destination sends only the changes.
-  private boolean hasReplica(Destination to) {
-    return to.isLocalPool()
-        && context.internals().poolsWithoutSpace().stream()
-            .anyMatch(pool -> pool.name().equals(to.name()) && pool.problem() == null)
-        && varve.disks().list(to.name()).stream()
-            .anyMatch(disk -> disks.stream().anyMatch(own -> own.endsWith("/" + disk.name())));
-  }
-
-  private long dataBytes() {
-    if (firstMirrors != null) {
-      return firstMirrors.bytes();
-    }
-    try {
-      return address == null
-          ? 0
-          : context.internals().mirrors().estimateData(address, List.copyOf(devices));
-    } catch (RefusedException | StoreException e) {
-      context.warn("the space for the first transfer was not checked: " + e.reason());
-      return 0;
-    }
   }
 
   /// A request for something else is not refused because of a rule that is already in force.
@@ -411,11 +353,8 @@ final class ProtectionPlanner {
   /// An adoption without disks still runs, because it completes an interrupted one.
   private void adopt(ProtectionPlan plan, AdoptVm adopt, RelocationReport preview, boolean isNew) {
     plan.adoption = preview;
-    for (RelocatedDisk disk : preview.disks()) {
-      disks.add(disk.to());
-      devices.add(disk.device());
-      change.forecast.store(Addresses.pool(disk.to()), disk.copyBytes());
-    }
+    preview.disks().forEach(disk -> disks.add(disk.to()));
+    forecast.adopted(preview.disks());
     leftOut(plan, preview.excluded());
     plan.notes.addAll(preview.notes());
     long bytes = preview.disks().stream().mapToLong(RelocatedDisk::copyBytes).sum();

@@ -98,7 +98,8 @@ final class DestinationRows {
               FindingCode.BACKUP_DAMAGED,
               "a corrupt pack",
               DestinationRows::corruptPack,
-              after(bed -> bed.ok("backup create vm:web store"))),
+              after(bed -> bed.ok("backup create vm:web store")),
+              (bed, fix) -> bed.ok(fix.description().replaceFirst(".*: varve ", "") + " --yes")),
           row(
               FindingCode.LOCK_NOT_EXTENDED,
               "a wrong clock",

@@ -139,7 +139,7 @@ class MirrorSpaceIT {
 
       assertThat(bed.contents("web").getFirst()).containsOnly(8);
       assertThat(bed.pull("web", "full")).contains("depended on the pool's drive");
-      assertThat(bed.fails(protect("new", "p"))).contains("would fail the writes");
+      assertThat(bed.fails(protect("new", "p"))).contains("cannot be read safely");
       Files.delete(rest);
       bed.ok(protect("new", "p"));
       assertThat(bed.pull("web", "next")).isEmpty();

@@ -71,7 +71,8 @@ record ScratchPlace(
       throws IOException {
     long needed = needs.values().stream().mapToLong(Long::longValue).sum();
     Set<Path> folders = new LinkedHashSet<>(List.of(runFolder));
-    folders.addAll(imageFolders(live));
+    List<Path> images = imageFolders(live);
+    folders.addAll(images);
     folders.removeAll(unusable);
     Set<Optional<String>> seen = new HashSet<>();
     FileSystemIds ids = new FileSystemIds();
@@ -79,9 +80,11 @@ record ScratchPlace(
     List<Candidate> candidates = new ArrayList<>();
     for (Path folder : folders) {
       boolean inPool = poolId.isPresent() && poolId.equals(ids.of(folder.toString()));
-      if ((inPool || Files.isWritable(folder))
-          && !IN_MEMORY.contains(Files.getFileStore(folder).type())
-          && seen.add(ids.of(folder.toString()))) {
+      // If the images and the pool are both in memory, no other place is any safer.
+      boolean suitable =
+          (inPool && images.contains(folder))
+              || !IN_MEMORY.contains(Files.getFileStore(folder).type());
+      if ((inPool || Files.isWritable(folder)) && suitable && seen.add(ids.of(folder.toString()))) {
         File space = folder.toFile();
         long keepFree = inPool ? pool.keepFree() : pool.elsewhere().of(space.getTotalSpace());
         long free = space.getUsableSpace() + BackupWatchdog.allocatedBytes(runFolder, folder);
