@@ -42,7 +42,8 @@ record ScratchPlace(
   private static final long SMALLEST_WINDOW = 64 * MIB;
   private static final Set<String> IN_MEMORY = Set.of("tmpfs", "ramfs", "devtmpfs");
 
-  private record Candidate(@Nullable Path folder, long keepFree, long budget) {}
+  /// @param durable false for a file system in memory, which is a last resort for images there
+  private record Candidate(@Nullable Path folder, boolean durable, long keepFree, long budget) {}
 
   /// A share may refuse to create a file, or to change its owner.
   static final class UnusableException extends IOException {
@@ -80,22 +81,21 @@ record ScratchPlace(
     List<Candidate> candidates = new ArrayList<>();
     for (Path folder : folders) {
       boolean inPool = poolId.isPresent() && poolId.equals(ids.of(folder.toString()));
-      // If the images and the pool are both in memory, no other place is any safer.
-      boolean suitable =
-          (inPool && images.contains(folder))
-              || !IN_MEMORY.contains(Files.getFileStore(folder).type());
-      if ((inPool || Files.isWritable(folder)) && suitable && seen.add(ids.of(folder.toString()))) {
+      boolean durable = !IN_MEMORY.contains(Files.getFileStore(folder).type());
+      if ((inPool || Files.isWritable(folder))
+          && (durable || images.contains(folder))
+          && seen.add(ids.of(folder.toString()))) {
         File space = folder.toFile();
         long keepFree = inPool ? pool.keepFree() : pool.elsewhere().of(space.getTotalSpace());
         long free = space.getUsableSpace() + BackupWatchdog.allocatedBytes(runFolder, folder);
-        candidates.add(
-            new Candidate(inPool ? null : folder, keepFree, Math.min(free / 2, free - keepFree)));
+        long budget = Math.min(free / 2, free - keepFree);
+        candidates.add(new Candidate(inPool ? null : folder, durable, keepFree, budget));
       }
     }
     Candidate best =
         candidates.stream()
             .filter(each -> each.budget >= needed)
-            .max(Comparator.comparingLong(Candidate::budget))
+            .max(Comparator.comparing(Candidate::durable).thenComparingLong(Candidate::budget))
             .orElse(null);
     if (best == null) {
       String hazard =
