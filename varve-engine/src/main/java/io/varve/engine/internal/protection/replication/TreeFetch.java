@@ -166,6 +166,8 @@ public final class TreeFetch {
   /// @param names of the copies, by the names of the replicas
   public ReplicaInventory begin(Map<String, String> names) throws IOException {
     new SnapshotIntake(dependencies, poolDir, progress).prepare();
+    // The interrupted clone of a shared base would otherwise appear after it was found missing.
+    dependencies.journal().recoverAll(poolDir);
     for (DiskAddress disk : inPlace.values()) {
       intake(disk).prepare();
     }
