@@ -4,6 +4,7 @@ package io.varve.ops.repository;
 import io.varve.api.backup.RepositoryVerification;
 import io.varve.backup.ReadBackSchedule;
 import io.varve.backup.Repositories;
+import io.varve.engine.RefusedException;
 import io.varve.engine.VarveException;
 import io.varve.engine.model.TimeSpan;
 import io.varve.ops.OperationContext;
@@ -41,8 +42,10 @@ public final class RepositoryVerifications {
           if (home.inventory(entry).hasBackups()) {
             all.add(of(home, entry));
           }
-        } catch (VarveException _) {
-          // The checks report a record that cannot be read.
+        } catch (RefusedException _) {
+          // The checks report the repository's own record if it cannot be read.
+        } catch (VarveException e) {
+          context.warn("the verification of '%s' is unknown: %s".formatted(name, e.reason()));
         }
       }
     } catch (IOException e) {
