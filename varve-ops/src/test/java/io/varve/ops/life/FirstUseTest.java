@@ -23,10 +23,12 @@ import io.varve.api.vm.SnapshotVm;
 import io.varve.api.vm.TakenVmSnapshot;
 import io.varve.api.vm.VmGroupOperations;
 import io.varve.api.vm.VmOperations;
+import io.varve.api.vm.VmRequest;
 import io.varve.engine.DiskAddress;
 import io.varve.engine.model.PoolSpec;
 import io.varve.engine.model.PoolView;
 import io.varve.ops.OpsBed;
+import io.varve.ops.auth.Caller;
 import io.varve.ops.json.ApiJson;
 import io.varve.testkit.ScratchFileSystem;
 import java.io.IOException;
@@ -227,6 +229,26 @@ class FirstUseTest {
 
     assertThat(refusal.apply(true).code()).isEqualTo("forbidden");
     assertThat(refusal.apply(false).detail()).doesNotContain("libvirt");
+  }
+
+  @Test
+  void aTokenForOnePoolSeesNoOtherMemberOfAGroupSnapshot() throws IOException {
+    bed.define("db");
+    for (String vm : List.of("web", "db")) {
+      bed.ops.pool("for-" + vm);
+      bed.protect(bed.address(vm), Map.of("pool", "for-" + vm, "keep", "7d"));
+    }
+    bed.call(VmGroupOperations.SNAPSHOT, Map.of("vms", List.of("web", "db"), "name", "both"));
+    Function<Caller, List<String>> group =
+        caller ->
+            bed.ops
+                .call(caller, VmOperations.SHOW, new VmRequest("web"))
+                .vm()
+                .snapshots()
+                .getLast()
+                .group();
+    assertThat(group.apply(OpsBed.ADMIN)).containsExactlyInAnyOrder("web", "db");
+    assertThat(group.apply(OpsBed.token(Role.VIEWER, "for-web"))).containsExactly("web");
   }
 
   @Test

@@ -10,10 +10,12 @@ import io.varve.engine.catalog.PoolRow;
 import io.varve.engine.catalog.SnapshotRow;
 import io.varve.engine.history.Descent;
 import io.varve.engine.history.Timestamps;
+import io.varve.engine.internal.access.machine.VmCatalog;
 import io.varve.engine.internal.disk.space.SnapshotViews;
 import io.varve.engine.internal.store.lifecycle.RemarkRow;
 import io.varve.engine.internal.store.pool.Context;
 import io.varve.engine.internal.store.pool.PoolDirectory;
+import io.varve.engine.internal.store.pool.Problems;
 import io.varve.engine.internal.store.state.SavedVmState;
 import io.varve.engine.internal.store.state.StateRecord;
 import io.varve.engine.internal.store.state.VmStates;
@@ -216,8 +218,12 @@ public final class VmSnapshots {
             .map(row -> RemarkRow.of(tx, disk.disk(), row.id()).group()));
   }
 
+  /// Omits the VMs of pools that the caller may not see.
   private List<String> groupNames(ResolvedDisk disk, String name) {
-    return group(disk, name).map(RemarkRow.Group::vms).orElse(List.of());
+    VmCatalog catalog = new VmCatalog(context);
+    return group(disk, name).map(RemarkRow.Group::vms).orElse(List.of()).stream()
+        .filter(vm -> Problems.guard(() -> catalog.isVisible(vm)))
+        .toList();
   }
 
   /// True if this disk has a snapshot of that name.
